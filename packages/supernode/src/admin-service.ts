@@ -53,7 +53,7 @@ export function adminRoutes(options: AdminServiceOptions): readonly Route[] {
   const service = new AdminService(options);
   const { createBucket, getBucket, listBuckets, deleteBucket, setBucketAudit, listNodes, getStatus } =
     AdminServiceService;
-  const checked =
+  const withClusterCheck =
     <Request, Response>(handle: (request: Request, principal: Principal | undefined) => Promise<Response>) =>
     async (request: Request, call: CallContext): Promise<Response> => {
       checkCallersCluster(call, options.state.clusterId);
@@ -63,41 +63,41 @@ export function adminRoutes(options: AdminServiceOptions): readonly Route[] {
     ...feedRoutes(options),
     unaryRoute(
       createBucket,
-      checked((request, principal) => service.createBucket(request, principal)),
+      withClusterCheck((request, principal) => service.createBucket(request, principal)),
     ),
     unaryRoute(
       getBucket,
-      checked((request) => service.getBucket(request)),
+      withClusterCheck((request) => service.getBucket(request)),
     ),
     unaryRoute(
       listBuckets,
-      checked((_request, principal) => service.listBuckets(principal)),
+      withClusterCheck((_request, principal) => service.listBuckets(principal)),
     ),
     unaryRoute(
       deleteBucket,
-      checked((request, principal) => service.deleteBucket(request, principal)),
+      withClusterCheck((request, principal) => service.deleteBucket(request, principal)),
     ),
     unaryRoute(
       setBucketAudit,
-      checked((request, principal) => service.setBucketAudit(request, principal)),
+      withClusterCheck((request, principal) => service.setBucketAudit(request, principal)),
     ),
     unaryRoute(
       AdminServiceService.setBucketStore,
-      checked(async (request, principal) => ({
+      withClusterCheck(async (request, principal) => ({
         bucket: await options.buckets.setStore(request, describePrincipal(principal)),
       })),
     ),
     unaryRoute(
       AdminServiceService.planBucketStore,
-      checked((request) => options.buckets.planStore(request)),
+      withClusterCheck((request) => options.buckets.planStore(request)),
     ),
     unaryRoute(
       listNodes,
-      checked(() => service.listNodes()),
+      withClusterCheck(() => service.listNodes()),
     ),
     unaryRoute(
       getStatus,
-      checked((_request, principal) => service.getStatus(principal)),
+      withClusterCheck((_request, principal) => service.getStatus(principal)),
     ),
   ];
 }
@@ -105,7 +105,7 @@ export function adminRoutes(options: AdminServiceOptions): readonly Route[] {
 class AdminService {
   readonly #options: AdminServiceOptions;
   /** Computed once for each revision, since status is polled. */
-  readonly #uses = new WeakMap<Cluster, readonly SchemeUse[]>();
+  readonly #schemeUses = new WeakMap<Cluster, readonly SchemeUse[]>();
 
   constructor(options: AdminServiceOptions) {
     this.#options = options;
@@ -165,8 +165,8 @@ class AdminService {
     const { state } = this.#options;
     const { cluster, layout, buckets } = state;
     if (!layout || !buckets.some(({ store }) => store)) return undefined;
-    const all = this.#uses.get(cluster) ?? schemeUses(state, layout);
-    this.#uses.set(cluster, all);
+    const all = this.#schemeUses.get(cluster) ?? schemeUses(state, layout);
+    this.#schemeUses.set(cluster, all);
     const visible = all.map((use) => ({ ...use, buckets: use.buckets.filter((name) => maySee(principal, name)) }));
     return { uses: visible.filter((use) => use.buckets.length > 0) };
   }

@@ -7,15 +7,16 @@ import type { ClusterState } from "./cluster/cluster-state.js";
 export type CodingReadings = Pick<ClusterState, "members" | "loadOf" | "buckets" | "shardTables">;
 
 /** The labels for -1, 0, 1, and 2 or more spare shards. */
-const spares = ["unreadable", "0", "1", "more"];
+const spareLabels = ["unreadable", "0", "1", "more"];
 
 export function declareCoding(metrics: Pick<Metrics, "gauge">, state: CodingReadings): void {
   const reports = () => state.members.flatMap(({ id }) => state.loadOf(id)?.coding ?? []);
-  const sum = (of: (report: CodingStatus) => number) => reports().reduce((total, report) => total + of(report), 0);
+  const sum = (valueOf: (report: CodingStatus) => number) =>
+    reports().reduce((total, report) => total + valueOf(report), 0);
   const degraded = (unit: "chunks" | "bytes") => {
     const all = reports().flatMap((report) => report.degraded);
-    return spares.map((label, index) => {
-      const groups = all.filter(({ spare }) => Math.min(spare + 1, spares.length - 1) === index);
+    return spareLabels.map((label, index) => {
+      const groups = all.filter(({ spare }) => Math.min(spare + 1, spareLabels.length - 1) === index);
       return { labels: { spare: label }, value: groups.reduce((total, group) => total + group[unit], 0) };
     });
   };

@@ -81,20 +81,23 @@ export function superNodeConfig(given: Partial<SuperNodeConfig> = {}): SuperNode
     lifecycleDayMs: dayMs,
     ...given,
   };
-  requireWhole("port", config.port, { min: 0, max: 65_535 });
-  requireWhole("number of partitions", config.partitions, { min: 1, max: partitionCount });
-  requireWhole("number of initial nodes", config.initialNodes, { min: 0, max: nodesMax });
-  requireWhole("time until a node is suspect, in ms,", config.suspectAfterMs, { min: 1, max: 60_000 });
-  requireWhole("time until a node is down, in ms,", config.downAfterMs, { min: config.suspectAfterMs, max: 600_000 });
-  requireWhole("time until a node is dead, in ms,", config.deadAfterMs, { min: 0, max: 30 * 24 * 3_600_000 });
+  requireWholeNumber("port", config.port, { min: 0, max: 65_535 });
+  requireWholeNumber("number of partitions", config.partitions, { min: 1, max: partitionCount });
+  requireWholeNumber("number of initial nodes", config.initialNodes, { min: 0, max: nodesMax });
+  requireWholeNumber("time until a node is suspect, in ms,", config.suspectAfterMs, { min: 1, max: 60_000 });
+  requireWholeNumber("time until a node is down, in ms,", config.downAfterMs, {
+    min: config.suspectAfterMs,
+    max: 600_000,
+  });
+  requireWholeNumber("time until a node is dead, in ms,", config.deadAfterMs, { min: 0, max: 30 * 24 * 3_600_000 });
   if (config.deadAfterMs !== 0 && config.deadAfterMs < config.downAfterMs) {
     throw invalidArgument(
       `the time until a node is dead must be at least the time until it is down, ${config.downAfterMs} ms`,
     );
   }
-  requireWhole("interval of loads in ms", config.loadsEveryMs, { min: 1, max: 60_000 });
-  requireWhole("timeout of deletions in ms", config.deletionTimeoutMs, { min: 1, max: 600_000 });
-  requireWhole("length of a lifecycle day in ms", config.lifecycleDayMs, { min: 100, max: dayMs });
+  requireWholeNumber("interval of loads in ms", config.loadsEveryMs, { min: 1, max: 60_000 });
+  requireWholeNumber("timeout of deletions in ms", config.deletionTimeoutMs, { min: 1, max: 600_000 });
+  requireWholeNumber("length of a lifecycle day in ms", config.lifecycleDayMs, { min: 100, max: dayMs });
   if (config.replicas !== 0) checkQuorum({ replicas: config.replicas, read: config.replicas, write: config.replicas });
   if (config.initialNodes !== 0 && config.initialNodes < config.replicas) {
     throw invalidArgument(`${config.initialNodes} DataNodes cannot hold ${config.replicas} replicas of a file`);
@@ -106,14 +109,14 @@ export function superNodeConfig(given: Partial<SuperNodeConfig> = {}): SuperNode
 function checkGroupSettings(config: SuperNodeConfig): void {
   const { advertise = "", join = [], spare, generation = 0, reseedFrom, reseedLost = [] } = config;
   for (const address of advertise === "" ? join : [advertise, ...join]) parseEndpoint(address);
-  requireWhole("generation", generation, { min: 0, max: 1_000_000 });
-  for (const node of reseedLost) requireWhole("number of a lost DataNode", node, { min: 1, max: 0xffff_ffff });
+  requireWholeNumber("generation", generation, { min: 0, max: 1_000_000 });
+  for (const node of reseedLost) requireWholeNumber("number of a lost DataNode", node, { min: 1, max: 0xffff_ffff });
   if (reseedLost.length > 0 && reseedFrom.length === 0) throw invalidArgument("--reseed-lost needs --reseed-from");
   if (spare && join.length === 0) throw invalidArgument("--spare needs --join");
   if (generation !== 0 && reseedFrom.length === 0) throw invalidArgument("--generation needs --reseed-from");
 }
 
-function requireWhole(what: string, value: number, range: { readonly min: number; readonly max: number }): void {
+function requireWholeNumber(what: string, value: number, range: { readonly min: number; readonly max: number }): void {
   if (Number.isInteger(value) && value >= range.min && value <= range.max) return;
   throw invalidArgument(`the ${what} must be a whole number from ${range.min} to ${range.max}, got ${value}`);
 }

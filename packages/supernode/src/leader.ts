@@ -192,7 +192,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...passes.routes,
     ...targets.routes,
     ...accessRoutes({ keys, gateways, clusterId, clock, stopping: stopping.signal }),
-    ...gatewayRoutes({ keys, running: new GatewayList(clock), clusterId, clock, log }),
+    ...gatewayRoutes({ keys, gatewayList: new GatewayList(clock), clusterId, clock, log }),
     ...auditRoutes({
       heads: new AuditHeads({ disk, clock, log }),
       gaps: new AcceptedGaps({ disk, notice, clock, log }),
@@ -224,7 +224,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       const isTakeover = (term.group?.members.length ?? 1) > 1;
       const fields = { address: address(), term: term.number };
       if (isTakeover) {
-        heartbeats.inherit();
+        heartbeats.inheritHealth();
         notice("supernode.elected", `the SuperNode at ${address()} is now the leader`, { fields });
       } else {
         recordStart({ events, isReseeded, address: address(), nowMs: clock.wallMs() });
@@ -274,7 +274,10 @@ function recordStart(start: {
   }
   // The wall clock may have been set back.
   const awayMs = Math.max(0, nowMs - lastAliveAtMs);
-  const away = lastAliveAtMs === 0 ? "for the first time" : `after being down for about ${Math.ceil(awayMs / 1000)} s`;
-  const known = lastAliveAtMs === 0 ? fields : { ...fields, away_ms: awayMs };
-  events.notice("supernode.started", `the SuperNode has started at ${address} ${away}`, { fields: known });
+  const downtimeText =
+    lastAliveAtMs === 0 ? "for the first time" : `after being down for about ${Math.ceil(awayMs / 1000)} s`;
+  const startFields = lastAliveAtMs === 0 ? fields : { ...fields, away_ms: awayMs };
+  events.notice("supernode.started", `the SuperNode has started at ${address} ${downtimeText}`, {
+    fields: startFields,
+  });
 }

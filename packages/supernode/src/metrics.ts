@@ -239,10 +239,10 @@ function declareEvents(metrics: Gauges, { events, watchers }: SuperNodeReadings)
 /**
  * Counts the partitions that have fewer replicas available than needed. A moving partition needs enough in both sets.
  */
-function partitionsLacking(state: SuperNodeReadings["state"], neededOf: (groupSize: number) => number): number {
+function partitionsLacking(state: SuperNodeReadings["state"], quorumSizeOf: (groupSize: number) => number): number {
   const lost = new Set(state.members.filter(({ role }) => role === "lost").map(({ id }) => id));
-  const isThere = (id: NodeId): boolean => state.healthOf(id) !== "down" && !lost.has(id);
-  return quorumCounter(state.layout, isThere)(neededOf);
+  const isAvailable = (id: NodeId): boolean => state.healthOf(id) !== "down" && !lost.has(id);
+  return quorumCounter(state.layout, isAvailable)(quorumSizeOf);
 }
 
 type Gauge = Parameters<Metrics["gauge"]>[0];

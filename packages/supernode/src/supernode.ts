@@ -123,11 +123,11 @@ export interface SuperNode {
 export async function startSuperNode(options: SuperNodeOptions): Promise<SuperNode> {
   const { config, clock, log, version = "", metrics = new Metrics(), security } = options;
   const instruments = superNodeInstruments(metrics);
-  const watched = watchedDisk(options.disk, (error) => {
+  const monitoredDisk = watchedDisk(options.disk, (error) => {
     log.error("supernode.disk-failed", { reason: error.message });
     options.onFatal?.(error);
   });
-  const disk = meteredDisk(watched, clock, (seconds) => instruments.commitSeconds.observe(seconds));
+  const disk = meteredDisk(monitoredDisk, clock, (seconds) => instruments.commitSeconds.observe(seconds));
   const { reseedFrom: addresses, generation = 0, reseedLost: lost = [] } = config;
   const isReseeded =
     addresses.length > 0 &&
@@ -192,12 +192,12 @@ class Server {
     const { config, network, security, clock } = this.#options;
     const [voter, participant, gate] = [this.#voter, this.#participant, this.#gate];
     await this.#prepareStore();
-    const alone = voter.state.id === 0 ? await this.#openLeader(participant.leadAlone()) : undefined;
-    if (!alone) await (voter.clusterId === "" ? security?.openKnown() : security?.open(voter.clusterId));
+    const soleLeader = voter.state.id === 0 ? await this.#openLeader(participant.leadAlone()) : undefined;
+    if (!soleLeader) await (voter.clusterId === "" ? security?.openKnown() : security?.open(voter.clusterId));
     const routes = [...gate.routes, ...controlRoutes({ voter, participant, gate, tlsMode: security?.tlsMode, clock })];
     const { address } = (this.#listener = await network.listen({ host: config.host, port: config.port, routes }));
-    this.#address = this.#advertised(address);
-    if (alone) this.#running = this.#serve(alone).then(() => participant.run(this.#address));
+    this.#address = this.#advertisedAddress(address);
+    if (soleLeader) this.#running = this.#serve(soleLeader).then(() => participant.run(this.#address));
     else await this.#enterGroup();
     return {
       address,
@@ -218,32 +218,32 @@ class Server {
     const { config, disk, random } = this.#options;
     const { id, group, retired } = this.#voter.state;
     const identity = ControlStore.identityOn(disk);
-    const joins = (config.join ?? []).length > 0;
+    const wantsToJoin = (config.join ?? []).length > 0;
     if (retired !== "") {
       const message = `${retired}; to add this one again, start it with an empty data directory and --join`;
       throw new QuorumError({ code: "precondition_failed", message });
     }
     if (identity) checkReplicas(identity, config.replicas);
     if (group) return;
-    if (identity && joins) {
+    if (identity && wantsToJoin) {
       throw invalidArgument(
         `this data directory already holds cluster ${identity.clusterId}; to join other SuperNodes, use an empty one`,
       );
     }
-    if (id !== 0 && !joins)
+    if (id !== 0 && !wantsToJoin)
       throw invalidArgument("this SuperNode has not finished joining; start it with --join again");
-    if (id === 0 && joins) await this.#voter.begin(voterState({ id: newMemberId(random) }));
+    if (id === 0 && wantsToJoin) await this.#voter.begin(voterState({ id: newMemberId(random) }));
   }
 
   /** A member must keep its address, which also prevents a copy of its store from voting alongside it. */
-  #advertised(listening: string): string {
+  #advertisedAddress(listening: string): string {
     const { config, hostName = "localhost" } = this.#options;
     const address = config.advertise || listening.replace(/^(0\.0\.0\.0|\[::\])(?=:)/, hostName);
     const { id, group } = this.#voter.state;
-    const known = memberOf(group, id)?.address ?? address;
-    if (known === address || group?.members.length === 1) return address;
+    const registeredAddress = memberOf(group, id)?.address ?? address;
+    if (registeredAddress === address || group?.members.length === 1) return address;
     throw invalidArgument(
-      `this data directory belongs to the SuperNode at ${known}, not ${address}; start it under that address, ` +
+      `this data directory belongs to the SuperNode at ${registeredAddress}, not ${address}; start it under that address, ` +
         "or join as a new SuperNode with an empty data directory",
     );
   }
@@ -273,7 +273,7 @@ class Server {
 
   async #openLeader(term: Term): Promise<Leader> {
     const { security, runLifecycle } = this.#options;
-    const here = () => ({ address: this.#listener?.address ?? "", clusterId: this.#voter.clusterId });
+    const ownIdentity = () => ({ address: this.#listener?.address ?? "", clusterId: this.#voter.clusterId });
     return (this.#leader = await openLeader({
       ...this.#options,
       term,
@@ -281,7 +281,7 @@ class Server {
       tlsMode: security?.tlsMode ?? "off",
       openAuthority: security?.open,
       onRemoved: () => this.#voter.retire(removedReason),
-      runPass: runLifecycle && ((bucket, pass) => runLifecycle(here(), bucket, pass)),
+      runPass: runLifecycle && ((bucket, pass) => runLifecycle(ownIdentity(), bucket, pass)),
       gauges: this.#gauges,
     }));
   }

@@ -3,6 +3,8 @@ import type { WatchLayoutResponse } from "@quorumfs/proto";
 import { visibleCluster } from "./access/visible.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
 
+/** Serves WatchLayout, the stream through which clients and DataNodes follow the cluster view. */
+
 export interface WatchOptions {
   readonly state: ClusterState;
   /** The revision that the watcher already has. */

@@ -16,7 +16,7 @@ export class Watchers {
    * Passes a stream through, if the limit allows. @throws QuorumError `resource_exhausted`, when the first message is
    * requested
    */
-  async *counted<T>(stream: AsyncGenerator<T>): AsyncGenerator<T> {
+  async *track<T>(stream: AsyncGenerator<T>): AsyncGenerator<T> {
     if (this.#count >= watchersMax) {
       const message = `${watchersMax} clients are already watching; try again later`;
       throw new QuorumError({ code: "resource_exhausted", message, details: { retryAfterMs: 1000 } });

@@ -61,14 +61,14 @@ export class AccessKeys {
   readonly changed = new Notifier();
   readonly #options: AccessKeysOptions;
   readonly #store: KeyStore;
-  readonly #use: KeyUse;
+  readonly #usage: KeyUse;
   readonly #keys: Map<string, StoredKey>;
   #revision: number;
 
   constructor(options: AccessKeysOptions) {
     this.#options = options;
     this.#store = new KeyStore(options);
-    this.#use = new KeyUse(options);
+    this.#usage = new KeyUse(options);
     const { keys, revision } = this.#store.read();
     this.#keys = new Map(
       keys.flatMap(({ key, secrets }) => (key ? [[key.name, { key: withRulesSpelledOut(key), secrets }]] : [])),
@@ -84,7 +84,7 @@ export class AccessKeys {
 
   /** The keys, sorted by name, without their secrets. */
   list(): AccessKey[] {
-    return this.withSecrets().map(({ key }) => ({ ...key, lastUsedAtMs: this.#use.lastUsedAtMs(key) }));
+    return this.withSecrets().map(({ key }) => ({ ...key, lastUsedAtMs: this.#usage.lastUsedAtMs(key) }));
   }
 
   has(name: string): boolean {
@@ -103,12 +103,12 @@ export class AccessKeys {
   }
 
   noteUse(name: string): void {
-    if (this.has(name)) this.#use.note(name);
+    if (this.has(name)) this.#usage.note(name);
   }
 
   /** Stores when each key was last used. Idempotent. */
   close(): Promise<void> {
-    return this.#use.close();
+    return this.#usage.close();
   }
 
   /** The keys with their secrets, sorted by name. */
@@ -131,7 +131,7 @@ export class AccessKeys {
     this.#checkExpiry(name, expiresAtMs);
     return this.#options.changes.run(async () => {
       this.#requireNewName(name);
-      if (pair) this.#requireNew(pair.accessKey);
+      if (pair) this.#requireUnusedAccessKey(pair.accessKey);
       const createdAtMs = this.#options.clock.wallMs();
       const pairs = pair ? [{ accessKey: pair.accessKey, createdAtMs, expiresAtMs }] : [];
       const key: AccessKey = {
@@ -166,12 +166,13 @@ export class AccessKeys {
     const { key, secrets } = exported;
     const name = checkKeyName(key.name);
     const rules = checkRules(name, key.rules);
-    const allowed = name === anonymousName ? 0 : pairsMax;
-    if (key.pairs.length > allowed) throw invalidArgument(`access key ${name} can have at most ${allowed} secrets`);
+    const pairsAllowed = name === anonymousName ? 0 : pairsMax;
+    if (key.pairs.length > pairsAllowed)
+      throw invalidArgument(`access key ${name} can have at most ${pairsAllowed} secrets`);
     for (const { accessKey } of key.pairs) checkKeyPair({ accessKey, secretKey: secrets.get(accessKey) ?? "" });
     return this.#options.changes.run(async () => {
       this.#requireNewName(name);
-      for (const { accessKey } of key.pairs) this.#requireNew(accessKey);
+      for (const { accessKey } of key.pairs) this.#requireUnusedAccessKey(accessKey);
       const wallMs = this.#options.clock.wallMs();
       // A pair dated in the future would survive a revocation.
       const pairs = key.pairs
@@ -186,19 +187,22 @@ export class AccessKeys {
    * Creates a key with all rights unless one exists: a cluster that requires keys needs a key that can create them.
    *
    * @param saveSecret gets the secret before the key is stored, so that a crash cannot leave a key whose secret is lost
-   * @param given default: a random pair
+   * @param givenKeyPair default: a random pair
    * @returns undefined if such a key already exists
    */
-  async createOperator(saveSecret?: (pair: KeyPair) => Promise<void>, given?: KeyPair): Promise<KeyPair | undefined> {
+  async createOperator(
+    saveSecret?: (pair: KeyPair) => Promise<void>,
+    givenKeyPair?: KeyPair,
+  ): Promise<KeyPair | undefined> {
     const keys = this.list();
     const isLive = (pair: AccessKeyPair): boolean => this.#options.clock.wallMs() < expiryOf(pair);
     const canOperate = ({ enabled, rules, pairs }: AccessKey): boolean =>
       enabled && pairs.some(isLive) && isAllowedInCluster(rules.map(parseAccessRule), "operate");
     if (keys.some(canOperate)) return undefined;
-    const isTaken = (wanted: string): boolean => keys.some(({ name }) => name === wanted);
+    const isTaken = (candidate: string): boolean => keys.some(({ name }) => name === candidate);
     const names = Array.from({ length: keys.length + 1 }, (_, index) => `admin${index === 0 ? "" : `-${index + 1}`}`);
-    const name = names.find((free) => !isTaken(free)) ?? "admin";
-    const pair = given ?? newKeyPair(this.#options.random);
+    const name = names.find((candidate) => !isTaken(candidate)) ?? "admin";
+    const pair = givenKeyPair ?? newKeyPair(this.#options.random);
     await saveSecret?.(pair);
     await this.create({ name, rules: ["all,operate:*"], ...pair }, "the SuperNode");
     return pair;
@@ -220,14 +224,16 @@ export class AccessKeys {
       const expiryChanged = expiresAtMs !== oldExpiryMs;
       const pairChanged = pair !== undefined && stored.secrets.get(pair.accessKey) !== pair.secretKey;
       if (expiryChanged) this.#checkExpiry(name, expiresAtMs);
-      const { key: paired, secrets } = pairChanged ? this.#withOnlyPair(stored, pair) : stored;
-      const key = withExpiry({ ...paired, rules }, expiresAtMs);
-      const changed = [rulesChanged && "rules", expiryChanged && "expiry", pairChanged && "secret"].filter(Boolean);
-      if (changed.length > 0 && !request.dryRun) {
+      const { key: keyWithPair, secrets } = pairChanged ? this.#withOnlyPair(stored, pair) : stored;
+      const key = withExpiry({ ...keyWithPair, rules }, expiresAtMs);
+      const changedParts = [rulesChanged && "rules", expiryChanged && "expiry", pairChanged && "secret"].filter(
+        Boolean,
+      );
+      if (changedParts.length > 0 && !request.dryRun) {
         await this.#put({ key, secrets });
-        this.#recordEvent("key.changed", name, `had its ${changed.join(" and ")} changed`, by);
+        this.#recordEvent("key.changed", name, `had its ${changedParts.join(" and ")} changed`, by);
       }
-      return { key: { ...key, lastUsedAtMs: this.#use.lastUsedAtMs(key) }, rulesChanged, expiryChanged, pairChanged };
+      return { key: { ...key, lastUsedAtMs: this.#usage.lastUsedAtMs(key) }, rulesChanged, expiryChanged, pairChanged };
     });
   }
 
@@ -236,7 +242,7 @@ export class AccessKeys {
     if (key.revokedAtMs !== 0) {
       throw refused(`access key ${key.name} was revoked, perhaps with this very secret; if not, delete the key first`);
     }
-    if (!secrets.has(accessKey)) this.#requireNew(accessKey);
+    if (!secrets.has(accessKey)) this.#requireUnusedAccessKey(accessKey);
     const pairs = [{ accessKey, createdAtMs: this.#options.clock.wallMs(), expiresAtMs: 0 }];
     return { key: { ...key, pairs }, secrets: new Map([[accessKey, secretKey]]) };
   }
@@ -246,11 +252,11 @@ export class AccessKeys {
     return this.#options.changes.run(async () => {
       const { key, secrets } = this.get(name);
       if (key.enabled === enabled) return key;
-      const changed = { ...key, enabled };
-      await this.#put({ key: changed, secrets });
+      const updatedKey = { ...key, enabled };
+      await this.#put({ key: updatedKey, secrets });
       if (enabled) this.#recordEvent("key.enabled", name, "was enabled", by);
       else this.#recordEvent("key.disabled", name, "was disabled", by);
-      return changed;
+      return updatedKey;
     });
   }
 
@@ -259,7 +265,7 @@ export class AccessKeys {
     return this.#options.changes.run(async () => {
       this.get(name);
       await this.#commit(name, undefined);
-      this.#use.forget(name);
+      this.#usage.forget(name);
       this.#recordEvent("key.deleted", name, "was deleted", by);
     });
   }
@@ -277,10 +283,10 @@ export class AccessKeys {
         throw refused(`access key ${name} has expired; extend it first with \`quorumfs key set ${name} --expires\``);
       }
       const expiresAtMs = wallMs + graceMs;
-      const kept = key.pairs.map((pair) => ({ ...pair, expiresAtMs: Math.min(expiryOf(pair), expiresAtMs) }));
+      const oldPairs = key.pairs.map((pair) => ({ ...pair, expiresAtMs: Math.min(expiryOf(pair), expiresAtMs) }));
       const { accessKey, secretKey } = newKeyPair(random);
-      this.#requireNew(accessKey);
-      const pairs = [{ accessKey, createdAtMs: wallMs, expiresAtMs: key.expiresAtMs ?? 0 }, ...kept];
+      this.#requireUnusedAccessKey(accessKey);
+      const pairs = [{ accessKey, createdAtMs: wallMs, expiresAtMs: key.expiresAtMs ?? 0 }, ...oldPairs];
       const rotated = withoutExpired(
         { key: { ...key, pairs }, secrets: new Map([...secrets, [accessKey, secretKey]]) },
         wallMs,
@@ -307,8 +313,8 @@ export class AccessKeys {
       const revokedAtMs = Math.min(atMs, this.#options.clock.wallMs());
       if (revokedAtMs <= key.revokedAtMs) return;
       const pairs = key.pairs.filter(({ createdAtMs }) => createdAtMs > revokedAtMs);
-      const kept = pairs.flatMap(({ accessKey }) => [[accessKey, secrets.get(accessKey) ?? ""] as const]);
-      await this.#put({ key: { ...key, pairs, revokedAtMs }, secrets: new Map(kept) });
+      const remainingSecrets = pairs.flatMap(({ accessKey }) => [[accessKey, secrets.get(accessKey) ?? ""] as const]);
+      await this.#put({ key: { ...key, pairs, revokedAtMs }, secrets: new Map(remainingSecrets) });
       this.#recordEvent("key.revoked", name, "was revoked", by);
     });
   }
@@ -326,7 +332,7 @@ export class AccessKeys {
       throw refused(`access key ${name} already exists; delete it first, or choose another name`);
   }
 
-  #requireNew(accessKey: string): void {
+  #requireUnusedAccessKey(accessKey: string): void {
     const owner = [...this.#keys.values()].find(({ secrets }) => secrets.has(accessKey));
     if (owner) throw refused(`${accessKey} already belongs to access key ${owner.key.name}`);
   }
@@ -389,9 +395,11 @@ function checkRules(name: string, texts: readonly string[]): string[] {
 /** Nodes of earlier releases ignore a whole rule that names `purge` or `bypass`, so these get a rule of their own. */
 function storedRules(rule: AccessRule): string[] {
   const isAll = formatAccessRule(rule).startsWith("all");
-  const newer = rule.rights.filter((right) => right === "bypass" || (right === "purge" && !isAll));
-  const older = rule.rights.filter((right) => !newer.some((other) => other === right));
-  return [older, newer].filter(({ length }) => length > 0).map((rights) => formatAccessRule({ ...rule, rights }));
+  const newerRights = rule.rights.filter((right) => right === "bypass" || (right === "purge" && !isAll));
+  const olderRights = rule.rights.filter((right) => !newerRights.some((other) => other === right));
+  return [olderRights, newerRights]
+    .filter(({ length }) => length > 0)
+    .map((rights) => formatAccessRule({ ...rule, rights }));
 }
 
 /** Earlier releases stored `all` for a rule with a prefix, although such a rule never includes `admin`. */
@@ -414,11 +422,11 @@ function withoutExpired({ key, secrets }: StoredKey, wallMs: number): StoredKey 
   const isKept = (pair: AccessKeyPair, index: number): boolean =>
     wallMs < expiryOf(pair) || (index === 0 && pair.expiresAtMs === key.expiresAtMs);
   const pairs = key.pairs.filter(isKept);
-  const kept = pairs.flatMap(({ accessKey }) => {
+  const remainingSecrets = pairs.flatMap(({ accessKey }) => {
     const secret = secrets.get(accessKey);
     return secret === undefined ? [] : [[accessKey, secret] as const];
   });
-  return { key: { ...key, pairs }, secrets: new Map(kept) };
+  return { key: { ...key, pairs }, secrets: new Map(remainingSecrets) };
 }
 
 function expiryOf({ expiresAtMs }: AccessKeyPair): number {

@@ -51,54 +51,54 @@ export function accessRoutes({ keys, gateways, clusterId, clock, stopping }: Acc
   } = AccessServiceService;
   // A separate limit, so that consoles watching the cluster cannot keep a gateway from getting its keys.
   const watchers = new Watchers();
-  const admit = (call: CallContext): void => checkCallersCluster(call, clusterId);
-  const admitted =
+  const checkCluster = (call: CallContext): void => checkCallersCluster(call, clusterId);
+  const withClusterCheck =
     <Request, Response>(handle: (request: Request, by: string) => Response | Promise<Response>) =>
     async (request: Request, call: CallContext): Promise<Response> => {
-      admit(call);
+      checkCluster(call);
       return handle(request, describePrincipal(call.principal));
     };
   return [
     unaryRoute(
       createAccessKey,
-      admitted((request, by) => keys.create(request, by)),
+      withClusterCheck((request, by) => keys.create(request, by)),
     ),
     unaryRoute(
       listAccessKeys,
-      admitted(() => ({ keys: keys.list() })),
+      withClusterCheck(() => ({ keys: keys.list() })),
     ),
     unaryRoute(
       AccessServiceService.setAccessKey,
-      admitted((request, by) => keys.set(request, by)),
+      withClusterCheck((request, by) => keys.set(request, by)),
     ),
     unaryRoute(
       setAccessKeyEnabled,
-      admitted(async (request, by) => ({ key: await keys.setEnabled(request, by) })),
+      withClusterCheck(async (request, by) => ({ key: await keys.setEnabled(request, by) })),
     ),
     unaryRoute(
       deleteAccessKey,
-      admitted(async ({ name }, by) => {
+      withClusterCheck(async ({ name }, by) => {
         await keys.delete(name, by);
         return {};
       }),
     ),
     unaryRoute(
       rotateAccessKey,
-      admitted((request, by) => keys.rotate(request, by)),
+      withClusterCheck((request, by) => keys.rotate(request, by)),
     ),
     unaryRoute(
       AccessServiceService.exportAccessKeys,
-      admitted((_request, by) => ({ keys: keys.export(by) })),
+      withClusterCheck((_request, by) => ({ keys: keys.export(by) })),
     ),
     unaryRoute(
       AccessServiceService.importAccessKey,
-      admitted(async ({ key }, by) => {
+      withClusterCheck(async ({ key }, by) => {
         await keys.import(key, by);
         return {};
       }),
     ),
     unaryRoute(revokeAccessKey, async (request: RevokeAccessKeyRequest, call) => {
-      admit(call);
+      checkCluster(call);
       const { principal } = call;
       // DataNodes forward the revocations that they received while no SuperNode was up.
       if (principal?.kind !== "datanode" && !mayInCluster(principal, "operate")) {
@@ -109,11 +109,11 @@ export function accessRoutes({ keys, gateways, clusterId, clock, stopping }: Acc
       return {};
     }),
     serverStreamRoute(watchAccessKeys, ({ knowsBucketSettings = false }, call) => {
-      admit(call);
+      checkCluster(call);
       const isDataNode = call.principal?.kind === "datanode";
-      if (call.principal?.kind === "gateway") gateways.connected(call.principal.certificateId, call.signal);
-      if (!isDataNode && !knowsBucketSettings) gateways.connectedEarlier(call);
-      return watchers.counted(watchKeys({ keys, clusterId, isDataNode, clock, signals: [call.signal, stopping] }));
+      if (call.principal?.kind === "gateway") gateways.markConnected(call.principal.certificateId, call.signal);
+      if (!isDataNode && !knowsBucketSettings) gateways.markOutdatedConnected(call);
+      return watchers.track(watchKeys({ keys, clusterId, isDataNode, clock, signals: [call.signal, stopping] }));
     }),
   ];
 }
@@ -142,13 +142,13 @@ async function* watchKeys(options: {
         continue;
       }
       sentRevision = keys.revision;
-      const known = keys.withSecrets();
+      const currentKeys = keys.withSecrets();
       if (isDataNode) {
         dueMs = clock.nowMs() + dayKeysEveryMs;
-        const withoutSecrets = known.map(({ key }) => ({ key, secrets: new Map<string, string>() }));
-        yield { clusterId, revision: sentRevision, keys: withoutSecrets, dayKeys: dayKeysOf(known, clock) };
+        const withoutSecrets = currentKeys.map(({ key }) => ({ key, secrets: new Map<string, string>() }));
+        yield { clusterId, revision: sentRevision, keys: withoutSecrets, dayKeys: dayKeysOf(currentKeys, clock) };
       } else {
-        yield { clusterId, revision: sentRevision, keys: known, dayKeys: [] };
+        yield { clusterId, revision: sentRevision, keys: currentKeys, dayKeys: [] };
       }
     }
   } finally {

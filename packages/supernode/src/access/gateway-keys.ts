@@ -17,29 +17,29 @@ export class GatewayKeys {
   /** The gateway's key name for each open WatchAccessKeys stream. */
   readonly #streams = new Map<CancelSignal, string>();
   /** The open streams of gateways whose release predates bucket settings. */
-  readonly #earlier = new Set<CallContext>();
+  readonly #outdatedStreams = new Set<CallContext>();
 
   constructor(keys: AccessKeys) {
     this.#keys = keys;
   }
 
   /** Marks the gateway with this certificate as running until the signal is aborted. */
-  connected(certificateId: string, signal: CancelSignal): void {
+  markConnected(certificateId: string, signal: CancelSignal): void {
     if (signal.aborted) return;
     this.#streams.set(signal, gatewayKeyName(certificateId));
     signal.addEventListener("abort", () => this.#streams.delete(signal), { once: true });
   }
 
   /** The addresses from which gateways of earlier releases are connected. */
-  get earlier(): readonly string[] {
-    return [...this.#earlier].map(({ peer }) => peer);
+  get outdatedPeers(): readonly string[] {
+    return [...this.#outdatedStreams].map(({ peer }) => peer);
   }
 
   /** Notes that a gateway of an earlier release is connected, until its call ends. */
-  connectedEarlier(call: CallContext): void {
+  markOutdatedConnected(call: CallContext): void {
     if (call.signal.aborted) return;
-    this.#earlier.add(call);
-    call.signal.addEventListener("abort", () => this.#earlier.delete(call), { once: true });
+    this.#outdatedStreams.add(call);
+    call.signal.addEventListener("abort", () => this.#outdatedStreams.delete(call), { once: true });
   }
 
   /** Creates a new gateway's key. Idempotent. */
@@ -52,25 +52,25 @@ export class GatewayKeys {
     const keys = this.#keys.list();
     if (this.#keys.has(name)) return;
     await this.#keys.create({ name, rules: ["all:*"], accessKey: "", secretKey: "", gateway }, by);
-    const running = new Set([name, ...this.#streams.values()]);
-    for (const { name: other, enabled, gateway: old } of keys) {
-      if (!old || running.has(other)) continue;
-      const isReplaced = old.place !== "" && old.place === gateway.place;
-      if (!isReplaced && wallMs < old.certificateExpiresAtMs) continue;
+    const namesInUse = new Set([name, ...this.#streams.values()]);
+    for (const { name: otherName, enabled, gateway: oldGateway } of keys) {
+      if (!oldGateway || namesInUse.has(otherName)) continue;
+      const isReplaced = oldGateway.place !== "" && oldGateway.place === gateway.place;
+      if (!isReplaced && wallMs < oldGateway.certificateExpiresAtMs) continue;
       const reason = isReplaced ? `${name} has replaced its gateway` : "its gateway's certificate has expired";
-      const because = `the SuperNode, because ${reason}`;
+      const retiredBy = `the SuperNode, because ${reason}`;
       const retiring =
-        enabled && wallMs < old.certificateExpiresAtMs
-          ? this.#keys.setEnabled({ name: other, enabled: false }, because)
-          : this.#keys.delete(other, because);
+        enabled && wallMs < oldGateway.certificateExpiresAtMs
+          ? this.#keys.setEnabled({ name: otherName, enabled: false }, retiredBy)
+          : this.#keys.delete(otherName, retiredBy);
       await retiring.catch((thrown: unknown) => {
         // A gateway that joins at the same time may have deleted it.
-        if (this.#keys.has(other)) throw thrown;
+        if (this.#keys.has(otherName)) throw thrown;
       });
     }
   }
 
-  renewed(certificateId: string, gateway: GatewayRecord): Promise<void> {
+  recordRenewal(certificateId: string, gateway: GatewayRecord): Promise<void> {
     return this.#keys.setGateway(gatewayKeyName(certificateId), gateway);
   }
 }

@@ -14,7 +14,7 @@ export class KnownKeys implements KeyLookup {
   readonly #keys: AccessKeys;
   readonly #clusterId: string;
   readonly #clock: Clock;
-  readonly #known = new KeysByPair();
+  readonly #keysByPair = new KeysByPair();
   #revision: number | undefined;
 
   constructor(options: { readonly keys: AccessKeys; readonly clusterId: string; readonly clock: Clock }) {
@@ -58,9 +58,9 @@ export class KnownKeys implements KeyLookup {
     if (revision !== this.#revision) {
       this.#revision = revision;
       const keys = this.#keys.withSecrets();
-      this.#known.install(accessKeySetOf({ clusterId: this.#clusterId, revision, keys, dayKeys: [] }));
+      this.#keysByPair.install(accessKeySetOf({ clusterId: this.#clusterId, revision, keys, dayKeys: [] }));
     }
-    return this.#known;
+    return this.#keysByPair;
   }
 }
 

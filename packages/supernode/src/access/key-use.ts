@@ -1,5 +1,5 @@
 /**
- * When each access key was last used. This is kept apart from the keys, because each change to those is sent to all
+ * When each access key was last used. This is stored separately, because each change to a key is sent to all
  * nodes and gateways. It is stored once a minute, so a crash loses up to a minute of updates.
  */
 import { type CancelTimer, type Clock, type Disk, type Log, QuorumError } from "@quorumfs/core";
@@ -18,7 +18,7 @@ export class KeyUse {
   readonly #options: KeyUseOptions;
   readonly #table: SealedTable;
   /** The times of use that are not durable yet, by key name. A time of 0 deletes the row. */
-  readonly #unstored = new Map<string, number>();
+  readonly #pendingUses = new Map<string, number>();
   #cancelStore: CancelTimer | undefined;
   #isClosed = false;
 
@@ -50,7 +50,7 @@ export class KeyUse {
 
   #lastMs(name: string): number {
     try {
-      return this.#unstored.get(name) ?? Number(Buffer.from(this.#table.get(Buffer.from(name)) ?? []).toString());
+      return this.#pendingUses.get(name) ?? Number(Buffer.from(this.#table.get(Buffer.from(name)) ?? []).toString());
     } catch {
       // The key's next use replaces a damaged row.
       return 0;
@@ -59,7 +59,7 @@ export class KeyUse {
 
   #set(name: string, atMs: number): void {
     if (this.#isClosed) return;
-    this.#unstored.set(name, atMs);
+    this.#pendingUses.set(name, atMs);
     this.#cancelStore ??= this.#options.clock.after(storeAfterMs, () => void this.#store());
   }
 
@@ -67,13 +67,13 @@ export class KeyUse {
     const { disk, log } = this.#options;
     this.#cancelStore?.();
     this.#cancelStore = undefined;
-    const uses = [...this.#unstored];
+    const uses = [...this.#pendingUses];
     if (uses.length === 0) return;
     try {
       await disk.commit(
         uses.map(([name, atMs]) => this.#table.write(Buffer.from(name), atMs ? Buffer.from(String(atMs)) : undefined)),
       );
-      for (const [name, atMs] of uses) if (this.#unstored.get(name) === atMs) this.#unstored.delete(name);
+      for (const [name, atMs] of uses) if (this.#pendingUses.get(name) === atMs) this.#pendingUses.delete(name);
     } catch (thrown) {
       log.debug("access.use-not-stored", { reason: QuorumError.from(thrown).message });
     }

@@ -49,11 +49,11 @@ export class ActivityHistory {
   /** The samples, oldest first. They are kept encoded, since objects would take ten times the memory. */
   readonly #history: RowQueue;
   /** Samples that are being written to disk. */
-  #unwritten = 0;
+  #pendingWrites = 0;
   #latest: ActivitySample | undefined;
   #count = 0;
   #dueMs: number;
-  #cancel: CancelTimer | undefined;
+  #cancelTimer: CancelTimer | undefined;
 
   constructor(options: ActivityHistoryOptions) {
     this.#options = options;
@@ -64,7 +64,7 @@ export class ActivityHistory {
       bytesMax: historyBytesMax,
     });
     this.#dueMs = options.clock.nowMs() + sampleMs;
-    this.#arm();
+    this.#scheduleSample();
   }
 
   /** The newest sample, with all details; undefined in the first second. */
@@ -78,13 +78,13 @@ export class ActivityHistory {
   }
 
   /** Adds a DataNode's heartbeat to the current sample. */
-  heard(node: NodeId, beat: { readonly load: Load | undefined; readonly activity: Activity | undefined }): void {
-    const before = this.#reports.get(node);
-    const activity = beat.activity && addActivity(before?.activity, boundedActivity(beat.activity));
+  addHeartbeat(node: NodeId, beat: { readonly load: Load | undefined; readonly activity: Activity | undefined }): void {
+    const earlierReport = this.#reports.get(node);
+    const activity = beat.activity && addActivity(earlierReport?.activity, boundedActivity(beat.activity));
     // A stall in the first half of the second must not be hidden by a quiet second half.
-    const eventLoopDelayMs = Math.max(beat.load?.eventLoopDelayMs ?? 0, before?.load?.eventLoopDelayMs ?? 0);
+    const eventLoopDelayMs = Math.max(beat.load?.eventLoopDelayMs ?? 0, earlierReport?.load?.eventLoopDelayMs ?? 0);
     const load = beat.load && { ...beat.load, eventLoopDelayMs };
-    this.#reports.set(node, { load: load ?? before?.load, activity: activity ?? before?.activity });
+    this.#reports.set(node, { load: load ?? earlierReport?.load, activity: activity ?? earlierReport?.activity });
   }
 
   /** The samples of the last `seconds` seconds, oldest first, without hot files, buckets or load details. */
@@ -98,28 +98,28 @@ export class ActivityHistory {
 
   /** Idempotent. */
   close(): void {
-    this.#cancel?.();
+    this.#cancelTimer?.();
     this.sampled.announce();
   }
 
-  #arm(): void {
+  #scheduleSample(): void {
     const { clock } = this.#options;
-    this.#cancel = clock.after(Math.max(1, this.#dueMs - clock.nowMs()), () => {
+    this.#cancelTimer = clock.after(Math.max(1, this.#dueMs - clock.nowMs()), () => {
       this.#sample();
       // Skip the seconds during which this process was paused.
       this.#dueMs = Math.max(this.#dueMs + sampleMs, clock.nowMs() + sampleMs / 2);
-      this.#arm();
+      this.#scheduleSample();
     });
   }
 
   #sample(): void {
     const { nodes, clock } = this.#options;
-    const heard = this.#reports;
+    const reports = this.#reports;
     this.#reports = new Map();
     const sample: ActivitySample = {
       atMs: clock.wallMs(),
       nodes: nodes().map(({ id, state }) => {
-        const { load, activity } = heard.get(id) ?? {};
+        const { load, activity } = reports.get(id) ?? {};
         return { node: id, state, load, activity };
       }),
     };
@@ -130,10 +130,10 @@ export class ActivityHistory {
   }
 
   #store(bytes: Uint8Array): void {
-    if (this.#unwritten >= historySecondsMax) return;
-    this.#unwritten += 1;
+    if (this.#pendingWrites >= historySecondsMax) return;
+    this.#pendingWrites += 1;
     this.#history.push(bytes).then(
-      () => (this.#unwritten -= 1),
+      () => (this.#pendingWrites -= 1),
       // A failed commit ends the term or the process, and is reported there.
       () => undefined,
     );

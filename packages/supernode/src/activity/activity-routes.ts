@@ -19,7 +19,7 @@ export function activityRoutes(options: ActivityRoutesOptions): readonly Route[]
   return [
     serverStreamRoute(AdminServiceService.watchActivity, (request: WatchActivityRequest, call: CallContext) => {
       checkCallersCluster(call, clusterId);
-      return watchers.counted(watchActivity(history, request, [call.signal, stopping]));
+      return watchers.track(watchActivity(history, request, [call.signal, stopping]));
     }),
   ];
 }
@@ -30,20 +30,20 @@ async function* watchActivity(
   { historySeconds }: WatchActivityRequest,
   signals: readonly CancelSignal[],
 ): AsyncGenerator<WatchActivityResponse> {
-  const over = new AbortController();
-  const end = (): void => over.abort();
+  const done = new AbortController();
+  const end = (): void => done.abort();
   for (const signal of signals) signal.addEventListener("abort", end, { once: true });
   if (signals.some((signal) => signal.aborted)) end();
   try {
-    let seen = history.count;
+    let sentCount = history.count;
     yield { samples: history.last(Math.min(historySecondsMax, historySeconds)) };
-    while (!over.signal.aborted) {
+    while (!done.signal.aborted) {
       const { latest, count } = history;
-      if (latest && count !== seen) {
-        seen = count;
+      if (latest && count !== sentCount) {
+        sentCount = count;
         yield { samples: [latest] };
       } else {
-        await history.sampled.next(over.signal);
+        await history.sampled.next(done.signal);
       }
     }
   } finally {

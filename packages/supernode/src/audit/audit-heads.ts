@@ -49,20 +49,20 @@ export class AuditHeads {
   /** Resolves when the head is durable. */
   async record(head: AuditHead, expiredEntries: number): Promise<void> {
     const { disk, clock } = this.#options;
-    const stamped = { ...head, atMs: clock.wallMs() };
+    const newHead = { ...head, atMs: clock.wallMs() };
     const recent = this.#recentOf(head.node);
-    const dropped = headsToDrop(recent, stamped.atMs);
+    const dropped = headsToDrop(recent, newHead.atMs);
     const writes: TableWrite[] = [
-      this.#heads.write(keyOf(stamped), AuditHead.encode(stamped).finish()),
+      this.#heads.write(keyOf(newHead), AuditHead.encode(newHead).finish()),
       ...dropped.map((old) => this.#heads.write(keyOf(old), undefined)),
-      ...this.#expire(stamped, expiredEntries),
+      ...this.#expire(newHead, expiredEntries),
     ];
     await disk.commit(writes);
-    recent.push(stamped);
-    const gone = new Set(dropped);
+    recent.push(newHead);
+    const droppedSet = new Set(dropped);
     this.#recent.set(
       head.node,
-      recent.filter((one) => !gone.has(one) && one.atMs >= stamped.atMs - thinnedAfterMs),
+      recent.filter((one) => !droppedSet.has(one) && one.atMs >= newHead.atMs - thinnedAfterMs),
     );
   }
 
@@ -82,24 +82,24 @@ export class AuditHeads {
    */
   #expire(head: AuditHead, entries: number): readonly TableWrite[] {
     const key = logKeyOf(head);
-    const known = this.#expired.get(key);
-    if (entries === 0 || (known && ExpiredAudit.decode(known).entries >= entries)) return [];
+    const storedExpiry = this.#expired.get(key);
+    if (entries === 0 || (storedExpiry && ExpiredAudit.decode(storedExpiry).entries >= entries)) return [];
     const { node, log } = head;
-    const forgottenMs = head.atMs - forgottenAfterMs;
-    const useless = this.list().heads.filter((old) => {
-      if (old.atMs < forgottenMs) return true;
+    const forgetBeforeMs = head.atMs - forgottenAfterMs;
+    const obsoleteHeads = this.list().heads.filter((old) => {
+      if (old.atMs < forgetBeforeMs) return true;
       return old.node === node && logKeyOf(old).equals(key) && old.entries < entries;
     });
     return [
       this.#expired.write(key, ExpiredAudit.encode({ node, log, entries }).finish()),
-      ...useless.map((old) => this.#heads.write(keyOf(old), undefined)),
+      ...obsoleteHeads.map((old) => this.#heads.write(keyOf(old), undefined)),
     ];
   }
 
   #recentOf(node: number): AuditHead[] {
-    const known = this.#recent.get(node) ?? [];
-    this.#recent.set(node, known);
-    return known;
+    const heads = this.#recent.get(node) ?? [];
+    this.#recent.set(node, heads);
+    return heads;
   }
 }
 

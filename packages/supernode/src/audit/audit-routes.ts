@@ -27,7 +27,7 @@ export function auditRoutes(options: {
     unaryRoute(AuditServiceService.recordAuditHead, async (request, call) => {
       checkCallersCluster(call, clusterId);
       const head = headOf(request);
-      requireOwn(call, head.node);
+      requireSameNode(call, head.node);
       await heads.record(head, request.expiredEntries);
       return {};
     }),
@@ -49,7 +49,7 @@ export function auditRoutes(options: {
 }
 
 /** A node with a certificate may report only its own heads. @throws QuorumError `permission_denied` */
-function requireOwn({ principal }: CallContext, node: number): void {
+function requireSameNode({ principal }: CallContext, node: number): void {
   if (principal?.kind === "datanode" && principal.node !== node) {
     throw notAllowed(principal, `to speak for DataNode ${node}`);
   }

@@ -22,7 +22,7 @@ export interface AuthorityOptions {
   readonly random: Random;
 }
 
-export interface CertificateTerms {
+export interface IssueOptions {
   readonly role: CertificateRole;
   /** Default: a random id. */
   readonly id?: string;
@@ -52,13 +52,7 @@ export class Authority {
     return this.#options.own.chain;
   }
 
-  async issue({
-    role,
-    id,
-    hosts,
-    publicKey,
-    days = nodeCertificateDays,
-  }: CertificateTerms): Promise<IssuedCertificate> {
+  async issue({ role, id, hosts, publicKey, days = nodeCertificateDays }: IssueOptions): Promise<IssuedCertificate> {
     const { own, clusterId, clock, random } = this.#options;
     const name: CertificateName = { clusterId, role, id: id ?? Buffer.from(random.bytes(idBytes)).toString("hex") };
     // This module takes 200 ms to load, so it is loaded only in clusters with TLS.

@@ -32,11 +32,11 @@ export class SuperNodeTls implements TlsSource {
   }
 
   get authority(): string {
-    return this.#opened().authority;
+    return this.#requireKeeper().authority;
   }
 
   get own(): OwnCertificate {
-    return this.#opened().own;
+    return this.#requireKeeper().own;
   }
 
   onChange(listener: () => void): () => void {
@@ -55,9 +55,9 @@ export class SuperNodeTls implements TlsSource {
 
   /** Opens the existing authority, whichever cluster it belongs to. @returns false if there is none */
   async openKnown(): Promise<boolean> {
-    const known = await this.#options.files.read();
-    if (known?.clusterId === undefined) return false;
-    await this.open(known.clusterId);
+    const stored = await this.#options.files.read();
+    if (stored?.clusterId === undefined) return false;
+    await this.open(stored.clusterId);
     return true;
   }
 
@@ -86,21 +86,21 @@ export class SuperNodeTls implements TlsSource {
 
   async #authorityFor(clusterId: string): Promise<OwnCertificate> {
     const { files, clock } = this.#options;
-    const known = await files.read();
-    if (known?.clusterId !== undefined && known.clusterId !== clusterId) {
+    const stored = await files.read();
+    if (stored?.clusterId !== undefined && stored.clusterId !== clusterId) {
       const message =
-        `the authority in ${files.directory} belongs to cluster ${known.clusterId}, but this is cluster ${clusterId}; ` +
+        `the authority in ${files.directory} belongs to cluster ${stored.clusterId}, but this is cluster ${clusterId}; ` +
         "start the SuperNode with the data directory that belongs to it";
       throw new QuorumError({ code: "invalid_argument", message });
     }
-    if (known?.clusterId !== undefined) return known.own;
+    if (stored?.clusterId !== undefined) return stored.own;
     const { createAuthority } = await import("./adapters/certificates.js");
-    const own = known?.own ?? (await createAuthority({ clusterId, wallMs: clock.wallMs() }));
+    const own = stored?.own ?? (await createAuthority({ clusterId, wallMs: clock.wallMs() }));
     await files.write({ own, clusterId });
     return own;
   }
 
-  #opened(): CertificateKeeper {
+  #requireKeeper(): CertificateKeeper {
     if (this.#keeper) return this.#keeper;
     throw new QuorumError({ code: "internal", message: "the SuperNode has no certificate yet" });
   }

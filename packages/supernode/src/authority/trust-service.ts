@@ -77,7 +77,7 @@ class TrustService {
     const authority = this.#authority();
     const isNew = request.joinToken !== "";
     const name = isNew ? this.#nameByToken(request, call) : nameOf(call.principal);
-    const terms = { hosts: checkHosts(request.hosts), publicKey: checkPublicKey(request.publicKey) };
+    const subject = { hosts: checkHosts(request.hosts), publicKey: checkPublicKey(request.publicKey) };
     if (name.role === "gateway") {
       const { gateways, clock } = this.#options;
       const wallMs = clock.wallMs();
@@ -86,9 +86,9 @@ class TrustService {
       const place = request.place ? `${request.place.slice(0, placeCharsMax)} from ${from}` : "";
       const record = { place, certificateExpiresAtMs: wallMs + nodeCertificateDays * dayMs };
       if (isNew) await gateways.add(name.id, record, { by: `a gateway at ${from} with a join token`, wallMs });
-      else await gateways.renewed(name.id, record);
+      else await gateways.recordRenewal(name.id, record);
     }
-    return authority.issue({ ...name, ...terms });
+    return authority.issue({ ...name, ...subject });
   }
 
   #nameByToken({ joinToken, kind, publicKey }: IssueCertificateRequest, { proved }: CallContext): NodeName {
@@ -103,8 +103,8 @@ class TrustService {
     if (validMs > tokenMsMax) throw invalidArgument("a join token can be valid for at most 7 days");
     const token = this.#authority().joinToken(validMs === 0 ? hourMs : validMs, superNode ? "supernode" : "node");
     const by = describePrincipal(call.principal);
-    const admits = superNode ? "SuperNodes" : "DataNodes and gateways";
-    this.#options.notice("token.created", `a join token for ${admits} was created by ${by}`, {
+    const nodeKinds = superNode ? "SuperNodes" : "DataNodes and gateways";
+    this.#options.notice("token.created", `a join token for ${nodeKinds} was created by ${by}`, {
       fields: { by, expires_at_ms: token.expiresAtMs },
     });
     return token;
@@ -128,7 +128,7 @@ class TrustService {
     const { name, validMs } = request;
     const authority = this.#authority();
     if (!keys.has(name)) {
-      const message = `there is no access key ${JSON.stringify(name.slice(0, 80))}; a certificate does what the key of its name may`;
+      const message = `there is no access key ${JSON.stringify(name.slice(0, 80))}; a certificate gets its rights from the key of the same name`;
       throw new QuorumError({ code: "not_found", message });
     }
     const publicKey = checkPublicKey(request.publicKey);
@@ -178,5 +178,5 @@ function checkPublicKey(der: Uint8Array): Uint8Array {
   } catch {
     // Reported below.
   }
-  throw invalidArgument("the public key must be one on the curve P-256");
+  throw invalidArgument("the public key must use the curve P-256");
 }

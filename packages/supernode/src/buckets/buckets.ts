@@ -37,12 +37,12 @@ import {
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireLayout } from "../cluster/forming.js";
 import { shardsFormat } from "../cluster/identity.js";
-import { earlierNodes } from "../cluster/member.js";
+import { outdatedNodeIds } from "../cluster/member.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import type { Notice } from "../events/event-log.js";
 import { auditModeText, checkAuditMode } from "./audit-mode.js";
 import { withSettings } from "./published-settings.js";
-import { firstStore, planStore, previewStore, storeText } from "./store.js";
+import { defaultStore, planStore, previewStore, storeText } from "./store.js";
 import { prepareUpgradeCheck, type UpgradeGateOptions } from "./upgrade-gate.js";
 
 /** The number of buckets is limited because every watcher and every DataNode receives all buckets. */
@@ -95,7 +95,7 @@ export class Buckets {
       const { state, initialNodes, notice, log } = this.#options;
       const bucket = requireChangeable(state, name);
       const { store, shardTables } = planStore(state, requireLayout(state, initialNodes), { name, change });
-      const before = bucket.store ?? firstStore;
+      const before = bucket.store ?? defaultStore;
       if (isDeepStrictEqual(BucketStore.fromPartial(before), BucketStore.fromPartial(store))) return bucket;
       requireShards();
       await state.apply({ buckets: [{ ...bucket, store }], shardTables });
@@ -114,8 +114,8 @@ export class Buckets {
     if (!isDeepStrictEqual(change, noStoreChange)) (await this.#prepareShardsCheck())();
     const layout = requireLayout(state, initialNodes);
     const bucket = state.bucket(name);
-    const first = bucket ? firstQuorumsOf(bucket, state.replicas) : quorumsOf(request, state.replicas);
-    return previewStore(state, layout, { name, change, quorums: quorumsFor(first, layout.replicas) });
+    const firstQuorums = bucket ? firstQuorumsOf(bucket, state.replicas) : quorumsOf(request, state.replicas);
+    return previewStore(state, layout, { name, change, quorums: quorumsFor(firstQuorums, layout.replicas) });
   }
 
   /**
@@ -141,16 +141,16 @@ export class Buckets {
   }
 
   /**
-   * @param wantedMs how long changes are kept; 0 turns the feed off; undefined turns it on unless it has been set
+   * @param requestedKeepMs how long changes are kept; 0 turns the feed off; undefined turns it on unless it has been set
    *   before
    * @param by the caller, for the event
    * @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed`
    */
-  setFeed(name: string, wantedMs: number | undefined, by: string): Promise<Bucket> {
+  setFeed(name: string, requestedKeepMs: number | undefined, by: string): Promise<Bucket> {
     return this.#options.changes.run(async () => {
       const { state, notice, log } = this.#options;
       const bucket = requireChangeable(state, name);
-      const keepMs = checkFeedKeepMs(wantedMs ?? bucket.feed?.keepMs ?? feedKeepMsDefault);
+      const keepMs = checkFeedKeepMs(requestedKeepMs ?? bucket.feed?.keepMs ?? feedKeepMsDefault);
       if (keepMs === bucket.feed?.keepMs) return bucket;
       if (keepMs > 0) requireSupport(state, "change log");
       if (keepMs === 0 && state.settingsOf(bucket.id)?.notificationCursors.size) {
@@ -178,7 +178,7 @@ export class Buckets {
     checkBucketName(name);
     if (requests.isDone(requestId)) return state.requireBucket(name);
     const quorum = quorumsOf(request, state.replicas);
-    const checked = checkDurability(durability);
+    const checkedDurability = checkDurability(durability);
     const auditMode = checkAuditMode(audit);
     const layout = requireLayout(state, initialNodes);
     if (auditMode !== AuditMode.AUDIT_MODE_OFF) requireSupport(state, "audit log");
@@ -192,21 +192,21 @@ export class Buckets {
         message: `a cluster can have at most ${bucketsMax} buckets`,
       });
     }
-    const planned = request.store && planStore(state, layout, { name, change: request.store });
+    const storePlan = request.store && planStore(state, layout, { name, change: request.store });
     const bucket: Bucket = {
       id: state.nextBucketId,
       name,
       readQuorum: quorum.read,
       writeQuorum: quorum.write,
-      durability: checked,
+      durability: checkedDurability,
       createdAtMs: clock.wallMs(),
       deleting: false,
       audit: auditMode,
-      ...(planned && { store: planned.store }),
+      ...(storePlan && { store: storePlan.store }),
     };
-    const settings = request.settings === undefined ? undefined : firstSettings(request.settings, name);
+    const settings = request.settings === undefined ? undefined : initialSettings(request.settings, name);
     const change = settings ? withSettings(bucket, settings, clock.wallMs()) : { buckets: [bucket] };
-    await requests.apply({ ...change, ...(planned && { shardTables: planned.shardTables }) }, requestId);
+    await requests.apply({ ...change, ...(storePlan && { shardTables: storePlan.shardTables }) }, requestId);
     log.info("bucket.created", { bucket: name, bucketId: bucket.id, read: quorum.read, write: quorum.write });
     if (isInternalBucket(name)) return bucket;
     notice("bucket.created", `bucket ${name} was created by ${by}, with R=${quorum.read} and W=${quorum.write}`, {
@@ -241,7 +241,7 @@ export function parseSettings(text: string, bucket: string): BucketSettingsChang
 }
 
 /** As in S3, Object Lock turns versioning on. */
-function firstSettings(text: string, bucket: string): BucketSettings {
+function initialSettings(text: string, bucket: string): BucketSettings {
   const change = parseSettings(text, bucket);
   // Creating a bucket needs only the `admin` right, so refuse the settings that need further rights.
   if (rightsToChange(change).length > 1)
@@ -268,18 +268,18 @@ export function requireChangeable(state: ClusterState, name: string): Bucket {
  * @throws QuorumError `precondition_failed`
  */
 function requireSupport(state: ClusterState, feature: "audit log" | "change log"): void {
-  const earlier = earlierNodes(state.members);
-  if (earlier.length === 0) return;
-  const message = `DataNodes ${earlier.join(", ")} run an earlier release, which keeps no ${feature}; upgrade them first`;
+  const outdatedNodes = outdatedNodeIds(state.members);
+  if (outdatedNodes.length === 0) return;
+  const message = `DataNodes ${outdatedNodes.join(", ")} run an earlier release, which keeps no ${feature}; upgrade them first`;
   throw new QuorumError({ code: "precondition_failed", message });
 }
 
 /** Requires that all DataNodes accept dots in bucket names. @throws QuorumError `invalid_argument` */
 function requireDottedNameSupport(state: ClusterState, name: string): void {
-  const earlier = earlierNodes(state.members);
-  if (earlier.length === 0) return;
+  const outdatedNodes = outdatedNodeIds(state.members);
+  if (outdatedNodes.length === 0) return;
   throw invalidArgument(
-    `bucket ${name} cannot be created yet: DataNodes ${earlier.join(", ")} run an earlier release, which does not accept dots in names; upgrade them first`,
+    `bucket ${name} cannot be created yet: DataNodes ${outdatedNodes.join(", ")} run an earlier release, which does not accept dots in names; upgrade them first`,
   );
 }
 

@@ -49,21 +49,21 @@ export class Deletion {
    */
   async delete({ name, requestId }: DeleteBucketRequest, by: string): Promise<void> {
     const { requests, notice, log, clock } = this.#options;
-    const bucket = await this.#mark(name, requestId);
+    const bucket = await this.#markDeleting(name, requestId);
     if (!bucket) return;
     const deadline = new AbortController();
     const cancel = clock.after(this.#options.timeoutMs, () => deadline.abort());
     const abort = (): void => deadline.abort();
     this.#stop.signal.addEventListener("abort", abort, { once: true });
     try {
-      await this.#awaitFollowers(this.#options.state.revision, deadline.signal);
+      await this.#awaitDataNodes(this.#options.state.revision, deadline.signal);
       await this.#requireEmpty(bucket, deadline.signal);
       await this.#options.changes.run(() => requests.apply({ removedBuckets: [bucket] }, requestId));
       log.info("bucket.deleted", { bucket: name, bucketId: bucket.id });
       notice("bucket.deleted", `bucket ${name} was deleted by ${by}`, { fields: { bucket: name, by } });
     } catch (thrown) {
       log.info("bucket.kept", { bucket: name, bucketId: bucket.id, reason: QuorumError.from(thrown).message });
-      await this.#undo(bucket);
+      await this.#restoreBucket(bucket);
       throw thrown;
     } finally {
       this.#inProgress.delete(name);
@@ -78,7 +78,7 @@ export class Deletion {
   }
 
   /** @returns undefined if this request has already deleted the bucket */
-  #mark(name: string, requestId: Uint8Array | undefined): Promise<Bucket | undefined> {
+  #markDeleting(name: string, requestId: Uint8Array | undefined): Promise<Bucket | undefined> {
     const { state, changes, requests } = this.#options;
     return changes.run(async () => {
       if (requests.isDone(requestId)) return undefined;
@@ -89,9 +89,9 @@ export class Deletion {
       if (this.#inProgress.has(name)) {
         throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} is already being deleted` });
       }
-      const absent = this.#present().filter(({ id }) => state.healthOf(id) !== "up");
-      if (absent.length > 0) {
-        const nodes = absent.map(({ id }) => ({ node: id, reason: state.healthOf(id) }));
+      const membersNotUp = this.#membersNotLost().filter(({ id }) => state.healthOf(id) !== "up");
+      if (membersNotUp.length > 0) {
+        const nodes = membersNotUp.map(({ id }) => ({ node: id, reason: state.healthOf(id) }));
         throw nodesUnavailable(`bucket ${name} can only be deleted while all DataNodes are up`, nodes);
       }
       const marked = { ...bucket, deleting: true };
@@ -106,10 +106,10 @@ export class Deletion {
     });
   }
 
-  async #awaitFollowers(revision: number, signal: AbortSignal): Promise<void> {
+  async #awaitDataNodes(revision: number, signal: AbortSignal): Promise<void> {
     const { state } = this.#options;
     for (;;) {
-      const behind = this.#present().filter(({ id }) => state.followedBy(id) < revision);
+      const behind = this.#membersNotLost().filter(({ id }) => state.confirmedRevisionOf(id) < revision);
       if (behind.length === 0) return;
       if (signal.aborted) {
         const nodes = behind.map(({ id }) => ({ node: id, reason: "has not confirmed the deletion" }));
@@ -121,7 +121,7 @@ export class Deletion {
 
   async #requireEmpty(bucket: Bucket, signal: AbortSignal): Promise<void> {
     const { state, queries } = this.#options;
-    const before = state.layout?.number;
+    const layoutAtStart = state.layout?.number;
     const { unreachable, example } = await queries.firstFile(bucket, signal);
     if (example !== undefined) {
       const advice = bucket.versioning
@@ -137,15 +137,15 @@ export class Deletion {
       throw nodesUnavailable(`cannot tell whether bucket ${bucket.name} is empty`, nodes);
     }
     // During a layout change, a file may have moved from a node that was not scanned yet to one that already was.
-    if (state.layout?.number !== before) await this.#requireEmpty(bucket, signal);
+    if (state.layout?.number !== layoutAtStart) await this.#requireEmpty(bucket, signal);
   }
 
   /** The members that can still write: all except those declared lost. */
-  #present(): readonly Member[] {
+  #membersNotLost(): readonly Member[] {
     return this.#options.state.members.filter(({ role }) => role !== "lost");
   }
 
-  async #undo(bucket: Bucket): Promise<void> {
+  async #restoreBucket(bucket: Bucket): Promise<void> {
     const { state, changes } = this.#options;
     await changes.run(() => state.apply({ buckets: [{ ...bucket, deleting: false }] }));
   }

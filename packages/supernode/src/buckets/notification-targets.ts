@@ -82,11 +82,11 @@ export class NotificationTargets {
     const names = this.#names;
     if (names.includes(name) === exists) return;
     if (exists && names.length >= targetsMax) throw invalidArgument(`there can be at most ${targetsMax} targets`);
-    const user = state.buckets.find((bucket) =>
+    const bucketUsingTarget = state.buckets.find((bucket) =>
       settingsOf(bucket).notifications?.some(({ target }) => target === name),
     );
-    if (user && !exists) {
-      const message = `bucket ${user.name} has a rule for target ${name}; remove that first`;
+    if (bucketUsingTarget && !exists) {
+      const message = `bucket ${bucketUsingTarget.name} has a rule for target ${name}; remove that first`;
       throw new QuorumError({ code: "precondition_failed", message });
     }
     const key = Buffer.from(name);

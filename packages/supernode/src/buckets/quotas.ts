@@ -31,24 +31,24 @@ export async function watchQuotas(options: QuotasOptions): Promise<void> {
 }
 
 /** Never throws: after a failure, the bucket stays as it is until the next measurement. */
-export async function applyQuota(measured: Bucket, options: QuotasOptions): Promise<void> {
+export async function applyQuota(measuredBucket: Bucket, options: QuotasOptions): Promise<void> {
   const { state, changes, queries, stopping, notice, log } = options;
-  const { name } = measured;
+  const { name } = measuredBucket;
   try {
-    const { bytes, olderBytes = 0, unreachable } = await queries.totals(measured, stopping);
+    const { bytes, olderBytes = 0, unreachable } = await queries.totals(measuredBucket, stopping);
     const usedBytes = bytes + olderBytes;
     await changes.run(async () => {
       const bucket = state.bucket(name);
-      if (bucket?.id !== measured.id || bucket.deleting || bucket.quotaBytes === undefined) return;
+      if (bucket?.id !== measuredBucket.id || bucket.deleting || bucket.quotaBytes === undefined) return;
       const { quotaBytes, full: wasFull = false } = bucket;
       const full = usedBytes >= quotaBytes;
       // With N nodes unreachable, some files may not have been counted.
       if (full === wasFull || (wasFull && unreachable.length >= state.replicas)) return;
       await state.apply({ buckets: [{ ...bucket, full }] });
       const kind = full ? "bucket.full" : "bucket.has-room";
-      const holds = `bucket ${name} holds ${formatBytes(usedBytes)} of its quota of ${formatBytes(quotaBytes)}`;
+      const usageText = `bucket ${name} holds ${formatBytes(usedBytes)} of its quota of ${formatBytes(quotaBytes)}`;
       log.info(kind, { bucket: name, usedBytes, quotaBytes });
-      notice(kind, `${holds}, and accepts ${full ? "no new content" : "new content again"}`, {
+      notice(kind, `${usageText}, and accepts ${full ? "no new content" : "new content again"}`, {
         fields: { bucket: name, used_bytes: usedBytes, quota_bytes: quotaBytes },
       });
     });

@@ -14,7 +14,7 @@ const textLengthMax = 2048;
 
 export function replicationRoutes(options: { readonly state: ClusterState; readonly clock: Clock }): readonly Route[] {
   const { state, clock } = options;
-  const known = new Map<string, { readonly bucketId: number; readonly report: ReplicationReport }>();
+  const latestReports = new Map<string, { readonly bucketId: number; readonly report: ReplicationReport }>();
   return [
     unaryRoute(AdminServiceService.reportReplication, async ({ name, report }, call) => {
       checkCallersCluster(call, state.clusterId);
@@ -24,16 +24,16 @@ export function replicationRoutes(options: { readonly state: ClusterState; reado
       const bucketId = state.requireBucket(name).id;
       // The caller is part of the key, so that nobody can overwrite the report of another access key.
       const key = JSON.stringify([bucketId, report.prefix, report.target, describePrincipal(call.principal)]);
-      known.delete(key);
-      known.set(key, { bucketId, report: { ...report, reportedAtMs: clock.wallMs() } });
-      for (const oldest of [...known.keys()].slice(0, -replicationsMax)) known.delete(oldest);
+      latestReports.delete(key);
+      latestReports.set(key, { bucketId, report: { ...report, reportedAtMs: clock.wallMs() } });
+      for (const oldest of [...latestReports.keys()].slice(0, -replicationsMax)) latestReports.delete(oldest);
       return {};
     }),
     unaryRoute(AdminServiceService.listReplications, async ({ name }, call) => {
       checkCallersCluster(call, state.clusterId);
       requireMayReadSettings(call.principal, name);
       const { id } = state.requireBucket(name);
-      const reports = [...known.values()].flatMap(({ bucketId, report }) => (bucketId === id ? report : []));
+      const reports = [...latestReports.values()].flatMap(({ bucketId, report }) => (bucketId === id ? report : []));
       return { reports: reports.filter(({ reportedAtMs }) => clock.wallMs() - reportedAtMs < dayMs) };
     }),
   ];

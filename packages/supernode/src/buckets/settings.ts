@@ -51,7 +51,7 @@ export function settingsRoutes(options: SettingsOptions): readonly Route[] {
     }),
     unaryRoute(AdminServiceService.setBucketSettings, async (request, call) => {
       checkCallersCluster(call, state.clusterId);
-      return { settings: await set(request, call.principal, options) };
+      return { settings: await setSettings(request, call.principal, options) };
     }),
   ];
 }
@@ -92,7 +92,7 @@ function documentsOf({ id, name, settingsRevision = 0 }: Bucket, { state, log }:
   return { ...empty, documents: JSON.stringify({ publicAccessBlock: publicAccessBlock(true) }) };
 }
 
-async function set(
+async function setSettings(
   { name, documents, ifRevision, feedCursor, actsFor, requestId }: SetBucketSettingsRequest,
   principal: Principal | undefined,
   options: SettingsOptions,
@@ -120,7 +120,7 @@ async function set(
     const notificationCursors = targets.cursorsFor(after.notifications ?? [], cursors);
     const next = withSettings(bucket, after, clock.wallMs());
     await requests.apply({ ...next, settings: { ...next.settings, notificationCursors } }, requestId);
-    report({ bucket: name, change, by: describeCaller(principal, actsFor) }, options);
+    recordChange({ bucket: name, change, by: describeCaller(principal, actsFor) }, options);
     return settingsOf(state.requireBucket(name), options);
   });
   if (change.quotaBytes) await applyQuota(state.requireBucket(name), options);
@@ -134,21 +134,21 @@ async function set(
  */
 async function awaitDataNodes(bucket: string, { state, clock, timeoutMs }: SettingsOptions): Promise<void> {
   const { revision } = state;
-  const behind = () =>
+  const laggingMembers = () =>
     state.members.filter(
-      ({ id, role }) => role !== "lost" && state.healthOf(id) !== "down" && state.followedBy(id) < revision,
+      ({ id, role }) => role !== "lost" && state.healthOf(id) !== "down" && state.confirmedRevisionOf(id) < revision,
     );
   const deadline = new AbortController();
   const cancel = clock.after(timeoutMs, () => deadline.abort());
-  while (behind().length > 0 && !deadline.signal.aborted) await state.heartbeatReceived.next(deadline.signal);
+  while (laggingMembers().length > 0 && !deadline.signal.aborted) await state.heartbeatReceived.next(deadline.signal);
   cancel();
-  const nodes = behind().map(({ id }) => id);
+  const nodes = laggingMembers().map(({ id }) => id);
   if (nodes.length === 0) return;
   const message = `the settings of bucket ${bucket} are stored, but DataNodes ${nodes.join(", ")} have not confirmed them; set them again to wait longer`;
   throw new QuorumError({ code: "unknown_outcome", message });
 }
 
-function report(
+function recordChange(
   { bucket, change, by }: { readonly bucket: string; readonly change: BucketSettingsChange; readonly by: string },
   { notice, log }: SettingsOptions,
 ): void {

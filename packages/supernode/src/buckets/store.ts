@@ -21,10 +21,10 @@ import {
 import type { BucketStore, BucketStoreChange, PlanBucketStoreResponse, SchemeUse, ShardTables } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { protectionOf } from "../layout/protection.js";
-import { currentTerms, planTable, type TableTerms, targetsOf, withTables } from "../layout/shard-tables.js";
+import { currentTableOptions, planTable, type TableOptions, targetsOf, withTables } from "../layout/shard-tables.js";
 
 /** The default. It waits an hour before coding, since many files are replaced or deleted by then. */
-export const firstStore: BucketStore = { afterMs: 3_600_000, classes: [] };
+export const defaultStore: BucketStore = { afterMs: 3_600_000, classes: [] };
 
 const afterMsMax = 365 * 86_400_000;
 /** About as many as S3 has. Bounded because DataNodes check each chunk against every class of its bucket. */
@@ -55,18 +55,20 @@ export interface PlannedStore {
 export function planStore(state: ClusterState, layout: Layout, { name, change }: StoreRequest): PlannedStore {
   if (isInternalBucket(name)) throw invalidArgument(`bucket ${name} is internal, and always keeps N copies`);
   const before = state.bucket(name)?.store;
-  const store = changedStore(before ?? firstStore, change);
+  const store = changedStore(before ?? defaultStore, change);
   const others = state.buckets.filter((bucket) => bucket.name !== name).map((bucket) => bucket.store);
   if (schemesOf([...others, store]).length > schemesInUseMax) {
     throw refused(`a cluster can use at most ${schemesInUseMax} schemes at a time`);
   }
-  const terms = currentTerms(state, layout);
-  const added = schemesOf([store]).filter((scheme) => !schemesOf([before]).some((had) => sameScheme(had, scheme)));
-  for (const scheme of added) requireFit(scheme, terms);
+  const tableOptions = currentTableOptions(state, layout);
+  const addedSchemes = schemesOf([store]).filter(
+    (scheme) => !schemesOf([before]).some((oldScheme) => sameScheme(oldScheme, scheme)),
+  );
+  for (const scheme of addedSchemes) requireFit(scheme, tableOptions);
   const inUse = tablesInUse(state);
-  const tables = added
+  const tables = addedSchemes
     .filter((scheme) => !tableOf(inUse, scheme))
-    .map((scheme) => planTable(scheme, tableOf(state.shardTables?.tables ?? [], scheme), terms));
+    .map((scheme) => planTable(scheme, tableOf(state.shardTables?.tables ?? [], scheme), tableOptions));
   return { store, shardTables: withTables(state.shardTables, tables) };
 }
 
@@ -78,16 +80,18 @@ export function previewStore(
 ): PlanBucketStoreResponse {
   const { store, shardTables } = planStore(state, layout, request);
   const placement = { members: state.members, targets: targetsOf(state, layout) };
-  const under = (scheme: Scheme | undefined) =>
+  const protectionUnder = (scheme: Scheme | undefined) =>
     protectionOf(placement, request.quorums, scheme && tableOf(shardTables.tables, scheme));
-  const down = currentTerms(state, layout).nodes.filter(({ id }) => state.healthOf(id) === "down");
-  const waits = schemesOf([store]).length > 0 ? down : [];
+  const down = currentTableOptions(state, layout).nodes.filter(({ id }) => state.healthOf(id) === "down");
+  const blockingNodes = schemesOf([store]).length > 0 ? down : [];
   return {
     store,
-    before: under(state.bucket(request.name)?.store?.scheme),
-    after: under(store.scheme),
-    classes: new Map(store.classes.map(({ name, scheme }) => [name, under(scheme)])),
-    warnings: waits.map(({ id }) => `DataNode ${id} is down: chunks that need it are not converted until it is back`),
+    before: protectionUnder(state.bucket(request.name)?.store?.scheme),
+    after: protectionUnder(store.scheme),
+    classes: new Map(store.classes.map(({ name, scheme }) => [name, protectionUnder(scheme)])),
+    warnings: blockingNodes.map(
+      ({ id }) => `DataNode ${id} is down: chunks that need it are not converted until it is back`,
+    ),
   };
 }
 
@@ -97,7 +101,7 @@ export function schemeUses(state: ClusterState, layout: Layout): readonly Scheme
   const uses = new Map<string, SchemeUse>();
   for (const bucket of state.buckets.filter(({ name }) => !isInternalBucket(name))) {
     const quorums = quorumsFor(firstQuorumsOf(bucket, state.replicas), layout.replicas);
-    const store = bucket.store ?? firstStore;
+    const store = bucket.store ?? defaultStore;
     for (const { scheme } of [store, ...store.classes]) {
       const key = `${schemeText(scheme)} ${Math.max(quorums.read, quorums.write)}`;
       const table = scheme && tableOf(state.shardTables?.tables ?? [], scheme);
@@ -139,7 +143,7 @@ function changedStore(before: BucketStore, change: BucketStoreChange): BucketSto
   };
 }
 
-function requireFit(scheme: Scheme, { nodes, replicas }: TableTerms): void {
+function requireFit(scheme: Scheme, { nodes, replicas }: TableOptions): void {
   const fits = (one: Scheme): boolean => {
     if (widthOf(one) > nodes.length) return false;
     const { crowded, sharesNodes } = shardSpread(nodes, one, replicas);

@@ -22,7 +22,7 @@ export interface UpgradeGateOptions {
 /**
  * Asks the other SuperNodes for their release, which may take seconds, and returns the check. Run the check while
  * holding the `changes` lock, so that no DataNode joins in between. It throws `precondition_failed`, listing every
- * process that still needs an upgrade except the DataNodes in `without`.
+ * process that still needs an upgrade except the DataNodes in `exemptNodes`.
  *
  * @param format the format that the change gives the store
  */
@@ -32,24 +32,24 @@ export async function prepareUpgradeCheck(
   format = settingsFormat,
 ): Promise<(without?: readonly number[]) => void> {
   const { state, roster, gateways } = options;
-  const upgrade = (who: string) => `upgrade ${who}, which runs an earlier release`;
+  const upgradeAdvice = (processName: string) => `upgrade ${processName}, which runs an earlier release`;
   const followers = state.storeFormat >= format ? [] : roster.list().filter(({ leader }) => !leader);
   const superNodes = await Promise.all(
     followers.map(async ({ address }) => {
       const answer = await probe(address, options);
       if (!answer) return [`start or remove the SuperNode at ${address}, whose release is unknown`];
-      return (answer.storeFormat ?? 0) < format ? [upgrade(`the SuperNode at ${address}`)] : [];
+      return (answer.storeFormat ?? 0) < format ? [upgradeAdvice(`the SuperNode at ${address}`)] : [];
     }),
   );
-  return (without = []) => {
+  return (exemptNodes = []) => {
     if (state.storeFormat >= format) return;
     const dataNodes = state.members.filter(
-      ({ id, fileRules, role }) => fileRules < fileRulesFor(format) && role !== "lost" && !without.includes(id),
+      ({ id, fileRules, role }) => fileRules < fileRulesFor(format) && role !== "lost" && !exemptNodes.includes(id),
     );
     const obstacles = [
       ...superNodes.flat(),
-      ...dataNodes.map(({ id }) => upgrade(`DataNode ${id}`)),
-      ...gateways.earlier.map((peer) => upgrade(`the S3 gateway that connects from ${peer}`)),
+      ...dataNodes.map(({ id }) => upgradeAdvice(`DataNode ${id}`)),
+      ...gateways.outdatedPeers.map((peer) => upgradeAdvice(`the S3 gateway that connects from ${peer}`)),
     ];
     if (obstacles.length === 0) return;
     const message = `${refusal} yet: ${obstacles.join("; ")}`;

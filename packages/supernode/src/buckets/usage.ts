@@ -33,11 +33,11 @@ export interface BucketUsageOptions {
 const tableName = "bucket-usage";
 const hourMs = 3_600_000;
 /** These limit measuring to 5 % of the time if it is requested, and to 1 % if it is scheduled. */
-const restFactors = { requested: 20, scheduled: 100 } as const;
+const pauseFactors = { requested: 20, scheduled: 100 } as const;
 /** A request waits this long for a new measurement, and otherwise gets the earlier samples. */
 const waitMs = 2_000;
 /** One sample per hour for two days, and one per day for 90: about 3 kB for each bucket. */
-const kept = { hourlyMs: 2 * dayMs, dailyMs: 90 * dayMs } as const;
+const retention = { hourlyMs: 2 * dayMs, dailyMs: 90 * dayMs } as const;
 
 interface Measurements {
   latest?: UsageSample;
@@ -65,9 +65,9 @@ export class BucketUsage {
         checkCallersCluster(call, state.clusterId);
         if (!mayInCluster(call.principal, "observe")) requireMayReadSettings(call.principal, name);
         const bucket = state.requireBucket(name);
-        const measured = new AbortController();
-        void this.#measure(bucket, restFactors.requested).then(() => measured.abort());
-        await pause(clock, waitMs, measured.signal);
+        const measurementDone = new AbortController();
+        void this.#measure(bucket, pauseFactors.requested).then(() => measurementDone.abort());
+        await pause(clock, waitMs, measurementDone.signal);
         return { samples: this.#samplesOf(bucket) };
       }),
     ];
@@ -79,7 +79,7 @@ export class BucketUsage {
     for (;;) {
       await pause(clock, hourMs, stopping);
       for (const bucket of state.buckets) {
-        if (!stopping.aborted && !isInternalBucket(bucket.name)) await this.#measure(bucket, restFactors.scheduled);
+        if (!stopping.aborted && !isInternalBucket(bucket.name)) await this.#measure(bucket, pauseFactors.scheduled);
       }
       if (stopping.aborted) return;
       await this.#store().catch((error: unknown) => log.warn("bucket.usage-not-stored", { error }));
@@ -87,39 +87,39 @@ export class BucketUsage {
   }
 
   /** Never rejects: after a failure, the earlier samples remain. */
-  async #measure(bucket: Bucket, restFactor: number): Promise<void> {
+  async #measure(bucket: Bucket, pauseFactor: number): Promise<void> {
     const { state, queries, stopping, clock, log } = this.#options;
-    const known = this.#measurements.get(bucket.id) ?? { endedAtMs: -Infinity, elapsedMs: 0 };
-    this.#measurements.set(bucket.id, known);
+    const measurement = this.#measurements.get(bucket.id) ?? { endedAtMs: -Infinity, elapsedMs: 0 };
+    this.#measurements.set(bucket.id, measurement);
     const beganMs = clock.nowMs();
-    if (beganMs - known.endedAtMs < known.elapsedMs * restFactor) return;
-    known.running ??= queries
+    if (beganMs - measurement.endedAtMs < measurement.elapsedMs * pauseFactor) return;
+    measurement.running ??= queries
       .totals(bucket, stopping)
       .then(({ files, bytes, olderVersions = 0, olderBytes = 0, unreachable }) => {
         // With N nodes unreachable, some files may not have been counted.
         if (unreachable.length >= state.replicas) return;
-        known.latest = { atMs: clock.wallMs(), files, bytes, olderVersions, olderBytes };
+        measurement.latest = { atMs: clock.wallMs(), files, bytes, olderVersions, olderBytes };
       })
       .catch((thrown: unknown) => {
         if (stopping.aborted) return;
         log.warn("bucket.not-measured", { bucket: bucket.name, reason: QuorumError.from(thrown).message });
       })
       .finally(() => {
-        known.endedAtMs = clock.nowMs();
-        known.elapsedMs = known.endedAtMs - beganMs;
-        known.running = undefined;
+        measurement.endedAtMs = clock.nowMs();
+        measurement.elapsedMs = measurement.endedAtMs - beganMs;
+        measurement.running = undefined;
       });
-    await known.running;
+    await measurement.running;
   }
 
   #samplesOf({ id }: Bucket): UsageSample[] {
     const latest = this.#measurements.get(id)?.latest;
-    const stored = this.#stored(id);
+    const stored = this.#storedSamples(id);
     return latest ? [...stored.filter(({ atMs }) => atMs < latest.atMs), latest] : stored;
   }
 
   /** A damaged row counts as empty: the next sample replaces it. */
-  #stored(id: number): UsageSample[] {
+  #storedSamples(id: number): UsageSample[] {
     try {
       const row = this.#table.get(Buffer.from(String(id)));
       return row ? GetBucketUsageResponse.decode(row).samples : [];
@@ -134,8 +134,8 @@ export class BucketUsage {
     const ids = new Set(state.buckets.map(({ id }) => id));
     for (const id of this.#measurements.keys()) if (!ids.has(id)) this.#measurements.delete(id);
     const keys = Array.from(disk.table(tableName).range({ start: new Uint8Array(1) }), ({ key }) => Buffer.from(key));
-    const gone = keys.filter((key) => !ids.has(Number(key.toString())));
-    if (gone.length > 0) await disk.commit(gone.map((key) => this.#table.write(key, undefined)));
+    const staleKeys = keys.filter((key) => !ids.has(Number(key.toString())));
+    if (staleKeys.length > 0) await disk.commit(staleKeys.map((key) => this.#table.write(key, undefined)));
     // One commit per bucket, to keep each entry of the SuperNodes' log small.
     for (const bucket of state.buckets.filter(({ id }) => this.#measurements.has(id))) {
       const row = GetBucketUsageResponse.encode({ samples: thinned(this.#samplesOf(bucket), clock.wallMs()) }).finish();
@@ -149,6 +149,6 @@ function thinned(samples: readonly UsageSample[], nowMs: number): UsageSample[] 
   const dayOf = (atMs: number): number => Math.floor(atMs / dayMs);
   return samples.filter(({ atMs }, index) => {
     const isLastOfDay = dayOf(samples[index + 1]?.atMs ?? Infinity) > dayOf(atMs);
-    return nowMs - atMs <= (isLastOfDay ? kept.dailyMs : kept.hourlyMs);
+    return nowMs - atMs <= (isLastOfDay ? retention.dailyMs : retention.hourlyMs);
   });
 }

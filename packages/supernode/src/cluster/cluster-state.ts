@@ -79,7 +79,7 @@ export class ClusterState {
   /** The revision that published each layout. Covers only layouts published by this leader that are still in use. */
   readonly #layoutRevisions = new Map<number, number>();
   /** Members whose commit count has grown since it was last stored. */
-  readonly #unrecorded = new Set<NodeId>();
+  readonly #membersWithNewCommits = new Set<NodeId>();
   readonly #firstRevision: number;
   #targets: Targets | undefined;
   #shardTables: ShardTables | undefined;
@@ -213,18 +213,18 @@ export class ClusterState {
   }
 
   /** The revision that the node has confirmed; 0 if none yet. */
-  followedBy(id: NodeId): number {
+  confirmedRevisionOf(id: NodeId): number {
     return this.#observations.get(id)?.revision ?? 0;
   }
 
   /** Whether the node follows this layout, or a later one. */
   hasLearned(id: NodeId, layout: number): boolean {
-    return this.followedBy(id) >= (this.#layoutRevisions.get(layout) ?? this.#firstRevision);
+    return this.confirmedRevisionOf(id) >= (this.#layoutRevisions.get(layout) ?? this.#firstRevision);
   }
 
   /** Whether the node follows the newest shard tables, and the stores that were published with them. */
   hasLearnedShards(id: NodeId): boolean {
-    return !this.#shardTables || this.followedBy(id) >= this.#shardsRevision;
+    return !this.#shardTables || this.confirmedRevisionOf(id) >= this.#shardsRevision;
   }
 
   /** Whether the node reports that it has taken over a partition that it joined in this layout. */
@@ -232,17 +232,17 @@ export class ClusterState {
     return this.#observations.get(id)?.synced.get(partition) === layout;
   }
 
-  /** Stores a change, then publishes it. @param along further writes of the same commit */
-  async apply(wanted: ControlChange, along?: readonly TableWrite[]): Promise<void> {
-    const replicas = wanted.layout ? smallestGroupOf(wanted.layout) : this.#replicas;
-    const change = this.#withQuorums(wanted, replicas);
-    await this.#store.commit(change, along);
+  /** Stores a change, then publishes it. @param extraWrites further writes of the same commit */
+  async apply(requestedChange: ControlChange, extraWrites?: readonly TableWrite[]): Promise<void> {
+    const replicas = requestedChange.layout ? smallestGroupOf(requestedChange.layout) : this.#replicas;
+    const change = this.#withQuorums(requestedChange, replicas);
+    await this.#store.commit(change, extraWrites);
     this.#replicas = replicas;
     for (const member of change.members ?? []) this.#members.set(member.id, member);
     for (const former of change.retired ?? []) {
       this.#members.delete(former.id);
       this.#observations.delete(former.id);
-      this.#unrecorded.delete(former.id);
+      this.#membersWithNewCommits.delete(former.id);
       this.#formers.set(former.id, former);
     }
     if (change.targets) this.#targets = change.targets;
@@ -276,8 +276,8 @@ export class ClusterState {
 
   /** Stores the commit counts that heartbeats have reported. Publishes nothing. */
   async recordCommits(): Promise<void> {
-    const members = [...this.#unrecorded].flatMap((id) => this.#members.get(id) ?? []);
-    this.#unrecorded.clear();
+    const members = [...this.#membersWithNewCommits].flatMap((id) => this.#members.get(id) ?? []);
+    this.#membersWithNewCommits.clear();
     if (members.length > 0) await this.#store.record(members);
   }
 
@@ -309,7 +309,7 @@ export class ClusterState {
     const member = this.#members.get(id);
     if (!member || commits <= member.commits) return;
     this.#members.set(id, { ...member, commits });
-    this.#unrecorded.add(id);
+    this.#membersWithNewCommits.add(id);
   }
 
   loadOf(id: NodeId): Load | undefined {
@@ -365,8 +365,9 @@ export class ClusterState {
 
   #noteLayout(number: number): void {
     const moving = assignmentsOf(this.#layout).filter(isMoving);
-    const needed = new Set(moving.map(({ layout }) => layout));
-    for (const known of this.#layoutRevisions.keys()) if (!needed.has(known)) this.#layoutRevisions.delete(known);
+    const layoutsInUse = new Set(moving.map(({ layout }) => layout));
+    for (const layoutNumber of this.#layoutRevisions.keys())
+      if (!layoutsInUse.has(layoutNumber)) this.#layoutRevisions.delete(layoutNumber);
     this.#layoutRevisions.set(number, this.#revision);
   }
 

@@ -28,12 +28,12 @@ export interface ClusterCondition {
 
 const recoveryNote = "files may have been lost: read quorumfs recover report, then run quorumfs recover finish";
 
-type Roster = Pick<ClusterState, "members" | "healthOf">;
+type MemberHealth = Pick<ClusterState, "members" | "healthOf">;
 
 /**
  * The cluster is ready if every file of every bucket can be read and written with the DataNodes that are not down.
  *
- * @param mayName whether the caller may see a bucket; by default it may see all
+ * @param maySee whether the caller may see a bucket; by default it may see all
  */
 export function conditionOf(
   state: ClusterState,
@@ -45,25 +45,25 @@ export function conditionOf(
   const holders = currentAndFutureHolders(state);
   const isDown = ({ id }: Member): boolean => state.healthOf(id) === "down";
   const down = state.members.filter((member) => isDown(member) && holders.has(member.id)).map(({ id }) => id);
-  const roster = { members: state.members, healthOf: (id: NodeId) => state.healthOf(id) };
-  const missing = down.length === 0 ? "" : `${dataNodes(down)} ${down.length === 1 ? "is" : "are"} down`;
+  const memberHealth = { members: state.members, healthOf: (id: NodeId) => state.healthOf(id) };
+  const downText = down.length === 0 ? "" : `${dataNodes(down)} ${down.length === 1 ? "is" : "are"} down`;
   const { lost, total, bucket } = partitionsWithoutQuorum(state);
   const notes = [
     ...unreadableNote(state),
     ...changeNote(state),
     ...(isRecovering(state.layout) ? [recoveryNote] : []),
     ...crowdedNote(state, holders),
-    ...idleNote(roster, holders),
+    ...idleNote(memberHealth, holders),
     ...drainedNote(state, holders),
-    ...(isRepairing(state) ? [] : goneNote(roster, holders)),
+    ...(isRepairing(state) ? [] : goneNote(memberHealth, holders)),
   ]
     .map((note) => `; ${note}`)
     .join("");
-  const short = lost === 0 ? shardsShortage(state) : undefined;
-  if (short !== undefined) return { ready: false, text: `${short}: ${missing}${notes}` };
-  if (lost === 0) return { ready: true, text: `${missing === "" ? "ready" : `ready, but ${missing}`}${notes}` };
-  const which = isInternalBucket(bucket) ? "an internal bucket" : maySee(bucket) ? `bucket ${bucket}` : "a bucket";
-  return { ready: false, text: `${lost} of ${total} partitions of ${which} have no quorum: ${missing}${notes}` };
+  const shortage = lost === 0 ? shardsShortage(state) : undefined;
+  if (shortage !== undefined) return { ready: false, text: `${shortage}: ${downText}${notes}` };
+  if (lost === 0) return { ready: true, text: `${downText === "" ? "ready" : `ready, but ${downText}`}${notes}` };
+  const bucketText = isInternalBucket(bucket) ? "an internal bucket" : maySee(bucket) ? `bucket ${bucket}` : "a bucket";
+  return { ready: false, text: `${lost} of ${total} partitions of ${bucketText} have no quorum: ${downText}${notes}` };
 }
 
 /** Describes the partitions that have too few shard holders up; undefined if there are none. */
@@ -116,7 +116,7 @@ function currentAndFutureHolders({ layout, targets, change }: ClusterState): Rea
 }
 
 /** A DataNode that joins gets no files until a layout is applied. */
-function idleNote({ members, healthOf }: Roster, holders: ReadonlySet<NodeId>): readonly string[] {
+function idleNote({ members, healthOf }: MemberHealth, holders: ReadonlySet<NodeId>): readonly string[] {
   const idle = members.filter(({ id, role }) => role === "active" && !holders.has(id) && healthOf(id) !== "down");
   if (idle.length === 0) return [];
   const [hold, get] = idle.length === 1 ? ["holds", "it its share"] : ["hold", "them their shares"];
@@ -137,7 +137,7 @@ function drainedNote(state: ClusterState, holders: ReadonlySet<NodeId>): readonl
 }
 
 /** Nodes that were replaced, or stopped before they got any files. */
-function goneNote({ members, healthOf }: Roster, holders: ReadonlySet<NodeId>): readonly string[] {
+function goneNote({ members, healthOf }: MemberHealth, holders: ReadonlySet<NodeId>): readonly string[] {
   const gone = members.filter(({ id }) => !holders.has(id) && healthOf(id) === "down").map(({ id }) => id);
   if (gone.length === 0) return [];
   const [be, hold] = gone.length === 1 ? ["is", "holds"] : ["are", "hold"];
@@ -150,13 +150,15 @@ function goneNote({ members, healthOf }: Roster, holders: ReadonlySet<NodeId>): 
  * Counts the partitions without a quorum in the worst affected bucket. In a tie, it prefers one that is not internal.
  */
 function partitionsWithoutQuorum(state: ClusterState): { lost: number; total: number; bucket: string } {
-  const isThere = (id: NodeId): boolean => state.healthOf(id) !== "down";
-  const countLacking = quorumCounter(state.layout, isThere);
+  const isAvailable = (id: NodeId): boolean => state.healthOf(id) !== "down";
+  const countLacking = quorumCounter(state.layout, isAvailable);
   let worst = { lost: 0, total: assignmentsOf(state.layout).length, bucket: "" };
   for (const bucket of state.buckets) {
     const { name } = bucket;
-    const first = firstQuorumsOf(bucket, state.replicas);
-    const lost = countLacking((size) => Math.max(quorumsFor(first, size).read, quorumsFor(first, size).write));
+    const firstQuorums = firstQuorumsOf(bucket, state.replicas);
+    const lost = countLacking((size) =>
+      Math.max(quorumsFor(firstQuorums, size).read, quorumsFor(firstQuorums, size).write),
+    );
     if (lost > worst.lost || (lost === worst.lost && isInternalBucket(worst.bucket)))
       worst = { ...worst, lost, bucket: name };
   }

@@ -87,7 +87,7 @@ export class ControlStore {
    */
   static async open(options: { disk: Disk; random: Random; replicas: number }): Promise<ControlStore> {
     const { disk, random, replicas } = options;
-    const known: Identity = ControlStore.identityOn(disk) ?? {
+    const identity: Identity = ControlStore.identityOn(disk) ?? {
       format: identityFormat,
       clusterId: Buffer.from(random.bytes(16)).toString("hex"),
       replicas: replicas === 0 ? replicasDefault : replicas,
@@ -95,8 +95,8 @@ export class ControlStore {
       changes: 0,
       bucketsMade: 0,
     };
-    checkReplicas(known, replicas);
-    const store = new ControlStore(disk, { ...known, starts: known.starts + 1, changes: known.changes + 1 });
+    checkReplicas(identity, replicas);
+    const store = new ControlStore(disk, { ...identity, starts: identity.starts + 1, changes: identity.changes + 1 });
     await disk.commit([store.#identityWrite()]);
     return store;
   }
@@ -164,19 +164,19 @@ export class ControlStore {
     await this.#disk.commit(members.map((member) => this.#members.write(idKey(member.id), encodeMember(member))));
   }
 
-  /** Resolves when the change is durable. @param along further writes of the same commit */
-  async commit(change: ControlChange, along: readonly TableWrite[] = []): Promise<void> {
+  /** Resolves when the change is durable. @param extraWrites further writes of the same commit */
+  async commit(change: ControlChange, extraWrites: readonly TableWrite[] = []): Promise<void> {
     const { settings, shardTables, isReplicated } = change;
     const isResized = change.layout?.resizedAt !== undefined;
-    const least = settings || isResized ? settingsFormat : isReplicated ? replicatedFormat : 0;
-    const format = Math.max(this.#identity.format, least, shardTables ? shardsFormat : 0);
+    const requiredFormat = settings || isResized ? settingsFormat : isReplicated ? replicatedFormat : 0;
+    const format = Math.max(this.#identity.format, requiredFormat, shardTables ? shardsFormat : 0);
     this.#identity = {
       ...this.#identity,
       format,
       changes: this.#identity.changes + 2,
       ...(isResized && { isResized }),
     };
-    const writes = [...along];
+    const writes = [...extraWrites];
     for (const member of change.members ?? []) {
       writes.push(this.#members.write(idKey(member.id), encodeMember(member)));
     }
@@ -216,10 +216,10 @@ export class ControlStore {
  *   original `--replicas` can start.
  * @throws QuorumError `invalid_argument`
  */
-export function checkReplicas(known: Identity, replicas: number): void {
-  if (replicas !== 0 && replicas !== known.replicas && !known.isResized) {
+export function checkReplicas(identity: Identity, replicas: number): void {
+  if (replicas !== 0 && replicas !== identity.replicas && !identity.isResized) {
     throw invalidArgument(
-      `this cluster keeps ${known.replicas} replicas of each file; start without --replicas, and change that with: quorumfs layout apply --replicas ${replicas}`,
+      `this cluster keeps ${identity.replicas} replicas of each file; start without --replicas, and change that with: quorumfs layout apply --replicas ${replicas}`,
     );
   }
 }

@@ -9,12 +9,12 @@ export class ForeignNodes {
   /** The cluster id of each foreign node, by the node's address. */
   readonly #clusters = new Map<string, string>();
 
-  refused(address: string, clusterId: string): void {
+  noteRefused(address: string, clusterId: string): void {
     if (this.#clusters.size < nodesMax) this.#clusters.set(address, clusterId);
   }
 
   /** Records that the node at this address has now joined with another store. */
-  admitted(address: string): void {
+  noteAdmitted(address: string): void {
     this.#clusters.delete(address);
   }
 
@@ -23,9 +23,9 @@ export class ForeignNodes {
     const [clusterId] = this.#clusters.values();
     if (clusterId === undefined) return undefined;
     const addresses = [...this.#clusters].filter(([, cluster]) => cluster === clusterId).map(([address]) => address);
-    const [who, belong] = addresses.length === 1 ? ["DataNode", "belongs"] : ["DataNodes", "belong"];
+    const [noun, belong] = addresses.length === 1 ? ["DataNode", "belongs"] : ["DataNodes", "belong"];
     return (
-      `${addresses.length} other ${who} ${belong} to cluster ${clusterId.slice(0, 80)}; if this should be their SuperNode and ` +
+      `${addresses.length} other ${noun} ${belong} to cluster ${clusterId.slice(0, 80)}; if this should be their SuperNode and ` +
       `has lost its store, start it with an empty --data-dir and --reseed-from ${addresses.join(",")}`
     );
   }

@@ -18,7 +18,7 @@ const zonePattern = /^[A-Za-z0-9._-]{1,64}$/;
 const diskPattern = /^\P{Cc}{1,4096}$/u;
 const versionPattern = /^[\w.+-]{0,64}$/;
 
-/** The inputs of the decision. */
+/** The cluster state that decides whether a node may join. */
 export interface JoinView {
   readonly clusterId: string;
   /** The number of the newest layout that the SuperNode knows; 0 if there is none. */
@@ -29,7 +29,7 @@ export interface JoinView {
   readonly healthOf: (id: NodeId) => Health;
 }
 
-/** What a Join changes. */
+/** The changes to the member list that result from a successful Join. */
 export interface Admission {
   readonly member: Member;
   /**
@@ -48,21 +48,21 @@ export function admit(view: JoinView, request: JoinRequest, certificateId = ""):
   checkCluster(view, request);
   checkNotFormer(view, request);
   const id = idFor(view, request);
-  const known = view.members.find((member) => member.id === id);
-  if (known) checkSameNode(view, known, request);
+  const existing = view.members.find((member) => member.id === id);
+  if (existing) checkSameNode(view, existing, request);
   const predecessor = checkCertificate(view, id, certificateId);
-  const member = memberOf({ ...request, nodeId: id }, { role: known?.role ?? "active", certificateId });
-  const neighbours = view.members.filter((other) => other.id !== id && other.address === request.address);
-  const alive = neighbours.find((other) => view.healthOf(other.id) === "up");
-  if (alive) {
+  const member = memberOf({ ...request, nodeId: id }, { role: existing?.role ?? "active", certificateId });
+  const membersAtAddress = view.members.filter((other) => other.id !== id && other.address === request.address);
+  const runningMember = membersAtAddress.find((other) => view.healthOf(other.id) === "up");
+  if (runningMember) {
     // This refusal is temporary: a replacement may try to join before the old node is known to be down.
-    throw refuse("unavailable", `address ${request.address} is in use by node ${alive.id}, which is up`);
+    throw refuse("unavailable", `address ${request.address} is in use by node ${runningMember.id}, which is up`);
   }
   const displaced = view.members
-    .filter((other) => other === predecessor || neighbours.includes(other))
+    .filter((other) => other === predecessor || membersAtAddress.includes(other))
     .map((other) => ({
       ...other,
-      ...(neighbours.includes(other) && { address: invalidAddress(other.id), displacedBy: id }),
+      ...(membersAtAddress.includes(other) && { address: invalidAddress(other.id), displacedBy: id }),
       ...(other === predecessor && { certificateId: "" }),
     }));
   return { member, displaced };
@@ -110,12 +110,12 @@ function checkCluster(view: JoinView, request: JoinRequest): void {
     );
   }
   if (request.layout > view.layout || request.revision > view.revision) {
-    const known = request.layout > view.layout ? `layout ${request.layout}` : `revision ${request.revision}`;
+    const newerState = request.layout > view.layout ? `layout ${request.layout}` : `revision ${request.revision}`;
     // The refusal is temporary, because the DataNode has the newer state. It keeps serving, and retries until the
     // SuperNode's store has been restored.
     throw refuse(
       "unavailable",
-      `the DataNode knows ${known}, but this SuperNode does not: the SuperNode's store is out of date, perhaps restored from an ` +
+      `the DataNode knows ${newerState}, but this SuperNode does not: the SuperNode's store is out of date, perhaps restored from an ` +
         "old backup; restore its newest store, or rebuild it from what the DataNodes know: " +
         "quorumfs-supernode --reseed-from HOST:PORT,HOST:PORT",
     );
@@ -123,15 +123,15 @@ function checkCluster(view: JoinView, request: JoinRequest): void {
 }
 
 function checkNotFormer(view: JoinView, request: JoinRequest): void {
-  const wanted = request.nodeId;
+  const requestedId = request.nodeId;
   const sameStore = view.formers.find((former) => sameBytes(former.storeId, request.storeId));
-  const sameNumber = view.formers.find((former) => former.id === wanted);
-  const left = sameStore ?? (sameNumber?.storeId.length === 0 ? sameNumber : undefined);
-  if (left) {
-    throw refuse("permission_denied", `node ${left.id} has left the cluster and can be stopped`, "retired");
+  const sameNumber = view.formers.find((former) => former.id === requestedId);
+  const formerNode = sameStore ?? (sameNumber?.storeId.length === 0 ? sameNumber : undefined);
+  if (formerNode) {
+    throw refuse("permission_denied", `node ${formerNode.id} has left the cluster and can be stopped`, "retired");
   }
   if (sameNumber) {
-    const message = `node ${wanted} has left the cluster, and its id cannot be used again; start the node without --node-id`;
+    const message = `node ${requestedId} has left the cluster, and its id cannot be used again; start the node without --node-id`;
     throw refuse("permission_denied", message, "number_taken");
   }
 }
@@ -139,50 +139,50 @@ function checkNotFormer(view: JoinView, request: JoinRequest): void {
 function idFor(view: JoinView, request: JoinRequest): NodeId {
   const sameStore = view.members.find((member) => sameBytes(member.storeId, request.storeId));
   if (request.nodeId !== 0) {
-    const wanted = nodeId(request.nodeId);
-    if (sameStore && sameStore.id !== wanted) {
+    const requestedId = nodeId(request.nodeId);
+    if (sameStore && sameStore.id !== requestedId) {
       throw refuse(
         "permission_denied",
-        `this store belongs to node ${sameStore.id}, so it cannot join as node ${wanted}`,
+        `this store belongs to node ${sameStore.id}, so it cannot join as node ${requestedId}`,
       );
     }
-    if (!sameStore) checkRoom(view);
-    return wanted;
+    if (!sameStore) checkMemberLimit(view);
+    return requestedId;
   }
   // The answer to an earlier Join may have been lost.
   if (sameStore) return sameStore.id;
-  checkRoom(view);
+  checkMemberLimit(view);
   const taken = new Set([...view.members, ...view.formers].map((node) => node.id));
   let candidate = 1;
   while (taken.has(nodeId(candidate))) candidate += 1;
   return nodeId(candidate);
 }
 
-function checkRoom(view: JoinView): void {
+function checkMemberLimit(view: JoinView): void {
   if (view.members.length < nodesMax) return;
   throw refuse("resource_exhausted", `a cluster can have at most ${nodesMax} DataNodes`);
 }
 
-function checkSameNode(view: JoinView, known: Member, request: JoinRequest): void {
-  const { id } = known;
+function checkSameNode(view: JoinView, existing: Member, request: JoinRequest): void {
+  const { id } = existing;
   // The store id is unknown after a reseed. The first store that claims the node's number then gets it.
-  const isStoreKnown = known.storeId.length > 0;
-  if (isStoreKnown && !sameBytes(known.storeId, request.storeId)) {
+  const isStoreKnown = existing.storeId.length > 0;
+  if (isStoreKnown && !sameBytes(existing.storeId, request.storeId)) {
     throw refuse(
       "permission_denied",
       `node ${id} has a different store; to join as a new node after losing a store, start it without --node-id`,
       "number_taken",
     );
   }
-  if (known.role === "lost") {
+  if (existing.role === "lost") {
     throw refuse("permission_denied", `node ${id} was declared lost and cannot join again; stop it`, "retired");
   }
-  checkNotRolledBack(known, request);
+  checkNotRolledBack(existing, request);
   // A node that has really moved is down at its old address, or will be soon.
-  if (request.address !== known.address && view.healthOf(id) === "up") {
+  if (request.address !== existing.address && view.healthOf(id) === "up") {
     throw refuse(
       "unavailable",
-      `node ${id} is already running at ${known.address}; never start a copy of its store`,
+      `node ${id} is already running at ${existing.address}; never start a copy of its store`,
       "in_use",
     );
   }
@@ -227,16 +227,17 @@ function checkCertificate(view: JoinView, id: NodeId, certificateId: string): Me
  * Three things reveal an old copy of a store: its number of starts, the run id of its last start, and its number of
  * commits.
  */
-function checkNotRolledBack(known: Member, { incarnation, runId, commits }: JoinRequest): void {
-  const { id } = known;
-  const isOtherRun = incarnation === known.incarnation && known.runId.length > 0 && !sameBytes(runId, known.runId);
+function checkNotRolledBack(existing: Member, { incarnation, runId, commits }: JoinRequest): void {
+  const { id } = existing;
+  const isOtherRun =
+    incarnation === existing.incarnation && existing.runId.length > 0 && !sameBytes(runId, existing.runId);
   let evidence: string | undefined;
-  if (incarnation < known.incarnation) {
-    evidence = `node ${id} has started ${known.incarnation} times, but this store has recorded only ${incarnation}`;
+  if (incarnation < existing.incarnation) {
+    evidence = `node ${id} has started ${existing.incarnation} times, but this store has recorded only ${incarnation}`;
   } else if (isOtherRun) {
     evidence = `node ${id} has already run start number ${incarnation} of its store`;
-  } else if (commits < known.commits) {
-    evidence = `node ${id} has made ${known.commits} commits, but this store has only ${commits}`;
+  } else if (commits < existing.commits) {
+    evidence = `node ${id} has made ${existing.commits} commits, but this store has only ${commits}`;
   }
   if (evidence === undefined) return;
   throw refuse(

@@ -81,16 +81,16 @@ export function encodeMember({ storeId, runId, ...rest }: Member): Uint8Array {
 /** @throws QuorumError `corrupt` */
 export function decodeMember(bytes: Uint8Array): Member {
   const row = new StoredRow("a DataNode", bytes);
-  const machine = row.laterText("machine");
-  const host = row.laterText("host");
-  const disk = row.laterText("disk");
+  const machine = row.optionalText("machine");
+  const host = row.optionalText("host");
+  const disk = row.optionalText("disk");
   return {
     id: nodeId(row.count("id")),
     storeId: row.bytes("storeId"),
     address: row.text("address"),
     zone: row.text("zone"),
     ...(host !== "" && { host }),
-    ...(machine !== "" && { machine, processes: row.laterCount("processes") }),
+    ...(machine !== "" && { machine, processes: row.optionalCount("processes") }),
     ...(disk !== "" && { disk }),
     capacityBytes: row.count("capacityBytes"),
     incarnation: row.count("incarnation"),
@@ -99,11 +99,11 @@ export function decodeMember(bytes: Uint8Array): Member {
     commits: row.count("commits"),
     role: row.oneOf("role", roles),
     displacedBy: row.count("displacedBy"),
-    metricsAddress: row.laterText("metricsAddress"),
-    fileRules: row.laterCount("fileRules"),
-    ...(row.laterFlag("encrypts") && { encrypts: true }),
-    certificateId: row.laterText("certificateId"),
-    ...(row.laterFlag("isRolledBack") && { isRolledBack: true }),
+    metricsAddress: row.optionalText("metricsAddress"),
+    fileRules: row.optionalCount("fileRules"),
+    ...(row.optionalFlag("encrypts") && { encrypts: true }),
+    certificateId: row.optionalText("certificateId"),
+    ...(row.optionalFlag("isRolledBack") && { isRolledBack: true }),
   };
 }
 
@@ -114,12 +114,12 @@ export function encodeFormer({ storeId, ...rest }: FormerNode): Uint8Array {
 /** @throws QuorumError `corrupt` */
 export function decodeFormer(bytes: Uint8Array): FormerNode {
   const row = new StoredRow("a DataNode that has left", bytes);
-  const lostCertificateId = row.laterText("lostCertificateId");
+  const lostCertificateId = row.optionalText("lostCertificateId");
   return {
     id: nodeId(row.count("id")),
     storeId: row.bytes("storeId"),
     leftAtMs: row.count("leftAtMs"),
-    ...(row.laterFlag("wasAudited") && { wasAudited: true }),
+    ...(row.optionalFlag("wasAudited") && { wasAudited: true }),
     ...(lostCertificateId !== "" && { lostCertificateId }),
   };
 }
@@ -151,9 +151,9 @@ export function memberOf(join: JoinRequest, { role, certificateId }: Pick<Member
 }
 
 /** Compares two records of a member, ignoring the commit count, which grows constantly. */
-export function isUnchanged(before: Member, now: Member): boolean {
+export function isUnchanged(before: Member, after: Member): boolean {
   const stored = (member: Member): unknown => decodeMember(encodeMember({ ...member, commits: 0 }));
-  return isDeepStrictEqual(stored(before), stored(now));
+  return isDeepStrictEqual(stored(before), stored(after));
 }
 
 export const roleToWire: Readonly<Record<Role, NodeRole>> = {
@@ -169,6 +169,6 @@ export function roleFromWire(wire: NodeRole): Role | undefined {
 }
 
 /** The DataNodes that run release 0.1.0. */
-export function earlierNodes(members: readonly Member[]): readonly number[] {
+export function outdatedNodeIds(members: readonly Member[]): readonly number[] {
   return members.filter(({ fileRules, role }) => fileRules === 0 && role !== "lost").map(({ id }) => id);
 }

@@ -13,22 +13,22 @@ interface Group {
  */
 export function quorumCounter(
   layout: Layout | undefined,
-  isThere: (node: NodeId) => boolean,
+  isAvailable: (node: NodeId) => boolean,
 ): (neededOf: (groupSize: number) => number) => number {
   const situations = new Map<string, { groups: readonly Group[]; partitions: number }>();
   for (const { nodes, joining, survivors } of assignmentsOf(layout)) {
     const groups = (joining.length > 0 ? [nodes, joining] : [nodes]).map((members) => ({
       size: members.length,
-      present: members.filter(isThere).length,
+      present: members.filter(isAvailable).length,
       needsAll: survivors === true && members === nodes,
     }));
     const key = JSON.stringify(groups);
     situations.set(key, { groups, partitions: (situations.get(key)?.partitions ?? 0) + 1 });
   }
-  return (neededOf) =>
+  return (quorumSizeOf) =>
     [...situations.values()]
       .filter(({ groups }) =>
-        groups.some(({ size, present, needsAll }) => present < (needsAll ? size : neededOf(size))),
+        groups.some(({ size, present, needsAll }) => present < (needsAll ? size : quorumSizeOf(size))),
       )
       .reduce((sum, { partitions }) => sum + partitions, 0);
 }

@@ -21,9 +21,9 @@ export class RowQueue {
   readonly #table: SealedTable;
   readonly #rows: { readonly key: Buffer; readonly value: Uint8Array }[] = [];
   /** Keys to delete with the next commit. */
-  readonly #dropped: Buffer[] = [];
+  readonly #keysToDelete: Buffer[] = [];
   #bytes = 0;
-  #next = 0;
+  #nextSequence = 0;
 
   constructor(options: RowQueueOptions) {
     const { disk, table, log } = options;
@@ -32,10 +32,10 @@ export class RowQueue {
     for (const key of Array.from(disk.table(table).range({ start: firstKey }), (row) => Buffer.from(row.key))) {
       try {
         const value = this.#table.get(key);
-        if (value) this.#keep(key, value);
+        if (value) this.#append(key, value);
       } catch (thrown) {
         log.warn("supernode.row-damaged", { table, reason: QuorumError.from(thrown).message });
-        this.#dropped.push(key);
+        this.#keysToDelete.push(key);
       }
     }
   }
@@ -53,21 +53,21 @@ export class RowQueue {
   /** @returns the writes for the caller to commit */
   add(value: Uint8Array): TableWrite[] {
     const key = Buffer.alloc(keyBytes);
-    key.writeUIntBE(this.#next, 0, keyBytes);
-    this.#keep(key, value);
-    const deletions = this.#dropped.splice(0).map((old) => this.#table.write(old, undefined));
+    key.writeUIntBE(this.#nextSequence, 0, keyBytes);
+    this.#append(key, value);
+    const deletions = this.#keysToDelete.splice(0).map((old) => this.#table.write(old, undefined));
     return [...deletions, this.#table.write(key, value)];
   }
 
-  #keep(key: Buffer, value: Uint8Array): void {
+  #append(key: Buffer, value: Uint8Array): void {
     const { rowsMax, bytesMax } = this.#options;
-    this.#next = key.readUIntBE(0, keyBytes) + 1;
+    this.#nextSequence = key.readUIntBE(0, keyBytes) + 1;
     this.#bytes += value.length;
     while (this.#rows.length >= rowsMax || this.#bytes > bytesMax) {
       const oldest = this.#rows.shift();
       if (!oldest) break;
       this.#bytes -= oldest.value.length;
-      this.#dropped.push(oldest.key);
+      this.#keysToDelete.push(oldest.key);
     }
     this.#rows.push({ key, value });
   }

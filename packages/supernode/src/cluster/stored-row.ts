@@ -20,12 +20,12 @@ export class StoredRow {
   }
 
   /** For a field that was added later: empty in older rows. */
-  laterText(name: string): string {
+  optionalText(name: string): string {
     return this.#fields.has(name) ? this.text(name) : "";
   }
 
   /** For a field that was added later: 0 in older rows. */
-  laterCount(name: string): number {
+  optionalCount(name: string): number {
     return this.#fields.has(name) ? this.count(name) : 0;
   }
 
@@ -41,7 +41,7 @@ export class StoredRow {
   }
 
   /** For a field that was added later: false in older rows. */
-  laterFlag(name: string): boolean {
+  optionalFlag(name: string): boolean {
     return this.#fields.has(name) && this.flag(name);
   }
 

@@ -20,7 +20,7 @@ import {
 import { type Event, type NoticedEvent, Severity } from "@quorumfs/proto";
 import { Notifier } from "../notifier.js";
 import { EventRates } from "./event-rates.js";
-import { EventStore, type NodeTrail, type ReportedHealth } from "./event-store.js";
+import { EventStore, type NodeCursor, type ReportedHealth } from "./event-store.js";
 
 /** Enough for weeks of events in a quiet cluster, at a size of a few MiB. */
 export const eventsKept = 10_000;
@@ -60,19 +60,19 @@ export class EventLog {
   readonly #rates = new EventRates();
   /** The durable events, sorted by id. */
   readonly #events: Event[];
-  /** The trail of each DataNode, including changes that are not written yet. */
-  readonly #trails = new Map<number, NodeTrail>();
-  /** The trail of each DataNode, as stored on disk. */
-  readonly #durable = new Map<number, NodeTrail>();
-  readonly #changedTrails = new Set<number>();
-  readonly #droppedTrails = new Set<number>();
+  /** The cursor of each DataNode, including changes that are not written yet. */
+  readonly #cursors = new Map<number, NodeCursor>();
+  /** The cursor of each DataNode, as stored on disk. */
+  readonly #durableCursors = new Map<number, NodeCursor>();
+  readonly #changedCursors = new Set<number>();
+  readonly #droppedCursors = new Set<number>();
   readonly #counts = new Map<string, number>();
   #pending: Event[] = [];
-  #leftOut = 0;
+  #droppedCount = 0;
   #nextId: number;
   #writing: Promise<void> | undefined;
-  #cancelAlive: CancelTimer | undefined;
-  #cancelLeftOut: CancelTimer | undefined;
+  #cancelAliveRecord: CancelTimer | undefined;
+  #cancelDropSummary: CancelTimer | undefined;
   #isClosed = false;
   /** The wall-clock time at which a SuperNode last served from this store; 0 if none ever has. */
   readonly lastAliveAtMs: number;
@@ -80,15 +80,15 @@ export class EventLog {
   constructor(options: EventLogOptions) {
     this.#options = options;
     this.#store = new EventStore(options);
-    const { events, trails, aliveAtMs } = this.#store.read();
+    const { events, cursors, aliveAtMs } = this.#store.read();
     this.#events = [...events];
-    for (const trail of trails) {
-      this.#trails.set(trail.node, trail);
-      this.#durable.set(trail.node, trail);
+    for (const cursor of cursors) {
+      this.#cursors.set(cursor.node, cursor);
+      this.#durableCursors.set(cursor.node, cursor);
     }
     this.#nextId = (this.#events.at(-1)?.id ?? 0) + 1;
     this.lastAliveAtMs = aliveAtMs;
-    this.#armAlive();
+    this.#scheduleAliveRecord();
   }
 
   /** The id of the newest event; 0 if there is none. */
@@ -107,7 +107,7 @@ export class EventLog {
 
   /** How many events the rate limit has dropped since the start. */
   get leftOut(): number {
-    return this.#leftOut;
+    return this.#droppedCount;
   }
 
   /** Records an event that the SuperNode has observed itself. */
@@ -122,61 +122,61 @@ export class EventLog {
    *
    * @returns a promise that resolves when they are durable; undefined if none was new
    */
-  take(node: NodeId, incarnation: number, noticed: readonly NoticedEvent[]): Promise<void> | undefined {
-    const before = this.#trailOf(node);
-    for (const event of noticed) {
-      const trail = this.#trailOf(node);
-      const through = trail.incarnation === incarnation ? trail.through : 0;
-      if (event.sequence <= through) continue;
+  take(node: NodeId, incarnation: number, reportedEvents: readonly NoticedEvent[]): Promise<void> | undefined {
+    const before = this.#cursorOf(node);
+    for (const event of reportedEvents) {
+      const cursor = this.#cursorOf(node);
+      const lastSequence = cursor.incarnation === incarnation ? cursor.through : 0;
+      if (event.sequence <= lastSequence) continue;
       if (this.#pending.length >= pendingMax) break;
-      this.#setTrail({ ...trail, incarnation, through: event.sequence });
+      this.#setCursor({ ...cursor, incarnation, through: event.sequence });
       const wellFormed = kindPattern.test(event.kind);
       // A gap can only be measured after the first event of an incarnation.
-      const missed = through === 0 ? 0 : event.sequence - through - 1;
+      const missed = lastSequence === 0 ? 0 : event.sequence - lastSequence - 1;
       if (wellFormed) this.#append(fromNode(node, event, missed));
       else this.#options.log.warn("events.malformed", { node, sequence: event.sequence });
     }
-    if (this.#trailOf(node) === before) return undefined;
+    if (this.#cursorOf(node) === before) return undefined;
     this.#flush();
     return this.#writing;
   }
 
   /** The sequence number up to which the events of this incarnation are durable. */
   through(node: NodeId, incarnation: number): number {
-    const trail = this.#durable.get(node);
-    return trail?.incarnation === incarnation ? trail.through : 0;
+    const cursor = this.#durableCursors.get(node);
+    return cursor?.incarnation === incarnation ? cursor.through : 0;
   }
 
   /** The DataNode's health as last reported in an event. */
   reportedHealth(node: NodeId): ReportedHealth {
-    return this.#trailOf(node).health;
+    return this.#cursorOf(node).health;
   }
 
   /** Stores the reported health in the same commit as its event. */
   setReportedHealth(node: NodeId, health: ReportedHealth): void {
-    this.#setTrail({ ...this.#trailOf(node), health });
+    this.#setCursor({ ...this.#cursorOf(node), health });
     this.#flush();
   }
 
   /** Drops the state of a DataNode that has left; its number is never reused. */
   forget(node: NodeId): void {
-    this.#trails.delete(node);
-    this.#changedTrails.delete(node);
-    this.#droppedTrails.add(node);
+    this.#cursors.delete(node);
+    this.#changedCursors.delete(node);
+    this.#droppedCursors.add(node);
     this.#flush();
   }
 
   /** Lists events, newest first. @param beforeId 0 starts at the newest */
-  list(options: { readonly wanted: (event: Event) => boolean; readonly beforeId: number; readonly limit: number }): {
+  list(options: { readonly matches: (event: Event) => boolean; readonly beforeId: number; readonly limit: number }): {
     readonly events: Event[];
     readonly more: boolean;
   } {
-    const { wanted, beforeId, limit } = options;
+    const { matches, beforeId, limit } = options;
     const events: Event[] = [];
     const end = beforeId === 0 ? this.#events.length : this.#indexAfter(beforeId - 1);
     for (let index = end - 1; index >= 0; index -= 1) {
       const event = this.#events[index];
-      if (!event || !wanted(event)) continue;
+      if (!event || !matches(event)) continue;
       if (events.length === limit) return { events, more: true };
       events.push(event);
     }
@@ -186,16 +186,16 @@ export class EventLog {
   /** The events after an id, oldest first, and the last id that was examined. */
   after(
     id: number,
-    options: { readonly wanted: (event: Event) => boolean; readonly limit: number },
+    options: { readonly matches: (event: Event) => boolean; readonly limit: number },
   ): { readonly events: Event[]; readonly through: number } {
-    const { wanted, limit } = options;
+    const { matches, limit } = options;
     const events: Event[] = [];
     let through = id;
     for (let index = this.#indexAfter(id); index < this.#events.length && events.length < limit; index += 1) {
       const event = this.#events[index];
       if (!event) break;
       through = event.id;
-      if (wanted(event)) events.push(event);
+      if (matches(event)) events.push(event);
     }
     return { events, through };
   }
@@ -210,8 +210,8 @@ export class EventLog {
   async close(): Promise<void> {
     if (!this.#isClosed) this.#flush(true);
     this.#isClosed = true;
-    this.#cancelAlive?.();
-    this.#cancelLeftOut?.();
+    this.#cancelAliveRecord?.();
+    this.#cancelDropSummary?.();
     await this.#writing;
   }
 
@@ -220,8 +220,8 @@ export class EventLog {
     const { clock } = this.#options;
     const { admitted, leftOut } = this.#rates.admit(event, clock.nowMs(), this.#pending.length < pendingMax);
     if (!admitted) {
-      this.#leftOut += 1;
-      this.#armLeftOut();
+      this.#droppedCount += 1;
+      this.#scheduleDropSummary();
       return;
     }
     if (leftOut > 0) event.fields.set("left_out", String(leftOut));
@@ -237,18 +237,18 @@ export class EventLog {
     this.#flush();
   }
 
-  #trailOf(node: number): NodeTrail {
-    const known = this.#trails.get(node);
-    if (known) return known;
-    const trail: NodeTrail = { node, incarnation: 0, through: 0, health: "up" };
-    this.#trails.set(node, trail);
-    return trail;
+  #cursorOf(node: number): NodeCursor {
+    const existing = this.#cursors.get(node);
+    if (existing) return existing;
+    const cursor: NodeCursor = { node, incarnation: 0, through: 0, health: "up" };
+    this.#cursors.set(node, cursor);
+    return cursor;
   }
 
-  #setTrail(trail: NodeTrail): void {
-    this.#trails.set(trail.node, trail);
-    this.#changedTrails.add(trail.node);
-    this.#droppedTrails.delete(trail.node);
+  #setCursor(cursor: NodeCursor): void {
+    this.#cursors.set(cursor.node, cursor);
+    this.#changedCursors.add(cursor.node);
+    this.#droppedCursors.delete(cursor.node);
   }
 
   /** Index of the first event with a higher id. */
@@ -264,7 +264,7 @@ export class EventLog {
   }
 
   #flush(force = false): void {
-    const hasChanges = this.#pending.length > 0 || this.#changedTrails.size > 0 || this.#droppedTrails.size > 0;
+    const hasChanges = this.#pending.length > 0 || this.#changedCursors.size > 0 || this.#droppedCursors.size > 0;
     if (this.#writing || this.#isClosed || (!hasChanges && !force)) return;
     // All events of one turn of the event loop share a commit.
     const turn = new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
@@ -275,15 +275,15 @@ export class EventLog {
     const { clock, log } = this.#options;
     do {
       const events = this.#pending;
-      const trails = [...this.#changedTrails].flatMap((node) => this.#trails.get(node) ?? []);
-      const droppedTrails = [...this.#droppedTrails];
+      const cursors = [...this.#changedCursors].flatMap((node) => this.#cursors.get(node) ?? []);
+      const droppedCursors = [...this.#droppedCursors];
       const excess = Math.max(0, this.#events.length + events.length - eventsKept);
       const dropped = this.#events.slice(0, excess).map(({ id }) => id);
       this.#pending = [];
-      this.#changedTrails.clear();
-      this.#droppedTrails.clear();
+      this.#changedCursors.clear();
+      this.#droppedCursors.clear();
       try {
-        await this.#store.commit({ events, dropped, trails, droppedTrails, aliveAtMs: clock.wallMs() });
+        await this.#store.commit({ events, dropped, cursors, droppedCursors, aliveAtMs: clock.wallMs() });
       } catch (thrown) {
         // The disk has failed or the term is over, and in both cases the leader's services stop.
         this.#isClosed = true;
@@ -294,33 +294,33 @@ export class EventLog {
       }
       this.#events.splice(0, excess);
       this.#events.push(...events);
-      for (const trail of trails) this.#durable.set(trail.node, trail);
-      for (const node of droppedTrails) this.#durable.delete(node);
+      for (const cursor of cursors) this.#durableCursors.set(cursor.node, cursor);
+      for (const node of droppedCursors) this.#durableCursors.delete(node);
       if (events.length > 0) this.appended.announce();
-    } while (this.#pending.length > 0 || this.#changedTrails.size > 0 || this.#droppedTrails.size > 0);
+    } while (this.#pending.length > 0 || this.#changedCursors.size > 0 || this.#droppedCursors.size > 0);
     // Cleared synchronously, so that the next event starts a new write.
     this.#writing = undefined;
   }
 
-  #armAlive(): void {
-    this.#cancelAlive = this.#options.clock.after(aliveEveryMs, () => {
+  #scheduleAliveRecord(): void {
+    this.#cancelAliveRecord = this.#options.clock.after(aliveEveryMs, () => {
       this.#flush(true);
-      this.#armAlive();
+      this.#scheduleAliveRecord();
     });
   }
 
-  #armLeftOut(): void {
+  #scheduleDropSummary(): void {
     const { clock } = this.#options;
     const dueMs = this.#rates.nextDueMs();
-    if (this.#cancelLeftOut || dueMs === undefined) return;
-    this.#cancelLeftOut = clock.after(Math.max(1, dueMs - clock.nowMs()), () => {
-      this.#cancelLeftOut = undefined;
+    if (this.#cancelDropSummary || dueMs === undefined) return;
+    this.#cancelDropSummary = clock.after(Math.max(1, dueMs - clock.nowMs()), () => {
+      this.#cancelDropSummary = undefined;
       for (const { kind, node, count } of this.#rates.due(clock.nowMs())) {
         const message = `${count} more events of this kind were not recorded`;
         const fields = new Map([["left_out", String(count)]]);
         this.#write({ id: 0, atMs: clock.wallMs(), kind, severity: Severity.SEVERITY_INFO, node, message, fields });
       }
-      this.#armLeftOut();
+      this.#scheduleDropSummary();
     });
   }
 }

@@ -19,11 +19,11 @@ export interface Subject {
   readonly node: number;
 }
 
-export interface LeftOut extends Subject {
+export interface DroppedEvents extends Subject {
   readonly count: number;
 }
 
-interface Allowance extends Subject {
+interface TokenBucket extends Subject {
   /** At most `burstMax`. */
   tokens: number;
   atMs: number;
@@ -31,7 +31,7 @@ interface Allowance extends Subject {
 }
 
 export class EventRates {
-  readonly #allowances = new Map<string, Allowance>();
+  readonly #buckets = new Map<string, TokenBucket>();
 
   /**
    * @param hasRoom whether an event could be written at all
@@ -42,26 +42,26 @@ export class EventRates {
     nowMs: number,
     hasRoom = true,
   ): { readonly admitted: boolean; readonly leftOut: number } {
-    const allowance = this.#allowanceOf({ kind, node }, nowMs);
-    if (allowance.tokens < 1 || !hasRoom) {
-      allowance.leftOut += 1;
+    const bucket = this.#bucketOf({ kind, node }, nowMs);
+    if (bucket.tokens < 1 || !hasRoom) {
+      bucket.leftOut += 1;
       return { admitted: false, leftOut: 0 };
     }
-    allowance.tokens -= 1;
-    const { leftOut } = allowance;
-    allowance.leftOut = 0;
+    bucket.tokens -= 1;
+    const { leftOut } = bucket;
+    bucket.leftOut = 0;
     return { admitted: true, leftOut };
   }
 
   /**
    * The counts of dropped events that no later event has reported, and that the rate limit now allows to be written.
    */
-  due(nowMs: number): readonly LeftOut[] {
-    return [...this.#allowances.values()].flatMap(({ kind, node, leftOut }) => {
+  due(nowMs: number): readonly DroppedEvents[] {
+    return [...this.#buckets.values()].flatMap(({ kind, node, leftOut }) => {
       if (leftOut === 0 || !this.admit({ kind, node }, nowMs).admitted) {
         // Undo the drop that `admit` has just counted.
-        const allowance = this.#allowances.get(keyOf({ kind, node }));
-        if (allowance) allowance.leftOut = leftOut;
+        const bucket = this.#buckets.get(keyOf({ kind, node }));
+        if (bucket) bucket.leftOut = leftOut;
         return [];
       }
       return [{ kind, node, count: leftOut }];
@@ -70,28 +70,28 @@ export class EventRates {
 
   /** When `due` will next return something; undefined if nothing was dropped. */
   nextDueMs(): number | undefined {
-    const waits = [...this.#allowances.values()]
+    const dueTimesMs = [...this.#buckets.values()]
       .filter(({ leftOut }) => leftOut > 0)
       .map(({ tokens, atMs }) => atMs + Math.max(0, 1 - tokens) * refillMs);
-    return waits.length === 0 ? undefined : Math.min(...waits);
+    return dueTimesMs.length === 0 ? undefined : Math.min(...dueTimesMs);
   }
 
-  #allowanceOf(subject: Subject, nowMs: number): Allowance {
+  #bucketOf(subject: Subject, nowMs: number): TokenBucket {
     const key = keyOf(subject);
-    const known = this.#allowances.get(key);
-    const allowance = known ?? { ...subject, tokens: burstMax, atMs: nowMs, leftOut: 0 };
+    const existing = this.#buckets.get(key);
+    const bucket = existing ?? { ...subject, tokens: burstMax, atMs: nowMs, leftOut: 0 };
     // Re-insert, to keep the map in least-recently-used order.
-    this.#allowances.delete(key);
-    this.#allowances.set(key, allowance);
-    allowance.tokens = Math.min(burstMax, allowance.tokens + (nowMs - allowance.atMs) / refillMs);
-    allowance.atMs = nowMs;
-    if (!known && this.#allowances.size > subjectsMax) this.#forgetOldest();
-    return allowance;
+    this.#buckets.delete(key);
+    this.#buckets.set(key, bucket);
+    bucket.tokens = Math.min(burstMax, bucket.tokens + (nowMs - bucket.atMs) / refillMs);
+    bucket.atMs = nowMs;
+    if (!existing && this.#buckets.size > subjectsMax) this.#forgetOldest();
+    return bucket;
   }
 
   #forgetOldest(): void {
-    const [oldest] = this.#allowances.keys();
-    if (oldest !== undefined) this.#allowances.delete(oldest);
+    const [oldest] = this.#buckets.keys();
+    if (oldest !== undefined) this.#buckets.delete(oldest);
   }
 }
 

@@ -47,14 +47,14 @@ export function eventRoutes(options: EventRoutesOptions): readonly Route[] {
     }),
     serverStreamRoute(AdminServiceService.watchEvents, (request: WatchEventsRequest, call: CallContext) => {
       checkCallersCluster(call, clusterId);
-      return watchers.counted(watchEvents(events, request, [call.signal, stopping]));
+      return watchers.track(watchEvents(events, request, [call.signal, stopping]));
     }),
   ];
 }
 
 function listEvents(log: EventLog, { filter, beforeId, limit }: ListEventsRequest): ListEventsResponse {
-  const wanted = eventFilter(filter);
-  return log.list({ wanted, beforeId, limit: Math.min(limitMax, limit === 0 ? limitDefault : limit) });
+  const matches = eventFilter(filter);
+  return log.list({ matches, beforeId, limit: Math.min(limitMax, limit === 0 ? limitDefault : limit) });
 }
 
 /**
@@ -66,21 +66,21 @@ async function* watchEvents(
   { filter, afterId }: WatchEventsRequest,
   signals: readonly CancelSignal[],
 ): AsyncGenerator<WatchEventsResponse> {
-  const wanted = eventFilter(filter);
-  const over = new AbortController();
-  const end = (): void => over.abort();
+  const matches = eventFilter(filter);
+  const done = new AbortController();
+  const end = (): void => done.abort();
   for (const signal of signals) signal.addEventListener("abort", end, { once: true });
   if (signals.some((signal) => signal.aborted)) end();
   try {
     const { newestId } = log;
     // An id beyond the end of the log means that the store has been rebuilt, so the client gets the whole log.
-    let through = afterId === 0 ? newestId : afterId > newestId ? 0 : afterId;
+    let lastSeenId = afterId === 0 ? newestId : afterId > newestId ? 0 : afterId;
     let isFirst = true;
-    while (!over.signal.aborted) {
-      const found = log.after(through, { wanted, limit: eventsPerMessageMax });
-      through = found.through;
-      if (isFirst || found.events.length > 0) yield { events: found.events };
-      else if (through === log.newestId) await log.appended.next(over.signal);
+    while (!done.signal.aborted) {
+      const batch = log.after(lastSeenId, { matches, limit: eventsPerMessageMax });
+      lastSeenId = batch.through;
+      if (isFirst || batch.events.length > 0) yield { events: batch.events };
+      else if (lastSeenId === log.newestId) await log.appended.next(done.signal);
       isFirst = false;
     }
   } finally {
@@ -94,9 +94,9 @@ function eventFilter(filter: EventFilter | undefined): (event: Event) => boolean
   if (kinds.length > kindsMax) {
     throw invalidArgument(`a filter can name at most ${kindsMax} kinds`);
   }
-  const least = severity === Severity.UNRECOGNIZED ? Severity.SEVERITY_UNSPECIFIED : severity;
+  const minimumSeverity = severity === Severity.UNRECOGNIZED ? Severity.SEVERITY_UNSPECIFIED : severity;
   return (event) =>
     (node === 0 || event.node === node) &&
-    event.severity >= least &&
+    event.severity >= minimumSeverity &&
     (kinds.length === 0 || kinds.some((kind) => event.kind === kind || event.kind.startsWith(`${kind}.`)));
 }

@@ -4,8 +4,8 @@ import { Event } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { StoredRow } from "../cluster/stored-row.js";
 
-/** A DataNode's trail: how far its events have been received, and its last reported health. */
-export interface NodeTrail {
+/** A DataNode's cursor: how far its events have been received, and its last reported health. */
+export interface NodeCursor {
   readonly node: number;
   /** The node's incarnation, and the last sequence number received from it. */
   readonly incarnation: number;
@@ -20,7 +20,7 @@ export type ReportedHealth = (typeof reportedHealths)[number];
 export interface StoredEvents {
   /** The events, sorted by id. */
   readonly events: readonly Event[];
-  readonly trails: readonly NodeTrail[];
+  readonly cursors: readonly NodeCursor[];
   /** The last wall-clock time at which the SuperNode is known to have run; 0 if it never has. */
   readonly aliveAtMs: number;
 }
@@ -29,9 +29,9 @@ export interface EventCommit {
   readonly events: readonly Event[];
   /** Ids of events to delete. */
   readonly dropped: readonly number[];
-  readonly trails: readonly NodeTrail[];
+  readonly cursors: readonly NodeCursor[];
   /** Numbers of DataNodes that have left. */
-  readonly droppedTrails: readonly number[];
+  readonly droppedCursors: readonly number[];
   readonly aliveAtMs: number;
 }
 
@@ -42,9 +42,9 @@ export class EventStore {
   readonly #disk: Disk;
   readonly #log: Log;
   readonly #eventRows: Table;
-  readonly #trailRows: Table;
+  readonly #cursorRows: Table;
   readonly #events: SealedTable;
-  readonly #trails: SealedTable;
+  readonly #cursors: SealedTable;
   readonly #meta: SealedTable;
 
   constructor(options: { readonly disk: Disk; readonly log: Log }) {
@@ -52,9 +52,10 @@ export class EventStore {
     this.#disk = disk;
     this.#log = log;
     this.#eventRows = disk.table("events");
-    this.#trailRows = disk.table("event-trails");
+    // The table of cursors keeps its name, because existing stores have it.
+    this.#cursorRows = disk.table("event-trails");
     this.#events = new SealedTable(this.#eventRows);
-    this.#trails = new SealedTable(this.#trailRows);
+    this.#cursors = new SealedTable(this.#cursorRows);
     this.#meta = new SealedTable(disk.table("event-meta"));
   }
 
@@ -63,18 +64,18 @@ export class EventStore {
     const alive = this.#rowOf(this.#meta, aliveKey);
     return {
       events: this.#rowsOf(this.#eventRows, this.#events).map((row) => Event.decode(row)),
-      trails: this.#rowsOf(this.#trailRows, this.#trails).map(decodeTrail),
+      cursors: this.#rowsOf(this.#cursorRows, this.#cursors).map(decodeCursor),
       aliveAtMs: alive ? new StoredRow("the SuperNode's last sign of life", alive).count("aliveAtMs") : 0,
     };
   }
 
   /** Resolves when the commit is durable. */
-  async commit({ events, dropped, trails, droppedTrails, aliveAtMs }: EventCommit): Promise<void> {
+  async commit({ events, dropped, cursors, droppedCursors, aliveAtMs }: EventCommit): Promise<void> {
     const writes: TableWrite[] = [
       ...events.map((event) => this.#events.write(idKey(event.id), Event.encode(event).finish())),
       ...dropped.map((id) => this.#events.write(idKey(id), undefined)),
-      ...trails.map((trail) => this.#trails.write(idKey(trail.node), encodeTrail(trail))),
-      ...droppedTrails.map((node) => this.#trails.write(idKey(node), undefined)),
+      ...cursors.map((cursor) => this.#cursors.write(idKey(cursor.node), encodeCursor(cursor))),
+      ...droppedCursors.map((node) => this.#cursors.write(idKey(node), undefined)),
       this.#meta.write(aliveKey, Buffer.from(JSON.stringify({ aliveAtMs }))),
     ];
     await this.#disk.commit(writes);
@@ -95,12 +96,12 @@ export class EventStore {
   }
 }
 
-function encodeTrail(trail: NodeTrail): Uint8Array {
-  return Buffer.from(JSON.stringify(trail));
+function encodeCursor(cursor: NodeCursor): Uint8Array {
+  return Buffer.from(JSON.stringify(cursor));
 }
 
-function decodeTrail(bytes: Uint8Array): NodeTrail {
-  const row = new StoredRow("the trail of a DataNode's events", bytes);
+function decodeCursor(bytes: Uint8Array): NodeCursor {
+  const row = new StoredRow("the cursor of a DataNode's events", bytes);
   return {
     node: row.count("node"),
     incarnation: row.count("incarnation"),

@@ -13,7 +13,7 @@ const gatewaysMax = 1000;
 const textCharsMax = 300;
 
 interface Report extends Omit<Gateway, "up"> {
-  readonly heardMs: number;
+  readonly receivedAtMs: number;
 }
 
 export class GatewayList {
@@ -28,14 +28,14 @@ export class GatewayList {
   }
 
   /** @throws QuorumError `invalid_argument` */
-  heard({ address, url, version, stopping }: ReportGatewayRequest): void {
+  addReport({ address, url, version, stopping }: ReportGatewayRequest): void {
     if ([address, url, version].some((text) => text.length > textCharsMax || !/^[!-~]+$/.test(text))) {
       throw invalidArgument(`a gateway's address, URL and version must each have 1 to ${textCharsMax} characters`);
     }
     const report = { address, url: parseGatewayUrl(url), version };
     this.#reports.delete(address);
     if (stopping) return;
-    this.#reports.set(address, { ...report, lastSeenAtMs: this.#clock.wallMs(), heardMs: this.#clock.nowMs() });
+    this.#reports.set(address, { ...report, lastSeenAtMs: this.#clock.wallMs(), receivedAtMs: this.#clock.nowMs() });
     const [oldest = ""] = this.#reports.keys();
     if (this.#reports.size > gatewaysMax) this.#reports.delete(oldest);
   }
@@ -44,8 +44,8 @@ export class GatewayList {
   list(): Gateway[] {
     const nowMs = this.#clock.nowMs();
     return [...this.#reports.values()]
-      .filter(({ heardMs }) => nowMs - heardMs < forgetAfterMs)
-      .map(({ heardMs, ...gateway }) => ({ ...gateway, up: nowMs - heardMs < downAfterMs }))
+      .filter(({ receivedAtMs }) => nowMs - receivedAtMs < forgetAfterMs)
+      .map(({ receivedAtMs, ...gateway }) => ({ ...gateway, up: nowMs - receivedAtMs < downAfterMs }))
       .sort((a, b) => (a.address < b.address ? -1 : 1));
   }
 

@@ -5,17 +5,17 @@ import { createLink, type ShareLinkOptions } from "./share-links.js";
 
 /** The routes of AccessService that concern running gateways. */
 export function gatewayRoutes(options: ShareLinkOptions & { readonly clusterId: string }): readonly Route[] {
-  const { running, keys, clusterId } = options;
+  const { gatewayList, keys, clusterId } = options;
   return [
     unaryRoute(AccessServiceService.reportGateway, async (report, call) => {
       checkCallersCluster(call, clusterId);
-      running.heard(report);
+      gatewayList.addReport(report);
       for (const name of report.usedKeys) keys.noteUse(name);
       return {};
     }),
     unaryRoute(AccessServiceService.listGateways, async (_request, call) => {
       checkCallersCluster(call, clusterId);
-      return { gateways: running.list() };
+      return { gateways: gatewayList.list() };
     }),
     unaryRoute(AccessServiceService.createLink, async (request, call) => {
       checkCallersCluster(call, clusterId);

@@ -25,11 +25,11 @@ import type { GatewayList } from "./gateway-list.js";
 /** The limit of Signature Version 4. */
 const validMsMax = 7 * 24 * 60 * 60 * 1000;
 /** The key that signs links for callers without one, as in a cluster without TLS. Created on first use. */
-const commonKey = { name: "share-links", rules: ["read,write:*"], accessKey: "", secretKey: "" };
+const sharedKey = { name: "share-links", rules: ["read,write:*"], accessKey: "", secretKey: "" };
 
 export interface ShareLinkOptions {
   readonly keys: AccessKeys;
-  readonly running: GatewayList;
+  readonly gatewayList: GatewayList;
   readonly log: Log;
   readonly clock: Clock;
 }
@@ -38,7 +38,7 @@ export interface ShareLinkOptions {
 export async function createLink(
   request: CreateLinkRequest,
   { principal, signal }: CallContext,
-  { keys, running, log, clock }: ShareLinkOptions,
+  { keys, gatewayList, log, clock }: ShareLinkOptions,
 ): Promise<CreateLinkResponse> {
   const { upload, validMs, versionId } = request;
   const file = parseFileName(formatFileName(request));
@@ -48,7 +48,9 @@ export async function createLink(
   if (segments.some((segment) => segment === "." || segment === "..")) {
     throw invalidArgument("a path with . or .. between slashes cannot be shared, because browsers remove them");
   }
-  const gateway = new URL(request.gatewayUrl ? parseGatewayUrl(request.gatewayUrl) : await running.runningUrl(signal));
+  const gateway = new URL(
+    request.gatewayUrl ? parseGatewayUrl(request.gatewayUrl) : await gatewayList.runningUrl(signal),
+  );
   const { key, secrets } = await signingKey(principal, keys);
   const right = upload ? "write" : "read";
   const [pair] = key.pairs;
@@ -80,11 +82,11 @@ export async function createLink(
 async function signingKey(principal: Principal | undefined, keys: AccessKeys): Promise<StoredKey> {
   if (principal?.kind === "key") return keys.get(principal.name);
   if (principal?.kind !== "trusted") throw notAllowed(principal, "to create links; log in with an access key");
-  if (!keys.has(commonKey.name)) {
-    await keys.create(commonKey, "the SuperNode, to sign links").catch((thrown: unknown) => {
+  if (!keys.has(sharedKey.name)) {
+    await keys.create(sharedKey, "the SuperNode, to sign links").catch((thrown: unknown) => {
       // Another call may have created it first.
-      if (!keys.has(commonKey.name)) throw thrown;
+      if (!keys.has(sharedKey.name)) throw thrown;
     });
   }
-  return keys.get(commonKey.name);
+  return keys.get(sharedKey.name);
 }

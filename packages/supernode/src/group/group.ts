@@ -56,12 +56,14 @@ export function withMember(group: Group, newcomer: Newcomer): Group {
     throw refused("this SuperNode was removed from the cluster; to join again, start it with an empty data directory");
   }
   if (memberOf(group, newcomer.id)) return group;
-  const kept = group.members.filter(({ id, address }) => address !== newcomer.address || group.voters.includes(id));
-  if (kept.length >= membersMax) {
+  const remainingMembers = group.members.filter(
+    ({ id, address }) => address !== newcomer.address || group.voters.includes(id),
+  );
+  if (remainingMembers.length >= membersMax) {
     const message = `a cluster can have at most ${membersMax} SuperNodes; remove one first`;
     throw new QuorumError({ code: "resource_exhausted", message });
   }
-  return { ...group, members: [...kept, { ...newcomer, leaving: false, held: undefined }] };
+  return { ...group, members: [...remainingMembers, { ...newcomer, leaving: false, held: undefined }] };
 }
 
 /** The leader's next automatic step: completing a change of voters, or giving new members a vote. Undefined if none. */
@@ -86,12 +88,12 @@ export function changedGroup(
   const added = add === "" ? undefined : membersAt(group, add).at(-1);
   if (added && !isUp(added.id)) throw refused(`the SuperNode at ${add} is down; start it first`);
   const members = group.members.map((member) => (member === added ? { ...member, spare: false } : member));
-  const wanted = { ...group, members };
-  if (remove === "") return wanted;
-  const leaving = membersAt(wanted, remove);
+  const requestedGroup = { ...group, members };
+  if (remove === "") return requestedGroup;
+  const leaving = membersAt(requestedGroup, remove);
   const losesVoter = leaving.some(({ id }) => group.voters.includes(id));
-  const joining = losesVoter ? newcomersOf(wanted, isUp).filter((member) => !leaving.includes(member)) : [];
-  const next = beginChange(wanted, { joining, leaving });
+  const joining = losesVoter ? newcomersOf(requestedGroup, isUp).filter((member) => !leaving.includes(member)) : [];
+  const next = beginChange(requestedGroup, { joining, leaving });
   if (next.voters.length === 0) throw refused(`${remove} is the only SuperNode that votes; add another one first`);
   if (!hasQuorum(next, isUp)) {
     throw refused(`without ${remove}, no majority of the SuperNodes would be up; remove those that are down first`);
@@ -112,18 +114,18 @@ function beginChange(group: Group, { joining, leaving }: Record<"joining" | "lea
 }
 
 function endChange(group: Group): Group {
-  const left = group.members.filter(({ leaving }) => leaving).map(({ id }) => id);
+  const removedIds = group.members.filter(({ leaving }) => leaving).map(({ id }) => id);
   return {
     ...group,
     members: group.members.filter(({ leaving }) => !leaving),
     previousVoters: [],
-    removed: [...group.removed, ...left].slice(-removedMax),
+    removed: [...group.removed, ...removedIds].slice(-removedMax),
   };
 }
 
 function membersAt(group: Group, address: string): readonly GroupMember[] {
-  const found = group.members.filter((member) => member.address === address);
-  if (found.length > 0) return found;
+  const matches = group.members.filter((member) => member.address === address);
+  if (matches.length > 0) return matches;
   const message =
     `this cluster has no SuperNode at ${address.slice(0, 300)}, only at ${addressesOf(group).join(", ")}; ` +
     "a new one must first be started with --join";

@@ -36,7 +36,7 @@ export class LeaderWatch {
   }
 
   /** Call when a leader has been heard from, or a candidate has been given a promise. */
-  heard(): void {
+  resetTimeout(): void {
     this.#silence = silenceSince(this.#options.clock.nowMs());
   }
 
@@ -58,8 +58,8 @@ export class LeaderWatch {
     const { id, promised, group } = this.#options.voter.state;
     const voters = group ? votersOf(group) : [];
     if (voters.length === 1 && voters[0] === id) return this.#silence.sinceMs;
-    const line = voters.filter((voter) => voter !== promised.node);
-    return this.#silence.endsAtMs + staggerMs * (line.includes(id) ? line.indexOf(id) : line.length);
+    const successors = voters.filter((voter) => voter !== promised.node);
+    return this.#silence.endsAtMs + staggerMs * (successors.includes(id) ? successors.indexOf(id) : successors.length);
   }
 
   async #probe(silence: Silence): Promise<void> {

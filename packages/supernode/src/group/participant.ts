@@ -63,7 +63,7 @@ export class Participant {
     const isDryRun = request.step?.$case === "prepare" && request.step.value.dryRun;
     const isGranted = await voter.vote(request);
     if (isGranted && !isDryRun) {
-      this.#watch.heard();
+      this.#watch.resetTimeout();
       this.#attempts = 0;
     }
     this.#term?.checkVoter();

@@ -58,20 +58,20 @@ export class Peers {
   /** Idempotent. */
   close(): void {
     this.#stop.abort();
-    this.#keepOnly([]);
+    this.#closeChannelsExcept([]);
   }
 
   #channelTo(address: string): Channel {
     const { voter, network, hasTls } = this.#options;
-    const known = this.#channels.get(address);
-    if (known) return known;
-    this.#keepOnly(addressesOf(voter.state.group));
+    const existing = this.#channels.get(address);
+    if (existing) return existing;
+    this.#closeChannelsExcept(addressesOf(voter.state.group));
     const channel = network.connect({ ...peerConnection(hasTls), address });
     this.#channels.set(address, channel);
     return channel;
   }
 
-  #keepOnly(addresses: readonly string[]): void {
+  #closeChannelsExcept(addresses: readonly string[]): void {
     for (const [address, channel] of this.#channels) {
       if (addresses.includes(address)) continue;
       channel.close();

@@ -12,7 +12,7 @@ import { type JoinGroupRequest, SuperNodeServiceService } from "@quorumfs/proto"
 import { isLoopback } from "@quorumfs/service/http";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { replicatedFormat } from "../cluster/identity.js";
-import { earlierNodes } from "../cluster/member.js";
+import { outdatedNodeIds } from "../cluster/member.js";
 import { probe } from "./joining.js";
 import type { Roster } from "./roster.js";
 
@@ -46,22 +46,22 @@ export function rosterRoutes(options: RosterRoutesOptions): readonly Route[] {
 
 /** Runs before anything is stored, so that a mistake leaves the cluster as it was. */
 async function checkNewcomer(newcomer: JoinGroupRequest, call: CallContext, options: RosterRoutesOptions) {
-  const own = options.address();
+  const ownAddress = options.address();
   const address = parseEndpoint(newcomer.address);
   if (newcomer.id === 0) throw invalidArgument("the id of the new SuperNode is missing");
   if (options.hasTls && call.principal?.kind !== "supernode") {
     const message = "this cluster has TLS; join it with a token from `quorumfs supernode token`";
     throw new QuorumError({ code: "permission_denied", message });
   }
-  if (address === own || isLocal(address) !== isLocal(own)) {
+  if (address === ownAddress || isLocal(address) !== isLocal(ownAddress)) {
     throw invalidArgument(
-      `SuperNodes at ${own} and ${address} cannot form a group; use --host or --advertise to give each an address ` +
+      `SuperNodes at ${ownAddress} and ${address} cannot form a group; use --host or --advertise to give each an address ` +
         "of its own that all machines can reach",
     );
   }
-  const earlier = earlierNodes(options.state.members);
-  if (earlier.length > 0) {
-    const message = `DataNodes ${earlier.join(", ")} run an earlier release, which knows only one SuperNode; upgrade them first`;
+  const outdatedNodes = outdatedNodeIds(options.state.members);
+  if (outdatedNodes.length > 0) {
+    const message = `DataNodes ${outdatedNodes.join(", ")} run an earlier release, which knows only one SuperNode; upgrade them first`;
     throw new QuorumError({ code: "precondition_failed", message });
   }
   const answer = await probe(address, options);

@@ -30,7 +30,7 @@ export interface RosterOptions {
 export class Roster {
   readonly #options: RosterOptions;
   /** For each member that is not up: since when, and whether an event has reported it. */
-  readonly #absent = new Map<number, { readonly sinceMs: number; isReported: boolean }>();
+  readonly #absences = new Map<number, { readonly sinceMs: number; isReported: boolean }>();
 
   constructor(options: RosterOptions) {
     this.#options = options;
@@ -58,7 +58,7 @@ export class Roster {
   async admit(newcomer: Newcomer): Promise<void> {
     const { term, changes, clock } = this.#options;
     await this.#change(async () => {
-      if (!term.group) await this.#found();
+      if (!term.group) await this.#foundGroup();
       await this.#write(withMember(this.#group, newcomer));
     });
     const deadline = new AbortController();
@@ -71,7 +71,7 @@ export class Roster {
       const message = `the SuperNode at ${newcomer.address} has no copy of the control state yet`;
       throw new QuorumError({ code: "unavailable", message });
     }
-    await changes.run(() => this.#settle());
+    await changes.run(() => this.#applyAutomaticChanges());
   }
 
   /** @throws QuorumError as {@link changedGroup} */
@@ -92,13 +92,13 @@ export class Roster {
   /** Runs one change of the voters at a time, because an earlier leader may have left one half done. */
   #change(begin: () => Promise<void>): Promise<void> {
     return this.#options.changes.run(async () => {
-      await this.#settle();
+      await this.#applyAutomaticChanges();
       await begin();
-      await this.#settle();
+      await this.#applyAutomaticChanges();
     });
   }
 
-  async #found(): Promise<void> {
+  async #foundGroup(): Promise<void> {
     const { term, state, address, random } = this.#options;
     await state.apply({ isReplicated: true });
     const id = newMemberId(random);
@@ -106,7 +106,7 @@ export class Roster {
     this.start();
   }
 
-  async #settle(): Promise<void> {
+  async #applyAutomaticChanges(): Promise<void> {
     const { term } = this.#options;
     for (let next = nextGroup(this.#group, term.isUp); next; next = nextGroup(this.#group, term.isUp)) {
       await this.#write(next);
@@ -136,7 +136,7 @@ export class Roster {
     while (!stopping.aborted && !term.isOver) {
       this.#reportHealth();
       await changes
-        .run(() => this.#settle())
+        .run(() => this.#applyAutomaticChanges())
         .catch((thrown: unknown) => log.warn("supernode.change-failed", { reason: QuorumError.from(thrown).message }));
       await pause(clock, 2 * beatMs, stopping);
     }
@@ -145,12 +145,12 @@ export class Roster {
   #reportHealth(): void {
     const { term, clock } = this.#options;
     for (const { id, address } of this.#group.members) {
-      const absence = this.#absent.get(id);
+      const absence = this.#absences.get(id);
       if (term.isUp(id)) {
         if (absence?.isReported) this.#report("supernode.back", address, "is back");
-        this.#absent.delete(id);
+        this.#absences.delete(id);
       } else if (!absence) {
-        this.#absent.set(id, { sinceMs: clock.nowMs(), isReported: false });
+        this.#absences.set(id, { sinceMs: clock.nowMs(), isReported: false });
       } else if (!absence.isReported && clock.nowMs() - absence.sinceMs >= isolationMs) {
         absence.isReported = true;
         this.#report("supernode.down", address, "is down");

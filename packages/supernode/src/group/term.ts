@@ -169,15 +169,15 @@ export class Term {
     return this.#batch.written;
   }
 
-  async #write(rows: ControlRow[], wanted: Group | undefined): Promise<void> {
+  async #write(rows: ControlRow[], nextGroup: Group | undefined): Promise<void> {
     const { voter, clock } = this.#options;
     if (this.#isOver) throw lostLeadership();
-    assert(this.#ballot !== undefined && wanted !== undefined, "a term writes its group before anything else");
+    assert(this.#ballot !== undefined && nextGroup !== undefined, "a term writes its group before anything else");
     const ballot = (this.#ballot = { ...this.#ballot, incarnation: this.#ballot.incarnation + 1 });
     const base = voter.state.accepted;
     const group = {
-      ...withHeld(wanted, (id) => (id === ballot.node ? base : this.#followers.get(id)?.held)),
-      tables: [...new Set([...wanted.tables, ...this.#tables])],
+      ...withHeld(nextGroup, (id) => (id === ballot.node ? base : this.#followers.get(id)?.held)),
+      tables: [...new Set([...nextGroup.tables, ...this.#tables])],
     };
     const step = { $case: "accept", value: { base, rows, page: 0, more: false } } as const;
     this.#writingSinceMs = clock.nowMs();

@@ -13,26 +13,27 @@ export class Absences {
   #updatedAtMs: number | undefined;
 
   /**
-   * @param away the nodes that are currently down
+   * @param downNodes the nodes that are currently down
    * @param machines the nodes of each machine. When a machine returns, the absence of its other nodes starts again, so
    * that the first one to be up does not take over from those that need a little longer.
    */
-  update(away: readonly NodeId[], nowMs: number, machines: readonly (readonly NodeId[])[] = []): void {
+  update(downNodes: readonly NodeId[], nowMs: number, machines: readonly (readonly NodeId[])[] = []): void {
     for (const nodes of machines) {
-      const hasReturned = nodes.every((node) => this.#awayMs.has(node)) && nodes.some((node) => !away.includes(node));
+      const hasReturned =
+        nodes.every((node) => this.#awayMs.has(node)) && nodes.some((node) => !downNodes.includes(node));
       if (hasReturned) for (const node of nodes) this.#awayMs.delete(node);
     }
-    const sinceMs = this.#updatedAtMs === undefined ? 0 : nowMs - this.#updatedAtMs;
+    const elapsedMs = this.#updatedAtMs === undefined ? 0 : nowMs - this.#updatedAtMs;
     this.#updatedAtMs = nowMs;
-    const seenMs = sinceMs > gapMsMax ? 0 : sinceMs;
+    const observedMs = elapsedMs > gapMsMax ? 0 : elapsedMs;
     for (const node of [...this.#awayMs.keys(), ...this.#excused]) {
-      if (away.includes(node)) continue;
+      if (downNodes.includes(node)) continue;
       this.#awayMs.delete(node);
       this.#excused.delete(node);
     }
-    for (const node of away) {
-      const known = this.#awayMs.get(node);
-      this.#awayMs.set(node, known === undefined ? 0 : known + seenMs);
+    for (const node of downNodes) {
+      const previousMs = this.#awayMs.get(node);
+      this.#awayMs.set(node, previousMs === undefined ? 0 : previousMs + observedMs);
     }
   }
 
@@ -47,7 +48,7 @@ export class Absences {
 
   /** The nodes that have been down for longer than this. */
   longerThan(ms: number): readonly NodeId[] {
-    const long = [...this.#awayMs].filter(([node, awayMs]) => awayMs >= ms && !this.#excused.has(node));
-    return long.map(([node]) => node);
+    const overdue = [...this.#awayMs].filter(([node, awayMs]) => awayMs >= ms && !this.#excused.has(node));
+    return overdue.map(([node]) => node);
   }
 }

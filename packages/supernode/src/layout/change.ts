@@ -45,7 +45,7 @@ export function encodeChange(change: Change): Uint8Array {
 /** @throws QuorumError `corrupt` */
 export function decodeChange(bytes: Uint8Array): Change {
   const row = new StoredRow("a layout change", bytes);
-  const stoppedBy = row.laterText("stoppedBy");
+  const stoppedBy = row.optionalText("stoppedBy");
   return {
     ...(stoppedBy !== "" && { stoppedBy }),
     id: row.count("id"),

@@ -52,10 +52,10 @@ function obstacleOf({ layout, healthOf, loadOf, hasLearned }: DepartureView, { i
   if (!hasLearned(id, layout.number)) return `DataNode ${id} does not know the newest layout yet`;
   const { sync, coding } = loadOf(id) ?? {};
   if (coding?.scanning) return `DataNode ${id} is still checking which shards it holds`;
-  const left = sync?.leavingPartitions;
-  if (left === 0 && coding?.leavingBytes) return `DataNode ${id} still has shards to hand over`;
-  if (left === 0) return undefined;
-  return left === undefined
+  const partitionsLeft = sync?.leavingPartitions;
+  if (partitionsLeft === 0 && coding?.leavingBytes) return `DataNode ${id} still has shards to hand over`;
+  if (partitionsLeft === 0) return undefined;
+  return partitionsLeft === undefined
     ? `DataNode ${id} has not reported what it still holds`
-    : `DataNode ${id} still has data of ${left} ${left === 1 ? "partition" : "partitions"} that other nodes must fetch`;
+    : `DataNode ${id} still has data of ${partitionsLeft} ${partitionsLeft === 1 ? "partition" : "partitions"} that other nodes must fetch`;
 }

@@ -15,21 +15,21 @@ const sampleBytesMin = 64 * 2 ** 20;
 /** The estimate before anything has moved. */
 export function estimateMs(
   plan: { readonly moves: { readonly length: number }; readonly transfers: readonly NodeTransfer[] },
-  earlier: readonly Change[],
+  pastChanges: readonly Change[],
 ): number {
   const batches = Math.ceil(plan.moves.length / batchPartitionsMax);
   const bytes = plan.transfers.reduce((sum, { bytesIn }) => sum + bytesIn, 0);
-  const most = Math.max(0, ...plan.transfers.map(({ bytesIn }) => bytesIn));
-  const sample = earlier.findLast(({ state, bytesTotal }) => state === "done" && bytesTotal >= sampleBytesMin);
+  const largestTransferBytes = Math.max(0, ...plan.transfers.map(({ bytesIn }) => bytesIn));
+  const sample = pastChanges.findLast(({ state, bytesTotal }) => state === "done" && bytesTotal >= sampleBytesMin);
   const copyMs = sample
     ? (bytes / sample.bytesTotal) * (sample.endedAtMs - sample.startedAtMs)
-    : (most / guessedBytesPerSecond) * 1000;
+    : (largestTransferBytes / guessedBytesPerSecond) * 1000;
   return batches * batchMs + copyMs;
 }
 
 /** Estimates the remaining time of a running change from its progress since it was first observed. */
 export class Eta {
-  #since: { readonly change: number; readonly nowMs: number; readonly remaining: number } | undefined;
+  #baseline: { readonly change: number; readonly nowMs: number; readonly remaining: number } | undefined;
 
   /** @returns milliseconds left; undefined while nothing has moved yet */
   remainingMs(progress: {
@@ -38,9 +38,9 @@ export class Eta {
     readonly remaining: number;
   }): number | undefined {
     const { change, nowMs, remaining } = progress;
-    if (this.#since?.change !== change || remaining > this.#since.remaining) this.#since = progress;
-    const done = this.#since.remaining - remaining;
+    if (this.#baseline?.change !== change || remaining > this.#baseline.remaining) this.#baseline = progress;
+    const done = this.#baseline.remaining - remaining;
     if (done <= 0) return undefined;
-    return ((nowMs - this.#since.nowMs) / done) * remaining;
+    return ((nowMs - this.#baseline.nowMs) / done) * remaining;
   }
 }

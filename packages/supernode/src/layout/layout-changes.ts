@@ -23,7 +23,7 @@ import { type Change, changesKept, type ChangeState } from "./change.js";
 import { remainingIn } from "./next-step.js";
 import { makePlan, type Plan, type PlanView, type PlanRequest, type RoleChange } from "./planning.js";
 import { reasonOf } from "./reason.js";
-import { currentTerms, replanTables, withTables } from "./shard-tables.js";
+import { currentTableOptions, replanTables, withTables } from "./shard-tables.js";
 
 export interface LayoutChangesOptions {
   readonly state: ClusterState;
@@ -47,7 +47,7 @@ interface ChangeStart {
   readonly isNewBase?: boolean;
 }
 
-export interface ApplyTerms {
+export interface ApplyOptions {
   readonly baseLayout: number;
   /** The new replica count; undefined if it does not change. */
   readonly replicas: number | undefined;
@@ -77,13 +77,13 @@ export class LayoutChanges {
   /**
    * Starts what {@link plan} has shown, superseding any change in progress.
    *
-   * @param terms.baseLayout the layout that the plan was made for; 0 accepts any layout
-   * @param terms.requireUpgraded throws if a part of the cluster could not follow a change of N
+   * @param applyOptions.baseLayout the layout that the plan was made for; 0 accepts any layout
+   * @param applyOptions.requireUpgraded throws if a part of the cluster could not follow a change of N
    * @returns the change that is now in progress; undefined if nothing has to move
    * @throws QuorumError as `plan` does, and `precondition_failed` if the layout has changed since
    */
-  apply(changes: readonly RoleChange[], terms: ApplyTerms): Promise<Change | undefined> {
-    const { baseLayout, replicas, requireUpgraded, by } = terms;
+  apply(changes: readonly RoleChange[], applyOptions: ApplyOptions): Promise<Change | undefined> {
+    const { baseLayout, replicas, requireUpgraded, by } = applyOptions;
     return this.#options.changes.run(async () => {
       const { state } = this.#options;
       const { number } = this.requireLayout();
@@ -97,11 +97,11 @@ export class LayoutChanges {
       const plan = makePlan(this.view(), request);
       const isResize = plan.replicas !== plan.base.replicas;
       if (isResize) requireUpgraded();
-      const moves = plan.moves.length > 0 || assignmentsOf(plan.base).some((one) => one.survivors && !isMoving(one));
-      const isSame = !moves && !plan.reorders && !this.#withTables(plan.tables).shardTables;
-      const isIdle = !isResize && isSame && plan.members.length === 0;
+      const hasMoves = plan.moves.length > 0 || assignmentsOf(plan.base).some((one) => one.survivors && !isMoving(one));
+      const changesNoPlacement = !hasMoves && !plan.reorders && !this.#withTables(plan.tables).shardTables;
+      const isNoOp = !isResize && changesNoPlacement && plan.members.length === 0;
       // The running change may still be making the moves that this plan counts as done. Let it finish.
-      if (isIdle && (!state.change || state.change.state === "moving")) return state.change;
+      if (isNoOp && (!state.change || state.change.state === "moving")) return state.change;
       return this.begin(plan, { reason: reasonOf(plan, changes), automatic: false, without: request.without, by });
     });
   }
@@ -133,10 +133,10 @@ export class LayoutChanges {
   ): Promise<Change> {
     const { state, notice, instruments, clock, log } = this.#options;
     const { number } = plan.base;
-    const known = state.changes;
+    const history = state.changes;
     const previous = state.change;
     const change: Change = {
-      id: (known.at(-1)?.id ?? 0) + 1,
+      id: (history.at(-1)?.id ?? 0) + 1,
       state: "moving",
       reason,
       automatic,
@@ -149,7 +149,7 @@ export class LayoutChanges {
       movesDone: 0,
       bytesTotal: plan.bytesTotal,
     };
-    const oldest = known.length >= changesKept ? known[0] : undefined;
+    const oldest = history.length >= changesKept ? history[0] : undefined;
     const resized = { ...plan.base, number: number + 1, replicas: plan.replicas, resizedAt: number + 1 };
     await state.apply({
       ...(isNewBase && { layout: layoutToWire(plan.base) }),
@@ -157,7 +157,7 @@ export class LayoutChanges {
       members: plan.members,
       targets: plan.targets,
       ...this.#withTables(plan.tables),
-      changes: previous ? [this.#ended(previous, "superseded"), change] : [change],
+      changes: previous ? [this.#asEnded(previous, "superseded"), change] : [change],
       ...(oldest && { droppedChange: oldest.id }),
     });
     const { id, movesTotal: moves, bytesTotal: bytes } = change;
@@ -176,22 +176,22 @@ export class LayoutChanges {
   /** Publishes a layout as part of the change. */
   async publish(
     change: Change | undefined,
-    published: ControlChange & { readonly layout: { number: number } },
+    update: ControlChange & { readonly layout: { number: number } },
   ): Promise<void> {
-    const lastLayout = published.layout.number;
-    await this.#options.state.apply({ ...published, ...(change && { changes: [{ ...change, lastLayout }] }) });
+    const lastLayout = update.layout.number;
+    await this.#options.state.apply({ ...update, ...(change && { changes: [{ ...change, lastLayout }] }) });
   }
 
-  async end(change: Change, how: "done" | "stopped"): Promise<void> {
+  async end(change: Change, outcome: "done" | "stopped"): Promise<void> {
     const { state, notice, instruments, log } = this.#options;
-    const ended = this.#ended(change, how);
+    const ended = this.#asEnded(change, outcome);
     await state.apply({ changes: [ended] });
     const { id, movesDone: moves, startedAtMs, endedAtMs, lastLayout: layout } = ended;
-    instruments.layoutChanges.of({ outcome: how }).add();
+    instruments.layoutChanges.of({ outcome }).add();
     const elapsedMs = endedAtMs - startedAtMs;
-    log.info("layout.change-ended", { change: id, how, moves, layout, elapsedMs });
+    log.info("layout.change-ended", { change: id, how: outcome, moves, layout, elapsedMs });
     const fields = { change: id, moves, layout, elapsed_ms: elapsedMs };
-    if (how === "done") notice("layout.completed", `layout change completed: ${change.reason}`, { fields });
+    if (outcome === "done") notice("layout.completed", `layout change completed: ${change.reason}`, { fields });
     else {
       const { stoppedBy: by = "the SuperNode", movesTotal, reason } = change;
       notice("layout.stopped", `layout change stopped by ${by} after ${moves} of ${movesTotal} moves: ${reason}`, {
@@ -203,12 +203,12 @@ export class LayoutChanges {
   /** Replans the shard tables in use, over the nodes that hold files now. `rebalance` is as in `PlanRequest`. */
   async replanTables(rebalance: boolean): Promise<void> {
     const { state, log } = this.#options;
-    const terms = { ...currentTerms(state, this.requireLayout()), rebalance };
-    if (terms.nodes.length === 0) return;
-    const change = this.#withTables(replanTables(tablesInUse(state), terms));
+    const tableOptions = { ...currentTableOptions(state, this.requireLayout()), rebalance };
+    if (tableOptions.nodes.length === 0) return;
+    const change = this.#withTables(replanTables(tablesInUse(state), tableOptions));
     if (!change.shardTables) return;
     await state.apply(change);
-    log.info("layout.tables-replanned", { nodes: terms.nodes.length });
+    log.info("layout.tables-replanned", { nodes: tableOptions.nodes.length });
   }
 
   /** The current inputs for planning. */
@@ -249,10 +249,15 @@ export class LayoutChanges {
     };
   }
 
-  #ended(change: Change, how: ChangeState): Change {
+  #asEnded(change: Change, outcome: ChangeState): Change {
     const { state, clock } = this.#options;
     const { layout, targets } = state;
-    const left = layout && targets ? remainingIn(layout, targets) : 0;
-    return { ...change, state: how, endedAtMs: clock.wallMs(), movesDone: Math.max(0, change.movesTotal - left) };
+    const movesLeft = layout && targets ? remainingIn(layout, targets) : 0;
+    return {
+      ...change,
+      state: outcome,
+      endedAtMs: clock.wallMs(),
+      movesDone: Math.max(0, change.movesTotal - movesLeft),
+    };
   }
 }

@@ -33,10 +33,10 @@ import { changeToWire } from "./progress.js";
 import { replacementDue } from "./replacement.js";
 
 /** The interval during a change: half the heartbeat interval, so that reports are acted on promptly. */
-const busyMs = 250;
+const busyIntervalMs = 250;
 
 /** The interval between changes, when the driver only watches for dead nodes, which takes minutes anyway. */
-const idleMs = 1000;
+const idleIntervalMs = 1000;
 
 export interface LayoutDriverOptions {
   readonly state: ClusterState;
@@ -55,7 +55,7 @@ export class LayoutDriver {
   readonly #absences = new Absences();
   readonly #eta = new Eta();
   readonly #obstruction = new Obstruction();
-  #cancel: CancelTimer | undefined;
+  #cancelTimer: CancelTimer | undefined;
   #isClosed = false;
   #publishedAtMs = -Infinity;
   #obstacles: readonly string[] = [];
@@ -73,26 +73,26 @@ export class LayoutDriver {
   }
 
   start(): void {
-    this.#arm(0);
+    this.#scheduleCheck(0);
   }
 
   /** Runs the next check at once; call after starting or stopping a change. */
   wake(): void {
-    if (this.#cancel) this.#arm(0);
+    if (this.#cancelTimer) this.#scheduleCheck(0);
   }
 
   /**
    * After an operator has stopped a change, the down nodes that it was replacing are left alone until they have come up
    * again.
    */
-  leaveAlone({ without }: Change): void {
+  suspendReplacement({ without }: Change): void {
     this.#absences.excuse(without);
   }
 
   /** Idempotent. A change in progress is stored, and resumes at the next start. */
   close(): void {
     this.#isClosed = true;
-    this.#cancel?.();
+    this.#cancelTimer?.();
   }
 
   /** Adds the current progress to a stored change, for display. */
@@ -103,23 +103,23 @@ export class LayoutDriver {
     return changeToWire(change, { layout: state.layout, targets: state.targets, remainingMs, obstacles });
   }
 
-  #arm(delayMs: number): void {
-    this.#cancel?.();
+  #scheduleCheck(delayMs: number): void {
+    this.#cancelTimer?.();
     if (this.#isClosed) return;
-    this.#cancel = this.#options.clock.after(delayMs, () => {
+    this.#cancelTimer = this.#options.clock.after(delayMs, () => {
       // Makes `wake` a no-op until this check has finished.
-      this.#cancel = undefined;
+      this.#cancelTimer = undefined;
       this.#check()
         .catch((error: unknown) => this.#logOnce("layout.step-failed", QuorumError.from(error).message))
-        .finally(() => this.#arm(this.#options.state.change ? busyMs : idleMs));
+        .finally(() => this.#scheduleCheck(this.#options.state.change ? busyIntervalMs : idleIntervalMs));
     });
   }
 
   async #check(): Promise<void> {
     const { state, changes, clock } = this.#options;
-    const away = state.members.filter(({ id }) => state.healthOf(id) === "down").map(({ id }) => id);
+    const downNodes = state.members.filter(({ id }) => state.healthOf(id) === "down").map(({ id }) => id);
     const machines = byMachine(state.members).map((siblings) => siblings.map(({ id }) => id));
-    this.#absences.update(away, clock.nowMs(), machines);
+    this.#absences.update(downNodes, clock.nowMs(), machines);
     if (!state.layout) return;
     await changes.run(async () => {
       if (this.#isClosed) return;
@@ -135,23 +135,32 @@ export class LayoutDriver {
     if (deadAfterMs === 0 || !layout) return;
     const dead = this.#absences.longerThan(deadAfterMs);
     const healthOf = (id: NodeId) => state.healthOf(id);
-    const isLeftAlone = (id: NodeId) => this.#absences.isExcused(id);
-    const deadAfter = duration(deadAfterMs);
-    const due = replacementDue({ layout, targets, change, members, healthOf, dead, isLeftAlone, deadAfter });
-    switch (due.kind) {
+    const isReplacementSuspended = (id: NodeId) => this.#absences.isExcused(id);
+    const deadAfter = formatDuration(deadAfterMs);
+    const decision = replacementDue({
+      layout,
+      targets,
+      change,
+      members,
+      healthOf,
+      dead,
+      isReplacementSuspended,
+      deadAfter,
+    });
+    switch (decision.kind) {
       case "none":
         return;
       case "too-few":
-        if (this.#logOnce("layout.no-replacement", due.reason)) notice("layout.obstructed", due.reason);
+        if (this.#logOnce("layout.no-replacement", decision.reason)) notice("layout.obstructed", decision.reason);
         return;
       case "stop":
-        if (change) await layoutChanges.stopWith(change, due.reason);
+        if (change) await layoutChanges.stopWith(change, decision.reason);
         // The nodes that have returned keep the partitions that have not moved yet, but have lost all their shard
         // slots, so rebalance the tables.
         await layoutChanges.replanTables(true);
         return;
       case "swapped": {
-        const { reason, without, replacements, lost } = due;
+        const { reason, without, replacements, lost } = decision;
         const changes = lost.map((node) => ({ node, role: "lost" as const, replacedBy: undefined }));
         const request = { changes, without, replacements, from: undefined, rebalance: true, holdersOnly: true };
         const plan = makePlan(layoutChanges.view(), request);
@@ -161,7 +170,7 @@ export class LayoutDriver {
         return;
       }
       case "replan": {
-        const { reason, without, replacements, from, automatic } = due;
+        const { reason, without, replacements, from, automatic } = decision;
         const request = { changes: [], without, replacements, from, rebalance: false, holdersOnly: true };
         const change = await layoutChanges.begin(makePlan(layoutChanges.view(), request), {
           reason,
@@ -229,8 +238,8 @@ export class LayoutDriver {
 
   #reportObstacles(change: Change | undefined, step: Step | undefined): void {
     const { clock, notice } = this.#options;
-    const seen = change && { change: change.id, obstacles: this.#obstacles, progress: step?.remaining ?? 0 };
-    const obstacles = this.#obstruction.update(seen, clock.nowMs());
+    const observation = change && { change: change.id, obstacles: this.#obstacles, progress: step?.remaining ?? 0 };
+    const obstacles = this.#obstruction.update(observation, clock.nowMs());
     if (!change || !obstacles) return;
     const [first = "", ...others] = obstacles;
     const more = others.length === 0 ? "" : ` (and ${others.length} more)`;
@@ -264,7 +273,7 @@ export class LayoutDriver {
     const { state, clock, notice, log } = this.#options;
     const { layout, targets, change, members } = state;
     if (!layout) return { ready: [], pending: [] };
-    const found = departures({
+    const result = departures({
       layout,
       targets: change?.state === "moving" ? targets : undefined,
       tables: tablesInUse(state),
@@ -274,7 +283,7 @@ export class LayoutDriver {
       hasLearned: (id, number) => state.hasLearned(id, number) && state.hasLearnedShards(id),
     });
     const leftAtMs = clock.wallMs();
-    const retired = found.ready
+    const retired = result.ready
       .filter(({ role }) => role === "leaving" || role === "lost")
       .map(({ id, storeId, role, certificateId }) => ({
         id,
@@ -290,7 +299,7 @@ export class LayoutDriver {
         notice("node.left", `DataNode ${id} has left the cluster`, { node: id });
       }
     }
-    return found;
+    return result;
   }
 
   /** The obstacles that joining nodes report. */
@@ -312,7 +321,7 @@ export class LayoutDriver {
 }
 
 /** Formats a duration, such as `15 minutes` or `90 s`. */
-function duration(ms: number): string {
+function formatDuration(ms: number): string {
   const minutes = ms / 60_000;
   if (Number.isInteger(minutes)) return minutes === 1 ? "1 minute" : `${minutes} minutes`;
   return `${Math.round(ms / 100) / 10} s`;

@@ -98,7 +98,7 @@ class LayoutService {
     const { state, layoutChanges, driver } = this.#options;
     checkCallersCluster(call, state.clusterId);
     const change = await layoutChanges.stop(describePrincipal(call.principal));
-    driver.leaveAlone(change);
+    driver.suspendReplacement(change);
     driver.wake();
     return { change: driver.describe(change) };
   }
@@ -118,11 +118,11 @@ class LayoutService {
 
 /** @throws QuorumError `invalid_argument` */
 function roleChange({ node, role, replacedBy }: NodeChange): RoleChange {
-  const wanted = roleFromWire(role);
+  const parsedRole = roleFromWire(role);
   if (node === 0) throw invalidArgument("node is missing");
-  if (!wanted) {
+  if (!parsedRole) {
     const message = `the role of DataNode ${node} must be active, draining, leaving or lost`;
     throw invalidArgument(message);
   }
-  return { node: nodeId(node), role: wanted, replacedBy: replacedBy === 0 ? undefined : nodeId(replacedBy) };
+  return { node: nodeId(node), role: parsedRole, replacedBy: replacedBy === 0 ? undefined : nodeId(replacedBy) };
 }

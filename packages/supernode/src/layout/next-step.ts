@@ -5,7 +5,7 @@
  * - A move *begins*: the target set joins, and all votes need both sets.
  * - It *ends* when all nodes of the new set, including those that stay, have taken the partition over, and so many of
  *   the old set know of the move that the rest cannot form a read, write or promise quorum.
- * - It *turns* to a new target if a node of the new set has died and the target has changed. If the new target is the
+ * - It *turns* (is redirected) to a new target if a node of the new set has died and the target has changed. If the new target is the
  *   old set, the move simply ends: every vote since it began had a quorum in the old set too, so there is nothing to
  *   take over.
  *
@@ -37,7 +37,7 @@ export const batchPartitionsMax = 256;
 export const batchBytesMax = 16 * 2 ** 30;
 
 /** The fraction of a DataNode's free space that a batch may fill, leaving room for uploads. */
-const roomFraction = 0.8;
+const freeSpaceFraction = 0.8;
 
 /**
  * How long finished moves wait for others to be published with them, since each layout goes to every node and client.
@@ -97,15 +97,15 @@ export function nextStep(view: StepView): Step {
       reordered.push(partition);
     }
   }
-  const gathers = ready.length * 2 < joint.length && view.sincePublishedMs < gatherMs && turning.length === 0;
-  const ended = gathers ? [] : ready;
-  const left = joint.length - ended.length;
-  const mayBegin = !view.stopping && left * 2 <= batchPartitionsMax;
-  const begun = mayBegin ? choose(view, waiting, batchPartitionsMax - left, obstacles) : [];
-  const sorted = view.stopping ? [] : reordered;
-  const changed = ended.length + turning.length + begun.length + sorted.length;
+  const waitsForMoreMoves = ready.length * 2 < joint.length && view.sincePublishedMs < gatherMs && turning.length === 0;
+  const ended = waitsForMoreMoves ? [] : ready;
+  const stillMoving = joint.length - ended.length;
+  const mayBegin = !view.stopping && stillMoving * 2 <= batchPartitionsMax;
+  const begun = mayBegin ? choosePartitions(view, waiting, batchPartitionsMax - stillMoving, obstacles) : [];
+  const toReorder = view.stopping ? [] : reordered;
+  const changeCount = ended.length + turning.length + begun.length + toReorder.length;
   return {
-    layout: changed === 0 ? undefined : published(view, { ended, turning, begun, reordered: sorted }),
+    layout: changeCount === 0 ? undefined : layoutAfter(view, { ended, turning, begun, reordered: toReorder }),
     begun: begun.length,
     ended: ended.length,
     turned: turning.length,
@@ -138,59 +138,66 @@ export function sameSet(a: readonly NodeId[], b: readonly NodeId[]): boolean {
  * How many of the old set must know of a move before it ends: enough to intersect every read and write quorum, and at
  * least a majority, so that every promise quorum knows of every completed move.
  */
-function fencesNeeded({ quorums: first }: StepView, { length: replicas }: readonly NodeId[]): number {
-  const quorums = first.map((settings) => quorumsFor(settings, replicas));
+function fencedNodesNeeded({ quorums: firstQuorums }: StepView, { length: replicas }: readonly NodeId[]): number {
+  const quorums = firstQuorums.map((settings) => quorumsFor(settings, replicas));
   const majority = Math.floor(replicas / 2) + 1;
   return Math.max(majority, ...quorums.map(({ read, write }) => replicas - Math.min(read, write) + 1));
 }
 
 function mayEnd(view: StepView, partition: number, assignment: PartitionAssignment, obstacles: Obstacles): boolean {
   const behind = assignment.joining.filter((node) => !view.hasSynced(node, partition, assignment.layout));
-  for (const node of behind) if (!isThere(view, node)) obstacles.add(partition, away(view, node));
+  for (const node of behind) if (!isAvailable(view, node)) obstacles.add(partition, targetUnavailableText(view, node));
   // A node that is declared lost counts as fenced.
   const isFenced = (node: NodeId): boolean => view.roleOf(node) === "lost" || view.hasLearned(node, assignment.layout);
   const unaware = assignment.nodes.filter((node) => !isFenced(node));
-  const needed = fencesNeeded(view, assignment.nodes);
+  const needed = fencedNodesNeeded(view, assignment.nodes);
   // A node that is up will learn the layout in a moment.
-  const missing = unaware.filter((node) => !isThere(view, node));
+  const missing = unaware.filter((node) => !isAvailable(view, node));
   if (assignment.nodes.length - missing.length < needed) {
-    for (const node of missing) obstacles.add(partition, mustLearn(view, node));
+    for (const node of missing) obstacles.add(partition, sourceUnavailableText(view, node));
   }
   return behind.length === 0 && assignment.nodes.length - unaware.length >= needed;
 }
 
 /** Whether a move waits for a node that is down and no longer in the target. */
 function mustTurn(view: StepView, assignment: PartitionAssignment, target: readonly NodeId[]): boolean {
-  return assignment.joining.some((node) => !isThere(view, node) && !target.includes(node));
+  return assignment.joining.some((node) => !isAvailable(view, node) && !target.includes(node));
 }
 
 /** Picks the next partitions to move, starting with those that have the fewest live replicas. */
-function choose(view: StepView, waiting: readonly number[], max: number, obstacles: Obstacles): readonly number[] {
-  const room = new Map<NodeId, number>();
-  const alive = (partition: number): number => {
+function choosePartitions(
+  view: StepView,
+  waiting: readonly number[],
+  max: number,
+  obstacles: Obstacles,
+): readonly number[] {
+  const reservedBytes = new Map<NodeId, number>();
+  const liveReplicasOf = (partition: number): number => {
     const nodes = assignmentAt(view.layout, partition)?.nodes ?? [];
-    return nodes.filter((node) => isThere(view, node)).length;
+    return nodes.filter((node) => isAvailable(view, node)).length;
   };
-  const able = waiting.filter((partition) => canBeCopied(view, partition, obstacles));
-  const ordered = able.map((partition) => ({ partition, alive: alive(partition) }));
+  const copyable = waiting.filter((partition) => canBeCopied(view, partition, obstacles));
+  const ordered = copyable.map((partition) => ({ partition, alive: liveReplicasOf(partition) }));
   ordered.sort((a, b) => a.alive - b.alive || a.partition - b.partition);
   const chosen: number[] = [];
   for (const { partition } of ordered) {
     if (chosen.length >= max) break;
     const { nodes = [] } = assignmentAt(view.layout, partition) ?? {};
     const newcomers = (view.targets[partition] ?? []).filter((node) => !nodes.includes(node));
-    const full = newcomers.filter((node) => !hasRoom(view, room, node));
+    const full = newcomers.filter((node) => !hasRoom(view, reservedBytes, node));
     for (const node of full) obstacles.add(partition, `waiting for space on DataNode ${node}`);
-    if (full.length > 0 || newcomers.some((node) => (room.get(node) ?? 0) > batchBytesMax)) continue;
-    for (const node of newcomers) room.set(node, (room.get(node) ?? 0) + view.partitionBytes);
+    if (full.length > 0 || newcomers.some((node) => (reservedBytes.get(node) ?? 0) > batchBytesMax)) continue;
+    for (const node of newcomers) reservedBytes.set(node, (reservedBytes.get(node) ?? 0) + view.partitionBytes);
     chosen.push(partition);
   }
   return chosen;
 }
 
-function hasRoom(view: StepView, taken: ReadonlyMap<NodeId, number>, node: NodeId): boolean {
+function hasRoom(view: StepView, reservedBytes: ReadonlyMap<NodeId, number>, node: NodeId): boolean {
   const freeBytes = view.freeBytes(node);
-  return freeBytes === undefined || (taken.get(node) ?? 0) + view.partitionBytes <= freeBytes * roomFraction;
+  return (
+    freeBytes === undefined || (reservedBytes.get(node) ?? 0) + view.partitionBytes <= freeBytes * freeSpaceFraction
+  );
 }
 
 /**
@@ -198,34 +205,38 @@ function hasRoom(view: StepView, taken: ReadonlyMap<NodeId, number>, node: NodeI
  */
 function canBeCopied(view: StepView, partition: number, obstacles: Obstacles): boolean {
   const { nodes = [], survivors } = assignmentAt(view.layout, partition) ?? {};
-  const absent = (view.targets[partition] ?? []).filter((node) => !isThere(view, node));
-  for (const node of absent) obstacles.add(partition, away(view, node));
-  const silent = nodes.filter((node) => !isThere(view, node) && view.roleOf(node) !== "lost");
-  const sources = nodes.filter((node) => isThere(view, node));
-  const reads = Math.max(1, ...view.quorums.map((first) => holderGroup({ nodes, survivors }, first).read));
-  const canTell = nodes.length - silent.length >= fencesNeeded(view, nodes) && sources.length >= reads;
-  if (!canTell) for (const node of silent) obstacles.add(partition, mustLearn(view, node));
-  if (!canTell && silent.length === 0)
+  const absent = (view.targets[partition] ?? []).filter((node) => !isAvailable(view, node));
+  for (const node of absent) obstacles.add(partition, targetUnavailableText(view, node));
+  const downNodes = nodes.filter((node) => !isAvailable(view, node) && view.roleOf(node) !== "lost");
+  const sources = nodes.filter((node) => isAvailable(view, node));
+  const readQuorum = Math.max(
+    1,
+    ...view.quorums.map((firstQuorums) => holderGroup({ nodes, survivors }, firstQuorums).read),
+  );
+  const hasEnoughOldNodes =
+    nodes.length - downNodes.length >= fencedNodesNeeded(view, nodes) && sources.length >= readQuorum;
+  if (!hasEnoughOldNodes) for (const node of downNodes) obstacles.add(partition, sourceUnavailableText(view, node));
+  if (!hasEnoughOldNodes && downNodes.length === 0)
     obstacles.add(partition, "too few replicas are left to copy the files from; see quorumfs recover");
-  return absent.length === 0 && canTell;
+  return absent.length === 0 && hasEnoughOldNodes;
 }
 
-function isThere(view: StepView, node: NodeId): boolean {
+function isAvailable(view: StepView, node: NodeId): boolean {
   const role = view.roleOf(node);
   return role !== undefined && role !== "lost" && view.healthOf(node) !== "down";
 }
 
-function away(view: StepView, node: NodeId): string {
+function targetUnavailableText(view: StepView, node: NodeId): string {
   const how = view.roleOf(node) === "lost" ? "lost" : "down";
   return `waiting for DataNode ${node}, which is ${how} but should get a replica`;
 }
 
-function mustLearn(view: StepView, node: NodeId): string {
+function sourceUnavailableText(view: StepView, node: NodeId): string {
   const how = view.healthOf(node) === "down" ? "is down" : "has not answered";
   return `waiting for DataNode ${node}, which ${how}: too few replicas are left without it; start it, or declare it lost`;
 }
 
-function published(
+function layoutAfter(
   { layout, targets }: StepView,
   steps: Readonly<Record<"ended" | "turning" | "begun" | "reordered", readonly number[]>>,
 ): Layout {
@@ -264,8 +275,8 @@ class Obstacles {
   readonly #partitions = new Map<string, number[]>();
 
   add(partition: number, why: string): void {
-    const known = this.#partitions.get(why);
-    if (known) known.push(partition);
+    const partitions = this.#partitions.get(why);
+    if (partitions) partitions.push(partition);
     else this.#partitions.set(why, [partition]);
   }
 

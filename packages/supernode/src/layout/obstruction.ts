@@ -22,20 +22,20 @@ export class Obstruction {
   }
 
   /**
-   * @param seen undefined if no change is in progress
+   * @param observation undefined if no change is in progress
    * @returns the obstacles to report, once each time that a change gets stuck
    */
-  update(seen: ObstacleView | undefined, nowMs: number): readonly string[] | undefined {
-    const isStuck = seen !== undefined && seen.obstacles.length > 0;
-    if (!isStuck || seen.change !== this.#change || seen.progress !== this.#progress) {
-      this.#change = seen?.change ?? 0;
-      this.#progress = seen?.progress ?? -1;
+  update(observation: ObstacleView | undefined, nowMs: number): readonly string[] | undefined {
+    const isStuck = observation !== undefined && observation.obstacles.length > 0;
+    if (!isStuck || observation.change !== this.#change || observation.progress !== this.#progress) {
+      this.#change = observation?.change ?? 0;
+      this.#progress = observation?.progress ?? -1;
       this.#sinceMs = nowMs;
       this.#isReported = false;
       return undefined;
     }
     if (this.#isReported || nowMs - this.#sinceMs < reportAfterMs) return undefined;
     this.#isReported = true;
-    return seen.obstacles;
+    return observation.obstacles;
   }
 }

@@ -103,30 +103,34 @@ export function makePlan(view: PlanView, request: PlanRequest): Plan {
   checkChanges(view, request.changes);
   const isHolder = ({ id }: Member): boolean => heldNow.has(id);
   const isDown = ({ id }: Member): boolean => view.healthOf(id) === "down";
-  const willing = members.filter((member) => member.role === "active" && !request.without.includes(member.id));
-  const able = willing.filter((member) => isHolder(member) || !isDown(member));
+  const activeMembers = members.filter((member) => member.role === "active" && !request.without.includes(member.id));
+  const eligible = activeMembers.filter((member) => isHolder(member) || !isDown(member));
   const successors = new Set(replacements.values());
-  const holders = able.filter((member) => isHolder(member) || successors.has(member.id));
-  const hostsWanted = Math.min(replicas, hostsOf(able).length);
-  const areEnough = byMachine(holders).length >= replicas && hostsOf(holders).length >= hostsWanted;
-  const chosen = request.holdersOnly && areEnough ? holders : able;
-  if (byMachine(chosen).length < replicas) throw tooFew(chosen, replicas);
+  const holders = eligible.filter((member) => isHolder(member) || successors.has(member.id));
+  const hostsWanted = Math.min(replicas, hostsOf(eligible).length);
+  const areHoldersEnough = byMachine(holders).length >= replicas && hostsOf(holders).length >= hostsWanted;
+  const chosen = request.holdersOnly && areHoldersEnough ? holders : eligible;
+  if (byMachine(chosen).length < replicas) throw tooFewNodesError(chosen, replicas);
   const nodes = chosen.map(placementNode);
   const noMore = chosen.filter((member) => isDown(member) || view.loadOf(member.id)?.full === true);
-  const terms = {
+  const planOptions = {
     replicas,
     nodes,
     noMore: new Set(noMore.map(({ id }) => id)),
     replacements,
     rebalance: request.rebalance,
   };
-  const targets = planLayout({ ...terms, current: request.from ?? current });
-  const tables = replanTables(currentTables, { ...terms, partitions: current.length });
+  const targets = planLayout({ ...planOptions, current: request.from ?? current });
+  const tables = replanTables(currentTables, { ...planOptions, partitions: current.length });
   const shardMoves = slotMoves(currentTables, tables);
   const moves = movesBetween(current, targets);
   const partitionBytes = bytesPerPartition(view);
   const transfers = transfersOf(moves, { current, targets, partitionBytes });
-  const before = evenness(held, members.filter((member) => held.has(member.id)).map(placementNode), layout.replicas);
+  const before = unevennessOf(
+    held,
+    members.filter((member) => held.has(member.id)).map(placementNode),
+    layout.replicas,
+  );
   const plan = {
     base: layout,
     replicas,
@@ -138,7 +142,7 @@ export function makePlan(view: PlanView, request: PlanRequest): Plan {
     shardMoves: shardMoves.length,
     transfers: withShards(transfers, shardMoves, bytesPerSlot(view)),
     bytesTotal: transfers.reduce((sum, { bytesIn }) => sum + bytesIn, 0),
-    unevenness: { before, after: evenness(holdings(targets), nodes, replicas) },
+    unevenness: { before, after: unevennessOf(holdings(targets), nodes, replicas) },
   };
   return { ...plan, warnings: warningsOf(view, plan, chosen) };
 }
@@ -160,12 +164,12 @@ export function planToWire(plan: Plan, estimatedMs: number): LayoutPlan {
 /** How many partitions each member holds, and how many it should. */
 export function sharesOf({ layout, members }: Pick<PlanView, "layout" | "members">): readonly NodeShare[] {
   const counts = holdings(destinations(layout));
-  const wanted = members.filter(({ id, role }) => role === "active" && counts.has(id));
+  const activeHolders = members.filter(({ id, role }) => role === "active" && counts.has(id));
   const { replicas } = layout;
   const partitions = assignmentsOf(layout).length;
   const ideal =
-    byMachine(wanted).length >= replicas
-      ? idealShares(wanted.map(placementNode), { replicas, partitions })
+    byMachine(activeHolders).length >= replicas
+      ? idealShares(activeHolders.map(placementNode), { replicas, partitions })
       : new Map<NodeId, number>();
   return members.map(({ id }) => ({
     node: id,
@@ -178,14 +182,14 @@ export function sharesOf({ layout, members }: Pick<PlanView, "layout" | "members
 /** Estimated bytes of one replica of one partition, from the DataNodes' reported loads. */
 export function bytesPerPartition({ layout, loadOf }: Pick<PlanView, "layout" | "loadOf">): number {
   let bytes = 0;
-  let places = 0;
+  let replicaCount = 0;
   for (const [node, { held }] of holdings(assignmentsOf(layout).map(({ nodes }) => nodes))) {
     const load = loadOf(node);
     if (!load) continue;
     bytes += load.chunkBytes - (load.coding?.shardBytes ?? 0) + load.records * recordBytes;
-    places += held;
+    replicaCount += held;
   }
-  return places === 0 ? 0 : Math.round(bytes / places);
+  return replicaCount === 0 ? 0 : Math.round(bytes / replicaCount);
 }
 
 /** Estimated bytes of one slot of a shard table. Loads do not tell schemes apart, so this is the mean of all. */
@@ -202,11 +206,11 @@ function withRole(member: Member, changes: readonly RoleChange[]): Member {
 }
 
 function checkChanges({ layout, members, healthOf }: PlanView, changes: readonly RoleChange[]): void {
-  const known = new Map(members.map((member) => [member.id, member]));
+  const membersById = new Map(members.map((member) => [member.id, member]));
   const machines = new Map(members.map((member) => [member.id, machineOf(member)]));
   if (new Set(changes.map(({ node }) => node)).size < changes.length) throw invalidArgument("name each DataNode once");
   for (const { node, role, replacedBy } of changes) {
-    const member = known.get(node);
+    const member = membersById.get(node);
     if (!member) throw notFound(node);
     if (role === "lost" && healthOf(node) === "up") {
       throw precondition(`DataNode ${node} is up, so it cannot be declared lost; remove it without --lost`);
@@ -217,7 +221,7 @@ function checkChanges({ layout, members, healthOf }: PlanView, changes: readonly
     if (replacedBy === undefined) continue;
     if (role !== "leaving" && role !== "lost")
       throw invalidArgument("only a DataNode that leaves or is lost can be replaced");
-    const successor = known.get(replacedBy);
+    const successor = membersById.get(replacedBy);
     if (!successor) throw notFound(replacedBy);
     const isLeaving = changes.some((change) => change.node === replacedBy && change.role !== "active");
     if (successor.role !== "active" || isLeaving || replacedBy === node) {
@@ -229,11 +233,11 @@ function checkChanges({ layout, members, healthOf }: PlanView, changes: readonly
     }
     // Compare destinations: a partition that the successor is already taking over from this node is no conflict.
     const isInTheWay = (id: NodeId): boolean => id !== node && machines.get(id) === machineOf(successor);
-    const both = destinations(layout).filter((nodes) => nodes.includes(node) && nodes.some(isInTheWay));
-    if (both.length > 0) {
+    const conflicts = destinations(layout).filter((nodes) => nodes.includes(node) && nodes.some(isInTheWay));
+    if (conflicts.length > 0) {
       const holder = successor.machine === undefined ? `DataNode ${replacedBy}` : `machine ${successor.machine}`;
       throw precondition(
-        `${holder} already holds ${both.length} of the partitions of DataNode ${node}, and cannot hold ` +
+        `${holder} already holds ${conflicts.length} of the partitions of DataNode ${node}, and cannot hold ` +
           "them twice; choose a DataNode that holds no files yet, or remove the node without a replacement",
       );
     }
@@ -281,23 +285,23 @@ function withShards(
   }));
 }
 
-function evenness(
+function unevennessOf(
   counts: ReadonlyMap<NodeId, { readonly held: number }>,
   nodes: readonly PlacementNode[],
   replicas: number,
 ): number {
   if (byMachine(nodes).length < replicas) return 0;
   const held = new Map([...counts].map(([id, count]) => [id, count.held]));
-  const places = [...held.values()].reduce((sum, count) => sum + count, 0);
-  return unevenness(held, idealShares(nodes, { replicas, partitions: places / replicas }));
+  const replicaCount = [...held.values()].reduce((sum, count) => sum + count, 0);
+  return unevenness(held, idealShares(nodes, { replicas, partitions: replicaCount / replicas }));
 }
 
-function tooFew(left: readonly Member[], replicas: number): QuorumError {
-  const names = [...new Set(left.map(machineOf))];
-  const who = names.length === 0 ? "none" : names.join(", ");
-  const unit = unitOf(left);
+function tooFewNodesError(remaining: readonly Member[], replicas: number): QuorumError {
+  const names = [...new Set(remaining.map(machineOf))];
+  const nameList = names.length === 0 ? "none" : names.join(", ");
+  const unit = unitOf(remaining);
   return precondition(
-    `every file needs ${replicas} ${unit}, and only ${names.length} would be left (${who}); add ${unit} first`,
+    `every file needs ${replicas} ${unit}, and only ${names.length} would be left (${nameList}); add ${unit} first`,
   );
 }
 

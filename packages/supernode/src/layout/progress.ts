@@ -18,9 +18,9 @@ export function changeToWire(
   },
 ): LayoutChange {
   const { layout, targets, obstacles } = now;
-  const live = isUnderWay(change) && layout && targets;
-  const left = live ? remainingIn(layout, targets) : change.movesTotal - change.movesDone;
-  const more = obstacles.length - obstaclesMax;
+  const isRunning = isUnderWay(change) && layout && targets;
+  const movesLeft = isRunning ? remainingIn(layout, targets) : change.movesTotal - change.movesDone;
+  const omittedCount = obstacles.length - obstaclesMax;
   return {
     id: change.id,
     state: changeStateToWire[change.state],
@@ -30,10 +30,10 @@ export function changeToWire(
     firstLayout: change.firstLayout,
     lastLayout: change.lastLayout,
     movesTotal: change.movesTotal,
-    movesDone: Math.max(0, change.movesTotal - left),
-    moving: live ? assignmentsOf(layout).filter(isMoving).length : 0,
+    movesDone: Math.max(0, change.movesTotal - movesLeft),
+    moving: isRunning ? assignmentsOf(layout).filter(isMoving).length : 0,
     bytesTotal: change.bytesTotal,
-    remainingMs: live ? Math.round(now.remainingMs ?? 0) : 0,
-    obstacles: [...obstacles.slice(0, obstaclesMax), ...(more > 0 ? [`and ${more} more`] : [])],
+    remainingMs: isRunning ? Math.round(now.remainingMs ?? 0) : 0,
+    obstacles: [...obstacles.slice(0, obstaclesMax), ...(omittedCount > 0 ? [`and ${omittedCount} more`] : [])],
   };
 }

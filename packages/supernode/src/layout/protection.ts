@@ -24,14 +24,14 @@ export function protectionOf(
 ): Protection {
   const records = survivedBy(members, targets, replicas - Math.max(read, write));
   if (!table?.scheme) {
-    const usableBytes = usableOf(members, targets, 1);
+    const usableBytes = usableBytesOf(members, targets, 1);
     return { scheme: "default", cost: replicas, usableBytes, content: records, records, crowded: false };
   }
   const { scheme, crowded } = table;
   return {
     scheme: schemeName(scheme),
     cost: widthOf(scheme) / scheme.data,
-    usableBytes: usableOf(members, shardGroups(table), scheme.data),
+    usableBytes: usableBytesOf(members, shardGroups(table), scheme.data),
     content: shardsSurvive(members, table),
     records,
     crowded,
@@ -44,11 +44,15 @@ export function shardsSurvive(members: readonly Member[], table: ShardTable): Fa
 
 /** @param spare how many members each group can lose */
 function survivedBy(members: readonly Member[], groups: Groups, spare: number): Failures {
-  const survived = (domainOf: (member: Member) => string): number => {
+  const failuresSurvived = (domainOf: (member: Member) => string): number => {
     const domains = new Map<number, string>(members.map((member) => [member.id, domainOf(member)]));
     return groups.reduce((least, group) => Math.min(least, domainsWithin(spare, group, domains)), spare);
   };
-  return { disks: survived(diskOf), machines: survived(hostOf), zones: survived(({ zone }) => zone) };
+  return {
+    disks: failuresSurvived(diskOf),
+    machines: failuresSurvived(hostOf),
+    zones: failuresSurvived(({ zone }) => zone),
+  };
 }
 
 /** How many failure domains may fail, assuming that those with the most members of the group fail first. */
@@ -68,11 +72,11 @@ function diskOf({ id, machine, disk, processes = 1 }: Member): string {
  * The total size of the files at which the first node is full.
  * @param data the number of data shards per chunk
  */
-function usableOf(members: readonly Member[], groups: Groups, data: number): number {
-  const held = new Map<number, number>();
-  for (const node of groups.flat()) held.set(node, (held.get(node) ?? 0) + 1);
+function usableBytesOf(members: readonly Member[], groups: Groups, data: number): number {
+  const piecesByNode = new Map<number, number>();
+  for (const node of groups.flat()) piecesByNode.set(node, (piecesByNode.get(node) ?? 0) + 1);
   const pieceBytes = members.flatMap(({ id, capacityBytes }) => {
-    const pieces = held.get(id);
+    const pieces = piecesByNode.get(id);
     return pieces === undefined ? [] : [capacityBytes / pieces];
   });
   return pieceBytes.length === 0 ? 0 : Math.floor(Math.min(...pieceBytes) * data * groups.length);

@@ -4,19 +4,23 @@ const verbs = { active: "gets its share", draining: "is drained", leaving: "leav
 
 /** Why a layout is changed, in one sentence: `DataNodes 4, 5 get their shares, DataNode 2 leaves`. */
 export function reasonOf(plan: Plan, changes: readonly RoleChange[]): string {
-  const asked = changes.map(({ node, role, replacedBy }) =>
+  const roleChanges = changes.map(({ node, role, replacedBy }) =>
     replacedBy === undefined
       ? `DataNode ${node} ${verbs[role]}`
       : `DataNode ${replacedBy} replaces DataNode ${node}, which ${verbs[role]}`,
   );
-  const named = new Set(changes.flatMap(({ node, replacedBy }) => [node, replacedBy]));
-  const fresh = plan.transfers
+  const mentionedNodes = new Set(changes.flatMap(({ node, replacedBy }) => [node, replacedBy]));
+  const newHolders = plan.transfers
     .filter(({ partitionsBefore, partitionsAfter }) => partitionsBefore === 0 && partitionsAfter > 0)
     .map(({ node }) => node)
-    .filter((node) => ![...named].some((one) => one === node));
-  const share = fresh.length === 1 ? "gets its share" : "get their shares";
+    .filter((node) => ![...mentionedNodes].some((one) => one === node));
+  const share = newHolders.length === 1 ? "gets its share" : "get their shares";
   const resized = plan.replicas === plan.base.replicas ? [] : [`N goes from ${plan.base.replicas} to ${plan.replicas}`];
-  const reasons = [...resized, ...(fresh.length === 0 ? [] : [`${dataNodes(fresh)} ${share}`]), ...asked];
+  const reasons = [
+    ...resized,
+    ...(newHolders.length === 0 ? [] : [`${dataNodes(newHolders)} ${share}`]),
+    ...roleChanges,
+  ];
   return reasons.length === 0 ? "the load is rebalanced" : reasons.join(", ");
 }
 

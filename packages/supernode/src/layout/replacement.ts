@@ -20,7 +20,7 @@ export interface ReplacementView {
   /** The nodes that have been down for longer than `--dead-after`. */
   readonly dead: readonly NodeId[];
   /** Whether an operator has stopped the replacement of this node. */
-  readonly isLeftAlone: (id: NodeId) => boolean;
+  readonly isReplacementSuspended: (id: NodeId) => boolean;
   /** The value of `--dead-after` in words, such as `15 minutes`. */
   readonly deadAfter: string;
 }
@@ -53,42 +53,46 @@ export function replacementDue(view: ReplacementView): Replacement {
   const { layout, change, members, healthOf } = view;
   const isMoving = change?.state === "moving";
   const from = isMoving ? view.targets : undefined;
-  const wanted = new Set((from ?? destinations(layout)).flat());
-  const away = change?.without.filter((id) => healthOf(id) === "down") ?? [];
-  const back = change?.without.filter((id) => healthOf(id) === "up") ?? [];
+  const targetNodes = new Set((from ?? destinations(layout)).flat());
+  const stillDown = change?.without.filter((id) => healthOf(id) === "down") ?? [];
+  const returned = change?.without.filter((id) => healthOf(id) === "up") ?? [];
 
   const displaced = members.filter(
-    ({ id, displacedBy }) => displacedBy !== 0 && wanted.has(id) && healthOf(id) === "down" && !view.isLeftAlone(id),
+    ({ id, displacedBy }) =>
+      displacedBy !== 0 && targetNodes.has(id) && healthOf(id) === "down" && !view.isReplacementSuspended(id),
   );
   const replacements = new Map(displaced.flatMap((member) => successorOf(view, member)));
-  const dead = view.dead.filter((id) => wanted.has(id) && !replacements.has(id));
-  const gone = [...dead, ...replacements.keys()];
-  if (gone.length > 0) {
-    const lack = shortage(view, dead.length > 0 ? wanted : new Set());
-    if (lack !== undefined) return { kind: "too-few", reason: `${dataNodes(gone)} cannot be replaced: ${lack}` };
+  const dead = view.dead.filter((id) => targetNodes.has(id) && !replacements.has(id));
+  const nodesToReplace = [...dead, ...replacements.keys()];
+  if (nodesToReplace.length > 0) {
+    const shortageReason = shortage(view, dead.length > 0 ? targetNodes : new Set());
+    if (shortageReason !== undefined)
+      return { kind: "too-few", reason: `${dataNodes(nodesToReplace)} cannot be replaced: ${shortageReason}` };
     const reasons = [
       ...(dead.length > 0
         ? [`${dataNodes(dead)} ${dead.length === 1 ? "has" : "have"} been down for ${view.deadAfter}`]
         : []),
-      ...[...replacements].map(([old, fresh]) => `DataNode ${fresh} replaces DataNode ${old}, whose store was lost`),
+      ...[...replacements].map(
+        ([old, successor]) => `DataNode ${successor} replaces DataNode ${old}, whose store was lost`,
+      ),
     ];
     return {
       kind: "replan",
       reason: [...(isMoving ? [change.reason] : []), ...reasons].join("; "),
-      without: [...away, ...gone],
+      without: [...stillDown, ...nodesToReplace],
       replacements,
       from,
       automatic: isMoving ? change.automatic : true,
     };
   }
-  const swapped = swapDue(view, wanted, away);
+  const swapped = swapDue(view, targetNodes, stillDown);
   if (swapped) return swapped;
-  if (!isMoving || !change.automatic || back.length === 0) return { kind: "none" };
-  const reason = `${change.reason}; ${dataNodes(back)} ${back.length === 1 ? "is" : "are"} back`;
-  const isOver = away.length === 0;
-  return isOver
+  if (!isMoving || !change.automatic || returned.length === 0) return { kind: "none" };
+  const reason = `${change.reason}; ${dataNodes(returned)} ${returned.length === 1 ? "is" : "are"} back`;
+  const areAllBack = stillDown.length === 0;
+  return areAllBack
     ? { kind: "stop", reason }
-    : { kind: "replan", reason, without: away, replacements: new Map(), from: undefined, automatic: true };
+    : { kind: "replan", reason, without: stillDown, replacements: new Map(), from: undefined, automatic: true };
 }
 
 /**
@@ -96,27 +100,33 @@ export function replacementDue(view: ReplacementView): Replacement {
  * in a running rebuild, because the other disks may lack room. The old node is declared lost only after all its
  * partitions have been rebuilt, so that no vote is lost with it.
  */
-function swapDue(view: ReplacementView, wanted: ReadonlySet<NodeId>, away: readonly NodeId[]): Replacement | undefined {
+function swapDue(
+  view: ReplacementView,
+  targetNodes: ReadonlySet<NodeId>,
+  stillDown: readonly NodeId[],
+): Replacement | undefined {
   const { layout, change, members, healthOf, dead } = view;
   const isRebuilding = change?.state === "moving" && change.automatic;
   const displaced = members.filter(
     ({ disk, displacedBy, role }) => disk !== undefined && displacedBy !== 0 && role !== "lost",
   );
   const swaps = displaced.flatMap(({ id, machine, disk }): [NodeId, NodeId][] => {
-    const fresh = members.find(
+    const successor = members.find(
       (other) =>
         other.machine === machine && other.disk === disk && other.role === "active" && healthOf(other.id) === "up",
     );
-    if (!fresh) return [];
+    if (!successor) return [];
     const isDue = change
-      ? isRebuilding && away.includes(id) && !wanted.has(fresh.id)
+      ? isRebuilding && stillDown.includes(id) && !targetNodes.has(successor.id)
       : dead.includes(id) && !holdersOf(layout).has(id);
-    return isDue ? [[id, fresh.id]] : [];
+    return isDue ? [[id, successor.id]] : [];
   });
   if (swaps.length === 0) return undefined;
-  const reasons = swaps.map(([old, fresh]) => `the disk of DataNode ${old} was swapped for that of DataNode ${fresh}`);
+  const reasons = swaps.map(
+    ([old, successor]) => `the disk of DataNode ${old} was swapped for that of DataNode ${successor}`,
+  );
   const lost = change ? [] : swaps.map(([old]) => old);
-  return { kind: "swapped", reason: reasons.join("; "), without: away, replacements: new Map(swaps), lost };
+  return { kind: "swapped", reason: reasons.join("; "), without: stillDown, replacements: new Map(swaps), lost };
 }
 
 /**
@@ -126,8 +136,8 @@ function swapDue(view: ReplacementView, wanted: ReadonlySet<NodeId>, away: reado
 function shortage({ layout, members, healthOf }: ReplacementView, holders: ReadonlySet<NodeId>): string | undefined {
   const { replicas } = layout;
   const live = members.filter(({ id, role }) => role === "active" && healthOf(id) === "up");
-  const isApart = hostsOf(members.filter(({ id }) => holders.has(id))).length >= replicas;
-  const count = Math.min(byMachine(live).length, isApart ? hostsOf(live).length : Infinity);
+  const usesSeparateHosts = hostsOf(members.filter(({ id }) => holders.has(id))).length >= replicas;
+  const count = Math.min(byMachine(live).length, usesSeparateHosts ? hostsOf(live).length : Infinity);
   if (count >= replicas) return undefined;
   const unit = count < live.length ? "machines" : unitOf(members);
   return `each file needs ${replicas} ${unit}, and only ${count} are up`;
@@ -135,7 +145,7 @@ function shortage({ layout, members, healthOf }: ReplacementView, holders: Reado
 
 /** The node that has joined with an empty store at the address of `old`, and can take over all its partitions. */
 function successorOf({ layout, members, healthOf }: ReplacementView, old: Member): readonly [NodeId, NodeId][] {
-  const fresh = members.find(({ id }) => id === old.displacedBy);
-  if (!fresh || fresh.role !== "active" || healthOf(fresh.id) !== "up") return [];
-  return holdersOf(layout).has(fresh.id) ? [] : [[old.id, fresh.id]];
+  const successor = members.find(({ id }) => id === old.displacedBy);
+  if (!successor || successor.role !== "active" || healthOf(successor.id) !== "up") return [];
+  return holdersOf(layout).has(successor.id) ? [] : [[old.id, successor.id]];
 }

@@ -15,20 +15,20 @@ import { placementNode } from "../cluster/machines.js";
 import type { Member } from "../cluster/member.js";
 
 /** The nodes that should hold shards, and how freely slots may move between them. */
-export type TableTerms = Omit<PlanOptions, "current"> & { readonly partitions: number };
+export type TableOptions = Omit<PlanOptions, "current"> & { readonly partitions: number };
 
-export function planTable(scheme: Scheme, current: ShardTable | undefined, terms: TableTerms): ShardTable {
-  const { nodes, crowded } = planShardTable({ ...terms, scheme, current: current?.nodes });
+export function planTable(scheme: Scheme, current: ShardTable | undefined, options: TableOptions): ShardTable {
+  const { nodes, crowded } = planShardTable({ ...options, scheme, current: current?.nodes });
   return { scheme, nodes: [...nodes], crowded };
 }
 
-export function replanTables(tables: readonly ShardTable[], terms: TableTerms): readonly ShardTable[] {
-  return tables.flatMap((table) => (table.scheme ? [planTable(table.scheme, table, terms)] : []));
+export function replanTables(tables: readonly ShardTable[], options: TableOptions): readonly ShardTable[] {
+  return tables.flatMap((table) => (table.scheme ? [planTable(table.scheme, table, options)] : []));
 }
 
 /** Adds tables, or replaces those of the same schemes. */
-export function withTables(known: ShardTables | undefined, tables: readonly ShardTable[]): ShardTables {
-  const others = known?.tables.filter((old) => !tables.some(({ scheme }) => sameScheme(scheme, old.scheme))) ?? [];
+export function withTables(current: ShardTables | undefined, tables: readonly ShardTable[]): ShardTables {
+  const others = current?.tables.filter((old) => !tables.some(({ scheme }) => sameScheme(scheme, old.scheme))) ?? [];
   return { tables: [...others, ...tables] };
 }
 
@@ -41,15 +41,15 @@ export function targetsOf({ change, targets }: ClusterState, layout: Layout): re
  * The options for planning a table outside a layout change. It uses the nodes that are active and hold files, or are
  * about to.
  */
-export function currentTerms(state: ClusterState, layout: Layout): TableTerms {
+export function currentTableOptions(state: ClusterState, layout: Layout): TableOptions {
   const holders = new Set(targetsOf(state, layout).flat());
   const members = state.members.filter(({ id, role }) => role === "active" && holders.has(id));
-  const isUnable = ({ id }: Member) => state.healthOf(id) === "down" || state.loadOf(id)?.full === true;
+  const isDownOrFull = ({ id }: Member) => state.healthOf(id) === "down" || state.loadOf(id)?.full === true;
   return {
     nodes: members.map(placementNode),
     replicas: layout.replicas,
     partitions: assignmentsOf(layout).length,
-    noMore: new Set(members.filter(isUnable).map(({ id }) => id)),
+    noMore: new Set(members.filter(isDownOrFull).map(({ id }) => id)),
   };
 }
 

@@ -37,7 +37,7 @@ function irreplaceableShards({ members, tables = [], healthOf, loadOf }: PlanVie
   const lost = plan.members.filter(({ role }) => role === "lost").map(({ id }) => id);
   if (lost.length === 0) return [];
   const available = new Set<number>(members.filter(({ id }) => healthOf(id) !== "down").map(({ id }) => id));
-  const short = tables.flatMap((table) => {
+  const shortages = tables.flatMap((table) => {
     const { length } = groupsLackingShards(table, (node) => available.has(node));
     if (!table.scheme || length === 0) return [];
     return [
@@ -47,6 +47,6 @@ function irreplaceableShards({ members, tables = [], healthOf, loadOf }: PlanVie
   const chunks = members
     .flatMap(({ id }) => loadOf(id)?.coding?.degraded ?? [])
     .reduce((sum, { spare, chunks: count }) => sum + (spare < 0 ? count : 0), 0);
-  const risks = chunks > 0 ? [`${countText(chunks, "chunk")} cannot be read now`] : short;
+  const risks = chunks > 0 ? [`${countText(chunks, "chunk")} cannot be read now`] : shortages;
   return risks.map((risk) => `${risk}: giving up ${dataNodes(lost)} may lose coded files for good`);
 }

@@ -91,7 +91,8 @@ function downNodeWarnings(
   { moves }: Omit<Plan, "warnings">,
   holders: readonly Member[],
 ): readonly string[] {
-  const isDown = (id: number): boolean => view.members.some((member) => member.id === id && isAway(view, member.id));
+  const isDown = (id: number): boolean =>
+    view.members.some((member) => member.id === id && isNodeDown(view, member.id));
   const down = holders.filter(({ id }) => isDown(id)).map(({ id }) => id);
   const stuck = moves.filter(({ from }) => from.filter((id) => !isDown(id)).length <= from.length / 2).length;
   return [
@@ -100,7 +101,7 @@ function downNodeWarnings(
   ];
 }
 
-function isAway(view: PlanView, id: NodeId): boolean {
+function isNodeDown(view: PlanView, id: NodeId): boolean {
   return view.healthOf(id) === "down";
 }
 
@@ -122,7 +123,9 @@ function spaceWarnings(view: PlanView, { transfers }: Omit<Plan, "warnings">): r
     const load = member && view.loadOf(member.id);
     if (!load || bytesIn === 0) return [];
     if (bytesIn <= load.diskFreeBytes) return [];
-    return [`DataNode ${node} would get about ${amount(bytesIn)}, but has only ${amount(load.diskFreeBytes)} free`];
+    return [
+      `DataNode ${node} would get about ${roughSize(bytesIn)}, but has only ${roughSize(load.diskFreeBytes)} free`,
+    ];
   });
 }
 
@@ -132,7 +135,7 @@ function lostNodeWarnings({ members }: Omit<Plan, "warnings">): readonly string[
     .map(({ id }) => `DataNode ${id} can never join again; data that only it has is lost`);
 }
 
-function amount(bytes: number): string {
+function roughSize(bytes: number): string {
   const gib = bytes / 2 ** 30;
   return gib >= 1 ? `${gib.toFixed(1)} GiB` : `${Math.ceil(bytes / 2 ** 20)} MiB`;
 }

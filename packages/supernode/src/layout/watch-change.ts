@@ -20,10 +20,10 @@ export interface WatchChangeOptions {
  */
 export async function* watchChange(options: WatchChangeOptions): AsyncGenerator<WatchLayoutChangeResponse> {
   const { state, driver, clock, signals } = options;
-  const watched = (state.change ?? state.changes.at(-1))?.id;
+  const changeId = (state.change ?? state.changes.at(-1))?.id;
   const isOver = (): boolean => signals.some((signal) => signal.aborted);
   while (!isOver()) {
-    const change = state.changes.find(({ id }) => id === watched);
+    const change = state.changes.find(({ id }) => id === changeId);
     if (!change) return;
     yield { change: driver.describe(change) };
     if (!isUnderWay(change)) return;

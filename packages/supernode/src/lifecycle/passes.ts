@@ -84,13 +84,13 @@ export class LifecyclePasses {
     }
   }
 
-  async #record({ name, bucketId, pass: given }: ReportLifecyclePassRequest, call: CallContext): Promise<void> {
+  async #record({ name, bucketId, pass: reportedPass }: ReportLifecyclePassRequest, call: CallContext): Promise<void> {
     const { state, disk } = this.#options;
-    if (!given) throw invalidArgument("the report has no pass");
+    if (!reportedPass) throw invalidArgument("the report has no pass");
     const last = this.lastOf(bucketId);
-    const isRepeated = last?.startedAtMs === given.startedAtMs && last.endedAtMs === given.endedAtMs;
+    const isRepeated = last?.startedAtMs === reportedPass.startedAtMs && last.endedAtMs === reportedPass.endedAtMs;
     if (isRepeated || state.requireBucket(name).id !== bucketId) return;
-    const pass = { ...given, error: given.error.slice(0, errorCharsMax) };
+    const pass = { ...reportedPass, error: reportedPass.error.slice(0, errorCharsMax) };
     const ids = new Set(state.buckets.map(({ id }) => String(id)));
     const keys = Array.from(disk.table(tableName).range({ start: new Uint8Array(1) }), ({ key }) => Buffer.from(key));
     await disk.commit([
@@ -109,7 +109,7 @@ export class LifecyclePasses {
     const outcomes = [...removedKinds, ...skippedKinds];
     instruments.lifecyclePasses.of({ outcome: error ? "failed" : "done" }).add(1);
     for (const outcome of outcomes) instruments.lifecycleActions.of({ outcome }).add(pass[outcome]);
-    const done = outcomes.flatMap((outcome) => (pass[outcome] > 0 ? `${outcome}: ${pass[outcome]}` : [])).join(", ");
+    const summary = outcomes.flatMap((outcome) => (pass[outcome] > 0 ? `${outcome}: ${pass[outcome]}` : [])).join(", ");
     if (error) {
       log.warn("lifecycle.failed", { ...fields, reason: error });
       notice("lifecycle.failed", `the lifecycle rules of bucket ${bucket} were not fully applied: ${error}`, {
@@ -118,7 +118,7 @@ export class LifecyclePasses {
       return;
     }
     log.info("lifecycle.applied", fields);
-    const message = `the lifecycle rules of bucket ${bucket} removed ${formatBytes(pass.bytes)} (${done})`;
+    const message = `the lifecycle rules of bucket ${bucket} removed ${formatBytes(pass.bytes)} (${summary})`;
     if (removedKinds.some((kind) => pass[kind] > 0)) notice("lifecycle.applied", message, { fields });
   }
 }

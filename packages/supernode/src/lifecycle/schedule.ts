@@ -21,10 +21,10 @@ export interface LifecycleScheduleOptions extends LifecyclePassesOptions {
 /** More than one pass may run at a time, so that a large bucket does not hold up the others. */
 const runningMax = 2;
 /** A large bucket is scanned for at most a tenth of the time, but still once a day. */
-const restPerWork = 9;
+const pauseFactor = 9;
 const checkEveryMsMax = 60_000;
 
-interface KnownRules {
+interface RuleSchedule {
   readonly revision: number;
   /** The enabled rules as JSON, each with the time from which it applies. */
   readonly rules: ReadonlyMap<string, number>;
@@ -35,9 +35,9 @@ export class LifecycleSchedule {
   readonly #hourMs: number;
   readonly #slots = new Semaphore({ unitsMax: runningMax });
   /** Both maps are keyed by bucket id. A bucket stays in `#busy` for an hour after a failed pass. */
-  #known = new Map<number, KnownRules>();
+  #schedules = new Map<number, RuleSchedule>();
   readonly #busy = new Map<number, Promise<void>>();
-  #following: Promise<void> | undefined;
+  #loop: Promise<void> | undefined;
 
   constructor(options: LifecycleScheduleOptions) {
     this.#options = options;
@@ -48,15 +48,15 @@ export class LifecycleSchedule {
     const { dayMs: day, log } = this.#options;
     if (day !== dayMs)
       log.warn("lifecycle.day-shortened", { dayMs: day, reason: "files expire early; only for tests" });
-    this.#following = this.#follow();
+    this.#loop = this.#runLoop();
   }
 
   /** Resolves once `stopping` is aborted and all passes have ended. */
   async ended(): Promise<void> {
-    await this.#following;
+    await this.#loop;
   }
 
-  async #follow(): Promise<void> {
+  async #runLoop(): Promise<void> {
     const { changes, clock, stopping } = this.#options;
     for (;;) {
       await pause(clock, Math.min(this.#hourMs, checkEveryMsMax), stopping);
@@ -69,16 +69,16 @@ export class LifecycleSchedule {
 
   #startDue(): void {
     const { state, clock } = this.#options;
-    const before = this.#known;
-    this.#known = new Map();
+    const previousSchedules = this.#schedules;
+    this.#schedules = new Map();
     for (const bucket of state.buckets) {
       const { id, name, settingsRevision, deleting } = bucket;
       if (settingsRevision === undefined || deleting) continue;
-      const known = this.#refreshed(bucket, before.get(id));
-      this.#known.set(id, known);
-      const ready = [...known.rules].filter(([, fromMs]) => fromMs <= clock.wallMs());
-      if (ready.length === 0 || this.#busy.has(id) || this.#isResting(id)) continue;
-      const rules = ready.map(([rule]) => JSON.parse(rule) as LifecycleRule);
+      const schedule = this.#scheduleOf(bucket, previousSchedules.get(id));
+      this.#schedules.set(id, schedule);
+      const dueRules = [...schedule.rules].filter(([, fromMs]) => fromMs <= clock.wallMs());
+      if (dueRules.length === 0 || this.#busy.has(id) || this.#isPausing(id)) continue;
+      const rules = dueRules.map(([rule]) => JSON.parse(rule) as LifecycleRule);
       const running = this.#run({ id, name }, rules).finally(() => this.#busy.delete(id));
       this.#busy.set(id, running);
     }
@@ -88,21 +88,21 @@ export class LifecycleSchedule {
    * A new or changed rule waits for an hour, so that there is time for a dry run. The settings revision is the
    * wall-clock time of the change.
    */
-  #refreshed(bucket: Bucket, known: KnownRules | undefined): KnownRules {
+  #scheduleOf(bucket: Bucket, previous: RuleSchedule | undefined): RuleSchedule {
     const { settingsOf, clock } = this.#options;
     const { settingsRevision: revision = 0 } = bucket;
-    if (known?.revision === revision) return known;
+    if (previous?.revision === revision) return previous;
     const fromMs = Math.min(revision, clock.wallMs()) + this.#hourMs;
     const rules = (settingsOf(bucket).lifecycle ?? []).flatMap((rule) => (rule.disabled ? [] : JSON.stringify(rule)));
-    return { revision, rules: new Map(rules.map((rule) => [rule, known?.rules.get(rule) ?? fromMs])) };
+    return { revision, rules: new Map(rules.map((rule) => [rule, previous?.rules.get(rule) ?? fromMs])) };
   }
 
-  #isResting(bucketId: number): boolean {
+  #isPausing(bucketId: number): boolean {
     const { passes, clock } = this.#options;
     const { startedAtMs = 0, endedAtMs = 0 } = passes.lastOf(bucketId) ?? {};
-    const restMs = Math.max(this.#hourMs, Math.min(this.#options.dayMs, restPerWork * (endedAtMs - startedAtMs)));
+    const pauseMs = Math.max(this.#hourMs, Math.min(this.#options.dayMs, pauseFactor * (endedAtMs - startedAtMs)));
     // The clock may have been set back.
-    return Math.abs(clock.wallMs() - endedAtMs) < restMs;
+    return Math.abs(clock.wallMs() - endedAtMs) < pauseMs;
   }
 
   async #run({ id, name }: Pick<Bucket, "id" | "name">, rules: readonly LifecycleRule[]): Promise<void> {

@@ -19,28 +19,28 @@ export interface CommitRecordsOptions {
 /** Stores each DataNode's commit count, so that a store that was restored from an old copy is recognized. */
 export class CommitRecords {
   readonly #options: CommitRecordsOptions;
-  #cancel: CancelTimer | undefined;
+  #cancelTimer: CancelTimer | undefined;
   #isClosed = false;
 
   constructor(options: CommitRecordsOptions) {
     this.#options = options;
-    this.#arm();
+    this.#schedule();
   }
 
   /** Idempotent. */
   close(): void {
     this.#isClosed = true;
-    this.#cancel?.();
+    this.#cancelTimer?.();
   }
 
-  #arm(): void {
+  #schedule(): void {
     if (this.#isClosed) return;
     const { state, changes, clock, log } = this.#options;
-    this.#cancel = clock.after(everyMs, () => {
+    this.#cancelTimer = clock.after(everyMs, () => {
       changes
         .run(() => state.recordCommits())
         .catch((error: unknown) => log.warn("commits.not-recorded", { reason: QuorumError.from(error).message }))
-        .finally(() => this.#arm());
+        .finally(() => this.#schedule());
     });
   }
 }

@@ -19,7 +19,7 @@ import { type HealthChange, Membership, type MembershipTimes } from "./membershi
 type BeatStream = Duplex<HeartbeatResponse, HeartbeatRequest>;
 
 /** A timer that fires this late means that this process was paused, and that heartbeats are waiting to be read. */
-const sleptMsMin = 300;
+const pauseThresholdMs = 300;
 
 export interface HeartbeatsOptions {
   readonly state: ClusterState;
@@ -37,7 +37,7 @@ export class Heartbeats {
   /** The newest stream of each node; only its end counts as a lost connection. */
   readonly #streams = new Map<NodeId, BeatStream>();
   /** Nodes that the previous leader reported as up, and that have not been heard from since. */
-  readonly #presumed = new Set<NodeId>();
+  readonly #presumedUp = new Set<NodeId>();
   #isClosed = false;
   #received = 0;
   #timer: { readonly dueMs: number; readonly cancel: CancelTimer } | undefined;
@@ -48,7 +48,7 @@ export class Heartbeats {
     this.#healthEvents = new HealthEvents(options);
     const nowMs = options.clock.nowMs();
     for (const { id } of options.state.members) this.#membership.expect(id, nowMs);
-    this.#arm();
+    this.#scheduleTick();
   }
 
   /** Heartbeats received since the start. */
@@ -59,32 +59,32 @@ export class Heartbeats {
   /**
    * After a takeover, nodes keep the health that the previous leader reported, until they have had time to reconnect.
    */
-  inherit(): void {
+  inheritHealth(): void {
     const { state, events } = this.#options;
     for (const { id, role } of state.members) {
       if (role === "lost" || events.reportedHealth(id) !== "up") continue;
       this.joined(id, "again");
-      this.#presumed.add(id);
+      this.#presumedUp.add(id);
     }
   }
 
-  isPresumed(node: NodeId): boolean {
-    return this.#presumed.has(node);
+  isPresumedUp(node: NodeId): boolean {
+    return this.#presumedUp.has(node);
   }
 
   /** Records that the node has joined: for the first time, after a restart, or again within the same run. */
   joined(node: NodeId, how: "new" | "restarted" | "again"): void {
-    this.#presumed.delete(node);
+    this.#presumedUp.delete(node);
     if (how !== "again") this.#healthEvents.started(node, how);
     this.#applyHealthChanges(this.#membership.heard(node, this.#options.clock.nowMs()));
-    this.#arm();
+    this.#scheduleTick();
   }
 
   /** Serves the stream of one node. */
   serve(stream: BeatStream, call: CallContext): void {
     const { state, events, log } = this.#options;
     checkCallersCluster(call, state.clusterId);
-    let from: NodeId | undefined;
+    let sender: NodeId | undefined;
     let isWritable = true;
     const reply = (node: NodeId, incarnation: number): void => {
       // Drop the reply under back-pressure: the next one supersedes it.
@@ -94,24 +94,24 @@ export class Heartbeats {
     stream.onMessage((beat) => {
       if (this.#isClosed) return stream.end();
       const node = this.#memberOf(beat);
-      if (node === undefined || (from !== undefined && node !== from)) {
+      if (node === undefined || (sender !== undefined && node !== sender)) {
         log.warn("heartbeat.refused", { node: beat.nodeId, incarnation: beat.incarnation, peer: call.peer });
         stream.cancel();
         return;
       }
-      from = node;
+      sender = node;
       this.#streams.set(node, stream);
-      this.#beat(node, beat);
+      this.#onHeartbeat(node, beat);
       reply(node, beat.incarnation);
       // Acknowledge events as soon as they are durable, since a node that is stopping sends no further heartbeat.
       void events.take(node, beat.incarnation, beat.events)?.then(() => reply(node, beat.incarnation));
     });
     stream.onDrain(() => (isWritable = true));
     stream.onEnd(() => {
-      if (from === undefined || this.#streams.get(from) !== stream) return;
-      this.#streams.delete(from);
-      this.#applyHealthChanges(this.#membership.lost(from));
-      this.#arm();
+      if (sender === undefined || this.#streams.get(sender) !== stream) return;
+      this.#streams.delete(sender);
+      this.#applyHealthChanges(this.#membership.lost(sender));
+      this.#scheduleTick();
     });
   }
 
@@ -133,19 +133,19 @@ export class Heartbeats {
     return member?.incarnation === incarnation && member.role !== "lost" ? member.id : undefined;
   }
 
-  #beat(node: NodeId, beat: HeartbeatRequest): void {
+  #onHeartbeat(node: NodeId, beat: HeartbeatRequest): void {
     const { state, history, clock } = this.#options;
     this.#received += 1;
-    this.#presumed.delete(node);
+    this.#presumedUp.delete(node);
     state.setBeat(node, beat);
-    history.heard(node, beat);
+    history.addHeartbeat(node, beat);
     this.#applyHealthChanges(this.#membership.heard(node, clock.nowMs()));
     state.heartbeatReceived.announce();
-    if (!this.#timer) this.#arm();
+    if (!this.#timer) this.#scheduleTick();
   }
 
   /** Heartbeats only postpone the next tick, so a timer that is already set may fire early, but never late. */
-  #arm(): void {
+  #scheduleTick(): void {
     const dueMs = this.#membership.nextTickMs();
     if (this.#isClosed || dueMs === undefined || (this.#timer && this.#timer.dueMs <= dueMs)) return;
     this.#timer?.cancel();
@@ -158,12 +158,12 @@ export class Heartbeats {
     this.#timer = undefined;
     const nowMs = this.#options.clock.nowMs();
     const lateMs = nowMs - dueMs;
-    if (lateMs >= sleptMsMin) {
+    if (lateMs >= pauseThresholdMs) {
       this.#options.log.warn("supernode.slept", { lateMs });
       this.#membership.excuse(lateMs);
     }
     this.#applyHealthChanges(this.#membership.tick(nowMs));
-    this.#arm();
+    this.#scheduleTick();
   }
 
   #applyHealthChanges(changes: readonly HealthChange[]): void {

@@ -42,7 +42,7 @@ export class Joins {
     const { clusterId, members, formers, revision } = state;
     const layout = state.layout?.number ?? 0;
     const { address, incarnation } = request;
-    const healthOf = (id: NodeId) => (heartbeats.isPresumed(id) ? "suspect" : state.healthOf(id));
+    const healthOf = (id: NodeId) => (heartbeats.isPresumedUp(id) ? "suspect" : state.healthOf(id));
     try {
       const { member, displaced } = admit(
         { clusterId, layout, revision, members, formers, healthOf },
@@ -58,7 +58,7 @@ export class Joins {
       // All DataNodes join a new leader at once. A commit for each would hold up every other change.
       if (before && displaced.length === 0 && isUnchanged(before, member)) state.noteCommits(member.id, member.commits);
       else await state.apply({ members: [member, ...displaced] });
-      state.foreignNodes.admitted(address);
+      state.foreignNodes.noteAdmitted(address);
       const isSameRun = before?.incarnation === member.incarnation;
       const outcome = before ? (isSameRun ? "again" : "restarted") : "new";
       instruments.joins.of({ outcome }).add();
@@ -68,7 +68,7 @@ export class Joins {
       return { clusterId, nodeId: member.id, cluster: state.cluster };
     } catch (thrown) {
       const { code, message, details } = QuorumError.from(thrown);
-      if (details.storeFault === "foreign") state.foreignNodes.refused(address, request.clusterId);
+      if (details.storeFault === "foreign") state.foreignNodes.noteRefused(address, request.clusterId);
       if (details.storeFault === "rolled_back") await this.#noteRollback(request, certificateId);
       log.warn("node.refused", { node: request.nodeId, address, incarnation, code, reason: message });
       instruments.joins.of({ outcome: "refused" }).add();
@@ -86,13 +86,13 @@ export class Joins {
   }
 
   /** Records an event, because an operator has to look into this refusal even if the node is admitted later. */
-  #recordRefusal({ nodeId: wanted, address, incarnation }: JoinRequest, reason: string): void {
+  #recordRefusal({ nodeId: requestedId, address, incarnation }: JoinRequest, reason: string): void {
     const { state, notice } = this.#options;
-    const node = state.members.find(({ id }) => id === wanted)?.id ?? 0;
+    const node = state.members.find(({ id }) => id === requestedId)?.id ?? 0;
     const from = address.slice(0, 300);
     notice("node.refused", `the DataNode at ${from} could not join: ${reason}`, {
       node,
-      fields: { address: from, incarnation, wanted_node: wanted },
+      fields: { address: from, incarnation, wanted_node: requestedId },
     });
   }
 

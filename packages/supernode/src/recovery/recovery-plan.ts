@@ -45,13 +45,13 @@ export interface RecoveryPlan {
 }
 
 /**
- * @param named lost nodes, in addition to the members that are already declared lost
+ * @param newlyLost lost nodes, in addition to the members that are already declared lost
  * @throws QuorumError `not_found`, `precondition_failed`
  */
-export function planRecovery(view: RecoveryView, named: readonly NodeId[]): RecoveryPlan {
+export function planRecovery(view: RecoveryView, newlyLost: readonly NodeId[]): RecoveryPlan {
   const { layout, members } = view;
-  const declared = members.filter(({ role }) => role === "lost").map(({ id }) => id);
-  const lost = [...new Set([...declared, ...named])].sort((a, b) => a - b);
+  const alreadyLost = members.filter(({ role }) => role === "lost").map(({ id }) => id);
+  const lost = [...new Set([...alreadyLost, ...newlyLost])].sort((a, b) => a - b);
   checkNodes(view, lost);
   const candidates = members.filter(
     ({ id, role }) => role === "active" && !lost.includes(id) && view.healthOf(id) === "up",
@@ -109,9 +109,9 @@ export function planRecovery(view: RecoveryView, named: readonly NodeId[]): Reco
 /** Whether an ordinary layout change can take the partition over from the nodes that are left. */
 function hasQuorum({ quorums }: RecoveryView, assignment: PartitionAssignment, lost: readonly NodeId[]): boolean {
   const { nodes, survivors } = assignment;
-  const needed = quorums.map((first) => quorumSize(holderGroup(assignment, first), "promise"));
-  const least = survivors ? nodes.length : Math.floor(nodes.length / 2) + 1;
-  return nodes.filter((node) => !lost.includes(node)).length >= Math.max(least, ...needed);
+  const needed = quorums.map((firstQuorums) => quorumSize(holderGroup(assignment, firstQuorums), "promise"));
+  const minimumQuorum = survivors ? nodes.length : Math.floor(nodes.length / 2) + 1;
+  return nodes.filter((node) => !lost.includes(node)).length >= Math.max(minimumQuorum, ...needed);
 }
 
 function lossOf({ nodes, survivors }: PartitionAssignment, lost: readonly NodeId[]): Omit<GroupLoss, "partitions"> {

@@ -80,7 +80,7 @@ class RecoveryService {
     checkCallersCluster(call, state.clusterId);
     const by = describePrincipal(call.principal);
     const requireUpgraded = await prepareUpgradeCheck(this.#options, "the cluster cannot recover");
-    const begun = await changes.run(async () => {
+    const startedChange = await changes.run(async () => {
       const { number } = layoutChanges.requireLayout();
       if (baseLayout !== number) {
         const message = `the plan is for layout ${baseLayout}, but the cluster now has layout ${number}; plan again`;
@@ -94,7 +94,7 @@ class RecoveryService {
       return started;
     });
     driver.wake();
-    return { change: driver.describe(begun) };
+    return { change: driver.describe(startedChange) };
   }
 
   async finish(call: CallContext): Promise<object> {

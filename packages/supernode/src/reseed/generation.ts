@@ -7,12 +7,12 @@ import { type Network, QuorumError } from "@quorumfs/core";
 import type { Group } from "@quorumfs/proto";
 import { addressesOf } from "../group/group.js";
 import { probe } from "../group/joining.js";
-import type { Memory } from "./memory.js";
+import type { NodeMemory } from "./memory.js";
 
 export interface GenerationFacts {
   /** The generation that the operator gave; 0 if none was given. */
   readonly generation: number;
-  readonly memories: readonly Memory[];
+  readonly memories: readonly NodeMemory[];
   /** The group in this SuperNode's store. */
   readonly group: Group | undefined;
   readonly network: Network;

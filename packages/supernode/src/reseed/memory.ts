@@ -2,7 +2,7 @@ import { type Channel, type Network, QuorumError } from "@quorumfs/core";
 import { type Cluster, type GetMemoryResponse, MaintenanceServiceService } from "@quorumfs/proto";
 
 /** What one DataNode remembers of its cluster. */
-export interface Memory {
+export interface NodeMemory {
   readonly address: string;
   readonly node: number;
   readonly storeId: Uint8Array;
@@ -18,17 +18,17 @@ const timeoutMs = 5000;
  *
  * @throws QuorumError `unavailable` if one of them does not answer: the operator named it, and expects it to count
  */
-export async function askMemories(
+export async function fetchMemories(
   network: Network,
   addresses: readonly string[],
   { version, hasTls }: { readonly version: string; readonly hasTls: boolean },
-): Promise<readonly Memory[]> {
+): Promise<readonly NodeMemory[]> {
   const server = hasTls ? ({ role: "datanode" } as const) : undefined;
   const options = { purpose: "control", identity: new Map([["quorumfs-version", version]]), server } as const;
-  return Promise.all([...new Set(addresses)].map((address) => ask(network.connect({ ...options, address }))));
+  return Promise.all([...new Set(addresses)].map((address) => fetchMemory(network.connect({ ...options, address }))));
 }
 
-async function ask(channel: Channel): Promise<Memory> {
+async function fetchMemory(channel: Channel): Promise<NodeMemory> {
   const { address } = channel;
   try {
     return memoryOf(address, await channel.unary(MaintenanceServiceService.getMemory, {}, { timeoutMs }));
@@ -44,7 +44,10 @@ async function ask(channel: Channel): Promise<Memory> {
   }
 }
 
-function memoryOf(address: string, { clusterId, nodeId, storeId, incarnation, cluster }: GetMemoryResponse): Memory {
+function memoryOf(
+  address: string,
+  { clusterId, nodeId, storeId, incarnation, cluster }: GetMemoryResponse,
+): NodeMemory {
   if (!cluster || clusterId === "" || cluster.clusterId !== clusterId || nodeId === 0) {
     throw new QuorumError({ code: "corrupt", message: "it has never joined a cluster" });
   }

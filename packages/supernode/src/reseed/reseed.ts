@@ -15,7 +15,7 @@ import { founderState, newMemberId, readVoter, voterWrite } from "../group/voter
 import type { Change } from "../layout/change.js";
 import { remainingIn } from "../layout/next-step.js";
 import { checkGeneration } from "./generation.js";
-import { askMemories } from "./memory.js";
+import { fetchMemories } from "./memory.js";
 import { type Seed, seedFrom, seedFromStore } from "./seed.js";
 
 export interface ReseedOptions {
@@ -51,7 +51,7 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
     log.warn("reseed.ignored", { reason });
     return false;
   }
-  const memories = await askMemories(network, addresses, { version, hasTls });
+  const memories = await fetchMemories(network, addresses, { version, hasTls });
   const isNewGroup = await checkGeneration({ ...options, memories, group });
   const identity = ControlStore.identityOn(disk);
   const stored = identity && ControlStore.peek(disk, identity).read();
@@ -65,13 +65,13 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
   }
   const changes = [...(stored?.changes ?? [])];
   const change = changeFor(seed, (changes.at(-1)?.id ?? 0) + 1, clock.wallMs());
-  const kept = new Set(seed.buckets.map(({ id }) => id));
-  const along: TableWrite[] = [];
+  const keptBucketIds = new Set(seed.buckets.map(({ id }) => id));
+  const extraWrites: TableWrite[] = [];
   if (isNewGroup) {
     const id = newMemberId(random);
     // This SuperNode fills in its address with its first write as the leader.
-    const founded = groupOfOne({ clusterId: seed.identity.clusterId, generation, id, address: "" });
-    along.push(voterWrite(disk, founderState(id, founded)));
+    const newGroup = groupOfOne({ clusterId: seed.identity.clusterId, generation, id, address: "" });
+    extraWrites.push(voterWrite(disk, founderState(id, newGroup)));
   }
   await ControlStore.peek(disk, seed.identity).commit(
     {
@@ -81,10 +81,10 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
       ...(seed.shardTables && { shardTables: seed.shardTables }),
       changes: change ? [change] : [],
       buckets: seed.buckets,
-      removedBuckets: stored?.buckets.filter(({ id }) => !kept.has(id)) ?? [],
+      removedBuckets: stored?.buckets.filter(({ id }) => !keptBucketIds.has(id)) ?? [],
       isReplicated: isNewGroup,
     },
-    along,
+    extraWrites,
   );
   log.warn("reseed.done", {
     cluster: seed.identity.clusterId,
@@ -98,9 +98,9 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
 
 /** A change that completes the moves that were in progress in the recovered layout. */
 function changeFor({ layout }: Seed, id: number, nowMs: number): Change | undefined {
-  const found = layout && layoutFromWire(layout);
-  const moving = found ? remainingIn(found, destinations(found)) : 0;
-  if (!found || moving === 0) return undefined;
+  const recoveredLayout = layout && layoutFromWire(layout);
+  const moving = recoveredLayout ? remainingIn(recoveredLayout, destinations(recoveredLayout)) : 0;
+  if (!recoveredLayout || moving === 0) return undefined;
   return {
     id,
     state: "moving",
@@ -109,8 +109,8 @@ function changeFor({ layout }: Seed, id: number, nowMs: number): Change | undefi
     without: [],
     startedAtMs: nowMs,
     endedAtMs: 0,
-    firstLayout: found.number,
-    lastLayout: found.number,
+    firstLayout: recoveredLayout.number,
+    lastLayout: recoveredLayout.number,
     movesTotal: moving,
     movesDone: 0,
     bytesTotal: 0,

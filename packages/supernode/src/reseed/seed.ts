@@ -15,10 +15,10 @@ import { revisionsPerChange } from "../cluster/cluster-state.js";
 import type { StoredCluster } from "../cluster/control-store.js";
 import { type Identity, identityFormat, settingsFormat } from "../cluster/identity.js";
 import { type FormerNode, type Member, roleFromWire } from "../cluster/member.js";
-import type { Memory } from "./memory.js";
+import type { NodeMemory } from "./memory.js";
 
 /** Larger than any counter can have grown in the changes that were lost. */
-const gap = 1000;
+const counterGap = 1000;
 
 export interface Seed {
   readonly identity: Identity;
@@ -43,13 +43,13 @@ export interface ExistingStore {
  * @returns undefined if the store knows all that the DataNodes know
  * @throws QuorumError `precondition_failed` if they contradict each other or the store, or are too few
  */
-export function seedFrom(memories: readonly Memory[], existing: ExistingStore): Seed | undefined {
+export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStore): Seed | undefined {
   const { identity, lost = [] } = existing;
   checkOneCluster(memories, identity);
   const newest = newestOf(memories);
   const changes = Math.floor(newest.revision / revisionsPerChange);
   if (identity && identity.changes >= changes) return undefined;
-  checkEnough(newest, memories, lost);
+  checkMajoritiesAnswered(newest, memories, lost);
   const bucketsMade = Math.max(0, ...memories.flatMap(({ cluster }) => cluster.buckets.map(({ id }) => id)));
   const isResized = newest.layout?.resizedAt !== undefined;
   return {
@@ -60,8 +60,8 @@ export function seedFrom(memories: readonly Memory[], existing: ExistingStore): 
       clusterId: newest.clusterId,
       replicas: newest.replicas,
       starts: identity?.starts ?? 0,
-      changes: changes + gap,
-      bucketsMade: Math.max(bucketsMade, identity?.bucketsMade ?? 0) + gap,
+      changes: changes + counterGap,
+      bucketsMade: Math.max(bucketsMade, identity?.bucketsMade ?? 0) + counterGap,
     },
     members: withLost(
       newest.nodes.map((node) => memberOf(node, memories, existing)),
@@ -81,25 +81,25 @@ export function seedFrom(memories: readonly Memory[], existing: ExistingStore): 
  * @throws QuorumError `precondition_failed` if too few DataNodes were asked
  */
 export function seedFromStore(
-  memories: readonly Memory[],
+  memories: readonly NodeMemory[],
   identity: Identity,
   stored: StoredCluster,
   lost: readonly number[],
 ): Seed {
-  checkEnough(newestOf(memories), memories, lost);
+  checkMajoritiesAnswered(newestOf(memories), memories, lost);
   return {
     ...stored,
     members: withLost(stored.members, lost),
-    identity: { ...identity, changes: identity.changes + gap, bucketsMade: identity.bucketsMade + gap },
+    identity: { ...identity, changes: identity.changes + counterGap, bucketsMade: identity.bucketsMade + counterGap },
     layout: stored.layout && renumbered(stored.layout),
   };
 }
 
-function newestOf(memories: readonly Memory[]): Cluster {
+function newestOf(memories: readonly NodeMemory[]): Cluster {
   return memories.map(({ cluster }) => cluster).reduce((best, one) => (one.revision > best.revision ? one : best));
 }
 
-function checkOneCluster(memories: readonly Memory[], identity: Identity | undefined): void {
+function checkOneCluster(memories: readonly NodeMemory[], identity: Identity | undefined): void {
   const [first] = memories;
   if (!first) throw refused("no DataNodes to ask; name them with --reseed-from HOST:PORT,HOST:PORT");
   const other = memories.find(({ cluster }) => cluster.clusterId !== first.cluster.clusterId);
@@ -122,9 +122,9 @@ function withLost(members: readonly Member[], lost: readonly number[]): readonly
   return members.map((member) => (lost.includes(member.id) ? { ...member, role: "lost" } : member));
 }
 
-function checkEnough(
+function checkMajoritiesAnswered(
   { layout, nodes, formerNodes }: Cluster,
-  memories: readonly Memory[],
+  memories: readonly NodeMemory[],
   lost: readonly number[],
 ): void {
   const answered = new Set(memories.map(({ node }) => node));
@@ -139,8 +139,12 @@ function checkEnough(
   const groups = assignmentsOf(layout).flatMap(({ nodes: old, joining }) =>
     joining.length > 0 ? [old, joining] : [old],
   );
-  const short = groups.filter((group) => group.filter((id) => answered.has(id)).length * 2 <= group.length);
-  const missing = nodes.filter((node) => isSilent(node) && short.some((group) => group.includes(node.id)));
+  const groupsWithoutMajority = groups.filter(
+    (group) => group.filter((id) => answered.has(id)).length * 2 <= group.length,
+  );
+  const missing = nodes.filter(
+    (node) => isSilent(node) && groupsWithoutMajority.some((group) => group.includes(node.id)),
+  );
   if (missing.length === 0) return;
   const others = missing.map(({ id, address }) => `node ${id} at ${address}`).join(", ");
   throw refused(
@@ -149,7 +153,7 @@ function checkEnough(
   );
 }
 
-function memberOf(node: Node, memories: readonly Memory[], { members }: ExistingStore): Member {
+function memberOf(node: Node, memories: readonly NodeMemory[], { members }: ExistingStore): Member {
   const { address, zone, capacityBytes, version } = node;
   const id = nodeId(node.id);
   const stored = members.find((member) => member.id === id);
@@ -193,7 +197,7 @@ function formerOf(id: NodeId, { members, formers, leftAtMs }: ExistingStore, buc
 }
 
 function renumbered(layout: Layout): Layout {
-  const number = layout.number + gap;
+  const number = layout.number + counterGap;
   return {
     ...layout,
     number,

@@ -35,10 +35,10 @@ export class DataNodes {
   /** Scans a window of a bucket on one node; undefined if the node does not answer. Never rejects. */
   window(node: NodeId, request: ScanWindowRequest, signal: CancelSignal): Promise<ScanWindowResponse | undefined> {
     return new Promise((resolve) => {
-      const gone = new AbortController();
+      const cancellation = new AbortController();
       const giveUp = (): void => {
         resolve(undefined);
-        gone.abort();
+        cancellation.abort();
       };
       const cancelTimer = this.#clock.after(answerTimeoutMs, giveUp);
       signal.addEventListener("abort", giveUp, { once: true });
@@ -49,7 +49,7 @@ export class DataNodes {
       };
       if (signal.aborted) giveUp();
       this.#channelTo(node)
-        .unary(ReplicaServiceService.scanWindow, request, { signal: gone.signal })
+        .unary(ReplicaServiceService.scanWindow, request, { signal: cancellation.signal })
         .then(end, () => end(undefined));
     });
   }
@@ -62,9 +62,9 @@ export class DataNodes {
 
   #channelTo(node: NodeId): Channel {
     const { address = "", certificateId = "" } = this.#state.member(node) ?? {};
-    const known = this.#channels.get(node);
-    if (known?.channel.address === address && known.certificateId === certificateId) return known.channel;
-    known?.channel.close();
+    const existing = this.#channels.get(node);
+    if (existing?.channel.address === address && existing.certificateId === certificateId) return existing.channel;
+    existing?.channel.close();
     const server = certificateId === "" ? undefined : ({ role: "datanode", id: certificateId } as const);
     const channel = this.#network.connect({ address, purpose: "bulk", identity: this.#identity, server });
     this.#channels.set(node, { channel, certificateId });

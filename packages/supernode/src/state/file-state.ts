@@ -8,7 +8,7 @@ export interface Copy {
 }
 
 /** A file and the nodes that hold it. */
-export interface FoundFile {
+export interface MergedFile {
   readonly path: string;
   /** The newest version. */
   readonly version: CoreBallot;
@@ -27,19 +27,20 @@ const noEtag = new Uint8Array(32);
  * The newest version is the value of the highest accepted ballot. A node with the same version at a lower ballot still
  * counts as a holder, because a reader that settles a value accepts it again.
  *
- * @param known a version that was seen a moment ago: a node that holds it is not behind, since a newer one may still be
+ * @param earlierVersion a version that was seen a moment ago: a node that holds it is not behind, since a newer one may still be
  *   on its way. Default: the newest version
  * @returns undefined for a file that is deleted, or that has no copies
  */
-export function fileOf(path: string, copies: readonly Copy[], known?: CoreBallot): FoundFile | undefined {
+export function fileOf(path: string, copies: readonly Copy[], earlierVersion?: CoreBallot): MergedFile | undefined {
   const newest = newestOf(copies)?.entry.value;
   if (copies.length === 0 || newest?.tombstone) return undefined;
   const version = ballotOf(newest?.version);
-  const needed = known && compareBallots(known, version) < 0 ? known : version;
+  const requiredVersion = earlierVersion && compareBallots(earlierVersion, version) < 0 ? earlierVersion : version;
   const holders: NodeId[] = [];
   const behind: NodeId[] = [];
   for (const { node, entry } of copies) {
-    const holds = newest !== undefined && !entry.corrupt && compareBallots(ballotOf(entry.value?.version), needed) >= 0;
+    const holds =
+      newest !== undefined && !entry.corrupt && compareBallots(ballotOf(entry.value?.version), requiredVersion) >= 0;
     // A tombstone older than the newest value is not a copy of that value, whatever its version number.
     (holds && entry.value?.tombstone !== true ? holders : behind).push(node);
   }

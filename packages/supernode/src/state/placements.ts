@@ -1,6 +1,8 @@
 import type { NodeId } from "@quorumfs/core";
 import type { Placement } from "@quorumfs/proto";
 
+/** A placement says which nodes hold a file. Many files share one, so a page lists each placement only once. */
+
 interface Place {
   readonly holders: readonly NodeId[];
   readonly behind: readonly NodeId[];
@@ -9,7 +11,7 @@ interface Place {
 /** The distinct placements of a page, and for each file the index of its placement. */
 export class Placements {
   readonly #list: Placement[] = [];
-  readonly #places: number[] = [];
+  readonly #indexes: number[] = [];
   readonly #byKey = new Map<string, number>();
 
   add(place: Place): void {
@@ -19,7 +21,7 @@ export class Placements {
       index = this.#list.push({ holders: [...place.holders], behind: [...place.behind] }) - 1;
       this.#byKey.set(key, index);
     }
-    this.#places.push(index);
+    this.#indexes.push(index);
   }
 
   get list(): Placement[] {
@@ -29,8 +31,8 @@ export class Placements {
   /** In the format of `FilePage.placement_of`. */
   encoded(): Uint8Array {
     if (this.#list.length <= 1) return new Uint8Array(0);
-    const view = new DataView(new ArrayBuffer(this.#places.length * 2));
-    for (const [index, place] of this.#places.entries()) view.setUint16(index * 2, place, true);
+    const view = new DataView(new ArrayBuffer(this.#indexes.length * 2));
+    for (const [index, place] of this.#indexes.entries()) view.setUint16(index * 2, place, true);
     return new Uint8Array(view.buffer);
   }
 }

@@ -1,7 +1,7 @@
 import { type CancelSignal, type CancelTimer, type Clock, QuorumError } from "@quorumfs/core";
 
 /** A caller that takes no message for this long has stopped reading, and loses its slot. */
-const handOverTimeoutMs = 30_000;
+const readTimeoutMs = 30_000;
 
 /**
  * A state query's slot among the running queries, and its open calls to the DataNodes. Both are released when the
@@ -16,11 +16,11 @@ export class QuerySlot {
   #cancelTimer: CancelTimer | undefined;
   #isOver = false;
 
-  /** @param options.leave releases the slot */
-  constructor(options: { readonly clock: Clock; readonly caller: CancelSignal; readonly leave: () => void }) {
+  /** @param options.release releases the slot */
+  constructor(options: { readonly clock: Clock; readonly caller: CancelSignal; readonly release: () => void }) {
     this.#clock = options.clock;
     this.#caller = options.caller;
-    this.#release = options.leave;
+    this.#release = options.release;
     if (this.#caller.aborted) this.#giveUp();
     else this.#caller.addEventListener("abort", this.#onDisconnect, { once: true });
   }
@@ -31,12 +31,12 @@ export class QuerySlot {
   }
 
   /** Starts the time limit for the caller to take a message. */
-  handOver(): void {
-    this.#cancelTimer = this.#clock.after(handOverTimeoutMs, () => this.#giveUp());
+  startReadTimeout(): void {
+    this.#cancelTimer = this.#clock.after(readTimeoutMs, () => this.#giveUp());
   }
 
   /** Ends that time limit. @throws QuorumError `cancelled` if it had already passed */
-  takeBack(): void {
+  endReadTimeout(): void {
     this.#cancelTimer?.();
     if (this.#isOver)
       throw new QuorumError({ code: "cancelled", message: "the caller did not read the answer in time" });

@@ -39,7 +39,7 @@ const waitingMax = 256;
 /** How often a query for totals reports its progress. */
 const progressEveryMs = 500;
 
-const nothing = { files: [], summary: undefined, page: undefined, progress: undefined };
+const emptyResponse = { files: [], summary: undefined, page: undefined, progress: undefined };
 
 /** A file takes at most 1.2 KiB, mostly its path, so this is well below the message size limit. */
 const filesPerMessageMax = 1000;
@@ -53,12 +53,12 @@ export interface StateQueriesOptions {
 }
 
 /** The state of a running query. */
-interface Run {
+interface QueryRun {
   readonly query: StateQuery;
   readonly signal: CancelSignal;
   readonly totals: Totals;
   /** The totals of twin buckets; undefined until one is counted. */
-  older: Totals | undefined;
+  olderTotals: Totals | undefined;
   readonly size: WindowSize;
   readonly unreachable: Set<NodeId>;
   readonly turn: number;
@@ -95,7 +95,7 @@ export class StateQueries {
       if (node === undefined || state.member(node)) continue;
       throw new QuorumError({ code: "not_found", message: `there is no DataNode ${node}` });
     }
-    const slot = new QuerySlot({ clock, caller: signal, leave: await this.#slots.acquire(1, signal) });
+    const slot = new QuerySlot({ clock, caller: signal, release: await this.#slots.acquire(1, signal) });
     const run = this.#begin(query, slot.signal);
     const startedMs = clock.nowMs();
     // The outcome if the reader stops early, in which case only the `finally` block runs.
@@ -103,9 +103,9 @@ export class StateQueries {
     try {
       for (const bucket of buckets) {
         for await (const message of this.#scan(run, bucket)) {
-          slot.handOver();
+          slot.startReadTimeout();
           yield message;
-          slot.takeBack();
+          slot.endReadTimeout();
         }
         if (run.totals.files < query.limit) continue;
         run.isTruncated = !run.isAtEnd || bucket !== buckets.at(-1);
@@ -120,7 +120,7 @@ export class StateQueries {
       instruments.querySeconds.of({ outcome }).observe((clock.nowMs() - startedMs) / 1000);
       instruments.queryFiles.add(run.totals.files);
     }
-    yield { ...nothing, summary: summaryOf(run) };
+    yield { ...emptyResponse, summary: summaryOf(run) };
   }
 
   /** The totals of a whole bucket. Does not wait for a query slot, since DataNodes keep counters for them. */
@@ -149,7 +149,7 @@ export class StateQueries {
     return { example: undefined, unreachable: [...run.unreachable] };
   }
 
-  #begin(query: StateQuery, signal: CancelSignal): Run {
+  #begin(query: StateQuery, signal: CancelSignal): QueryRun {
     const { state } = this.#options;
     this.#queries += 1;
     // Asking a node that is known to be down would only delay the query. A lost node is not expected to answer.
@@ -158,7 +158,7 @@ export class StateQueries {
       query,
       signal,
       totals: new Totals(),
-      older: undefined,
+      olderTotals: undefined,
       size: new WindowSize(query),
       unreachable: new Set(down.map(({ id }) => id)),
       turn: this.#queries,
@@ -176,50 +176,50 @@ export class StateQueries {
   }
 
   /** Older versions are only counted, and only by queries that are not read page by page. */
-  async *#scan(run: Run, bucket: Bucket): AsyncGenerator<GetFileSystemStateResponse> {
+  async *#scan(run: QueryRun, bucket: Bucket): AsyncGenerator<GetFileSystemStateResponse> {
     const { query } = run;
     yield* query.totalsOnly ? this.#count(run, bucket) : this.#list(run, bucket);
     if (!bucket.versioning || query.limit !== Infinity || query.after) return;
-    const totals = (run.older ??= new Totals());
-    const counting = { ...query, totalsOnly: true };
-    const ofTwin = { ...run, query: counting, totals, size: new WindowSize(counting) };
-    for await (const _progress of this.#count(ofTwin, { ...bucket, id: twinBucketId(bucket.id) })) {
-      if (query.totalsOnly) yield { ...nothing, progress: summaryOf(run) };
+    const totals = (run.olderTotals ??= new Totals());
+    const countQuery = { ...query, totalsOnly: true };
+    const twinRun = { ...run, query: countQuery, totals, size: new WindowSize(countQuery) };
+    for await (const _progress of this.#count(twinRun, { ...bucket, id: twinBucketId(bucket.id) })) {
+      if (query.totalsOnly) yield { ...emptyResponse, progress: summaryOf(run) };
     }
   }
 
-  async *#list(run: Run, bucket: Bucket): AsyncGenerator<GetFileSystemStateResponse> {
+  async *#list(run: QueryRun, bucket: Bucket): AsyncGenerator<GetFileSystemStateResponse> {
     for await (const window of this.#windows(run, bucket)) {
       const { pages, isCut } = pagesOf(window, this.#pageOptions(run, bucket));
       run.isAtEnd = window.isLast && !isCut;
       for (const page of pages) {
-        if (run.query.columns) yield { ...nothing, page };
-        else for (const files of fileMessages(page)) yield { ...nothing, files };
+        if (run.query.columns) yield { ...emptyResponse, page };
+        else for (const files of fileMessages(page)) yield { ...emptyResponse, files };
       }
       if (run.totals.files >= run.query.limit) return;
     }
   }
 
-  async *#count(run: Run, bucket: Bucket): AsyncGenerator<GetFileSystemStateResponse> {
+  async *#count(run: QueryRun, bucket: Bucket): AsyncGenerator<GetFileSystemStateResponse> {
     const { clock } = this.#options;
     let reportedAtMs = clock.nowMs();
     const options = this.#windowsOptions(run, bucket);
     const whole = options.after === "" ? await wholeBucket(options) : undefined;
     for (const window of whole?.windows ?? []) countWindow(window, this.#pageOptions(run, bucket));
-    if (whole?.left.size === 0) return;
-    for await (const window of new Windows({ ...options, only: whole?.left })) {
+    if (whole?.remaining.size === 0) return;
+    for await (const window of new Windows({ ...options, only: whole?.remaining })) {
       countWindow(window, this.#pageOptions(run, bucket));
       if (clock.nowMs() - reportedAtMs < progressEveryMs) continue;
       reportedAtMs = clock.nowMs();
-      yield { ...nothing, progress: summaryOf(run) };
+      yield { ...emptyResponse, progress: summaryOf(run) };
     }
   }
 
-  #windows(run: Run, bucket: Bucket): AsyncIterable<ComparedWindow> {
+  #windows(run: QueryRun, bucket: Bucket): AsyncIterable<ComparedWindow> {
     return new Windows(this.#windowsOptions(run, bucket));
   }
 
-  #windowsOptions(run: Run, bucket: Bucket): WindowsOptions {
+  #windowsOptions(run: QueryRun, bucket: Bucket): WindowsOptions {
     const { state, initialNodes, dataNodes, clock } = this.#options;
     const { query, signal, unreachable, size, turn } = run;
     return {
@@ -241,7 +241,7 @@ export class StateQueries {
     };
   }
 
-  #pageOptions(run: Run, bucket: Bucket): PageOptions {
+  #pageOptions(run: QueryRun, bucket: Bucket): PageOptions {
     const { query, totals } = run;
     const layout = requireLayout(this.#options.state, this.#options.initialNodes);
     const id = bucketId(bucket.id);
@@ -270,10 +270,10 @@ const anyFile: StateQuery = {
   columns: true,
 };
 
-function summaryOf({ totals, older, unreachable, isTruncated: truncated }: Run): StateSummary {
+function summaryOf({ totals, olderTotals, unreachable, isTruncated: truncated }: QueryRun): StateSummary {
   const summary = totals.summary({ unreachable, truncated });
-  if (!older) return summary;
-  const { files, bytes, underReplicated } = older.summary({ unreachable, truncated });
+  if (!olderTotals) return summary;
+  const { files, bytes, underReplicated } = olderTotals.summary({ unreachable, truncated });
   return {
     ...summary,
     olderVersions: files,

@@ -72,9 +72,9 @@ function healthOf(health: FileHealth): StateQuery["health"] {
 function afterOf(bucket: string, { afterBucket, afterPath }: Request): StateQuery["after"] {
   if (afterBucket === "" && afterPath === "") return undefined;
   if (afterPath === "") throw invalidArgument("after_bucket requires after_path");
-  const place = afterBucket === "" ? bucket : afterBucket;
-  if (place === "") throw invalidArgument("after_path requires after_bucket, unless the query names a bucket");
-  if (bucket !== "" && place !== bucket)
-    throw invalidArgument(`after_bucket is ${place}, but the query is for bucket ${bucket}`);
-  return { bucket: checkBucketName(place), path: checkPath(afterPath) };
+  const startBucket = afterBucket === "" ? bucket : afterBucket;
+  if (startBucket === "") throw invalidArgument("after_path requires after_bucket, unless the query names a bucket");
+  if (bucket !== "" && startBucket !== bucket)
+    throw invalidArgument(`after_bucket is ${startBucket}, but the query is for bucket ${bucket}`);
+  return { bucket: checkBucketName(startBucket), path: checkPath(afterPath) };
 }

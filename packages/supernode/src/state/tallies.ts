@@ -13,7 +13,7 @@ export interface NodeTallies {
 /** The partitions whose replicas differ, or that have a damaged record on one of them. */
 export function differingPartitions(plan: WindowPlan, reports: readonly NodeTallies[]): ReadonlySet<number> {
   const partitions = plan.views.length;
-  const seen = new Uint16Array(partitions);
+  const replicaCounts = new Uint16Array(partitions);
   const low = new Uint32Array(partitions);
   const high = new Uint32Array(partitions);
   const differing = new Set<number>();
@@ -24,17 +24,17 @@ export function differingPartitions(plan: WindowPlan, reports: readonly NodeTall
       if (partition >= partitions) continue;
       const lowHalf = view.getUint32(at + 12, true);
       const highHalf = view.getUint32(at + 16, true);
-      if (seen[partition] === 0) {
+      if (replicaCounts[partition] === 0) {
         low[partition] = lowHalf;
         high[partition] = highHalf;
       } else if (low[partition] !== lowHalf || high[partition] !== highHalf) differing.add(partition);
       if (view.getUint32(at + 8, true) > 0) differing.add(partition);
-      seen[partition] = (seen[partition] ?? 0) + 1;
+      replicaCounts[partition] = (replicaCounts[partition] ?? 0) + 1;
     }
   }
   for (const [partition, view] of plan.views.entries()) {
-    const count = seen[partition] ?? 0;
-    if (count > 0 && count < view.asked.length) differing.add(partition);
+    const count = replicaCounts[partition] ?? 0;
+    if (count > 0 && count < view.reachable.length) differing.add(partition);
   }
   return differing;
 }
@@ -42,12 +42,12 @@ export function differingPartitions(plan: WindowPlan, reports: readonly NodeTall
 /** Iterates over a node's counts of files and bytes, by partition. */
 export function eachCount(
   tallies: Uint8Array,
-  take: (counted: { readonly partition: number; readonly files: number; readonly bytes: number }) => void,
+  onCount: (track: { readonly partition: number; readonly files: number; readonly bytes: number }) => void,
 ): void {
   const view = viewOf(tallies);
   for (let at = 0; at + tallyBytes <= tallies.length; at += tallyBytes) {
     const files = view.getUint32(at + 4, true);
-    if (files > 0) take({ partition: view.getUint32(at, true), files, bytes: view.getFloat64(at + 20, true) });
+    if (files > 0) onCount({ partition: view.getUint32(at, true), files, bytes: view.getFloat64(at + 20, true) });
   }
 }
 

@@ -18,7 +18,7 @@ export interface WholeBucket {
   /** The results to add up. */
   readonly windows: readonly ComparedWindow[];
   /** The partitions whose files still have to be compared. */
-  readonly left: ReadonlySet<number>;
+  readonly remaining: ReadonlySet<number>;
 }
 
 /**
@@ -36,9 +36,9 @@ export async function wholeBucket(
   const canAsk: WindowsOptions["canAsk"] = (node) => options.canAsk(node) && !unreachable.has(node);
   const layoutAtStart = layout();
   const windows: ComparedWindow[] = [];
-  let left: ReadonlySet<number> | undefined;
-  for (let attempt = 0; attempt < attemptsMax && left?.size !== 0; attempt += 1) {
-    const plan = windowPlan({ layout: layoutAtStart, canAsk, query, turn, only: left });
+  let remaining: ReadonlySet<number> | undefined;
+  for (let attempt = 0; attempt < attemptsMax && remaining?.size !== 0; attempt += 1) {
+    const plan = windowPlan({ layout: layoutAtStart, canAsk, query, turn, only: remaining });
     const answers = await Promise.all(
       [...plan.parts].map(async ([node, parts]) => {
         return { node, response: await dataNodes.window(node, requestFor(bucket.id, parts), signal) };
@@ -50,10 +50,10 @@ export async function wholeBucket(
     for (const { node, response } of answers) if (!response && !signal.aborted) unreachable.add(node);
     if (reports.length < answers.length) return undefined;
     const differing = differingPartitions(plan, reports);
-    windows.push({ plan, differing, reports, found: [], isLast: true });
-    left = differing;
+    windows.push({ plan, differing, reports, mergedFiles: [], isLast: true });
+    remaining = differing;
   }
-  return layout() === layoutAtStart ? { windows, left: left ?? new Set() } : undefined;
+  return layout() === layoutAtStart ? { windows, remaining: remaining ?? new Set() } : undefined;
 }
 
 /**

@@ -14,7 +14,7 @@ import type { ComparedWindow } from "./windows.js";
 /** A row takes at most 1.1 KiB, so a page stays at about half of the message size limit. */
 const rowsPerPageMax = 2048;
 
-const none = new Uint8Array(0);
+const noBytes = new Uint8Array(0);
 
 export interface PageOptions {
   readonly bucket: string;
@@ -33,11 +33,11 @@ export interface Pages {
 }
 
 export function pagesOf(window: ComparedWindow, options: PageOptions): Pages {
-  const source = onlySource(window);
+  const source = onlySourceOf(window);
   if (source && source.count <= options.filesMax) {
     return { pages: [wholePage(window.plan, source, options)], isCut: false };
   }
-  const all = [...agreedRows(window), ...foundRows(window, options)].sort(byPath);
+  const all = [...agreedRows(window), ...mergedRows(window, options)].sort(byPath);
   const rows = all.slice(0, options.filesMax);
   addRows(options.totals, rows);
   const pages: FilePage[] = [];
@@ -57,29 +57,29 @@ export function countWindow(window: ComparedWindow, options: PageOptions): void 
       options.totals.add({ files, bytes, underReplicated: lacksCopies(plan, view) ? files : 0 });
     });
   }
-  addRows(options.totals, foundRows(window, options));
+  addRows(options.totals, mergedRows(window, options));
 }
 
 /** The columns of the only node that sent rows, if no partitions differ. */
-function onlySource({ differing, reports }: ComparedWindow): FileColumns | undefined {
+function onlySourceOf({ differing, reports }: ComparedWindow): FileColumns | undefined {
   const [source, ...others] = reports.flatMap(({ rows }) => (rows && rows.count > 0 ? [rows] : []));
   return differing.size === 0 && others.length === 0 ? source : undefined;
 }
 
 function wholePage(plan: WindowPlan, columns: FileColumns, { bucket, totals }: PageOptions): FilePage {
   const { count } = columns;
-  const files = { ...columns, partitions: none };
+  const files = { ...columns, partitions: noBytes };
   const placements = new Placements();
   const bytes = totalSize(columns);
   if (plan.onlyView) {
-    placements.add({ holders: plan.onlyView.asked, behind: [] });
+    placements.add({ holders: plan.onlyView.reachable, behind: [] });
     totals.add({ files: count, bytes, underReplicated: lacksCopies(plan, plan.onlyView) ? count : 0 });
-    return { bucket, files, placements: placements.list, placementOf: none };
+    return { bucket, files, placements: placements.list, placementOf: noBytes };
   }
   let underReplicated = 0;
   for (const partition of partitionsOf(columns)) {
     const view = plan.views[partition];
-    placements.add({ holders: view?.asked ?? [], behind: [] });
+    placements.add({ holders: view?.reachable ?? [], behind: [] });
     if (view && lacksCopies(plan, view)) underReplicated += 1;
   }
   totals.add({ files: count, bytes, underReplicated });
@@ -93,26 +93,26 @@ function* agreedRows({ plan, differing, reports }: ComparedWindow): Generator<Fi
     for (const { partition, ...row } of rowsOf(rows)) {
       const view = plan.views[partition];
       if (!view || differing.has(partition)) continue;
-      yield { ...row, holders: view.asked, behind: [], isUnderReplicated: lacksCopies(plan, view) };
+      yield { ...row, holders: view.reachable, behind: [], isUnderReplicated: lacksCopies(plan, view) };
     }
   }
 }
 
 /** The files that match the query in the partitions whose replicas differ. */
-function* foundRows({ plan, found }: ComparedWindow, { query, partitionOf }: PageOptions): Generator<FileRow> {
+function* mergedRows({ plan, mergedFiles }: ComparedWindow, { query, partitionOf }: PageOptions): Generator<FileRow> {
   const { sizeMin, sizeMax, health, heldBy } = query;
-  for (const { version, ...file } of found) {
+  for (const { version, ...file } of mergedFiles) {
     const view = plan.views[partitionOf(file.path)];
     if (!view || file.size < sizeMin || file.size > sizeMax) continue;
-    const lacks = isUnderReplicated(view, file.holders, plan.layout.replicas);
-    if (health !== "any" && lacks !== (health === "under_replicated")) continue;
+    const isShortOfCopies = isUnderReplicated(view, file.holders, plan.layout.replicas);
+    if (health !== "any" && isShortOfCopies !== (health === "under_replicated")) continue;
     if (heldBy !== undefined && !file.holders.includes(heldBy) && !file.behind.includes(heldBy)) continue;
-    yield { ...file, version: version.counter, isUnderReplicated: lacks };
+    yield { ...file, version: version.counter, isUnderReplicated: isShortOfCopies };
   }
 }
 
 function lacksCopies({ layout }: WindowPlan, view: PartitionView): boolean {
-  return isUnderReplicated(view, view.asked, layout.replicas);
+  return isUnderReplicated(view, view.reachable, layout.replicas);
 }
 
 function addRows(totals: Totals, rows: Iterable<FileRow>): void {
@@ -135,10 +135,10 @@ export class Totals {
     return this.#files;
   }
 
-  add(found: { readonly files: number; readonly bytes: number; readonly underReplicated: number }): void {
-    this.#files += found.files;
-    this.#bytes += found.bytes;
-    this.#underReplicated += found.underReplicated;
+  add(counts: { readonly files: number; readonly bytes: number; readonly underReplicated: number }): void {
+    this.#files += counts.files;
+    this.#bytes += counts.bytes;
+    this.#underReplicated += counts.underReplicated;
   }
 
   summary(options: { readonly unreachable: ReadonlySet<NodeId>; readonly truncated: boolean }): StateSummary {

@@ -13,8 +13,8 @@ export interface PartitionView {
   readonly voters: readonly NodeId[];
   /** The voters, and the nodes that are taking it over. */
   readonly replicas: readonly NodeId[];
-  /** The replicas that can be asked, sorted by id. */
-  readonly asked: readonly NodeId[];
+  /** The replicas that can be queried, sorted by id. */
+  readonly reachable: readonly NodeId[];
 }
 
 export interface WindowPlan {
@@ -41,25 +41,25 @@ export interface PlanOptions {
 
 export function windowPlan({ layout, canAsk, query, turn, only }: PlanOptions): WindowPlan {
   const views = viewsOf(layout, canAsk);
-  const nodes = [...new Set(views.flatMap(({ asked }) => asked))].sort((a, b) => a - b);
+  const nodes = [...new Set(views.flatMap(({ reachable }) => reachable))].sort((a, b) => a - b);
   const rotated = nodes.map((_, index) => nodes[(index + turn) % nodes.length]).filter((node) => node !== undefined);
   const parts = new Map(rotated.map((node) => [node, new Uint8Array(views.length)]));
-  const wanted: number[] = [];
+  const matchingPartitions: number[] = [];
   for (const [partition, view] of views.entries()) {
     if (!mayMatch(view, query) || only?.has(partition) === false) continue;
-    for (const node of view.asked) set(parts, node, partition, ScanPart.SCAN_PART_DIGEST);
-    if (matchesWhenEqual(view, layout.replicas, query)) wanted.push(partition);
+    for (const node of view.reachable) setPart(parts, node, partition, ScanPart.SCAN_PART_DIGEST);
+    if (matchesWhenEqual(view, layout.replicas, query)) matchingPartitions.push(partition);
   }
   const part = query.totalsOnly ? ScanPart.SCAN_PART_COUNT : ScanPart.SCAN_PART_ROWS;
-  const order = assign(views, wanted, rotated, (node, partition) => set(parts, node, partition, part));
-  const busy = [...order, ...rotated.filter((node) => !order.includes(node))];
+  const order = assign(views, matchingPartitions, rotated, (node, partition) => setPart(parts, node, partition, part));
+  const nodeOrder = [...order, ...rotated.filter((node) => !order.includes(node))];
   return {
     layout,
     views,
     sources: query.totalsOnly ? 0 : order.length,
     onlyView: new Set(views).size === 1 ? views[0] : undefined,
     parts: new Map(
-      busy.flatMap((node) => {
+      nodeOrder.flatMap((node) => {
         const requested = parts.get(node);
         return requested?.some((one) => one !== 0) ? [[node, requested] as const] : [];
       }),
@@ -75,30 +75,30 @@ export function isUnderReplicated(view: PartitionView, holders: readonly NodeId[
 }
 
 function viewsOf(layout: Layout, canAsk: (node: NodeId) => boolean): readonly PartitionView[] {
-  const known = new Map<string, PartitionView>();
+  const viewsByKey = new Map<string, PartitionView>();
   return assignmentsOf(layout).map((assignment) => {
     const { nodes, joining } = assignment;
     const key = `${[...nodes].sort((a, b) => a - b).join()}|${[...joining].sort((a, b) => a - b).join()}`;
-    let view = known.get(key);
+    let view = viewsByKey.get(key);
     if (!view) {
       const replicas = membersOf(assignment);
-      view = { voters: nodes, replicas, asked: replicas.filter(canAsk).sort((a, b) => a - b) };
-      known.set(key, view);
+      view = { voters: nodes, replicas, reachable: replicas.filter(canAsk).sort((a, b) => a - b) };
+      viewsByKey.set(key, view);
     }
     return view;
   });
 }
 
 /** Whether any file of such a partition can match the query. */
-function mayMatch({ replicas, asked }: PartitionView, { heldBy, assignedTo }: PlanOptions["query"]): boolean {
+function mayMatch({ replicas, reachable }: PartitionView, { heldBy, assignedTo }: PlanOptions["query"]): boolean {
   if (assignedTo !== undefined && !replicas.includes(assignedTo)) return false;
-  return heldBy === undefined || asked.includes(heldBy);
+  return heldBy === undefined || reachable.includes(heldBy);
 }
 
 /** Whether a partition's files match the query, provided that its replicas are equal. */
 function matchesWhenEqual(view: PartitionView, replicas: number, { health }: PlanOptions["query"]): boolean {
   if (health === "any") return true;
-  return isUnderReplicated(view, view.asked, replicas) === (health === "under_replicated");
+  return isUnderReplicated(view, view.reachable, replicas) === (health === "under_replicated");
 }
 
 /**
@@ -109,30 +109,30 @@ function matchesWhenEqual(view: PartitionView, replicas: number, { health }: Pla
  */
 function assign(
   views: readonly PartitionView[],
-  wanted: readonly number[],
+  matchingPartitions: readonly number[],
   nodes: readonly NodeId[],
-  give: (node: NodeId, partition: number) => void,
+  onAssigned: (node: NodeId, partition: number) => void,
 ): readonly NodeId[] {
   const order: NodeId[] = [];
-  for (let left = wanted; left.length > 0;) {
+  for (let unassigned = matchingPartitions; unassigned.length > 0;) {
     const counts = new Map<NodeId, number>(nodes.map((node) => [node, 0]));
-    for (const partition of left) {
-      for (const node of views[partition]?.asked ?? []) counts.set(node, (counts.get(node) ?? 0) + 1);
+    for (const partition of unassigned) {
+      for (const node of views[partition]?.reachable ?? []) counts.set(node, (counts.get(node) ?? 0) + 1);
     }
-    const [most] = [...counts].sort((a, b) => b[1] - a[1]);
-    if (!most || most[1] === 0) return order;
-    const [node] = most;
+    const [best] = [...counts].sort((a, b) => b[1] - a[1]);
+    if (!best || best[1] === 0) return order;
+    const [node] = best;
     order.push(node);
-    left = left.filter((partition) => {
-      const isItsOwn = views[partition]?.asked.includes(node) === true;
-      if (isItsOwn) give(node, partition);
-      return !isItsOwn;
+    unassigned = unassigned.filter((partition) => {
+      const isHeldByNode = views[partition]?.reachable.includes(node) === true;
+      if (isHeldByNode) onAssigned(node, partition);
+      return !isHeldByNode;
     });
   }
   return order;
 }
 
-function set(parts: ReadonlyMap<NodeId, Uint8Array>, node: NodeId, partition: number, part: number): void {
+function setPart(parts: ReadonlyMap<NodeId, Uint8Array>, node: NodeId, partition: number, part: number): void {
   const requested = parts.get(node);
   if (requested) requested[partition] = part;
 }

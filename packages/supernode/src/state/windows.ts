@@ -23,20 +23,20 @@ import {
   type ScanWindowResponse,
 } from "@quorumfs/proto";
 import type { DataNodes } from "./data-nodes.js";
-import { type Copy, fileOf, type FoundFile } from "./file-state.js";
+import { type Copy, fileOf, type MergedFile } from "./file-state.js";
 import type { StateQuery } from "./state-query.js";
 import { differingPartitions } from "./tallies.js";
 import { windowPlan, type WindowPlan } from "./window-plan.js";
 import type { WindowSize } from "./window-size.js";
 
 /** The most records that a node scans in a window whose end is already known. */
-const recordsMaxOfFollower = 65_536;
+const recordsMaxOfFixedWindow = 65_536;
 
 /** A layout change invalidates the window in progress. A layout that keeps changing must not hold it up forever. */
 const attemptsMax = 3;
 
 /** A version younger than this may still be on its way to some replicas. By this age, any write has finished. */
-const youngMs = 60_000;
+const inFlightMsMax = 60_000;
 
 /** A range of a bucket, with its replicas' answers. */
 export interface ComparedWindow {
@@ -48,8 +48,8 @@ export interface ComparedWindow {
     readonly tallies: Uint8Array;
     readonly rows: FileColumns | undefined;
   }[];
-  /** The files of these partitions, in any order, unfiltered. */
-  readonly found: readonly FoundFile[];
+  /** The files of the partitions that differ, in any order, unfiltered. */
+  readonly mergedFiles: readonly MergedFile[];
   /** Whether the end of the bucket, or of the prefix, was reached. */
   readonly isLast: boolean;
 }
@@ -82,12 +82,12 @@ interface Answer {
 }
 
 /** A request that has been sent to the first node of a plan. */
-interface Lead {
+interface FirstRequest {
   readonly plan: WindowPlan;
   readonly response: Promise<ScanWindowResponse | undefined>;
 }
 
-interface Part {
+interface PathRange {
   readonly after: string;
   /** Where the window ends; empty to let the first node decide. */
   readonly until: string;
@@ -96,35 +96,35 @@ interface Part {
 export class Windows {
   readonly #options: WindowsOptions;
   #plan: WindowPlan | undefined;
-  #prefetched: Lead | undefined;
+  #prefetched: FirstRequest | undefined;
 
   constructor(options: WindowsOptions) {
     this.#options = options;
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<ComparedWindow> {
-    let part: Part = { after: this.#options.after, until: "" };
+    let range: PathRange = { after: this.#options.after, until: "" };
     for (let attempt = 1; ;) {
-      const outcome = await this.#ask(part, attempt < attemptsMax);
+      const outcome = await this.#scanWindow(range, attempt < attemptsMax);
       switch (outcome.kind) {
         case "retry":
           attempt += 1;
           break;
         case "cut":
-          part = { after: part.after, until: outcome.until };
+          range = { after: range.after, until: outcome.until };
           break;
         case "compared":
           yield outcome.window;
           if (outcome.window.isLast) return;
-          part = { after: outcome.until, until: "" };
+          range = { after: outcome.until, until: "" };
           attempt = 1;
       }
     }
   }
 
   /** @returns `retry` if the window must be requested again, `cut` if a node stopped before its end */
-  async #ask(
-    part: Part,
+  async #scanWindow(
+    range: PathRange,
     mayRepeat: boolean,
   ): Promise<
     | { readonly kind: "retry" }
@@ -133,27 +133,27 @@ export class Windows {
   > {
     const { layout } = this.#options;
     const plan = this.#currentPlan();
-    const [leader, ...others] = plan.parts.keys();
-    if (leader === undefined) return { kind: "compared", window: nothing(plan), until: "" };
-    const first = await this.#lead(plan, leader, part);
-    if (!first) return this.#dropNode(leader);
-    const until = first.truncated ? first.lastPath : part.until;
-    if (first.truncated && part.until === "") this.#prefetch(plan, leader, until);
+    const [firstNode, ...others] = plan.parts.keys();
+    if (firstNode === undefined) return { kind: "compared", window: emptyWindow(plan), until: "" };
+    const first = await this.#firstResponse(plan, firstNode, range);
+    if (!first) return this.#dropNode(firstNode);
+    const until = first.truncated ? first.lastPath : range.until;
+    if (first.truncated && range.until === "") this.#prefetch(plan, firstNode, until);
 
-    const followers = await this.#askAll(others, (node) =>
-      this.#request({ after: part.after, until }, plan.parts.get(node)),
+    const otherAnswers = await this.#askAll(others, (node) =>
+      this.#request({ after: range.after, until }, plan.parts.get(node)),
     );
-    if (!followers) return { kind: "retry" };
-    const answers: readonly Answer[] = [{ node: leader, response: first }, ...followers];
-    const cut = firstCut(followers, until);
+    if (!otherAnswers) return { kind: "retry" };
+    const answers: readonly Answer[] = [{ node: firstNode, response: first }, ...otherAnswers];
+    const cut = firstCut(otherAnswers, until);
     if (cut !== undefined) return this.#cut(cut);
     const reports = answers.map(({ node, response: { tallies, rows } }) => ({ node, tallies, rows }));
     const differing = this.#options.withMarkers ? new Set(plan.views.keys()) : differingPartitions(plan, reports);
-    const found = await this.#compare(plan, { after: part.after, until }, differing);
-    if (found === undefined) return { kind: "retry" };
-    if (typeof found === "string") return this.#cut(found);
+    const mergedFiles = await this.#compare(plan, { after: range.after, until }, differing);
+    if (mergedFiles === undefined) return { kind: "retry" };
+    if (typeof mergedFiles === "string") return this.#cut(mergedFiles);
     if (mayRepeat && layout() !== plan.layout) return this.#retry();
-    return { kind: "compared", window: { plan, differing, reports, found, isLast: until === "" }, until };
+    return { kind: "compared", window: { plan, differing, reports, mergedFiles, isLast: until === "" }, until };
   }
 
   /**
@@ -163,44 +163,44 @@ export class Windows {
    */
   async #compare(
     plan: WindowPlan,
-    part: Part,
+    range: PathRange,
     differing: ReadonlySet<number>,
-  ): Promise<readonly FoundFile[] | string | undefined> {
+  ): Promise<readonly MergedFile[] | string | undefined> {
     if (differing.size === 0) return [];
-    const first = await this.#copies(plan, part, differing);
+    const first = await this.#copies(plan, range, differing);
     if (first === undefined || typeof first === "string") return first;
     const files = [...first].flatMap(([path, copies]) => fileOf(path, copies) ?? []);
     if (!files.some((file) => this.#mayBeInFlight(plan, file))) return files;
     // A second scan separates missing copies from writes that were in flight during the first.
-    const second = await this.#copies(plan, part, differing);
+    const second = await this.#copies(plan, range, differing);
     if (second === undefined || typeof second === "string") return second;
     return files.flatMap(({ path, version }) => fileOf(path, second.get(path) ?? [], version) ?? []);
   }
 
-  #mayBeInFlight({ views }: WindowPlan, { path, holders, modifiedAtMs }: FoundFile): boolean {
+  #mayBeInFlight({ views }: WindowPlan, { path, holders, modifiedAtMs }: MergedFile): boolean {
     const { bucket, clock } = this.#options;
-    if (modifiedAtMs < clock.wallMs() - youngMs) return false;
+    if (modifiedAtMs < clock.wallMs() - inFlightMsMax) return false;
     const view = views[partitionOf(bucketId(bucket.id), path, views.length)];
-    return view !== undefined && holders.length < view.asked.length;
+    return view !== undefined && holders.length < view.reachable.length;
   }
 
   /** Fetches all copies in the partitions that differ, grouped by path. Returns failures as `#compare` does. */
   async #copies(
     plan: WindowPlan,
-    part: Part,
+    range: PathRange,
     differing: ReadonlySet<number>,
   ): Promise<ReadonlyMap<string, readonly Copy[]> | string | undefined> {
     const parts = new Map<NodeId, Uint8Array>();
     for (const partition of differing) {
-      for (const node of plan.views[partition]?.asked ?? []) {
+      for (const node of plan.views[partition]?.reachable ?? []) {
         const requested = parts.get(node) ?? new Uint8Array(plan.views.length);
         requested[partition] = ScanPart.SCAN_PART_COPIES;
         parts.set(node, requested);
       }
     }
-    const answers = await this.#askAll([...parts.keys()], (node) => this.#request(part, parts.get(node)));
+    const answers = await this.#askAll([...parts.keys()], (node) => this.#request(range, parts.get(node)));
     if (!answers) return undefined;
-    const cut = firstCut(answers, part.until);
+    const cut = firstCut(answers, range.until);
     if (cut !== undefined) return cut;
     const byPath = new Map<string, Copy[]>();
     for (const { node, response } of answers) {
@@ -209,25 +209,25 @@ export class Windows {
     return byPath;
   }
 
-  #lead(plan: WindowPlan, leader: NodeId, part: Part): Promise<ScanWindowResponse | undefined> {
-    const ahead = this.#prefetched;
+  #firstResponse(plan: WindowPlan, firstNode: NodeId, range: PathRange): Promise<ScanWindowResponse | undefined> {
+    const prefetched = this.#prefetched;
     this.#prefetched = undefined;
-    if (ahead?.plan === plan && part.until === "") return ahead.response;
-    return this.#askLeader(plan, leader, part);
+    if (prefetched?.plan === plan && range.until === "") return prefetched.response;
+    return this.#askFirstNode(plan, firstNode, range);
   }
 
   /** Prefetches the next window, unless the query has a limit that this one may reach. */
-  #prefetch(plan: WindowPlan, leader: NodeId, after: string): void {
+  #prefetch(plan: WindowPlan, firstNode: NodeId, after: string): void {
     if (this.#options.filesLeft() !== Infinity) return;
-    this.#prefetched = { plan, response: this.#askLeader(plan, leader, { after, until: "" }) };
+    this.#prefetched = { plan, response: this.#askFirstNode(plan, firstNode, { after, until: "" }) };
   }
 
-  #askLeader(plan: WindowPlan, leader: NodeId, part: Part): Promise<ScanWindowResponse | undefined> {
+  #askFirstNode(plan: WindowPlan, firstNode: NodeId, range: PathRange): Promise<ScanWindowResponse | undefined> {
     const { dataNodes, size, filesLeft, signal } = this.#options;
     // Divide the limit among the nodes that send rows, since a window's rows are merged in one turn of the event loop.
     const share = Math.max(1, plan.sources);
-    const limit = part.until === "" ? Math.ceil(size.next(filesLeft()) / share) : recordsMaxOfFollower;
-    return dataNodes.window(leader, { ...this.#request(part, plan.parts.get(leader)), limit }, signal);
+    const limit = range.until === "" ? Math.ceil(size.next(filesLeft()) / share) : recordsMaxOfFixedWindow;
+    return dataNodes.window(firstNode, { ...this.#request(range, plan.parts.get(firstNode)), limit }, signal);
   }
 
   async #askAll(
@@ -246,14 +246,14 @@ export class Windows {
     return answers.length === nodes.length ? answers : undefined;
   }
 
-  #request(part: Part, parts: Uint8Array | undefined): ScanWindowRequest {
+  #request(range: PathRange, parts: Uint8Array | undefined): ScanWindowRequest {
     const { bucket, query } = this.#options;
     return {
       bucket: bucket.id,
       prefix: query.prefix,
-      after: part.after,
-      until: part.until,
-      limit: recordsMaxOfFollower,
+      after: range.after,
+      until: range.until,
+      limit: recordsMaxOfFixedWindow,
       parts: parts ?? new Uint8Array(0),
       sizeMin: query.sizeMin,
       sizeMax: query.sizeMax === Infinity ? undefined : query.sizeMax,
@@ -263,10 +263,10 @@ export class Windows {
   #currentPlan(): WindowPlan {
     const { layout, unreachable, query, turn, only, signal } = this.#options;
     if (signal.aborted) throw new QuorumError({ code: "cancelled", message: "the caller has disconnected" });
-    const now = layout();
-    if (this.#plan?.layout !== now) {
+    const currentLayout = layout();
+    if (this.#plan?.layout !== currentLayout) {
       const canAsk = (node: NodeId): boolean => this.#options.canAsk(node) && !unreachable.has(node);
-      this.#plan = windowPlan({ layout: now, canAsk, query, turn, only });
+      this.#plan = windowPlan({ layout: currentLayout, canAsk, query, turn, only });
     }
     return this.#plan;
   }
@@ -289,8 +289,8 @@ export class Windows {
   }
 }
 
-function nothing(plan: WindowPlan): ComparedWindow {
-  return { plan, differing: new Set(), reports: [], found: [], isLast: true };
+function emptyWindow(plan: WindowPlan): ComparedWindow {
+  return { plan, differing: new Set(), reports: [], mergedFiles: [], isLast: true };
 }
 
 /** The last path that all answers cover; undefined if they cover the whole window. */

@@ -46,7 +46,7 @@ describe("join", () => {
   test.each([
     ["the first", [], 1],
     ["the next", [member(1), member(2)], 3],
-    ["the smallest that was never given", [member(1), member(4)], 2],
+    ["the smallest unused one", [member(1), member(4)], 2],
   ])("a node that asks for no number gets %s", (_what, members, id) => {
     expect(admit(view(members), request({})).member.id).toBe(id);
   });
@@ -146,7 +146,7 @@ describe("join", () => {
     ["another cluster's store", request({ clusterId: "c2" }), "permission_denied", "this is cluster c1"],
     ["a node's number with another store", request({ nodeId: 1 }), "permission_denied", "has a different store"],
     [
-      "a store with another number than its own",
+      "a store that asks for a number other than its own",
       request({ nodeId: 3, storeId: store(1), incarnation: 6 }),
       "permission_denied",
       "belongs to node 1",

@@ -42,7 +42,7 @@ test.each([
     change: undefined,
     dead: ids.map((id) => nodeId(id)),
     healthOf: (id) => (ids.includes(id) ? "down" : "up"),
-    isLeftAlone: () => false,
+    isReplacementSuspended: () => false,
     deadAfter: "15 minutes",
   });
   expect(due.kind).toBe(kind);

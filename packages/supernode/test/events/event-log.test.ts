@@ -33,11 +33,11 @@ async function crash(): Promise<void> {
 }
 
 function kinds(): readonly string[] {
-  return log.list({ wanted: all, beforeId: 0, limit: 1000 }).events.map(({ kind }) => kind);
+  return log.list({ matches: all, beforeId: 0, limit: 1000 }).events.map(({ kind }) => kind);
 }
 
 function messages(): readonly string[] {
-  return log.list({ wanted: all, beforeId: 0, limit: 1000 }).events.map(({ message }) => message);
+  return log.list({ matches: all, beforeId: 0, limit: 1000 }).events.map(({ message }) => message);
 }
 
 function noticed(first: number, last: number, kind = "damage.found"): NoticedEvent[] {
@@ -58,7 +58,7 @@ describe("the SuperNode's own events", () => {
     expect(log.size).toBe(0);
     await settle();
     await crash();
-    const [event] = log.list({ wanted: all, beforeId: 0, limit: 10 }).events;
+    const [event] = log.list({ matches: all, beforeId: 0, limit: 10 }).events;
     expect({ ...event, fields: Object.fromEntries(event?.fields ?? []) }).toEqual({
       id: 1,
       atMs: clock.wallMs(),
@@ -84,7 +84,7 @@ describe("the SuperNode's own events", () => {
     await crash();
     log.notice("bucket.created", "two");
     await settle();
-    expect(log.list({ wanted: all, beforeId: 0, limit: 10 }).events.map(({ id }) => id)).toEqual([2, 1]);
+    expect(log.list({ matches: all, beforeId: 0, limit: 10 }).events.map(({ id }) => id)).toEqual([2, 1]);
   });
 
   test("are written when the log is closed", async () => {
@@ -129,7 +129,7 @@ describe("bounds", () => {
     await crash();
     expect(log.size).toBe(eventsKept);
     expect(log.newestId).toBe(count);
-    expect(log.list({ wanted: all, beforeId: 502, limit: 10 }).events.map(({ id }) => id)).toEqual([501]);
+    expect(log.list({ matches: all, beforeId: 502, limit: 10 }).events.map(({ id }) => id)).toEqual([501]);
   });
 
   test("truncates oversized events from a DataNode", async () => {
@@ -137,7 +137,7 @@ describe("bounds", () => {
     const [event] = noticed(1, 1);
     void log.take(node, 1, [{ ...(event ?? NoticedEvent.fromPartial({})), message: "m".repeat(100_000), fields }]);
     await settle();
-    const [kept] = log.list({ wanted: all, beforeId: 0, limit: 1 }).events;
+    const [kept] = log.list({ matches: all, beforeId: 0, limit: 1 }).events;
     expect(kept?.message).toHaveLength(1000);
     expect(kept?.fields.size).toBe(20);
     expect([...(kept?.fields.values() ?? [])].every((value) => value.length === 500)).toBe(true);
@@ -170,7 +170,7 @@ describe("events of DataNodes", () => {
   test("report how many earlier events the node had to drop", async () => {
     await log.take(node, 1, noticed(1, 2));
     await log.take(node, 1, noticed(10, 11));
-    const { events } = log.list({ wanted: all, beforeId: 0, limit: 10 });
+    const { events } = log.list({ matches: all, beforeId: 0, limit: 10 });
     expect(events.map(({ fields }) => fields.get("missed_before"))).toEqual([undefined, "7", undefined, undefined]);
   });
 
@@ -236,21 +236,21 @@ describe("reading", () => {
   const isDown = ({ kind }: Event): boolean => kind === "node.down";
 
   test("list() returns pages, newest first", () => {
-    expect(log.list({ wanted: all, beforeId: 0, limit: 4 })).toMatchObject({
+    expect(log.list({ matches: all, beforeId: 0, limit: 4 })).toMatchObject({
       events: [9, 8, 7, 6].map(withId),
       more: true,
     });
-    expect(log.list({ wanted: all, beforeId: 6, limit: 5 })).toMatchObject({
+    expect(log.list({ matches: all, beforeId: 6, limit: 5 })).toMatchObject({
       events: [5, 4, 3, 2, 1].map(withId),
       more: false,
     });
-    expect(log.list({ wanted: isDown, beforeId: 9, limit: 1 })).toMatchObject({ events: [withId(6)], more: true });
+    expect(log.list({ matches: isDown, beforeId: 9, limit: 1 })).toMatchObject({ events: [withId(6)], more: true });
   });
 
   test("after() returns the events that follow an id, oldest first", () => {
-    expect(log.after(0, { wanted: isDown, limit: 2 })).toMatchObject({ events: [3, 6].map(withId), through: 6 });
-    expect(log.after(6, { wanted: isDown, limit: 2 })).toMatchObject({ events: [withId(9)], through: 9 });
-    expect(log.after(9, { wanted: all, limit: 2 })).toEqual({ events: [], through: 9 });
+    expect(log.after(0, { matches: isDown, limit: 2 })).toMatchObject({ events: [3, 6].map(withId), through: 6 });
+    expect(log.after(6, { matches: isDown, limit: 2 })).toMatchObject({ events: [withId(9)], through: 9 });
+    expect(log.after(9, { matches: all, limit: 2 })).toEqual({ events: [], through: 9 });
   });
 
   test("skips a damaged row, and does not reuse any id", async () => {

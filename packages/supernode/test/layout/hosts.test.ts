@@ -61,7 +61,7 @@ function clusterOf(members: readonly Member[], layout: Layout, down: readonly nu
         dead,
         targets: undefined,
         change: undefined,
-        isLeftAlone: () => false,
+        isReplacementSuspended: () => false,
         deadAfter: "1 s",
         ...running,
       }),

@@ -157,7 +157,7 @@ describe("warnings", () => {
       "3 replicas in 2 zones",
     ],
     ["a node is down", { down: [2] }, {}, "DataNode 2 is down: it keeps its files"],
-    ["a bucket needs all", { bucket: { name: "strict", read: 1, write: 3 } }, {}, "can only be written while"],
+    ["a bucket needs all replicas", { bucket: { name: "strict", read: 1, write: 3 } }, {}, "can only be written while"],
     ["too little space", { loads: { 1: { chunkBytes: 2 ** 41 }, 4: { diskFreeBytes: 2 ** 30 } } }, {}, "1.0 GiB free"],
     [
       "a node is lost",

@@ -13,7 +13,7 @@ beforeEach(async () => {
 afterEach(() => fixture.stop());
 
 /** The activity that a node reports in one heartbeat. */
-function did(answered: number): Activity {
+function activityWith(answered: number): Activity {
   return Activity.fromPartial({
     spanMs: 500,
     operations: [{ kind: OperationKind.OPERATION_KIND_GET, answered, failed: 1, latencyCounts: [0, answered] }],
@@ -58,7 +58,7 @@ describe("activity", () => {
   });
 
   test("the heartbeats of one second are added up per node", async () => {
-    fixture.node(2).activity = did(10);
+    fixture.node(2).activity = activityWith(10);
     const watching = watch(0);
     await fixture.clock.advance(3000);
     const sample = watching.messages.at(-1)?.[0];
@@ -77,7 +77,7 @@ describe("activity", () => {
   });
 
   test("a silent node appears with its state, but without load or activity", async () => {
-    fixture.node(1).activity = did(10);
+    fixture.node(1).activity = activityWith(10);
     await fixture.clock.advance(1000);
     await fixture.node(1).kill();
     const watching = watch(0);
@@ -88,7 +88,7 @@ describe("activity", () => {
   });
 
   test("the history keeps the counts, but not buckets and hot files", async () => {
-    fixture.node(1).activity = did(10);
+    fixture.node(1).activity = activityWith(10);
     await fixture.clock.advance(3000);
     const watching = watch(1);
     await settle();

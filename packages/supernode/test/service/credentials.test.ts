@@ -51,7 +51,7 @@ test("a gateway that joins deletes the keys of gateways whose certificates have 
   const gateways = new GatewayKeys(keys);
   await gateways.add("expired", { place: "a", certificateExpiresAtMs: 100 }, { by: "test", wallMs: 0 });
   await gateways.add("renewed", { place: "b", certificateExpiresAtMs: 100 }, { by: "test", wallMs: 0 });
-  await gateways.renewed("renewed", { place: "b", certificateExpiresAtMs: 200 });
+  await gateways.recordRenewal("renewed", { place: "b", certificateExpiresAtMs: 200 });
   await gateways.add("new", { place: "c", certificateExpiresAtMs: 300 }, { by: "test", wallMs: 150 });
   expect(keys.list().map(({ name, enabled }) => [name, enabled])).toEqual([
     ["gateway-new", true],

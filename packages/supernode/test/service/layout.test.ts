@@ -136,7 +136,7 @@ describe("stop", () => {
   });
 });
 
-describe("superseded", () => {
+describe("superseding a change", () => {
   test("a new change supersedes the running one", async () => {
     await begin(3, { ...single, initialNodes: 1 });
     fixture.node(2).takesOver = false;
@@ -270,9 +270,9 @@ describe("a change is refused", () => {
   beforeEach(() => begin(4, { initialNodes: 4 }));
 
   test.each([
-    ["too few would be left", { 1: "leaving", 2: "draining" }, {}, "precondition_failed", "only 2 would be left"],
+    ["too few nodes would be left", { 1: "leaving", 2: "draining" }, {}, "precondition_failed", "only 2 would be left"],
     ["an unknown node", { 9: "leaving" }, {}, "not_found", "no DataNode 9"],
-    ["declared lost while it is up", { 1: "lost" }, {}, "precondition_failed", "DataNode 1 is up"],
+    ["a node is declared lost while it is up", { 1: "lost" }, {}, "precondition_failed", "DataNode 1 is up"],
     [
       "replaced by a node that already has its partitions",
       { 1: "leaving" },
@@ -280,8 +280,14 @@ describe("a change is refused", () => {
       "precondition_failed",
       "twice",
     ],
-    ["replaced by itself", { 1: "leaving" }, { replacedBy: 1 }, "precondition_failed", "is not active"],
-    ["replaced, and staying", { 1: "draining" }, { replacedBy: 2 }, "invalid_argument", "leaves or is lost"],
+    ["a node is to be replaced by itself", { 1: "leaving" }, { replacedBy: 1 }, "precondition_failed", "is not active"],
+    [
+      "a node is to be replaced but is not leaving",
+      { 1: "draining" },
+      { replacedBy: 2 },
+      "invalid_argument",
+      "leaves or is lost",
+    ],
     ["the layout has changed meanwhile", {}, { baseLayout: 7 }, "precondition_failed", "plan again"],
   ] as const)("%s", async (_what, roles, given, code, message) => {
     await expect(fixture.apply(roles, given)).rejects.toMatchObject({

@@ -18,13 +18,13 @@ function plan(layout: Layout, given: Partial<PlanOptions["query"]> = {}, away: r
 
 /** For each node, the number of partitions for which it is asked to send this part. */
 function counts({ parts }: WindowPlan, part: number): number[] {
-  return [...parts.values()].map((told) => told.filter((one) => one === part).length);
+  return [...parts.values()].map((nodeParts) => nodeParts.filter((one) => one === part).length);
 }
 
 describe("plan of a state query", () => {
   test("with three nodes and N=3, one sends all rows and the others send digests", () => {
     const { onlyView, sources, ...rest } = plan(layoutOf(3));
-    expect(onlyView?.asked).toEqual(nodesOf(3));
+    expect(onlyView?.reachable).toEqual(nodesOf(3));
     expect(sources).toBe(1);
     expect(counts({ onlyView, sources, ...rest }, ScanPart.SCAN_PART_ROWS)).toEqual([1024, 0, 0]);
     expect(counts({ onlyView, sources, ...rest }, ScanPart.SCAN_PART_DIGEST)).toEqual([0, 1024, 1024]);
@@ -41,10 +41,10 @@ describe("plan of a state query", () => {
   test("with seven nodes and N=3, all replicas of each partition are asked, and one sends rows", () => {
     const layout = layoutOf(7);
     const { parts, views } = plan(layout);
-    for (const [partition, { asked }] of views.entries()) {
-      const told = [...parts].filter(([, some]) => some[partition] !== 0);
-      expect(told.map(([node]) => node).sort()).toEqual([...asked]);
-      expect(told.filter(([, some]) => some[partition] === ScanPart.SCAN_PART_ROWS)).toHaveLength(1);
+    for (const [partition, { reachable }] of views.entries()) {
+      const requestedNodes = [...parts].filter(([, some]) => some[partition] !== 0);
+      expect(requestedNodes.map(([node]) => node).sort()).toEqual([...reachable]);
+      expect(requestedNodes.filter(([, some]) => some[partition] === ScanPart.SCAN_PART_ROWS)).toHaveLength(1);
     }
   });
 
@@ -59,7 +59,7 @@ describe("plan of a state query", () => {
     const layout = layoutOf(5);
     const isAway = (partition: number): boolean => layout.partitions[partition]?.nodes.includes(nodeId(2)) === true;
     const rowsIn = ({ parts }: WindowPlan, partition: number): number =>
-      [...parts.values()].filter((told) => told[partition] === ScanPart.SCAN_PART_ROWS).length;
+      [...parts.values()].filter((nodeParts) => nodeParts[partition] === ScanPart.SCAN_PART_ROWS).length;
     const lacking = plan(layout, { health: "under_replicated" }, [2]);
     const complete = plan(layout, { health: "complete" }, [2]);
     for (const partition of layout.partitions.keys()) {
@@ -72,11 +72,11 @@ describe("plan of a state query", () => {
   test("a query for one node covers only that node's partitions, and a heldBy query covers none if it is down", () => {
     const layout = layoutOf(5);
     const own = layout.partitions.filter(({ nodes }) => nodes.includes(nodeId(2))).length;
-    const told = ({ parts }: WindowPlan): number =>
+    const partitionsQueried = ({ parts }: WindowPlan): number =>
       layout.partitions.filter((_, partition) => [...parts.values()].some((some) => some[partition] !== 0)).length;
-    expect(told(plan(layout, { heldBy: nodeId(2) }))).toBe(own);
-    expect(told(plan(layout, { heldBy: nodeId(2) }, [2]))).toBe(0);
-    expect(told(plan(layout, { assignedTo: nodeId(2) }, [2]))).toBe(own);
+    expect(partitionsQueried(plan(layout, { heldBy: nodeId(2) }))).toBe(own);
+    expect(partitionsQueried(plan(layout, { heldBy: nodeId(2) }, [2]))).toBe(0);
+    expect(partitionsQueried(plan(layout, { assignedTo: nodeId(2) }, [2]))).toBe(own);
   });
 
   test("a query for totals asks for counts instead of rows", () => {
@@ -93,10 +93,10 @@ describe("plan of a state query", () => {
     });
     const joint = { ...still, number: 2, partitions };
     const { views } = plan(joint);
-    expect(views.every(({ asked }) => asked.length === 4)).toBe(true);
+    expect(views.every(({ reachable }) => reachable.length === 4)).toBe(true);
     expect(plan(joint, { health: "under_replicated" }).sources).toBe(0);
     const third = joint.partitions[0]?.nodes[2] ?? 0;
     const lacking = plan(joint, { health: "under_replicated" }, [third]);
-    expect([...lacking.parts.values()].some((told) => told[0] === ScanPart.SCAN_PART_ROWS)).toBe(true);
+    expect([...lacking.parts.values()].some((nodeParts) => nodeParts[0] === ScanPart.SCAN_PART_ROWS)).toBe(true);
   });
 });

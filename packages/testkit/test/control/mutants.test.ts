@@ -43,7 +43,7 @@ const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, RegExp])
   ],
   [
     "a takeover raises the revision",
-    patch("cluster/control-store.ts", "changes: known.changes + 1", "changes: known.changes"),
+    patch("cluster/control-store.ts", "changes: identity.changes + 1", "changes: identity.changes"),
     "fence",
     /revision went back|twice/,
   ],

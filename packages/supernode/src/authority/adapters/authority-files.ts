@@ -18,12 +18,12 @@ export function authorityFiles(directory: string): AuthorityFiles {
     async read() {
       const [chain, key, id] = await Promise.all([certificate.read(), privateKey.read(), clusterId.read()]);
       if (chain === undefined && key === undefined) return undefined;
-      // A crash has interrupted `write`, so nothing was signed yet.
+      // A crash interrupted `write`, so this authority has signed nothing yet and can be replaced.
       if (key === undefined && id === undefined && isGeneratedByUs(chain)) return undefined;
       if (chain === undefined || key === undefined) {
-        throw unusable(directory, `${chain === undefined ? "certificate.pem" : "private-key.pem"} is missing`);
+        throw unusableAuthority(directory, `${chain === undefined ? "certificate.pem" : "private-key.pem"} is missing`);
       }
-      check(directory, chain, key);
+      checkAuthority(directory, chain, key);
       return { own: { chain, privateKey: key }, clusterId: id?.trim() };
     },
     async write({ own, clusterId: id }) {
@@ -42,7 +42,7 @@ function isGeneratedByUs(chain = ""): boolean {
   }
 }
 
-function check(directory: string, chain: string, key: string): void {
+function checkAuthority(directory: string, chain: string, key: string): void {
   let reason: string | undefined;
   try {
     const certificate = new X509Certificate(chain);
@@ -50,14 +50,14 @@ function check(directory: string, chain: string, key: string): void {
     if (!certificate.ca) reason = "certificate.pem is not the certificate of an authority";
     else if (!certificate.checkPrivateKey(privateKey)) reason = "private-key.pem does not belong to certificate.pem";
     else if (privateKey.asymmetricKeyDetails?.namedCurve !== "prime256v1")
-      reason = "the key is not one on the curve P-256";
+      reason = "the key does not use the curve P-256";
   } catch (thrown) {
     reason = thrown instanceof Error ? thrown.message : String(thrown);
   }
-  if (reason !== undefined) throw unusable(directory, reason);
+  if (reason !== undefined) throw unusableAuthority(directory, reason);
 }
 
-function unusable(directory: string, reason: string): QuorumError {
+function unusableAuthority(directory: string, reason: string): QuorumError {
   return new QuorumError({
     code: "invalid_argument",
     message: `the authority in ${directory} cannot be used: ${reason}`,

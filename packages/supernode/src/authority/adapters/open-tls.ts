@@ -54,19 +54,19 @@ export async function openTls(options: {
 }): Promise<OpenTls | undefined> {
   const { settings, host, advertise = "", isNewCluster, clock, random, log } = options;
   const { flag, insecure, directory, names } = settings;
-  const mode = privateFile(join(directory, "tls-mode"));
+  const modeFile = privateFile(join(directory, "tls-mode"));
   const files = authorityFiles(directory);
-  if (settings.join !== undefined && (await mode.read()) === undefined) {
+  if (settings.join !== undefined && (await modeFile.read()) === undefined) {
     const shared = await fetchSharedAuthority({
       join: settings.join,
       networkFor: (tls) => grpcNetwork({ log, tls }),
       log,
     });
     await files.write({ own: shared, clusterId: shared.clusterId });
-    await mode.write(`${shared.tlsMode}\n`);
+    await modeFile.write(`${shared.tlsMode}\n`);
   }
-  const known = (await mode.read())?.trim();
-  const remembered = (["off", "optional", "required"] as const).find((one) => one === known);
+  const storedMode = (await modeFile.read())?.trim();
+  const remembered = (["off", "optional", "required"] as const).find((one) => one === storedMode);
   const tlsMode = tlsSettingFor({ flag, insecure, isLoopback: isLoopback(host), isNewCluster, remembered });
   if (tlsMode === "off") {
     if (!isLoopback(host)) {
@@ -81,21 +81,23 @@ export async function openTls(options: {
         "then add the others with a token from `quorumfs supernode token`",
     );
   }
-  if (remembered !== tlsMode) await mode.write(`${tlsMode}\n`);
+  if (remembered !== tlsMode) await modeFile.write(`${tlsMode}\n`);
   const hosts = certificateHosts([host, advertise.replace(/:\d+$/, ""), ...names]);
   return { tlsMode, tls: new SuperNodeTls({ files, hosts, clock, random, log }) };
 }
 
 /** Writes the first administrator's login to a file that only its owner can read. */
 export function keepAdminLogin(login: Login, dataDirectory: string): Promise<void> {
-  return adminLoginFile(dataDirectory).write(formatLogin({ ...login, endpoints: login.endpoints.map(reachable) }));
+  return adminLoginFile(dataDirectory).write(
+    formatLogin({ ...login, endpoints: login.endpoints.map(reachableAddress) }),
+  );
 }
 
 /** The next commands for an operator who has just turned TLS on. */
 export function nextSteps({ address, security }: SuperNode, dataDirectory: string): readonly string[] {
   // Later, `quorumfs token` creates tokens for authorized callers.
   if (!security?.operatorKey) return [];
-  return [`join ${security.joinToken}@${reachable(address)}`, `login ${adminLoginFile(dataDirectory).path}`];
+  return [`join ${security.joinToken}@${reachableAddress(address)}`, `login ${adminLoginFile(dataDirectory).path}`];
 }
 
 function adminLoginFile(dataDirectory: string) {
@@ -103,7 +105,7 @@ function adminLoginFile(dataDirectory: string) {
 }
 
 /** Turns the listening address into one that other machines can use. */
-function reachable(address: string): string {
+function reachableAddress(address: string): string {
   const port = Number(address.slice(address.lastIndexOf(":") + 1));
   const host = address.slice(0, address.lastIndexOf(":"));
   return addressOf(isWildcard(host) ? hostname() : host, port);
