@@ -164,35 +164,37 @@ export function workloadConfig(values: SettingValues, randomSeed: number): Workl
     throw invalidArgument("--verify cannot be used with --mode state-query, which reads no files");
   }
   if (ratio !== undefined && !(ratio >= 0 && ratio <= 1)) throw invalidArgument("--read-ratio must be from 0 to 1");
-  const processes = whole("--processes", values.processes, processesMax);
-  const concurrency = whole("--concurrency", values.concurrency, concurrencyMax);
+  const processes = requireInteger("--processes", values.processes, processesMax);
+  const concurrency = requireInteger("--concurrency", values.concurrency, concurrencyMax);
   if (concurrency < processes) throw invalidArgument("--concurrency must be at least --processes");
   const operations =
     values.ops ?? (values.duration === undefined ? operationsDefault : verify ? verifiedOperationsMax : undefined);
-  const most = verify ? verifiedOperationsMax : operationsMax;
+  const operationsLimit = verify ? verifiedOperationsMax : operationsMax;
   return {
     endpoints: values.endpoint.flatMap((text) => text.split(",")).map((text) => text.trim()),
     bucket: checkBucketName(values.bucket),
     mode,
     readRatio: ratio ?? (mode === "state-query" ? 1 : readRatioOf(mode)),
     operations:
-      operations === undefined ? undefined : whole(verify ? "with --verify, --ops" : "--ops", operations, most),
-    durationMs: values.duration === undefined ? undefined : duration("--duration", values.duration),
+      operations === undefined
+        ? undefined
+        : requireInteger(verify ? "with --verify, --ops" : "--ops", operations, operationsLimit),
+    durationMs: values.duration === undefined ? undefined : requireDuration("--duration", values.duration),
     concurrency,
-    files: whole("--files", values.files, filesMax),
+    files: requireInteger("--files", values.files, filesMax),
     size: checkSize(parseSizeRange(values.size), verify),
     distribution: values.distribution,
-    ratePerSecond: values.rate === undefined ? undefined : rate(values.rate),
-    seed: values.seed === undefined ? randomSeed : seed(values.seed),
+    ratePerSecond: values.rate === undefined ? undefined : requireRate(values.rate),
+    seed: values.seed === undefined ? randomSeed : requireSeed(values.seed),
     processes,
-    timeoutMs: duration("--timeout", values.timeout),
+    timeoutMs: requireDuration("--timeout", values.timeout),
     pinWrites: values["pin-writes"],
     verify,
     keep: values.keep,
     output: values.output,
     progress: values.progress,
     report: values.report,
-    metrics: metricsAt(values),
+    metrics: metricsAddressOf(values),
   };
 }
 
@@ -204,27 +206,27 @@ function checkSize(size: SizeRange, verify: boolean): SizeRange {
   return size;
 }
 
-function metricsAt(values: SettingValues): WorkloadConfig["metrics"] {
+function metricsAddressOf(values: SettingValues): WorkloadConfig["metrics"] {
   const port = parsePortOrOff("--metrics-port", values["metrics-port"]);
   return port === undefined ? undefined : { host: values["metrics-host"], port };
 }
 
-function whole(flag: string, value: number, max: number): number {
+function requireInteger(flag: string, value: number, max: number): number {
   if (Number.isInteger(value) && value >= 1 && value <= max) return value;
   throw invalidArgument(`${flag} must be a whole number from 1 to ${max}`);
 }
 
-function seed(value: number): number {
+function requireSeed(value: number): number {
   if (Number.isSafeInteger(value) && value >= 0) return value;
   throw invalidArgument(`--seed must be a whole number from 0 to ${Number.MAX_SAFE_INTEGER}`);
 }
 
-function rate(value: number): number {
+function requireRate(value: number): number {
   if (value > 0 && value <= rateMax) return value;
   throw invalidArgument(`--rate must be above 0 and at most ${rateMax} operations per second`);
 }
 
-function duration(flag: string, text: string): number {
+function requireDuration(flag: string, text: string): number {
   const ms = parseDuration(text);
   if (ms > 0) return ms;
   throw invalidArgument(`${flag} must be above 0`);

@@ -19,10 +19,10 @@ export interface WorkloadSources {
 
 /** Declares all metrics. @param sources returns undefined until there is a run */
 export function workloadMetrics(metrics: Metrics, sources: () => WorkloadSources | undefined): void {
-  const from = <Read>(read: (sources: WorkloadSources) => Read) => {
+  const whileRunning = <Read>(read: (sources: WorkloadSources) => Read) => {
     return (): Read | undefined => {
-      const now = sources();
-      return now && read(now);
+      const currentSources = sources();
+      return currentSources && read(currentSources);
     };
   };
   metrics.gauge({
@@ -30,7 +30,7 @@ export function workloadMetrics(metrics: Metrics, sources: () => WorkloadSources
     type: "counter",
     help: "Completed operations: answered (even with not found or condition not met), or failed.",
     labels: ["kind", "outcome"],
-    read: from(({ live }) =>
+    read: whileRunning(({ live }) =>
       live.kinds.flatMap(({ kind, answered, failed }): Sample[] => [
         { labels: { kind, outcome: "answered" }, value: answered },
         { labels: { kind, outcome: "failed" }, value: failed },
@@ -51,34 +51,34 @@ export function workloadMetrics(metrics: Metrics, sources: () => WorkloadSources
     name: "quorumfs_workload_content_bytes_total",
     type: "counter",
     help: "Bytes of file content written and read.",
-    read: from(({ live }) => live.bytes),
+    read: whileRunning(({ live }) => live.bytes),
   });
   metrics.gauge({
     name: "quorumfs_workload_in_flight",
     help: "Operations in progress.",
-    read: from(({ live }) => live.inFlight),
+    read: whileRunning(({ live }) => live.inFlight),
   });
   metrics.gauge({
     name: "quorumfs_workload_in_flight_limit",
     help: "Maximum number of operations in progress at once.",
-    read: from(({ config }) => config.concurrency),
+    read: whileRunning(({ config }) => config.concurrency),
   });
   metrics.gauge({
     name: "quorumfs_workload_target_rate",
     help: "Target rate in operations per second; absent if the run goes as fast as it can.",
-    read: from(({ config }) => config.ratePerSecond),
+    read: whileRunning(({ config }) => config.ratePerSecond),
   });
   metrics.gauge({
     name: "quorumfs_workload_run_info",
     help: "Always 1; the labels say what the run does, and whether it is preparing its files or running.",
     labels: ["mode", "distribution", "phase"],
-    read: from(({ config: { mode, distribution }, progress: { phase } }) => [
+    read: whileRunning(({ config: { mode, distribution }, progress: { phase } }) => [
       { labels: { mode, distribution, phase }, value: 1 },
     ]),
   });
   metrics.gauge({
     name: "quorumfs_workload_progress",
     help: "Files written while preparing; operations completed while running.",
-    read: from(({ progress }) => progress.done),
+    read: whileRunning(({ progress }) => progress.done),
   });
 }

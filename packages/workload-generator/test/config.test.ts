@@ -62,23 +62,23 @@ describe("configuration", () => {
   });
 
   test.each<[string, Partial<SettingValues>]>([
-    ["read ratio above 1", { "read-ratio": 1.5 }],
-    ["read ratio of state queries", { mode: "state-query", "read-ratio": 0.5 }],
-    ["verified state queries", { mode: "state-query", verify: true }],
-    ["no operations", { ops: 0 }],
+    ["a read ratio above 1", { "read-ratio": 1.5 }],
+    ["a read ratio for state queries", { mode: "state-query", "read-ratio": 0.5 }],
+    ["--verify for state queries", { mode: "state-query", verify: true }],
+    ["zero operations", { ops: 0 }],
     ["a fractional number of operations", { ops: 0.5 }],
     ["a duration of zero", { duration: "0s" }],
-    ["no concurrency", { concurrency: 0 }],
+    ["a concurrency of zero", { concurrency: 0 }],
     ["more processes than concurrency", { concurrency: 2, processes: 3 }],
-    ["no files", { files: 0 }],
-    ["contents above the limit", { size: "1KiB..1MiB" }],
-    ["contents too small to be unique", { size: "16", verify: true }],
+    ["zero files", { files: 0 }],
+    ["a file size above the limit", { size: "1KiB..1MiB" }],
+    ["a file size too small for unique contents", { size: "16", verify: true }],
     ["a history too large for memory", { ops: 3_000_000, verify: true }],
     ["a rate of zero", { rate: 0 }],
     ["a negative seed", { seed: -1 }],
     ["an invalid bucket name", { bucket: "UPPER" }],
-  ])("rejects %s", (_name, changed) => {
-    expect(() => workloadConfig({ ...defaults, ...changed }, 0)).toThrow(
+  ])("rejects %s", (_name, overrides) => {
+    expect(() => workloadConfig({ ...defaults, ...overrides }, 0)).toThrow(
       expect.objectContaining({ code: "invalid_argument" }),
     );
   });

@@ -12,7 +12,7 @@ export class ForkedSession implements Session {
   readonly #child: ChildProcess;
   readonly #history: Operation[] = [];
   /** The pending request; there is at most one. */
-  #waiting: { resolve: (message: FromWorker) => void; reject: (error: QuorumError) => void } | undefined;
+  #pendingRequest: { resolve: (message: FromWorker) => void; reject: (error: QuorumError) => void } | undefined;
   #failure: QuorumError | undefined;
   progress: SessionProgress = { phase: "preparing", done: 0, failed: 0 };
   live: LiveSnapshot = { kinds: [], bytes: 0, inFlight: 0 };
@@ -30,22 +30,22 @@ export class ForkedSession implements Session {
   }
 
   async prepare(): Promise<void> {
-    await this.#ask({ kind: "prepare", share: this.#share });
+    await this.#request({ kind: "prepare", share: this.#share });
   }
 
   async run(): Promise<SessionResult> {
-    const answer = await this.#ask({ kind: "run" });
+    const answer = await this.#request({ kind: "run" });
     if (answer.kind === "done") return { measurements: answer.measurements, history: this.#history };
     throw new QuorumError({ code: "internal", message: `a worker process answered run with ${answer.kind}` });
   }
 
-  #ask(message: ToWorker): Promise<FromWorker> {
+  #request(message: ToWorker): Promise<FromWorker> {
     return new Promise((resolve, reject) => {
       if (this.#failure) {
         reject(this.#failure);
         return;
       }
-      this.#waiting = { resolve, reject };
+      this.#pendingRequest = { resolve, reject };
       this.#child.send(message);
     });
   }
@@ -66,22 +66,22 @@ export class ForkedSession implements Session {
       }
       case "prepared":
       case "done":
-        this.#waiting?.resolve(message);
-        this.#waiting = undefined;
+        this.#pendingRequest?.resolve(message);
+        this.#pendingRequest = undefined;
         break;
     }
   }
 
-  #fail(what: string, cause?: unknown): void {
+  #fail(reason: string, cause?: unknown): void {
     this.#reject(
-      new QuorumError({ code: "internal", message: `worker process ${this.#share.process + 1} ${what}`, cause }),
+      new QuorumError({ code: "internal", message: `worker process ${this.#share.process + 1} ${reason}`, cause }),
     );
   }
 
   #reject(error: QuorumError): void {
     this.#failure ??= error;
-    this.#waiting?.reject(this.#failure);
-    this.#waiting = undefined;
+    this.#pendingRequest?.reject(this.#failure);
+    this.#pendingRequest = undefined;
   }
 
   stop(): void {

@@ -60,24 +60,24 @@ function viewFor(options: { config: WorkloadConfig; progress: () => SessionProgr
 class RateMeter {
   readonly #clock: Clock;
   #phase: SessionProgress["phase"] | undefined;
-  #atMs = 0;
-  #done = 0;
+  #lastUpdateMs = 0;
+  #lastDoneCount = 0;
   startedMs = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** `isNew` is true for the first update of a phase. */
-  update({ phase, done }: SessionProgress): { isNew: boolean; perSecond: number; elapsedMs: number } {
+  /** `isNewPhase` is true for the first update of a phase. */
+  update({ phase, done }: SessionProgress): { isNewPhase: boolean; perSecond: number; elapsedMs: number } {
     const nowMs = this.#clock.nowMs();
-    const isNew = phase !== this.#phase;
-    if (isNew) this.startedMs = nowMs;
-    const perSecond = isNew ? 0 : ((done - this.#done) * 1000) / Math.max(1, nowMs - this.#atMs);
+    const isNewPhase = phase !== this.#phase;
+    if (isNewPhase) this.startedMs = nowMs;
+    const perSecond = isNewPhase ? 0 : ((done - this.#lastDoneCount) * 1000) / Math.max(1, nowMs - this.#lastUpdateMs);
     this.#phase = phase;
-    this.#atMs = nowMs;
-    this.#done = done;
-    return { isNew, perSecond, elapsedMs: nowMs - this.startedMs };
+    this.#lastUpdateMs = nowMs;
+    this.#lastDoneCount = done;
+    return { isNewPhase, perSecond, elapsedMs: nowMs - this.startedMs };
   }
 }
 
@@ -89,13 +89,13 @@ class LineView implements View {
   }
 
   show(progress: SessionProgress): void {
-    const { isNew, perSecond, elapsedMs } = this.#meter.update(progress);
+    const { isNewPhase, perSecond, elapsedMs } = this.#meter.update(progress);
     const { phase, done, failed } = progress;
-    const pace = isNew ? "" : `, ${formatCount(perSecond)}/s`;
+    const rateText = isNewPhase ? "" : `, ${formatCount(perSecond)}/s`;
     process.stderr.write(
       phase === "preparing"
-        ? `preparing: ${formatCount(done)} files written${pace}\n`
-        : `running ${formatSeconds(elapsedMs)}: ${formatCount(done)} operations${pace}, ${formatCount(failed)} failed\n`,
+        ? `preparing: ${formatCount(done)} files written${rateText}\n`
+        : `running ${formatSeconds(elapsedMs)}: ${formatCount(done)} operations${rateText}, ${formatCount(failed)} failed\n`,
     );
   }
 
@@ -136,14 +136,14 @@ class BarView implements View {
   }
 
   show(progress: SessionProgress): void {
-    const { isNew, perSecond, elapsedMs } = this.#meter.update(progress);
+    const { isNewPhase, perSecond, elapsedMs } = this.#meter.update(progress);
     const { phase, done, failed } = progress;
     const { files, operations, durationMs } = this.#config;
     const isTimed = phase === "running" && operations === undefined;
     const total = phase === "preparing" ? files : (operations ?? durationMs ?? 0);
     const value = isTimed ? Math.min(total, elapsedMs) : done;
     const figures = { phase, done: formatCount(done), pace: formatCount(perSecond), failed: formatCount(failed) };
-    if (isNew || !this.#bar) {
+    if (isNewPhase || !this.#bar) {
       this.close();
       this.#bar = new SingleBar(
         { format: "{phase} {bar} {percentage}% | {done} | {pace}/s | {failed} failed", clearOnComplete: true },

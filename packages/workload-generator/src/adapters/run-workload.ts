@@ -33,20 +33,20 @@ export function startWorkload(config: WorkloadConfig, version: string): Running 
     startedAt: new Date(clock.wallMs()).toISOString(),
     sessions: shares.map((share) => (config.processes === 1 ? localSession(share) : new ForkedSession(share))),
   });
-  const page = config.metrics && openMetricsPage(config, workload, version);
+  const metricsServer = config.metrics && startMetricsServer(config, workload, version);
   const hideProgress = showProgress({ config, progress: () => ({ ...workload.progress, runId }), clock });
   let stopped = false;
-  let settled = false;
+  let hasEnded = false;
 
   async function run(): Promise<void> {
     let result;
     try {
       if (config.report !== undefined) await requireWritable(config.report);
-      await page;
+      await metricsServer;
       result = await workload.run();
     } finally {
       hideProgress();
-      await page?.then((serving) => serving.close()).catch(() => undefined);
+      await metricsServer?.then((serving) => serving.close()).catch(() => undefined);
     }
     if (result) {
       await print(formatReport(result.report, config.output));
@@ -57,14 +57,14 @@ export function startWorkload(config: WorkloadConfig, version: string): Running 
   }
 
   const ended = run().finally(() => {
-    settled = true;
+    hasEnded = true;
   });
   // `close` reports the failure; until then, it must not be an unhandled rejection.
   ended.catch(() => undefined);
   return {
     ended,
     close: async () => {
-      if (settled) return;
+      if (hasEnded) return;
       stopped = true;
       workload.stop();
       await ended;
@@ -73,7 +73,7 @@ export function startWorkload(config: WorkloadConfig, version: string): Running 
   };
 }
 
-async function openMetricsPage(config: WorkloadConfig, workload: Workload, version: string): Promise<HttpServing> {
+async function startMetricsServer(config: WorkloadConfig, workload: Workload, version: string): Promise<HttpServing> {
   const metrics = new Metrics();
   processMetrics(metrics, { process: "quorumfs-workload", version });
   workloadMetrics(metrics, () => ({ config, live: workload.live, progress: workload.progress }));
@@ -116,16 +116,16 @@ function requireLinearizable({ verification, config, runId }: Report): void {
 
 /** A user who stops a run does not want to wait for thousands of deletes, and the measurements do not need them. */
 async function cleanUpUnlessStopped(config: WorkloadConfig, files: FileSpace, stopped: boolean): Promise<void> {
-  const left = `the files were kept; to delete them: quorumfs rm -r ${files.bucket}/${files.prefix}\n`;
+  const keptNotice = `the files were kept; to delete them: quorumfs rm -r ${files.bucket}/${files.prefix}\n`;
   if (config.keep || stopped) {
-    process.stderr.write(left);
+    process.stderr.write(keptNotice);
     return;
   }
   try {
     await using target = await connect({ endpoints: config.endpoints });
-    const missed = await cleanUp({ target, files, timeoutMs: config.timeoutMs, clock: machineClock() });
-    if (missed > 0) process.stderr.write(`${missed} ${left}`);
+    const undeletedCount = await cleanUp({ target, files, timeoutMs: config.timeoutMs, clock: machineClock() });
+    if (undeletedCount > 0) process.stderr.write(`${undeletedCount} ${keptNotice}`);
   } catch (thrown) {
-    process.stderr.write(`${QuorumError.from(thrown).message}; ${left}`);
+    process.stderr.write(`${QuorumError.from(thrown).message}; ${keptNotice}`);
   }
 }

@@ -7,7 +7,7 @@ import { localSession } from "./local-session.js";
 
 const progressIntervalMs = 200;
 /** Operations per message: about 500 KB, so that progress messages are not held up. */
-const historyPart = 5_000;
+const operationsPerMessage = 5_000;
 
 let session: LocalSession | undefined;
 let progressTimer: NodeJS.Timeout | undefined;
@@ -40,17 +40,17 @@ async function handle(message: ToWorker): Promise<void> {
   }
 }
 
-function reportProgress(of: Session): void {
+function reportProgress(source: Session): void {
   progressTimer = setInterval(
-    () => send({ kind: "progress", progress: of.progress, live: of.live }),
+    () => send({ kind: "progress", progress: source.progress, live: source.live }),
     progressIntervalMs,
   );
 }
 
 async function finish({ measurements, history }: SessionResult): Promise<void> {
   clearInterval(progressTimer);
-  for (let at = 0; at < history.length; at += historyPart) {
-    send({ kind: "history", operations: history.slice(at, at + historyPart) });
+  for (let offset = 0; offset < history.length; offset += operationsPerMessage) {
+    send({ kind: "history", operations: history.slice(offset, offset + operationsPerMessage) });
   }
   send({ kind: "done", measurements });
   await session?.close();

@@ -21,8 +21,8 @@ export class UniqueContent {
   /** Content that is smaller than its stamp gets a truncated stamp and is not unique. */
   make(stamp: string, sizeBytes: number): Uint8Array {
     const content = Buffer.allocUnsafe(sizeBytes);
-    const from = startOf(stamp);
-    this.#noise.copy(content, 0, from, from + sizeBytes);
+    const noiseOffset = noiseOffsetOf(stamp);
+    this.#noise.copy(content, 0, noiseOffset, noiseOffset + sizeBytes);
     content.write(`${stamp}\n`, 0, "latin1");
     return content;
   }
@@ -30,16 +30,18 @@ export class UniqueContent {
   /** Returns the stamp if the content is intact, and otherwise a description that cannot be mistaken for a stamp. */
   identify(content: Uint8Array): string {
     const bytes = Buffer.from(content.buffer, content.byteOffset, content.byteLength);
-    const end = bytes.subarray(0, stampBytesMax + 1).indexOf("\n");
-    if (end < 0) return `foreign content of ${bytes.length} bytes`;
-    const stamp = bytes.toString("latin1", 0, end);
-    const from = startOf(stamp);
-    const isWhole = this.#noise.compare(bytes, end + 1, bytes.length, from + end + 1, from + bytes.length) === 0;
-    return isWhole ? stamp : `damaged content of ${stamp}`;
+    const stampEnd = bytes.subarray(0, stampBytesMax + 1).indexOf("\n");
+    if (stampEnd < 0) return `foreign content of ${bytes.length} bytes`;
+    const stamp = bytes.toString("latin1", 0, stampEnd);
+    const noiseOffset = noiseOffsetOf(stamp);
+    const isIntact =
+      this.#noise.compare(bytes, stampEnd + 1, bytes.length, noiseOffset + stampEnd + 1, noiseOffset + bytes.length) ===
+      0;
+    return isIntact ? stamp : `damaged content of ${stamp}`;
   }
 }
 
-function startOf(stamp: string): number {
+function noiseOffsetOf(stamp: string): number {
   let hash = 0;
   for (let at = 0; at < stamp.length; at += 1) hash = (Math.imul(hash, 31) + stamp.charCodeAt(at)) >>> 0;
   return hash % noiseBytes;

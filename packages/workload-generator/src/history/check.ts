@@ -29,8 +29,8 @@ export type Verdict =
  *   are too many orders to try
  */
 export function checkLinearizable(history: readonly Operation[]): Verdict {
-  for (const [file, operations] of byFile(history)) {
-    if (!isLinearizable(operations, memoryMax)) return { ok: false, file, minimal: shrink(operations, fails) };
+  for (const [file, operations] of groupByFile(history)) {
+    if (!isLinearizable(operations, memoryMax)) return { ok: false, file, minimal: shrink(operations, findsViolation) };
   }
   return { ok: true };
 }
@@ -49,7 +49,7 @@ function isLinearizable(operations: readonly Operation[], limit: number): boolea
 }
 
 /** Whether a violation is found within the trial limit. */
-function fails(operations: readonly Operation[]): boolean {
+function findsViolation(operations: readonly Operation[]): boolean {
   try {
     return !isLinearizable(operations, trialMemoryMax);
   } catch (error) {
@@ -58,7 +58,7 @@ function fails(operations: readonly Operation[]): boolean {
   }
 }
 
-function byFile(history: readonly Operation[]): Map<string, Operation[]> {
+function groupByFile(history: readonly Operation[]): Map<string, Operation[]> {
   const files = new Map<string, Operation[]>();
   for (const operation of history) {
     const operations = files.get(operation.file);

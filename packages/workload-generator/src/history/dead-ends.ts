@@ -8,7 +8,8 @@ const entryCharacters = 100;
  * many changes of unknown outcome, it will fail again.
  */
 export class DeadEnds {
-  readonly #usedUp = new Map<string, (readonly number[])[]>();
+  /** For each state, the usage counts (one per group of uncertain changes) with which the search failed there. */
+  readonly #failedUsages = new Map<string, (readonly number[])[]>();
   readonly #charactersMax: number;
   #characters = 0;
 
@@ -18,25 +19,25 @@ export class DeadEnds {
   }
 
   get isEmpty(): boolean {
-    return this.#usedUp.size === 0;
+    return this.#failedUsages.size === 0;
   }
 
-  has(stateKey: string, used: readonly number[]): boolean {
-    return this.#usedUp.get(stateKey)?.some((fewer) => isAtMost(fewer, used)) ?? false;
+  has(stateKey: string, usage: readonly number[]): boolean {
+    return this.#failedUsages.get(stateKey)?.some((failedUsage) => isAtMost(failedUsage, usage)) ?? false;
   }
 
   /** @throws QuorumError `resource_exhausted` if the cache is full */
-  add(stateKey: string, used: readonly number[]): void {
-    const known = this.#usedUp.get(stateKey) ?? [];
-    const kept = known.filter((more) => !isAtMost(used, more));
-    this.#characters += (kept.length + 1 - known.length) * (stateKey.length + entryCharacters);
+  add(stateKey: string, usage: readonly number[]): void {
+    const recordedUsages = this.#failedUsages.get(stateKey) ?? [];
+    const keptUsages = recordedUsages.filter((failedUsage) => !isAtMost(usage, failedUsage));
+    this.#characters += (keptUsages.length + 1 - recordedUsages.length) * (stateKey.length + entryCharacters);
     if (this.#characters > this.#charactersMax) {
       throw new QuorumError({
         code: "resource_exhausted",
         message: "the history is too ambiguous to check; give every write its own value, or record versions",
       });
     }
-    this.#usedUp.set(stateKey, [...kept, [...used]]);
+    this.#failedUsages.set(stateKey, [...keptUsages, [...usage]]);
   }
 }
 

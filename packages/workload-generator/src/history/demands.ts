@@ -7,9 +7,10 @@ import type { RegisterState } from "./register-state.js";
  */
 export class Demands {
   readonly #writtenOnce: readonly boolean[];
-  readonly #valueOf: Int32Array;
-  readonly #needed: Int32Array;
-  readonly #versionOf: Float64Array;
+  readonly #neededValueOf: Int32Array;
+  /** For each value, the number of remaining steps that need it. */
+  readonly #demandCounts: Int32Array;
+  readonly #versionLimitOf: Float64Array;
   /** A linked list of the steps that need a version, sorted by that version. The head is the last element. */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
@@ -17,15 +18,16 @@ export class Demands {
 
   constructor({ steps, writtenOnce }: Problem) {
     this.#writtenOnce = writtenOnce;
-    this.#valueOf = Int32Array.from(steps, (step) => neededValue(step) ?? none);
-    this.#needed = new Int32Array(writtenOnce.length);
-    for (const value of this.#valueOf) if (value !== none) this.#needed[value] = (this.#needed[value] ?? 0) + 1;
-    this.#versionOf = Float64Array.from(steps, highestVersionBefore);
+    this.#neededValueOf = Int32Array.from(steps, (step) => neededValue(step) ?? noValue);
+    this.#demandCounts = new Int32Array(writtenOnce.length);
+    for (const value of this.#neededValueOf)
+      if (value !== noValue) this.#demandCounts[value] = (this.#demandCounts[value] ?? 0) + 1;
+    this.#versionLimitOf = Float64Array.from(steps, highestVersionBefore);
     this.#head = steps.length;
     this.#next = new Int32Array(steps.length + 1).fill(this.#head);
     this.#previous = new Int32Array(steps.length + 1).fill(this.#head);
-    const ordered = steps.map((_, index) => index).filter((index) => this.#versionOf[index] !== Infinity);
-    ordered.sort((a, b) => (this.#versionOf[a] ?? 0) - (this.#versionOf[b] ?? 0));
+    const ordered = steps.map((_, index) => index).filter((index) => this.#versionLimitOf[index] !== Infinity);
+    ordered.sort((a, b) => (this.#versionLimitOf[a] ?? 0) - (this.#versionLimitOf[b] ?? 0));
     let last = this.#head;
     for (const step of ordered) {
       this.#previous[step] = last;
@@ -36,8 +38,8 @@ export class Demands {
   }
 
   take(step: number): void {
-    this.#count(step, -1);
-    if (this.#versionOf[step] === Infinity) return;
+    this.#adjustDemand(step, -1);
+    if (this.#versionLimitOf[step] === Infinity) return;
     const next = this.#next[step] ?? 0;
     const previous = this.#previous[step] ?? 0;
     this.#next[previous] = next;
@@ -46,34 +48,34 @@ export class Demands {
 
   /** Undoes the latest {@link take}. */
   putBack(step: number): void {
-    this.#count(step, 1);
-    if (this.#versionOf[step] === Infinity) return;
+    this.#adjustDemand(step, 1);
+    if (this.#versionLimitOf[step] === Infinity) return;
     this.#next[this.#previous[step] ?? 0] = step;
     this.#previous[this.#next[step] ?? 0] = step;
   }
 
-  #count(step: number, by: number): void {
-    const value = this.#valueOf[step] ?? none;
-    if (value !== none) this.#needed[value] = (this.#needed[value] ?? 0) + by;
+  #adjustDemand(step: number, delta: number): void {
+    const value = this.#neededValueOf[step] ?? noValue;
+    if (value !== noValue) this.#demandCounts[value] = (this.#demandCounts[value] ?? 0) + delta;
   }
 
   /** Whether a step other than `step` still needs the value of `state`, which could never return once overwritten. */
   forbidsLeaving(state: RegisterState, step: number | undefined): boolean {
     const { content } = state;
     if (this.#writtenOnce[content] !== true) return false;
-    const own = step !== undefined && this.#valueOf[step] === content ? 1 : 0;
-    return (this.#needed[content] ?? 0) > own;
+    const ownDemand = step !== undefined && this.#neededValueOf[step] === content ? 1 : 0;
+    return (this.#demandCounts[content] ?? 0) > ownDemand;
   }
 
   /** Whether a step other than `step` needs a version older than that of `state`. */
   forbidsEntering(state: RegisterState, step: number | undefined): boolean {
     let first = this.#next[this.#head] ?? this.#head;
     if (first === step) first = this.#next[first] ?? this.#head;
-    return first !== this.#head && (this.#versionOf[first] ?? Infinity) < state.version;
+    return first !== this.#head && (this.#versionLimitOf[first] ?? Infinity) < state.version;
   }
 }
 
-const none = -1;
+const noValue = -1;
 
 function neededValue(step: Step): number | undefined {
   if (step.kind === "observation") return step.observation.kind === "found" ? step.observation.value : undefined;
@@ -91,6 +93,6 @@ function highestVersionBefore(step: Step): number {
     return Infinity;
   }
   const { test, version } = step.change;
-  const made = version === undefined ? Infinity : version - 1;
-  return test.kind === "version" ? Math.min(test.version, made) : made;
+  const limitFromResult = version === undefined ? Infinity : version - 1;
+  return test.kind === "version" ? Math.min(test.version, limitFromResult) : limitFromResult;
 }

@@ -45,20 +45,20 @@ export interface Problem {
 /** Undefined if the operations contradict each other in a way that needs no search. */
 export function makeProblem(operations: readonly Operation[]): Problem | undefined {
   const writes = operations.filter((operation): operation is WriteOperation => mayWrite(operation));
-  const values = new Map<string, WriteOperation[]>();
+  const writesByValue = new Map<string, WriteOperation[]>();
   for (const write of writes) {
-    const writers = values.get(write.value);
+    const writers = writesByValue.get(write.value);
     if (writers) writers.push(write);
-    else values.set(write.value, [write]);
+    else writesByValue.set(write.value, [write]);
   }
-  const versions = versionsRead(operations, values);
+  const versions = versionsRead(operations, writesByValue);
   if (!versions) return undefined;
 
-  const numbers = new Map([...values.keys()].map((value, index) => [value, index]));
+  const valueNumbers = new Map([...writesByValue.keys()].map((value, index) => [value, index]));
   // A condition may name a value that was never written. It gets a number that no state has.
-  const numberOf = (value: string): number => numbers.get(value) ?? values.size;
-  const asked = valuesAskedFor(operations);
-  const read = valuesRead(operations);
+  const numberOf = (value: string): number => valueNumbers.get(value) ?? writesByValue.size;
+  const referencedValues = valuesReferenced(operations);
+  const readValues = valuesRead(operations);
 
   const steps: Step[] = [];
   const uncertainGroups = new Map<string, { change: Change; startsAt: number[] }>();
@@ -83,20 +83,25 @@ export function makeProblem(operations: readonly Operation[]): Problem | undefin
     const content = numberOf(value);
     const change = { test, content, version: version ?? versions.get(value) };
     if (outcome.kind === "done") {
-      const plain = test.kind === "none" && change.version === undefined && !asked.has(value);
+      const plain = test.kind === "none" && change.version === undefined && !referencedValues.has(value);
       steps.push({ kind: "change", change, plain, startedAt, endedAt });
-    } else if (read.has(value) && values.get(value)?.length === 1) {
+    } else if (readValues.has(value) && writesByValue.get(value)?.length === 1) {
       // The outcome is unknown, but a read saw the value, so the write took effect.
       steps.push({ kind: "change", change, plain: false, startedAt, endedAt: Infinity });
     } else
-      addUncertainChange(uncertainGroups, `write ${asked.has(value) ? content : ""} ${keyOf(test)}`, change, startedAt);
+      addUncertainChange(
+        uncertainGroups,
+        `write ${referencedValues.has(value) ? content : ""} ${keyOf(test)}`,
+        change,
+        startedAt,
+      );
   }
   steps.sort((a, b) => a.startedAt - b.startedAt);
   for (const { startsAt } of uncertainGroups.values()) startsAt.sort((a, b) => a - b);
   return {
     steps,
     uncertainGroups: [...uncertainGroups.values()],
-    writtenOnce: [...values.values()].map((writers) => writers.length === 1),
+    writtenOnce: [...writesByValue.values()].map((writers) => writers.length === 1),
   };
 }
 
@@ -104,38 +109,39 @@ function mayWrite(operation: Operation): boolean {
   return operation.kind === "write" && (operation.outcome.kind === "done" || operation.outcome.kind === "unknown");
 }
 
-function found(operation: Operation): operation is ReadOperation & { outcome: { kind: "found" } } {
+function isFoundRead(operation: Operation): operation is ReadOperation & { outcome: { kind: "found" } } {
   return operation.kind === "read" && operation.outcome.kind === "found";
 }
 
 function valuesRead(operations: readonly Operation[]): Set<string> {
-  return new Set(operations.filter(found).map(({ outcome }) => outcome.value));
+  return new Set(operations.filter(isFoundRead).map(({ outcome }) => outcome.value));
 }
 
 /** Values that reads returned or conditions named. */
-function valuesAskedFor(operations: readonly Operation[]): Set<string> {
-  const asked = valuesRead(operations);
+function valuesReferenced(operations: readonly Operation[]): Set<string> {
+  const referencedValues = valuesRead(operations);
   for (const operation of operations) {
-    if (operation.kind !== "read" && operation.condition?.kind === "value") asked.add(operation.condition.value);
+    if (operation.kind !== "read" && operation.condition?.kind === "value")
+      referencedValues.add(operation.condition.value);
   }
-  return asked;
+  return referencedValues;
 }
 
 /** For each value that was written once, the version under which it was read. Undefined if a read is impossible. */
 function versionsRead(
   operations: readonly Operation[],
-  values: ReadonlyMap<string, readonly WriteOperation[]>,
+  writesByValue: ReadonlyMap<string, readonly WriteOperation[]>,
 ): Map<string, number> | undefined {
   const versions = new Map<string, number>();
   for (const operation of operations) {
-    if (!found(operation)) continue;
+    if (!isFoundRead(operation)) continue;
     const { value, version } = operation.outcome;
-    const writers = values.get(value) ?? [];
+    const writers = writesByValue.get(value) ?? [];
     if (!writers.some(({ startedAt }) => startedAt <= operation.endedAt)) return undefined;
     const [write] = writers;
     if (writers.length !== 1 || version === undefined || write === undefined) continue;
-    const known = versions.get(value) ?? (write.outcome.kind === "done" ? write.outcome.version : undefined);
-    if (known !== undefined && known !== version) return undefined;
+    const knownVersion = versions.get(value) ?? (write.outcome.kind === "done" ? write.outcome.version : undefined);
+    if (knownVersion !== undefined && knownVersion !== version) return undefined;
     versions.set(value, version);
   }
   return versions;

@@ -16,10 +16,11 @@ export interface RegisterState {
   readonly excluded: readonly number[];
 }
 
-const none: readonly number[] = [];
+const noVersions: readonly number[] = [];
 
-export const initialState: RegisterState = { content: absent, version: 0, exact: true, excluded: none };
+export const initialState: RegisterState = { content: absent, version: 0, exact: true, excluded: noVersions };
 
+/** The condition of a change. `none` always holds. */
 export type Test =
   | { readonly kind: "none" }
   | { readonly kind: "absent" }
@@ -62,42 +63,42 @@ function observeRefusal(
   currentVersion: number | undefined,
 ): RegisterState | undefined {
   if (currentVersion === 0 && state.content !== absent) return undefined;
-  let seen: RegisterState | undefined = state;
+  let narrowedState: RegisterState | undefined = state;
   if (currentVersion !== undefined && currentVersion !== 0) {
-    seen = state.content === absent ? undefined : withVersion(state, currentVersion);
+    narrowedState = state.content === absent ? undefined : withVersion(state, currentVersion);
   }
-  return seen && fail(seen, test);
+  return narrowedState && assumeTestFailed(narrowedState, test);
 }
 
 /** Narrows the state, given that `test` failed. */
-function fail(state: RegisterState, test: Test): RegisterState | undefined {
-  const live = state.content !== absent;
+function assumeTestFailed(state: RegisterState, test: Test): RegisterState | undefined {
+  const fileExists = state.content !== absent;
   switch (test.kind) {
     case "none":
       return undefined;
     case "absent":
-      return live ? state : undefined;
+      return fileExists ? state : undefined;
     case "exists":
-      return live ? undefined : state;
+      return fileExists ? undefined : state;
     case "version":
-      return live ? withoutVersion(state, test.version) : state;
+      return fileExists ? withoutVersion(state, test.version) : state;
     case "value":
       return state.content === test.value ? undefined : state;
   }
 }
 
 /** Narrows the state, given that `test` passed. */
-function pass(state: RegisterState, test: Test): RegisterState | undefined {
-  const live = state.content !== absent;
+function assumeTestPassed(state: RegisterState, test: Test): RegisterState | undefined {
+  const fileExists = state.content !== absent;
   switch (test.kind) {
     case "none":
       return state;
     case "absent":
-      return live ? undefined : state;
+      return fileExists ? undefined : state;
     case "exists":
-      return live ? state : undefined;
+      return fileExists ? state : undefined;
     case "version":
-      return live ? withVersion(state, test.version) : undefined;
+      return fileExists ? withVersion(state, test.version) : undefined;
     case "value":
       return state.content === test.value ? state : undefined;
   }
@@ -105,18 +106,18 @@ function pass(state: RegisterState, test: Test): RegisterState | undefined {
 
 /** The state after a change, or undefined if the change cannot happen in it. */
 export function change(state: RegisterState, { test, content, version }: Change): RegisterState | undefined {
-  const before = pass(state, test);
+  const before = assumeTestPassed(state, test);
   if (before === undefined) return undefined;
   // Deleting an absent file makes no new version.
   if (content === absent && before.content === absent) return version === undefined ? before : undefined;
-  if (version === undefined) return { content, version: before.version + 1, exact: false, excluded: none };
-  return version > before.version ? { content, version, exact: true, excluded: none } : undefined;
+  if (version === undefined) return { content, version: before.version + 1, exact: false, excluded: noVersions };
+  return version > before.version ? { content, version, exact: true, excluded: noVersions } : undefined;
 }
 
 function withVersion(state: RegisterState, version: number): RegisterState | undefined {
   if (state.exact) return state.version === version ? state : undefined;
   if (version < state.version || state.excluded.includes(version)) return undefined;
-  return { content: state.content, version, exact: true, excluded: none };
+  return { content: state.content, version, exact: true, excluded: noVersions };
 }
 
 function withoutVersion(state: RegisterState, version: number): RegisterState | undefined {

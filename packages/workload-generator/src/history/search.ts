@@ -30,6 +30,7 @@ interface Choice {
 interface Frame {
   readonly state: RegisterState;
   readonly choices: readonly Choice[];
+  /** The number of choices tried so far. */
   tried: number;
   /** The state to restore when backtracking. */
   readonly takenBefore: number;
@@ -50,11 +51,11 @@ class Search {
   readonly #events: EventList;
   readonly #demands: Demands;
   /** The steps linearized so far, in order. */
-  readonly #taken: number[] = [];
+  readonly #takenSteps: number[] = [];
   /** The linearized step that started last. */
-  #last = -1;
+  #lastStep = -1;
   /** How many of each group of uncertain changes have been used. */
-  readonly #used: number[];
+  readonly #usedPerGroup: number[];
   readonly #deadEnds: DeadEnds;
 
   constructor(problem: Problem, memoryMax: number) {
@@ -62,7 +63,7 @@ class Search {
     this.#deadEnds = new DeadEnds(memoryMax);
     this.#events = new EventList(problem.steps);
     this.#demands = new Demands(problem);
-    this.#used = problem.uncertainGroups.map(() => 0);
+    this.#usedPerGroup = problem.uncertainGroups.map(() => 0);
   }
 
   run(): boolean {
@@ -75,7 +76,7 @@ class Search {
         frames.push(this.#enter(choice));
       } else {
         // A state without choices is as quick to recompute as to look up, so it is not cached.
-        if (frame.choices.length > 0) this.#deadEnds.add(this.#stateKey(frame.state), this.#used);
+        if (frame.choices.length > 0) this.#deadEnds.add(this.#stateKey(frame.state), this.#usedPerGroup);
         this.#leave(frame);
         frames.pop();
       }
@@ -84,10 +85,11 @@ class Search {
   }
 
   #enter({ state, step, uncertainGroup }: Choice): Frame {
-    const takenBefore = this.#taken.length;
-    const lastBefore = this.#last;
+    const takenBefore = this.#takenSteps.length;
+    const lastBefore = this.#lastStep;
     if (step !== undefined) this.#take(step);
-    if (uncertainGroup !== undefined) this.#used[uncertainGroup] = (this.#used[uncertainGroup] ?? 0) + 1;
+    if (uncertainGroup !== undefined)
+      this.#usedPerGroup[uncertainGroup] = (this.#usedPerGroup[uncertainGroup] ?? 0) + 1;
     return {
       state,
       choices: this.#choices(state, uncertainGroup === undefined ? undefined : takenBefore),
@@ -99,29 +101,30 @@ class Search {
   }
 
   #leave({ takenBefore, lastBefore, uncertainGroup }: Frame): void {
-    while (this.#taken.length > takenBefore) {
-      const step = this.#taken.pop();
+    while (this.#takenSteps.length > takenBefore) {
+      const step = this.#takenSteps.pop();
       assert(step !== undefined, "more steps put back than taken");
       this.#events.putBack(step);
       this.#demands.putBack(step);
     }
-    this.#last = lastBefore;
-    if (uncertainGroup !== undefined) this.#used[uncertainGroup] = (this.#used[uncertainGroup] ?? 0) - 1;
+    this.#lastStep = lastBefore;
+    if (uncertainGroup !== undefined)
+      this.#usedPerGroup[uncertainGroup] = (this.#usedPerGroup[uncertainGroup] ?? 0) - 1;
   }
 
   #take(step: number): void {
     this.#events.take(step);
     this.#demands.take(step);
-    this.#taken.push(step);
-    this.#last = Math.max(this.#last, step);
+    this.#takenSteps.push(step);
+    this.#lastStep = Math.max(this.#lastStep, step);
   }
 
   /**
    * Linearizes the observations that fit, then returns the possible next moves.
    *
-   * @param unusedSince if the state came from a change of unknown outcome, the number of steps taken at that point
+   * @param takenAtUncertainChange if the state came from a change of unknown outcome, the number of steps taken at that point
    */
-  #choices(state: RegisterState, unusedSince: number | undefined): readonly Choice[] {
+  #choices(state: RegisterState, takenAtUncertainChange: number | undefined): readonly Choice[] {
     const choices: Choice[] = [];
     const changes: number[] = [];
     const firstEnd = this.#events.eachEligible((index) => {
@@ -130,29 +133,30 @@ class Search {
         changes.push(index);
         return;
       }
-      const seen = observe(state, step.observation);
-      if (seen === state) this.#take(index);
-      else if (seen) choices.push({ state: seen, step: index, uncertainGroup: undefined, rank: step.endedAt });
+      const observedState = observe(state, step.observation);
+      if (observedState === state) this.#take(index);
+      else if (observedState)
+        choices.push({ state: observedState, step: index, uncertainGroup: undefined, rank: step.endedAt });
     });
-    for (const index of this.#withoutWorsePlain(changes)) {
+    for (const index of this.#prunePlainWrites(changes)) {
       const step = this.#step(index);
       if (step.kind !== "change" || this.#demands.forbidsLeaving(state, index)) continue;
       const next = change(state, step.change);
       if (next) choices.push({ state: next, step: index, uncertainGroup: undefined, rank: step.endedAt });
     }
     if (!this.#demands.forbidsLeaving(state, undefined)) {
-      const isUnobserved = this.#taken.length === unusedSince;
+      const isUnobserved = this.#takenSteps.length === takenAtUncertainChange;
       this.#addUncertainChanges({ state, firstEnd, isUnobserved }, choices);
     }
-    const possible = choices.filter((choice) => !this.#demands.forbidsEntering(choice.state, choice.step));
-    return possible.length < 2 ? possible : possible.sort((a, b) => a.rank - b.rank);
+    const viableChoices = choices.filter((choice) => !this.#demands.forbidsEntering(choice.state, choice.step));
+    return viableChoices.length < 2 ? viableChoices : viableChoices.sort((a, b) => a.rank - b.rank);
   }
 
   /**
    * Of the plain writes, keeps only the one that ends first, since an order that puts another before it could swap the
    * two.
    */
-  #withoutWorsePlain(changes: readonly number[]): readonly number[] {
+  #prunePlainWrites(changes: readonly number[]): readonly number[] {
     let best: number | undefined;
     const rest = changes.filter((index) => {
       const step = this.#step(index);
@@ -175,7 +179,7 @@ class Search {
     this.#problem.uncertainGroups.forEach((group, uncertainGroup) => {
       const { kind } = group.change.test;
       if (isUnobserved && (kind === "none" || kind === "exists")) return;
-      const startsAt = group.startsAt[this.#used[uncertainGroup] ?? 0];
+      const startsAt = group.startsAt[this.#usedPerGroup[uncertainGroup] ?? 0];
       if (startsAt === undefined || startsAt > firstEnd) return;
       const next = change(state, group.change);
       // Try these last, since most of them never happened.
@@ -185,16 +189,16 @@ class Search {
 
   #step(index: number): Step {
     const step = this.#problem.steps[index];
-    assert(step !== undefined, "the list knows only steps of this problem");
+    assert(step !== undefined, "the event list contains only steps of this problem");
     return step;
   }
 
   #isDeadEnd(state: RegisterState): boolean {
-    return !this.#deadEnds.isEmpty && this.#deadEnds.has(this.#stateKey(state), this.#used);
+    return !this.#deadEnds.isEmpty && this.#deadEnds.has(this.#stateKey(state), this.#usedPerGroup);
   }
 
   #stateKey({ content, version, exact, excluded }: RegisterState): string {
-    const missing = this.#events.remainingUpTo(this.#last).join();
-    return `${this.#last} ${missing} ${content} ${version} ${exact ? "" : `+${excluded.join()}`}`;
+    const skippedSteps = this.#events.remainingUpTo(this.#lastStep).join();
+    return `${this.#lastStep} ${skippedSteps} ${content} ${version} ${exact ? "" : `+${excluded.join()}`}`;
   }
 }

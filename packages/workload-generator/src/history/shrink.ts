@@ -6,13 +6,14 @@
  */
 import type { MutationOperation, Operation } from "./operation.js";
 
+/** Whether these operations violate linearizability. */
 type Fails = (operations: readonly Operation[]) => boolean;
 
 // Each trial is one check. The first trials halve a long history, so this is nearly always enough.
 const trialsMax = 2_000;
 
 /** Longer histories are first shrunk in coarse steps. */
-const longHistory = 1_000;
+const longHistoryLength = 1_000;
 
 interface Candidate {
   /** Operations as recorded. */
@@ -23,9 +24,9 @@ interface Candidate {
 
 /** @param operations a non-linearizable history of one file */
 export function shrink(operations: readonly Operation[], fails: Fails): readonly Operation[] {
-  const shrinker = new Shrinker(shortestFailing(operations, fails), fails);
+  const shrinker = new Shrinker(shortestFailingPrefix(operations, fails), fails);
   // Start coarsely, because each trial takes time in proportion to what is left.
-  shrinker.drop(() => true, longHistory);
+  shrinker.drop(() => true, longHistoryLength);
   // Then drop reads before writes, which gives shorter counterexamples.
   shrinker.drop(isRead);
   shrinker.drop((operation) => !isRead(operation));
@@ -45,16 +46,16 @@ class Shrinker {
 
   /**
    * Drops as many operations that match `mayDrop` as possible. It tries halves first, then quarters, and so on down to
-   * single operations. It stops early once at most `enough` remain.
+   * single operations. It stops early once at most `targetLength` remain.
    */
-  drop(mayDrop: (operation: Operation) => boolean, enough = 0): void {
+  drop(mayDrop: (operation: Operation) => boolean, targetLength = 0): void {
     for (let length = this.candidate.strict.length; length >= 1; length = Math.floor(length / 2)) {
       let from = 0;
-      while (this.candidate.strict.length > enough) {
+      while (this.candidate.strict.length > targetLength) {
         const dropped = this.candidate.strict.filter(mayDrop).slice(from, from + length);
         if (dropped.length === 0 || this.#trialsLeft === 0) break;
         this.#trialsLeft -= 1;
-        const smaller = without(this.candidate, new Set(dropped));
+        const smaller = withoutOperations(this.candidate, new Set(dropped));
         if (this.#fails([...smaller.strict, ...smaller.relaxed.map(relax)])) this.candidate = smaller;
         else from += length;
       }
@@ -70,9 +71,9 @@ function isRead({ kind }: Operation): boolean {
  * Truncates the history at the earliest time at which it already fails (approximately, if it is long). Operations in
  * flight at that time get an unknown outcome.
  */
-function shortestFailing(operations: readonly Operation[], fails: Fails): readonly Operation[] {
+function shortestFailingPrefix(operations: readonly Operation[], fails: Fails): readonly Operation[] {
   const ends = [...new Set(operations.map(({ endedAt }) => endedAt))].sort((a, b) => a - b);
-  const slack = operations.length > longHistory ? ends.length / 64 : 0;
+  const slack = operations.length > longHistoryLength ? ends.length / 64 : 0;
   let low = 0;
   let high = ends.length - 1;
   while (high - low > slack) {
@@ -87,31 +88,36 @@ function shortestFailing(operations: readonly Operation[], fails: Fails): readon
 function cutOff(operations: readonly Operation[], time: number): readonly Operation[] {
   return operations.flatMap((operation) => {
     if (operation.endedAt <= time || operation.startedAt > time) return operation.endedAt <= time ? [operation] : [];
-    const open = operation.kind !== "read" && ["done", "unknown"].includes(operation.outcome.kind);
-    return open ? [{ ...operation, outcome: { kind: "unknown" } }] : [];
+    const mayTakeEffect = operation.kind !== "read" && ["done", "unknown"].includes(operation.outcome.kind);
+    return mayTakeEffect ? [{ ...operation, outcome: { kind: "unknown" } }] : [];
   });
 }
 
-function without({ strict, relaxed }: Candidate, dropped: ReadonlySet<Operation>): Candidate {
+function withoutOperations({ strict, relaxed }: Candidate, dropped: ReadonlySet<Operation>): Candidate {
   const rest = strict.filter((operation) => !dropped.has(operation));
   const mutations = strict.filter((operation): operation is MutationOperation => {
     const { kind } = operation.outcome;
     return dropped.has(operation) && operation.kind !== "read" && (kind === "done" || kind === "unknown");
   });
-  return { strict: rest, relaxed: useful([...relaxed, ...mutations], rest) };
+  return { strict: rest, relaxed: pruneRelaxed([...relaxed, ...mutations], rest) };
 }
 
 /**
  * An unobserved change matters only if a remaining operation sees its state before the next change. So there is no
  * point in keeping more unobserved changes than there are remaining operations.
  */
-function useful(relaxed: readonly MutationOperation[], strict: readonly Operation[]): readonly MutationOperation[] {
-  const isSeen = seenBy(strict);
-  const seen = relaxed.filter(isSeen);
-  const unseen = relaxed.filter((operation) => !isSeen(operation)).sort((a, b) => a.startedAt - b.startedAt);
-  const writes = unseen.filter(({ kind }) => kind === "write").slice(0, strict.length);
-  const deletes = unseen.filter(({ kind }) => kind === "delete").slice(0, strict.length);
-  return [...seen, ...writes, ...deletes];
+function pruneRelaxed(
+  relaxed: readonly MutationOperation[],
+  strict: readonly Operation[],
+): readonly MutationOperation[] {
+  const isObserved = observedBy(strict);
+  const observedChanges = relaxed.filter(isObserved);
+  const unobservedChanges = relaxed
+    .filter((operation) => !isObserved(operation))
+    .sort((a, b) => a.startedAt - b.startedAt);
+  const writes = unobservedChanges.filter(({ kind }) => kind === "write").slice(0, strict.length);
+  const deletes = unobservedChanges.filter(({ kind }) => kind === "delete").slice(0, strict.length);
+  return [...observedChanges, ...writes, ...deletes];
 }
 
 function relax(operation: MutationOperation): MutationOperation {
@@ -121,11 +127,11 @@ function relax(operation: MutationOperation): MutationOperation {
 
 /** The contradiction, plus the writes that its operations observed. */
 function withContext({ strict, relaxed }: Candidate): readonly Operation[] {
-  return [...strict, ...relaxed.filter(seenBy(strict))].sort((a, b) => a.startedAt - b.startedAt);
+  return [...strict, ...relaxed.filter(observedBy(strict))].sort((a, b) => a.startedAt - b.startedAt);
 }
 
 /** Whether one of `operations` read a mutation's value or version, or named it in a condition. */
-function seenBy(operations: readonly Operation[]): (mutation: MutationOperation) => boolean {
+function observedBy(operations: readonly Operation[]): (mutation: MutationOperation) => boolean {
   const values = new Set<string>();
   const versions = new Set<number>();
   for (const operation of operations) {

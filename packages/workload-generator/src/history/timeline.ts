@@ -16,29 +16,29 @@ export function formatTimeline(operations: readonly Operation[]): string {
     (operation.startedAt - origin).toFixed(3),
     operation.outcome.kind === "unknown" ? "?" : (operation.endedAt - origin).toFixed(3),
     operation.client,
-    bar(operation, origin, span),
+    formatBar(operation, origin, span),
     formatRequest(operation),
     formatOutcome(operation.outcome),
   ]);
-  return table([["start", "end", "client", "", "operation", "outcome"], ...rows]);
+  return formatTable([["start", "end", "client", "", "operation", "outcome"], ...rows]);
 }
 
-function bar(operation: Operation, origin: number, span: number): string {
+function formatBar(operation: Operation, origin: number, span: number): string {
   const column = (time: number): number =>
     span === 0 ? 0 : Math.min(barColumns - 1, Math.max(0, Math.round(((time - origin) / span) * (barColumns - 1))));
   const from = column(operation.startedAt);
-  const before = " ".repeat(from);
-  if (operation.outcome.kind === "unknown") return `${before}├${"┄".repeat(barColumns - 1 - from)}`;
+  const indent = " ".repeat(from);
+  if (operation.outcome.kind === "unknown") return `${indent}├${"┄".repeat(barColumns - 1 - from)}`;
   const to = column(operation.endedAt);
-  if (to === from) return `${before}│`.padEnd(barColumns);
-  return `${before}├${"─".repeat(to - from - 1)}┤`.padEnd(barColumns);
+  if (to === from) return `${indent}│`.padEnd(barColumns);
+  return `${indent}├${"─".repeat(to - from - 1)}┤`.padEnd(barColumns);
 }
 
 function formatRequest(operation: Operation): string {
   if (operation.kind === "read") return "read";
-  const what = operation.kind === "write" ? `write ${quote(operation.value)}` : "delete";
-  if (operation.condition) return `${what} ${formatCondition(operation.condition)}`;
-  return operation.kind === "delete" && operation.missingOk ? "delete if present" : what;
+  const action = operation.kind === "write" ? `write ${quote(operation.value)}` : "delete";
+  if (operation.condition) return `${action} ${formatCondition(operation.condition)}`;
+  return operation.kind === "delete" && operation.missingOk ? "delete if present" : action;
 }
 
 function formatCondition(condition: OperationCondition): string {
@@ -77,14 +77,14 @@ function quote(value: string): string {
   return JSON.stringify(value.length > valueCharactersMax ? `${value.slice(0, valueCharactersMax - 1)}…` : value);
 }
 
-function table(rows: readonly (readonly string[])[]): string {
+function formatTable(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
-  const numeric = 2;
+  const numericColumns = 2;
   return rows
     .map((row) =>
       row
         .map((cell, column) =>
-          column < numeric ? cell.padStart(widths[column] ?? 0) : cell.padEnd(widths[column] ?? 0),
+          column < numericColumns ? cell.padStart(widths[column] ?? 0) : cell.padEnd(widths[column] ?? 0),
         )
         .join("  ")
         .trimEnd(),

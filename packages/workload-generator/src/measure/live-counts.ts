@@ -34,13 +34,13 @@ export class LiveCounts {
     return { kinds: [...this.#kinds.values()], bytes: this.#bytes, inFlight: this.#inFlight };
   }
 
-  begun(): void {
+  recordStart(): void {
     this.#inFlight += 1;
   }
 
-  ended({ kind, startedAt, endedAt, intendedAt = startedAt, ending, bytes }: Sample): void {
+  recordEnd({ kind, startedAt, endedAt, intendedAt = startedAt, ending, bytes }: Sample): void {
     this.#inFlight -= 1;
-    const counts = this.#of(kind);
+    const counts = this.#countsOf(kind);
     if (ending !== "ok" && ending !== "missed") {
       counts.failed += 1;
       return;
@@ -52,9 +52,9 @@ export class LiveCounts {
     counts.latencies[bucket] = (counts.latencies[bucket] ?? 0) + 1;
   }
 
-  #of(kind: OperationKind): LiveKind {
+  #countsOf(kind: OperationKind): LiveKind {
     let counts = this.#kinds.get(kind);
-    if (!counts) this.#kinds.set(kind, (counts = noOperations(kind)));
+    if (!counts) this.#kinds.set(kind, (counts = emptyCounts(kind)));
     return counts;
   }
 }
@@ -62,10 +62,10 @@ export class LiveCounts {
 /** Adds up the snapshots of several processes. */
 export function addSnapshots(parts: readonly LiveSnapshot[]): LiveSnapshot {
   const kinds = operationKinds.flatMap((kind) => {
-    const some = parts.flatMap((part) => part.kinds.filter((counts) => counts.kind === kind));
-    if (some.length === 0) return [];
-    const sum = noOperations(kind);
-    for (const { answered, failed, latencies, seconds } of some) {
+    const countsOfKind = parts.flatMap((part) => part.kinds.filter((counts) => counts.kind === kind));
+    if (countsOfKind.length === 0) return [];
+    const sum = emptyCounts(kind);
+    for (const { answered, failed, latencies, seconds } of countsOfKind) {
       sum.answered += answered;
       sum.failed += failed;
       sum.seconds += seconds;
@@ -80,6 +80,6 @@ export function addSnapshots(parts: readonly LiveSnapshot[]): LiveSnapshot {
   };
 }
 
-function noOperations(kind: OperationKind): LiveKind {
+function emptyCounts(kind: OperationKind): LiveKind {
   return { kind, answered: 0, failed: 0, latencies: new Array<number>(latencyBuckets).fill(0), seconds: 0 };
 }

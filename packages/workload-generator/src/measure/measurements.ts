@@ -60,7 +60,7 @@ export class Measurements {
   endedMs = 0;
   readonly #startedAt: number;
   readonly #ownPauses = new Pauses();
-  #pauses: readonly Pause[] | undefined;
+  #mergedPauses: readonly Pause[] | undefined;
 
   /** @param startedAt when the run began, on the clock of the samples */
   constructor(startedAt: number) {
@@ -71,40 +71,40 @@ export class Measurements {
     const { kind, startedAt, endedAt, intendedAt, ending } = sample;
     const atMs = endedAt - this.#startedAt;
     this.endedMs = Math.max(this.endedMs, atMs);
-    const of = this.#of(kind);
+    const kindMeasurements = this.#measurementsOf(kind);
     if (ending !== "ok" && ending !== "missed") {
-      of.failed += 1;
+      kindMeasurements.failed += 1;
       this.failed += 1;
       this.#addFailures(ending.code, { count: 1, example: ending.message });
       this.series.recordError(atMs);
       return;
     }
-    if (ending === "missed") of.missed += 1;
+    if (ending === "missed") kindMeasurements.missed += 1;
     this.answered += 1;
     this.bytes += sample.bytes;
-    recordLatency(of.latency, endedAt - startedAt);
-    if (intendedAt !== undefined) recordLatency(of.corrected, endedAt - intendedAt);
+    recordLatency(kindMeasurements.latency, endedAt - startedAt);
+    if (intendedAt !== undefined) recordLatency(kindMeasurements.corrected, endedAt - intendedAt);
     this.series.record(atMs, isWrite(kind) ? "writes" : "reads", endedAt - startedAt);
-    this.#ownPauses.success(atMs);
+    this.#ownPauses.recordSuccess(atMs);
   }
 
   #addFailures(code: ErrorCode, { count, example }: Failures): void {
-    const before = this.errors.get(code);
-    this.errors.set(code, { count: count + (before?.count ?? 0), example: before?.example ?? example });
+    const previous = this.errors.get(code);
+    this.errors.set(code, { count: count + (previous?.count ?? 0), example: previous?.example ?? example });
   }
 
-  #of(kind: OperationKind): KindMeasurements {
-    let of = this.kinds.get(kind);
-    if (!of) {
-      of = { latency: latencyHistogram(), corrected: latencyHistogram(), missed: 0, failed: 0 };
-      this.kinds.set(kind, of);
+  #measurementsOf(kind: OperationKind): KindMeasurements {
+    let kindMeasurements = this.kinds.get(kind);
+    if (!kindMeasurements) {
+      kindMeasurements = { latency: latencyHistogram(), corrected: latencyHistogram(), missed: 0, failed: 0 };
+      this.kinds.set(kind, kindMeasurements);
     }
-    return of;
+    return kindMeasurements;
   }
 
   /** Sorted by time; complete once the run has ended. */
   get pauses(): readonly Pause[] {
-    return this.#pauses ?? this.#ownPauses.until(this.endedMs);
+    return this.#mergedPauses ?? this.#ownPauses.until(this.endedMs);
   }
 
   encode(): EncodedMeasurements {
@@ -128,11 +128,11 @@ export class Measurements {
     const sum = new Measurements(0);
     for (const part of parts) {
       for (const [kind, { latency, corrected, missed, failed }] of part.kinds) {
-        const of = sum.#of(kind);
-        of.latency.add(decodeFromCompressedBase64(latency));
-        of.corrected.add(decodeFromCompressedBase64(corrected));
-        of.missed += missed;
-        of.failed += failed;
+        const kindMeasurements = sum.#measurementsOf(kind);
+        kindMeasurements.latency.add(decodeFromCompressedBase64(latency));
+        kindMeasurements.corrected.add(decodeFromCompressedBase64(corrected));
+        kindMeasurements.missed += missed;
+        kindMeasurements.failed += failed;
         sum.failed += failed;
       }
       for (const [code, failures] of part.errors) sum.#addFailures(code, failures);
@@ -141,7 +141,7 @@ export class Measurements {
       sum.endedMs = Math.max(sum.endedMs, part.endedMs);
     }
     for (const { latency } of sum.kinds.values()) sum.answered += latency.totalCount;
-    sum.#pauses = commonPauses([[{ fromMs: 0, toMs: sum.endedMs }], ...parts.map(({ pauses }) => pauses)]);
+    sum.#mergedPauses = commonPauses([[{ fromMs: 0, toMs: sum.endedMs }], ...parts.map(({ pauses }) => pauses)]);
     return sum;
   }
 }

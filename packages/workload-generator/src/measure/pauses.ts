@@ -11,25 +11,25 @@ const pausesMax = 1_000;
 
 /** Records intervals in which no operation succeeded. */
 export class Pauses {
-  #lastMs = 0;
+  #lastSuccessMs = 0;
   #pauses: Pause[] = [];
 
   /** @param atMs must not decrease between calls */
-  success(atMs: number): void {
-    if (atMs - this.#lastMs >= shortestMs) this.#note({ fromMs: this.#lastMs, toMs: atMs });
-    this.#lastMs = atMs;
+  recordSuccess(atMs: number): void {
+    if (atMs - this.#lastSuccessMs >= shortestMs) this.#addPause({ fromMs: this.#lastSuccessMs, toMs: atMs });
+    this.#lastSuccessMs = atMs;
   }
 
-  #note(pause: Pause): void {
+  #addPause(pause: Pause): void {
     this.#pauses.push(pause);
     if (this.#pauses.length > pausesMax) {
-      this.#pauses = this.#pauses.sort(byLength).slice(0, pausesMax / 2);
+      this.#pauses = this.#pauses.sort(longestFirst).slice(0, pausesMax / 2);
     }
   }
 
   /** All pauses until the end of the run, sorted by time. */
   until(endMs: number): readonly Pause[] {
-    const last = endMs - this.#lastMs >= shortestMs ? [{ fromMs: this.#lastMs, toMs: endMs }] : [];
+    const last = endMs - this.#lastSuccessMs >= shortestMs ? [{ fromMs: this.#lastSuccessMs, toMs: endMs }] : [];
     return [...this.#pauses, ...last].sort((a, b) => a.fromMs - b.fromMs);
   }
 }
@@ -53,9 +53,9 @@ function intersection(a: readonly Pause[], b: readonly Pause[]): readonly Pause[
 }
 
 export function longestPause(pauses: readonly Pause[]): Pause | undefined {
-  return pauses.toSorted(byLength)[0];
+  return pauses.toSorted(longestFirst)[0];
 }
 
-function byLength(a: Pause, b: Pause): number {
+function longestFirst(a: Pause, b: Pause): number {
   return b.toMs - b.fromMs - (a.toMs - a.fromMs);
 }

@@ -51,7 +51,7 @@ export class Series {
     const slots: Slot[] = [];
     for (let index = 0; index < this.#slots.length; index += 2) {
       const [first, second] = this.#slots.slice(index, index + 2);
-      if (first) slots.push(second ? merged(first, second) : first);
+      if (first) slots.push(second ? mergeSlots(first, second) : first);
     }
     this.#slots = slots;
   }
@@ -62,15 +62,19 @@ export class Series {
     const length = Math.max(this.#slots.length, other.#slots.length);
     this.#slots = Array.from({ length }, (_, index) => {
       const [mine, theirs] = [this.#slots[index], other.#slots[index]];
-      if (mine && theirs) return merged(mine, theirs);
+      if (mine && theirs) return mergeSlots(mine, theirs);
       return mine ?? theirs ?? { reads: undefined, writes: undefined, errors: 0 };
     });
   }
 
   /** The complete slots before `untilMs`. A slot that is still filling would show a false drop. */
   points(untilMs: number): readonly SeriesPoint[] {
-    const whole = this.#slots.slice(0, Math.max(1, Math.floor(untilMs / this.#widthMs)));
-    return whole.map((slot, index) => ({ atMs: (index + 0.5) * this.#widthMs, widthMs: this.#widthMs, ...slot }));
+    const completeSlots = this.#slots.slice(0, Math.max(1, Math.floor(untilMs / this.#widthMs)));
+    return completeSlots.map((slot, index) => ({
+      atMs: (index + 0.5) * this.#widthMs,
+      widthMs: this.#widthMs,
+      ...slot,
+    }));
   }
 
   encode(): EncodedSeries {
@@ -94,7 +98,7 @@ export class Series {
   }
 }
 
-function merged(a: Slot, b: Slot): Slot {
+function mergeSlots(a: Slot, b: Slot): Slot {
   return {
     reads: sumOf(a.reads, b.reads),
     writes: sumOf(a.writes, b.writes),

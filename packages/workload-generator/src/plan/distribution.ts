@@ -37,14 +37,14 @@ function zipfian(files: number): ChooseFile {
 }
 
 /** 80 % of the operations go to 20 % of the files. */
-const hotFraction = 0.2;
-const hotOperations = 0.8;
+const hotFileFraction = 0.2;
+const hotOperationFraction = 0.8;
 
 function hotspot(files: number): ChooseFile {
-  const hot = Math.max(1, Math.round(files * hotFraction));
-  const cold = files - hot;
+  const hotFiles = Math.max(1, Math.round(files * hotFileFraction));
+  const coldFiles = files - hotFiles;
   return (draw) => {
-    const isHot = draw() < hotOperations || cold === 0;
-    return isHot ? Math.floor(draw() * hot) : hot + Math.floor(draw() * cold);
+    const isHot = draw() < hotOperationFraction || coldFiles === 0;
+    return isHot ? Math.floor(draw() * hotFiles) : hotFiles + Math.floor(draw() * coldFiles);
   };
 }

@@ -54,27 +54,27 @@ export const stateQueryMix: Mix = [
 export function fileMix(options: { readRatio: number; conditional: boolean }): Mix {
   const { readRatio, conditional } = options;
   const writes = 1 - readRatio;
-  if (!conditional) return [...share("get", readRatio), ...share("put", writes)];
+  if (!conditional) return [...mixEntry("get", readRatio), ...mixEntry("put", writes)];
   return [
-    ...share("get", readRatio),
-    ...share("put", writes * 0.9),
-    ...share("put if absent", writes * 0.02),
-    ...share("put if version", writes * 0.02),
-    ...share("put if match", writes * 0.02),
-    ...share("delete", writes * 0.04),
+    ...mixEntry("get", readRatio),
+    ...mixEntry("put", writes * 0.9),
+    ...mixEntry("put if absent", writes * 0.02),
+    ...mixEntry("put if version", writes * 0.02),
+    ...mixEntry("put if match", writes * 0.02),
+    ...mixEntry("delete", writes * 0.04),
   ];
 }
 
-function share(kind: OperationKind, of: number): Mix {
-  return of > 0 ? [[kind, of]] : [];
+function mixEntry(kind: OperationKind, weight: number): Mix {
+  return weight > 0 ? [[kind, weight]] : [];
 }
 
 export function chooseKind(mix: Mix, draw: Draw): OperationKind {
-  const total = mix.reduce((sum, [, part]) => sum + part, 0);
-  let left = draw() * total;
-  for (const [kind, part] of mix) {
-    left -= part;
-    if (left < 0) return kind;
+  const total = mix.reduce((sum, [, weight]) => sum + weight, 0);
+  let remainingWeight = draw() * total;
+  for (const [kind, weight] of mix) {
+    remainingWeight -= weight;
+    if (remainingWeight < 0) return kind;
   }
   // Rounding may leave a small remainder.
   return mix.at(-1)?.[0] ?? "get";

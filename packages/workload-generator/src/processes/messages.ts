@@ -4,13 +4,13 @@ import type { EncodedMeasurements } from "../measure/measurements.js";
 import type { SessionProgress } from "../run/session.js";
 import type { Share } from "../run/share.js";
 
-/** What a run tells its worker processes. */
+/** Messages from the parent process to a worker. */
 export type ToWorker =
   | { readonly kind: "prepare"; readonly share: Share }
   | { readonly kind: "run" }
   | { readonly kind: "stop" };
 
-/** What a worker process tells its run. */
+/** Messages from a worker to the parent process. */
 export type FromWorker =
   | { readonly kind: "prepared" }
   | { readonly kind: "progress"; readonly progress: SessionProgress; readonly live: LiveSnapshot }

@@ -5,7 +5,7 @@ const latencyColumns = ["mean", "min", "p50", "p90", "p95", "p99", "p999", "max"
 
 /** The results as CSV: one line per group and per kind of operation, with latencies in milliseconds. */
 export function reportAsCsv(report: Report): string {
-  const head = [
+  const header = [
     "group",
     "operations",
     "missed",
@@ -20,13 +20,13 @@ export function reportAsCsv(report: Report): string {
     group.missed,
     group.failed,
     group.operationsPerSecond.toFixed(1),
-    ...figures(group.latency),
-    ...figures(group.corrected),
+    ...latencyCells(group.latency),
+    ...latencyCells(group.corrected),
   ]);
-  return [head, ...groups].map((line) => `${line.join(",")}\n`).join("");
+  return [header, ...groups].map((line) => `${line.join(",")}\n`).join("");
 }
 
-function figures(latency: LatencySummary | undefined): readonly (number | string)[] {
+function latencyCells(latency: LatencySummary | undefined): readonly (number | string)[] {
   if (!latency) return latencyColumns.map(() => "");
   const { meanMs, minMs, p50Ms, p90Ms, p95Ms, p99Ms, p999Ms, maxMs } = latency;
   return [meanMs, minMs, p50Ms, p90Ms, p95Ms, p99Ms, p999Ms, maxMs];

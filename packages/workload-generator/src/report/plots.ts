@@ -19,19 +19,19 @@ export function plotsOf(
   groups: readonly { readonly name: string; readonly latency: Histogram }[],
 ): readonly Plot[] {
   return [
-    throughput(points),
-    latencyOverTime(points, "reads"),
-    latencyOverTime(points, "writes"),
-    byPercentile(groups),
+    throughputPlot(points),
+    latencyOverTimePlot(points, "reads"),
+    latencyOverTimePlot(points, "writes"),
+    percentilePlot(groups),
   ].filter((plot) => plot.lines.length > 0);
 }
 
-function throughput(points: readonly SeriesPoint[]): Plot {
+function throughputPlot(points: readonly SeriesPoint[]): Plot {
   const perSecond = (count: number, { widthMs }: SeriesPoint): number => (count * 1000) / widthMs;
   const reads = points.map((point) => perSecond(point.reads?.totalCount ?? 0, point));
   const writes = points.map((point) => perSecond(point.writes?.totalCount ?? 0, point));
   const errors = points.map((point) => perSecond(point.errors, point));
-  const drawn = [
+  const visibleLines = [
     { name: "reads/s", values: reads },
     { name: "writes/s", values: writes },
     { name: "failed/s", values: errors },
@@ -41,12 +41,12 @@ function throughput(points: readonly SeriesPoint[]): Plot {
     x: "seconds",
     y: "operations/s",
     logarithmicY: false,
-    lines: drawn.map(({ name }) => name),
-    columns: [seconds(points), ...drawn.map(({ values }) => values)],
+    lines: visibleLines.map(({ name }) => name),
+    columns: [seconds(points), ...visibleLines.map(({ values }) => values)],
   };
 }
 
-function latencyOverTime(points: readonly SeriesPoint[], group: "reads" | "writes"): Plot {
+function latencyOverTimePlot(points: readonly SeriesPoint[], group: "reads" | "writes"): Plot {
   const isEmpty = points.every((point) => point[group] === undefined);
   const at = (percentile: number): (number | null)[] =>
     points.map((point) => {
@@ -71,8 +71,8 @@ function seconds(points: readonly SeriesPoint[]): number[] {
 const decades = 5;
 const stepsPerDecade = 20;
 
-function byPercentile(groups: readonly { readonly name: string; readonly latency: Histogram }[]): Plot {
-  const drawn = groups.filter(({ latency }) => latency.totalCount > 0);
+function percentilePlot(groups: readonly { readonly name: string; readonly latency: Histogram }[]): Plot {
+  const visibleLines = groups.filter(({ latency }) => latency.totalCount > 0);
   const x = Array.from({ length: decades * stepsPerDecade + 1 }, (_, step) => step / stepsPerDecade);
   return {
     title: "Latency by percentile",
@@ -80,10 +80,10 @@ function byPercentile(groups: readonly { readonly name: string; readonly latency
     y: "ms",
     logarithmicY: true,
     ticks: Array.from({ length: decades + 1 }, (_, nines) => [nines, percentileLabel(nines)] as const),
-    lines: drawn.map(({ name }) => name),
+    lines: visibleLines.map(({ name }) => name),
     columns: [
       x,
-      ...drawn.map(({ latency }) =>
+      ...visibleLines.map(({ latency }) =>
         x.map((nines) => latency.getValueAtPercentile(100 - 100 * 10 ** -nines) / 1000 || null),
       ),
     ],

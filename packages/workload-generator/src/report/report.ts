@@ -65,7 +65,7 @@ export function makeReport(options: ReportOptions): Report {
   const elapsedMs = measurements.endedMs;
   const kinds = operationKinds.filter((kind) => measurements.kinds.has(kind));
   const group = (name: string, members: readonly OperationKind[]): GroupReport => {
-    const parts = partsOf(measurements, members);
+    const parts = measurementsOfKinds(measurements, members);
     const latency = summarize(sumOf(parts.map((part) => part.latency)));
     return {
       name,
@@ -91,7 +91,7 @@ export function makeReport(options: ReportOptions): Report {
 /** Latencies of reads, writes and all, for plots. */
 export function groupLatencies(measurements: Measurements): readonly { name: string; latency: Histogram }[] {
   return groupsOf([...measurements.kinds.keys()]).map(([name, members]) => {
-    return { name, latency: sumOf(partsOf(measurements, members).map(({ latency }) => latency)) };
+    return { name, latency: sumOf(measurementsOfKinds(measurements, members).map(({ latency }) => latency)) };
   });
 }
 
@@ -102,8 +102,13 @@ function groupsOf(kinds: readonly OperationKind[]): readonly (readonly [string, 
   return [...groups, ["all", kinds]];
 }
 
-function partsOf(measurements: Measurements, members: readonly OperationKind[]): readonly KindMeasurements[] {
-  return [...measurements.kinds].filter(([kind]) => members.includes(kind)).map(([, of]) => of);
+function measurementsOfKinds(
+  measurements: Measurements,
+  members: readonly OperationKind[],
+): readonly KindMeasurements[] {
+  return [...measurements.kinds]
+    .filter(([kind]) => members.includes(kind))
+    .map(([, kindMeasurements]) => kindMeasurements);
 }
 
 function sumOf(histograms: readonly Histogram[]): Histogram {
@@ -119,7 +124,7 @@ function perSecond(count: number, elapsedMs: number): number {
 /** Formats the results as one JSON object. */
 export function reportAsJson(report: Report): string {
   const { startedAt, verification, ...rest } = report;
-  const checked = verification && {
+  const verificationJson = verification && {
     linearizable: verification.verdict.ok,
     operations: verification.operations,
     files: verification.files,
@@ -127,5 +132,5 @@ export function reportAsJson(report: Report): string {
     tookMs: verification.tookMs,
     ...(verification.verdict.ok ? {} : { file: verification.verdict.file, minimal: verification.verdict.minimal }),
   };
-  return `${JSON.stringify({ startedAt, ...rest, verification: checked }, undefined, 2)}\n`;
+  return `${JSON.stringify({ startedAt, ...rest, verification: verificationJson }, undefined, 2)}\n`;
 }

@@ -20,17 +20,18 @@ export function reportAsTable(report: Report): string {
 
 function headline(report: Report): string {
   const { config } = report;
-  const all = report.groups.at(-1);
+  const total = report.groups.at(-1);
   const sizes = [config.size.minBytes, config.size.maxBytes].map(formatBytes);
   const size = sizes[0] === sizes[1] ? sizes[0] : sizes.join(" to ");
-  const what = config.mode === "state-query" ? "state queries" : `${(config.readRatio * 100).toFixed(0)} % reads`;
+  const mixDescription =
+    config.mode === "state-query" ? "state queries" : `${(config.readRatio * 100).toFixed(0)} % reads`;
   const processes = config.processes === 1 ? "" : ` from ${config.processes} processes`;
   return [
-    `${config.mode}: ${what}, ${formatCount(config.files)} files of ${size}, ${config.distribution}, ` +
+    `${config.mode}: ${mixDescription}, ${formatCount(config.files)} files of ${size}, ${config.distribution}, ` +
       `${config.concurrency} in flight${processes}, seed ${config.seed}`,
-    `${formatCount(all?.latency.count ?? 0)} operations in ${formatSeconds(report.elapsedMs)}` +
+    `${formatCount(total?.latency.count ?? 0)} operations in ${formatSeconds(report.elapsedMs)}` +
       `${report.complete ? "" : " (stopped early)"}: ` +
-      `${formatCount(all?.operationsPerSecond ?? 0)} operations/s, ${formatBytes(Math.round(report.bytesPerSecond))}/s`,
+      `${formatCount(total?.operationsPerSecond ?? 0)} operations/s, ${formatBytes(Math.round(report.bytesPerSecond))}/s`,
   ].join("\n");
 }
 
@@ -48,10 +49,10 @@ function latencyTable({ groups, config }: Report): string {
 }
 
 function cellsOf(cell: string | LatencySummary): string[] {
-  return typeof cell === "string" ? [cell] : figures(cell);
+  return typeof cell === "string" ? [cell] : latencyCells(cell);
 }
 
-function figures({ meanMs, p50Ms, p90Ms, p95Ms, p99Ms, p999Ms, maxMs }: LatencySummary): string[] {
+function latencyCells({ meanMs, p50Ms, p90Ms, p95Ms, p99Ms, p999Ms, maxMs }: LatencySummary): string[] {
   return [meanMs, p50Ms, p90Ms, p95Ms, p99Ms, p999Ms, maxMs].map(formatMs);
 }
 
@@ -84,12 +85,12 @@ function errorLines({ errors, groups }: Report): string[] {
 }
 
 function verificationLines({ verdict, operations, files, unknown, tookMs }: Verification): string {
-  const checked =
+  const summary =
     `${formatCount(operations)} operations on ${formatCount(files)} files, ${formatCount(unknown)} with unknown outcome, ` +
     `checked in ${formatSeconds(tookMs)}`;
-  if (verdict.ok) return `linearizable: yes (${checked})`;
+  if (verdict.ok) return `linearizable: yes (${summary})`;
   return [
-    `linearizable: NO (${checked})`,
+    `linearizable: NO (${summary})`,
     "",
     `Operations on ${verdict.file} that contradict each other, times in ms:`,
     formatTimeline(verdict.minimal),

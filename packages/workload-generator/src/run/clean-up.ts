@@ -18,14 +18,14 @@ export async function cleanUp(options: {
 }): Promise<number> {
   const { target, files, timeoutMs, clock } = options;
   let file = 0;
-  let left = 0;
+  let undeletedCount = 0;
   const running = drive({
     next: () => (file < files.files ? files.name(file++) : undefined),
     perform: async (name) => {
       try {
         await target.delete(name, { timeoutMs });
       } catch (thrown) {
-        if (QuorumError.from(thrown).code !== "not_found") left += 1;
+        if (QuorumError.from(thrown).code !== "not_found") undeletedCount += 1;
       }
     },
     concurrency,
@@ -34,5 +34,5 @@ export async function cleanUp(options: {
     clock,
   });
   await running.ended;
-  return left;
+  return undeletedCount;
 }

@@ -37,8 +37,8 @@ export function drive<Operation>(options: DriveOptions<Operation>): Drive {
   const { next, perform, concurrency, ratePerSecond, durationMs, clock } = options;
   const startedAt = clock.nowMs();
   let inFlight = 0;
-  let begun = 0;
-  let begunInTurn = 0;
+  let startCount = 0;
+  let startsInTurn = 0;
   let stopped = false;
   let cancelTimer = (): void => undefined;
   let resolveEnded = (): void => undefined;
@@ -54,40 +54,40 @@ export function drive<Operation>(options: DriveOptions<Operation>): Drive {
     if (inFlight === 0) resolveEnded();
   }
 
-  function start(): void {
+  function startDueOperations(): void {
     while (!stopped && inFlight < concurrency) {
-      const intendedAt = ratePerSecond === undefined ? undefined : startedAt + (begun * 1000) / ratePerSecond;
+      const intendedAt = ratePerSecond === undefined ? undefined : startedAt + (startCount * 1000) / ratePerSecond;
       if (intendedAt !== undefined && intendedAt > clock.nowMs()) {
         cancelTimer();
-        cancelTimer = clock.after(intendedAt - clock.nowMs(), start);
+        cancelTimer = clock.after(intendedAt - clock.nowMs(), startDueOperations);
         return;
       }
-      if (begunInTurn === startsPerTurn) return;
+      if (startsInTurn === startsPerTurn) return;
       const operation = next();
       if (operation === undefined) {
         stop();
         return;
       }
-      if (begunInTurn === 0) clock.endOfTurn(onTurnEnd);
-      begunInTurn += 1;
-      begun += 1;
+      if (startsInTurn === 0) clock.endOfTurn(onTurnEnd);
+      startsInTurn += 1;
+      startCount += 1;
       inFlight += 1;
       void perform(operation, intendedAt).then(onEnd, onEnd);
     }
   }
 
   function onTurnEnd(): void {
-    const wasHeldUp = begunInTurn === startsPerTurn;
-    begunInTurn = 0;
-    if (wasHeldUp) start();
+    const reachedTurnLimit = startsInTurn === startsPerTurn;
+    startsInTurn = 0;
+    if (reachedTurnLimit) startDueOperations();
   }
 
   function onEnd(): void {
     inFlight -= 1;
-    start();
+    startDueOperations();
     if (stopped && inFlight === 0) resolveEnded();
   }
 
-  start();
+  startDueOperations();
   return { ended, stop };
 }

@@ -23,7 +23,7 @@ export interface ExecutorOptions {
   readonly target: Target;
   readonly files: FileSpace;
   readonly content: UniqueContent;
-  readonly known: KnownFiles;
+  readonly knownFiles: KnownFiles;
   readonly clock: Clock;
   /** The prefix of this process's stamps; unique among all processes of all runs. */
   readonly stampPrefix: string;
@@ -73,23 +73,23 @@ export class Executor {
       case "node state":
       case "under-replicated":
       case "nodes":
-        return this.#ask(kind, file, operation.randomFraction);
+        return this.#performQuery(kind, file, operation.randomFraction);
     }
   }
 
   async #get(file: number, startedAt: number): Promise<{ ending: Ending; bytes: number }> {
-    const { target, files, content, known, recorder, timeoutMs } = this.#options;
+    const { target, files, content, knownFiles, recorder, timeoutMs } = this.#options;
     const attempt = recorder?.begin({ kind: "read", file: files.name(file) }, startedAt);
     try {
       const result = await target.get(files.name(file), { timeoutMs });
       if (recorder && attempt) {
         const value = content.identify(result.content);
         recorder.found(attempt, { value, version: result.file.version });
-        known.saw(file, { value, version: result.file.version, etag: result.file.etag });
+        knownFiles.remember(file, { value, version: result.file.version, etag: result.file.etag });
       }
       return { ending: "ok", bytes: result.content.length };
     } catch (thrown) {
-      return this.#failed(file, attempt, thrown);
+      return this.#recordFailure(file, attempt, thrown);
     }
   }
 
@@ -99,71 +99,75 @@ export class Executor {
     sizeBytes: number,
     startedAt: number,
   ): Promise<{ ending: Ending; bytes: number }> {
-    const { target, files, content, known, recorder, timeoutMs, stampPrefix } = this.#options;
+    const { target, files, content, knownFiles, recorder, timeoutMs, stampPrefix } = this.#options;
     const value = `${stampPrefix}${(this.#writes++).toString(36)}`;
     const bytes = content.make(value, sizeBytes);
-    const before = known.get(file);
-    const base = { timeoutMs };
+    const lastSeen = knownFiles.get(file);
+    const baseOptions = { timeoutMs };
     // If no version is known, make the write conditional on the file being absent instead.
     const [condition, options] =
       kind === "put"
-        ? [undefined, base]
-        : kind === "put if absent" || before === undefined
-          ? [{ kind: "absent" } as const, { ...base, ifAbsent: true }]
+        ? [undefined, baseOptions]
+        : kind === "put if absent" || lastSeen === undefined
+          ? [{ kind: "absent" } as const, { ...baseOptions, ifAbsent: true }]
           : kind === "put if version"
-            ? [{ kind: "version", version: before.version } as const, { ...base, ifVersion: before.version }]
-            : [{ kind: "value", value: before.value } as const, { ...base, ifMatch: before.etag }];
+            ? [{ kind: "version", version: lastSeen.version } as const, { ...baseOptions, ifVersion: lastSeen.version }]
+            : [{ kind: "value", value: lastSeen.value } as const, { ...baseOptions, ifMatch: lastSeen.etag }];
     const request = { kind: "write", file: files.name(file), value } as const;
     const attempt = recorder?.begin(condition ? { ...request, condition } : request, startedAt);
     try {
       const result = await target.put(files.name(file), bytes, options);
-      if (attempt) this.#wrote(file, attempt, value, result.file);
+      if (attempt) this.#recordWrite(file, attempt, value, result.file);
       return { ending: "ok", bytes: sizeBytes };
     } catch (thrown) {
-      const failed = this.#failed(file, attempt, thrown);
+      const failure = this.#recordFailure(file, attempt, thrown);
       // A put does not need an existing file, so `not_found` means that the bucket is missing, which is a failure.
-      if (failed.error.code !== "not_found") return failed;
-      return { ending: failed.error, bytes: 0 };
+      if (failure.error.code !== "not_found") return failure;
+      return { ending: failure.error, bytes: 0 };
     }
   }
 
-  #wrote(file: number, attempt: Attempt, value: string, { version, etag }: FileInfo): void {
+  #recordWrite(file: number, attempt: Attempt, value: string, { version, etag }: FileInfo): void {
     this.#options.recorder?.done(attempt, version);
-    this.#options.known.saw(file, { value, version, etag });
+    this.#options.knownFiles.remember(file, { value, version, etag });
   }
 
   async #delete(file: number, startedAt: number): Promise<{ ending: Ending; bytes: number }> {
-    const { target, files, known, recorder, timeoutMs } = this.#options;
+    const { target, files, knownFiles, recorder, timeoutMs } = this.#options;
     const attempt = recorder?.begin({ kind: "delete", file: files.name(file) }, startedAt);
     try {
       const { version } = await target.delete(files.name(file), { timeoutMs });
       if (attempt) recorder?.done(attempt, version);
-      known.sawAbsent(file);
+      knownFiles.forget(file);
       return { ending: "ok", bytes: 0 };
     } catch (thrown) {
-      return this.#failed(file, attempt, thrown);
+      return this.#recordFailure(file, attempt, thrown);
     }
   }
 
-  #failed(file: number, attempt: Attempt | undefined, thrown: unknown) {
+  #recordFailure(file: number, attempt: Attempt | undefined, thrown: unknown) {
     const error = QuorumError.from(thrown);
     if (attempt) this.#options.recorder?.failed(attempt, error);
-    if (error.code === "not_found") this.#options.known.sawAbsent(file);
+    if (error.code === "not_found") this.#options.knownFiles.forget(file);
     const isAnswer = error.code === "not_found" || error.code === "precondition_failed";
     const ending: Ending = isAnswer ? "missed" : error;
     return { ending, bytes: 0, error };
   }
 
-  async #ask(kind: QueryKind, file: number, randomFraction: number): Promise<{ ending: Ending; bytes: number }> {
+  async #performQuery(
+    kind: QueryKind,
+    file: number,
+    randomFraction: number,
+  ): Promise<{ ending: Ending; bytes: number }> {
     try {
-      await this.#query(kind, file, randomFraction);
+      await this.#sendQuery(kind, file, randomFraction);
       return { ending: "ok", bytes: 0 };
     } catch (thrown) {
-      return this.#failed(file, undefined, thrown);
+      return this.#recordFailure(file, undefined, thrown);
     }
   }
 
-  async #query(kind: QueryKind, file: number, randomFraction: number): Promise<void> {
+  async #sendQuery(kind: QueryKind, file: number, randomFraction: number): Promise<void> {
     const { target, files, nodes, timeoutMs } = this.#options;
     const options = { timeoutMs };
     const prefix = files.directory(file);
@@ -172,20 +176,23 @@ export class Executor {
         await target.stat(files.name(file), options);
         return;
       case "list":
-        await exhaust(target.list(files.bucket, { ...options, prefix, pageSize: listEntriesMax }), listEntriesMax);
+        await consumeEntries(
+          target.list(files.bucket, { ...options, prefix, pageSize: listEntriesMax }),
+          listEntriesMax,
+        );
         return;
       case "state":
-        await exhaust(target.state({ ...options, bucket: files.bucket, prefix }), Infinity);
+        await consumeEntries(target.state({ ...options, bucket: files.bucket, prefix }), Infinity);
         return;
       case "node state": {
         const node = nodes[Math.floor(randomFraction * nodes.length)];
         if (node === undefined) return;
-        await exhaust(target.state({ ...options, bucket: files.bucket, prefix, node }), Infinity);
+        await consumeEntries(target.state({ ...options, bucket: files.bucket, prefix, node }), Infinity);
         return;
       }
       case "under-replicated": {
         const query = target.state({ ...options, bucket: files.bucket, prefix, health: "under_replicated" });
-        await exhaust(query, Infinity);
+        await consumeEntries(query, Infinity);
         return;
       }
       case "nodes":
@@ -195,15 +202,15 @@ export class Executor {
   }
 }
 
-async function exhaust(entries: AsyncIterable<unknown>, most: number): Promise<void> {
+async function consumeEntries(entries: AsyncIterable<unknown>, entriesMax: number): Promise<void> {
   let count = 0;
   for await (const _ of entries) {
     count += 1;
-    if (count >= most) return;
+    if (count >= entriesMax) return;
   }
 }
 
-/** Keyed by file number. A file without an entry was absent when last seen, or has not been seen. */
+/** The last seen state of each file, by file number. A file without an entry was absent when last seen, or has not been seen. */
 export class KnownFiles {
   readonly #files = new Map<number, KnownFile>();
 
@@ -212,12 +219,12 @@ export class KnownFiles {
   }
 
   /** Replies can arrive out of version order, so keep the highest version. */
-  saw(file: number, known: KnownFile): void {
-    const before = this.#files.get(file);
-    if (!before || before.version < known.version) this.#files.set(file, known);
+  remember(file: number, state: KnownFile): void {
+    const lastSeen = this.#files.get(file);
+    if (!lastSeen || lastSeen.version < state.version) this.#files.set(file, state);
   }
 
-  sawAbsent(file: number): void {
+  forget(file: number): void {
     this.#files.delete(file);
   }
 }

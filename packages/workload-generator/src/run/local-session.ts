@@ -33,14 +33,14 @@ export class LocalSession implements Session {
   readonly #options: LocalSessionOptions;
   readonly #files: FileSpace;
   readonly #recorder: Recorder | undefined;
-  readonly #known = new KnownFiles();
+  readonly #knownFiles = new KnownFiles();
   #target: (Target & AsyncDisposable) | undefined;
   #executor: Executor | undefined;
   #drive: Drive | undefined;
   #stopped = false;
-  #prepared = 0;
+  #filesPrepared = 0;
   #measurements: Measurements | undefined;
-  readonly #live = new LiveCounts();
+  readonly #liveCounts = new LiveCounts();
 
   constructor(options: LocalSessionOptions) {
     this.#options = options;
@@ -60,7 +60,7 @@ export class LocalSession implements Session {
       target: this.#target,
       files: this.#files,
       content: new UniqueContent({ draw: seededDraw(config.seed), contentBytesMax: inlineBytesMax }),
-      known: this.#known,
+      knownFiles: this.#knownFiles,
       clock,
       stampPrefix: `${runId}.${process.toString(36)}.`,
       nodes: nodes.map(({ id }) => id),
@@ -87,7 +87,7 @@ export class LocalSession implements Session {
         },
         perform: async (operation) => {
           const { ending } = await executor.execute(operation);
-          if (ending === "ok") this.#prepared += 1;
+          if (ending === "ok") this.#filesPrepared += 1;
           else if (ending !== "missed") failure ??= ending;
         },
         concurrency: prepareConcurrency,
@@ -107,7 +107,7 @@ export class LocalSession implements Session {
     const { share, clock } = this.#options;
     const { config } = share;
     const executor = this.#executor;
-    if (!executor) throw new QuorumError({ code: "internal", message: "a session runs after it was prepared" });
+    if (!executor) throw new QuorumError({ code: "internal", message: "a session must be prepared before it runs" });
     const mix =
       config.mode === "state-query"
         ? stateQueryMix
@@ -125,9 +125,9 @@ export class LocalSession implements Session {
       drive({
         next: () => plan.next(),
         perform: async (operation, intendedAt) => {
-          this.#live.begun();
+          this.#liveCounts.recordStart();
           const sample = await executor.execute(operation, intendedAt);
-          this.#live.ended(sample);
+          this.#liveCounts.recordEnd(sample);
           measurements.record(sample);
         },
         concurrency: concurrencyOf(share),
@@ -154,13 +154,13 @@ export class LocalSession implements Session {
   }
 
   get progress(): SessionProgress {
-    const measured = this.#measurements;
-    if (!measured) return { phase: "preparing", done: this.#prepared, failed: 0 };
-    return { phase: "running", done: measured.answered + measured.failed, failed: measured.failed };
+    const measurements = this.#measurements;
+    if (!measurements) return { phase: "preparing", done: this.#filesPrepared, failed: 0 };
+    return { phase: "running", done: measurements.answered + measurements.failed, failed: measurements.failed };
   }
 
   get live(): LiveSnapshot {
-    return this.#live.snapshot;
+    return this.#liveCounts.snapshot;
   }
 
   async close(): Promise<void> {

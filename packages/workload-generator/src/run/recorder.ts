@@ -21,7 +21,7 @@ export class Recorder {
   readonly #clock: Clock;
   readonly #client: string;
   readonly #operations: Operation[] = [];
-  readonly #open = new Set<Attempt>();
+  readonly #openAttempts = new Set<Attempt>();
 
   /** @param options.client shown in timelines */
   constructor(options: { clock: Clock; client: string }) {
@@ -31,7 +31,7 @@ export class Recorder {
 
   begin(request: Request, startedAt: number): Attempt {
     const attempt = { request, startedAt };
-    this.#open.add(attempt);
+    this.#openAttempts.add(attempt);
     return attempt;
   }
 
@@ -54,19 +54,19 @@ export class Recorder {
   }
 
   #add(attempt: Attempt, operation: DistributiveOmit<Operation, "file" | "client" | "startedAt" | "endedAt">): void {
-    this.#open.delete(attempt);
+    this.#openAttempts.delete(attempt);
     const { request, startedAt } = attempt;
-    const times = { file: request.file, client: this.#client, startedAt, endedAt: this.#clock.nowMs() };
-    this.#operations.push({ ...times, ...operation });
+    const commonFields = { file: request.file, client: this.#client, startedAt, endedAt: this.#clock.nowMs() };
+    this.#operations.push({ ...commonFields, ...operation });
   }
 
   /** The history so far. */
   get operations(): readonly Operation[] {
-    const times = { client: this.#client, endedAt: Infinity } as const;
-    const open = [...this.#open].map(({ request, startedAt }): Operation => {
-      return { ...times, startedAt, ...request, outcome: { kind: "unknown" } };
+    const commonFields = { client: this.#client, endedAt: Infinity } as const;
+    const unfinished = [...this.#openAttempts].map(({ request, startedAt }): Operation => {
+      return { ...commonFields, startedAt, ...request, outcome: { kind: "unknown" } };
     });
-    return [...this.#operations, ...open];
+    return [...this.#operations, ...unfinished];
   }
 }
 

@@ -10,11 +10,11 @@ export interface Share {
 }
 
 export function operationsOf({ config, process }: Share): number {
-  return config.operations === undefined ? Infinity : part(config.operations, process, config.processes);
+  return config.operations === undefined ? Infinity : evenShare(config.operations, process, config.processes);
 }
 
 export function concurrencyOf({ config, process }: Share): number {
-  return part(config.concurrency, process, config.processes);
+  return evenShare(config.concurrency, process, config.processes);
 }
 
 export function rateOf({ config }: Share): number | undefined {
@@ -22,6 +22,6 @@ export function rateOf({ config }: Share): number | undefined {
 }
 
 /** Splits a whole number as evenly as possible. */
-function part(whole: number, index: number, parts: number): number {
-  return Math.floor(whole / parts) + (index < whole % parts ? 1 : 0);
+function evenShare(total: number, index: number, parts: number): number {
+  return Math.floor(total / parts) + (index < total % parts ? 1 : 0);
 }

@@ -66,13 +66,13 @@ export class Workload {
   }
 
   get progress(): SessionProgress {
-    const all = this.#options.sessions.map(({ progress }) => progress);
-    const preparing = all.filter(({ phase }) => phase === "preparing");
-    const counted = preparing.length > 0 ? preparing : all;
+    const allSessions = this.#options.sessions.map(({ progress }) => progress);
+    const preparing = allSessions.filter(({ phase }) => phase === "preparing");
+    const sessionsInPhase = preparing.length > 0 ? preparing : allSessions;
     return {
       phase: preparing.length > 0 ? "preparing" : "running",
-      done: counted.reduce((sum, { done }) => sum + done, 0),
-      failed: counted.reduce((sum, { failed }) => sum + failed, 0),
+      done: sessionsInPhase.reduce((sum, { done }) => sum + done, 0),
+      failed: sessionsInPhase.reduce((sum, { failed }) => sum + failed, 0),
     };
   }
 }

@@ -39,21 +39,21 @@ const anyOperation: fc.Arbitrary<Operation> = fc.oneof(
     outcome: { kind: "found" as const, value: seen, ...field("version", at) },
   })),
   times.map((time) => ({ ...time, kind: "read" as const, outcome: { kind: "absent" as const } })),
-  fc.tuple(times, value, maybe(condition), outcome).map(([time, written, when, came]) => ({
+  fc.tuple(times, value, maybe(condition), outcome).map(([time, written, precondition, mutationOutcome]) => ({
     ...time,
     kind: "write" as const,
     value: written,
-    ...field("condition", when),
-    outcome: came,
+    ...field("condition", precondition),
+    outcome: mutationOutcome,
   })),
   fc
     .tuple(times, fc.option(mutationCondition, { nil: undefined, freq: 2 }), outcome, fc.boolean())
-    .map(([time, when, came, missingOk]) => ({
+    .map(([time, precondition, mutationOutcome, missingOk]) => ({
       ...time,
       kind: "delete" as const,
       missingOk,
-      ...field("condition", when),
-      outcome: came,
+      ...field("condition", precondition),
+      outcome: mutationOutcome,
     })),
 );
 
@@ -62,7 +62,7 @@ export const anyHistory = fc.array(anyOperation, { minLength: 1, maxLength: 6 })
 interface Step {
   readonly action: "read" | "write" | "delete";
   readonly value: string;
-  readonly when: OperationCondition | undefined;
+  readonly precondition: OperationCondition | undefined;
   readonly slack: readonly [number, number];
   readonly versionStep: number;
   readonly outcome: "seen" | "half seen" | "unknown, done" | "unknown, not done";
@@ -72,7 +72,7 @@ function step(values: fc.Arbitrary<string>): fc.Arbitrary<Step> {
   return fc.record({
     action: fc.constantFrom("read", "write", "write", "delete"),
     value: values,
-    when: maybe(condition),
+    precondition: maybe(condition),
     slack: fc.tuple(fc.integer({ min: 0, max: 4 }), fc.integer({ min: 0, max: 4 })),
     versionStep: fc.integer({ min: 1, max: 2 }),
     outcome: fc.constantFrom("seen", "seen", "half seen", "unknown, done", "unknown, not done"),
@@ -83,66 +83,79 @@ function step(values: fc.Arbitrary<string>): fc.Arbitrary<Step> {
 export function possibleHistory(options: { maxLength: number; unique?: boolean }): fc.Arbitrary<Operation[]> {
   return fc
     .array(step(value), { minLength: 1, maxLength: options.maxLength })
-    .map((steps) => play(options.unique ? steps.map((it, index) => ({ ...it, value: `v${index}` })) : steps));
+    .map((steps) => historyOf(options.unique ? steps.map((it, index) => ({ ...it, value: `v${index}` })) : steps));
 }
 
-function play(steps: readonly Step[]): Operation[] {
+function historyOf(steps: readonly Step[]): Operation[] {
   let current: string | undefined;
-  let at = 0;
-  return steps.map((it, index): Operation => {
+  let currentVersion = 0;
+  return steps.map((planned, index): Operation => {
     const time = {
       file: "f",
       client: `c${index}`,
-      startedAt: index * 2 - it.slack[0],
-      endedAt: index * 2 + it.slack[1],
+      startedAt: index * 2 - planned.slack[0],
+      endedAt: index * 2 + planned.slack[1],
     };
-    const seeVersion = it.outcome === "seen";
-    const unknown = it.outcome === "unknown, done" || it.outcome === "unknown, not done";
-    if (it.action === "read") {
+    const showsVersion = planned.outcome === "seen";
+    const unknown = planned.outcome === "unknown, done" || planned.outcome === "unknown, not done";
+    if (planned.action === "read") {
       if (unknown) return { ...time, kind: "read", outcome: { kind: "unknown" } };
       if (current === undefined) return { ...time, kind: "read", outcome: { kind: "absent" } };
       return {
         ...time,
         kind: "read",
-        outcome: { kind: "found", value: current, ...(seeVersion ? { version: at } : {}) },
+        outcome: { kind: "found", value: current, ...(showsVersion ? { version: currentVersion } : {}) },
       };
     }
-    const when = it.action === "delete" && it.when?.kind === "absent" ? undefined : it.when;
-    const holds = when === undefined ? it.action === "write" || current !== undefined : meets(when, current, at);
-    const found = current === undefined ? 0 : at;
-    const isDone = holds && it.outcome !== "unknown, not done";
+    const precondition =
+      planned.action === "delete" && planned.precondition?.kind === "absent" ? undefined : planned.precondition;
+    const holds =
+      precondition === undefined
+        ? planned.action === "write" || current !== undefined
+        : conditionHolds(precondition, current, currentVersion);
+    const versionFound = current === undefined ? 0 : currentVersion;
+    const isDone = holds && planned.outcome !== "unknown, not done";
     if (isDone) {
-      current = it.action === "write" ? it.value : undefined;
-      at += it.versionStep;
+      current = planned.action === "write" ? planned.value : undefined;
+      currentVersion += planned.versionStep;
     }
-    if (it.action === "delete" && when === undefined && it.outcome === "half seen") {
+    if (planned.action === "delete" && precondition === undefined && planned.outcome === "half seen") {
       return { ...time, kind: "delete", missingOk: true, outcome: { kind: "done" } };
     }
     const outcome: MutationOutcome = unknown
       ? { kind: "unknown" }
       : isDone
-        ? { kind: "done", ...(seeVersion ? { version: at } : {}) }
-        : { kind: "condition_failed", ...(seeVersion ? { currentVersion: found } : {}) };
-    if (it.action === "write") {
-      return { ...time, kind: "write", value: it.value, ...field("condition", when), outcome };
+        ? { kind: "done", ...(showsVersion ? { version: currentVersion } : {}) }
+        : { kind: "condition_failed", ...(showsVersion ? { currentVersion: versionFound } : {}) };
+    if (planned.action === "write") {
+      return { ...time, kind: "write", value: planned.value, ...field("condition", precondition), outcome };
     }
-    return { ...time, kind: "delete", ...field("condition", when?.kind === "absent" ? undefined : when), outcome };
+    return {
+      ...time,
+      kind: "delete",
+      ...field("condition", precondition?.kind === "absent" ? undefined : precondition),
+      outcome,
+    };
   });
 }
 
-function meets(when: OperationCondition, current: string | undefined, at: number): boolean {
-  switch (when.kind) {
+function conditionHolds(
+  precondition: OperationCondition,
+  current: string | undefined,
+  currentVersion: number,
+): boolean {
+  switch (precondition.kind) {
     case "absent":
       return current === undefined;
     case "version":
-      return current !== undefined && at === when.version;
+      return current !== undefined && currentVersion === precondition.version;
     case "value":
-      return current === when.value;
+      return current === precondition.value;
   }
 }
 
 /** A valid history with one operation shifted in time or replaced. It may or may not still be valid. */
-export const bentHistory: fc.Arbitrary<Operation[]> = fc
+export const perturbedHistory: fc.Arbitrary<Operation[]> = fc
   .tuple(possibleHistory({ maxLength: 6 }), anyOperation, fc.nat(), fc.integer({ min: -8, max: 8 }))
   .map(([history, other, where, shift]) => {
     const index = where % history.length;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import fc from "fast-check";
 import { type Operation, checkLinearizable } from "../../src/index.js";
-import { anyHistory, bentHistory, possibleHistory } from "./arbitrary.js";
+import { anyHistory, perturbedHistory, possibleHistory } from "./arbitrary.js";
 import { isLinearizableByBruteForce } from "./oracle.js";
 
 // fast-check prints the seed and the shrunken counterexample of a failure.
@@ -19,7 +19,7 @@ describe("the checker, compared with brute force", () => {
 
   test("agrees on valid histories with one operation changed", () => {
     fc.assert(
-      fc.property(bentHistory, (history) => {
+      fc.property(perturbedHistory, (history) => {
         expect(checkLinearizable(history).ok).toBe(isLinearizableByBruteForce(history));
       }),
       runs,
@@ -27,9 +27,12 @@ describe("the checker, compared with brute force", () => {
   });
 
   test("accepts long valid histories, with shared or unique values", () => {
-    const happened = fc.oneof(possibleHistory({ maxLength: 40 }), possibleHistory({ maxLength: 200, unique: true }));
+    const validHistories = fc.oneof(
+      possibleHistory({ maxLength: 40 }),
+      possibleHistory({ maxLength: 200, unique: true }),
+    );
     fc.assert(
-      fc.property(happened, (history) => {
+      fc.property(validHistories, (history) => {
         expect(checkLinearizable(history)).toEqual({ ok: true });
       }),
       { numRuns: 1_000 },
@@ -38,11 +41,11 @@ describe("the checker, compared with brute force", () => {
 
   test("returns a counterexample that is non-linearizable and drawn from the input", () => {
     fc.assert(
-      fc.property(fc.oneof(anyHistory, bentHistory), (history) => {
+      fc.property(fc.oneof(anyHistory, perturbedHistory), (history) => {
         const verdict = checkLinearizable(history);
         if (verdict.ok) return;
         expect(isLinearizableByBruteForce(verdict.minimal)).toBe(false);
-        for (const operation of verdict.minimal) expect(wasThere(operation, history)).toBe(true);
+        for (const operation of verdict.minimal) expect(occursIn(operation, history)).toBe(true);
       }),
       runs,
     );
@@ -50,7 +53,7 @@ describe("the checker, compared with brute force", () => {
 });
 
 /** Whether the history has this operation, ignoring its outcome, which truncation may have changed. */
-function wasThere(operation: Operation, history: readonly Operation[]): boolean {
+function occursIn(operation: Operation, history: readonly Operation[]): boolean {
   const { outcome: _, ...request } = operation;
   return history.some(({ outcome: __, ...other }) => JSON.stringify(other) === JSON.stringify(request));
 }

@@ -40,49 +40,59 @@ function readAbsent(times: Times): Operation {
   return { ...common(times), kind: "read", outcome: { kind: "absent" } };
 }
 
-const good: Record<string, readonly Operation[]> = {
-  nothing: [],
+const linearizableHistories: Record<string, readonly Operation[]> = {
+  "the history is empty": [],
   "a file is absent before its first write": [readAbsent([0, 1]), write([2, 3], "a", done(1)), read([4, 5], "a", 1)],
-  "a read during a write may see either": [
+  "a read during a write may see the old or the new value": [
     write([0, 1], "a", done(1)),
     write([2, 9], "b", done(2)),
     read([3, 4], "a", 1),
     read([5, 6], "b", 2),
   ],
-  "an end and a start at the same time overlap": [write([0, 5], "a", done(1)), readAbsent([5, 6])],
-  "an unknown write takes effect long after": [
+  "an operation that starts at the instant when another ends overlaps it": [
+    write([0, 5], "a", done(1)),
+    readAbsent([5, 6]),
+  ],
+  "a write of unknown outcome takes effect much later": [
     write([0, 1], "a", unknown),
     readAbsent([2, 3]),
     read([100, 101], "a", 4),
   ],
-  "an unknown write never takes effect": [write([0, 1], "a", unknown), readAbsent([2, 3]), readAbsent([100, 101])],
-  "an unknown write explains a refusal": [write([0, 1], "a", unknown), writeIfAbsent([2, 3], "b", refused(7))],
-  "an unknown delete explains an absent file": [
+  "a write of unknown outcome never takes effect": [
+    write([0, 1], "a", unknown),
+    readAbsent([2, 3]),
+    readAbsent([100, 101]),
+  ],
+  "a write of unknown outcome explains a failed condition": [
+    write([0, 1], "a", unknown),
+    writeIfAbsent([2, 3], "b", refused(7)),
+  ],
+  "a delete of unknown outcome explains an absent file": [
     write([0, 1], "a", done(1)),
     remove([2, 3], unknown),
     readAbsent([4, 5]),
     write([6, 7], "b", done(3)),
   ],
-  "a failed write says nothing": [write([0, 1], "a", { kind: "failed" }), readAbsent([2, 3])],
+  "a failed write leaves the file absent": [write([0, 1], "a", { kind: "failed" }), readAbsent([2, 3])],
   "one of two racing creations wins": [
     writeIfAbsent([0, 5], "a", done(1)),
     writeIfAbsent([0, 5], "b", refused(1)),
     read([6, 7], "a", 1),
   ],
-  "a chain of conditional writes": [
+  "conditional writes build on each other": [
     writeIfAbsent([0, 1], "a", done(3)),
     writeIfVersion([2, 3], "b", 3, done(5)),
     writeIfMatch([4, 5], "c", "b", done(6)),
     writeIfVersion([6, 7], "d", 5, refused(6)),
     read([8, 9], "c", 6),
   ],
-  "deleting what is absent": [remove([0, 1], refused(0))],
-  "a file made anew goes on counting": [
+  "a delete of an absent file is refused": [remove([0, 1], refused(0))],
+  "versions keep growing when a deleted file is created again": [
     write([0, 1], "a", done(1)),
     remove([2, 3], done(2)),
     write([4, 5], "b", done(3)),
   ],
-  "values written twice": [
+  "the same value is written twice": [
     write([0, 1], "a", done()),
     write([2, 3], "b", done()),
     write([4, 5], "a", done()),
@@ -90,41 +100,48 @@ const good: Record<string, readonly Operation[]> = {
   ],
 };
 
-const bad: Record<string, readonly Operation[]> = {
-  "a lost write": [write([0, 1], "a", done(1)), readAbsent([2, 3])],
-  "a stale read": [write([0, 1], "a", done(1)), write([2, 3], "b", done(2)), read([4, 5], "a", 1)],
-  "a value from the future": [read([0, 1], "a", 1), write([2, 3], "a", done(1))],
-  "a value that nobody wrote": [write([0, 1], "a", done(1)), read([2, 3], "x", 1)],
-  "a read that goes back": [
+const nonLinearizableHistories: Record<string, readonly Operation[]> = {
+  "an acknowledged write is lost": [write([0, 1], "a", done(1)), readAbsent([2, 3])],
+  "a read returns an overwritten value": [
+    write([0, 1], "a", done(1)),
+    write([2, 3], "b", done(2)),
+    read([4, 5], "a", 1),
+  ],
+  "a read returns a value before it is written": [read([0, 1], "a", 1), write([2, 3], "a", done(1))],
+  "a read returns a value that was never written": [write([0, 1], "a", done(1)), read([2, 3], "x", 1)],
+  "a read returns an older value than an earlier read did": [
     write([0, 1], "a", done(1)),
     write([2, 20], "b", unknown),
     read([3, 4], "b", 2),
     read([5, 6], "a", 1),
   ],
-  "a failed write that was seen": [write([0, 1], "a", { kind: "failed" }), read([2, 3], "a", 1)],
-  "two winners of one creation": [writeIfAbsent([0, 5], "a", done(1)), writeIfAbsent([0, 5], "b", done(2))],
-  "two winners on one version": [
+  "a read returns the value of a failed write": [write([0, 1], "a", { kind: "failed" }), read([2, 3], "a", 1)],
+  "two writes both succeed on condition that the file is absent": [
+    writeIfAbsent([0, 5], "a", done(1)),
+    writeIfAbsent([0, 5], "b", done(2)),
+  ],
+  "two writes both succeed on condition of the same version": [
     write([0, 1], "a", done(1)),
     writeIfVersion([2, 9], "b", 1, done(2)),
     writeIfVersion([2, 9], "c", 1, done(3)),
   ],
-  "two winners on one etag": [
+  "two writes both succeed on condition of the same etag": [
     write([0, 1], "a", done(1)),
     writeIfMatch([2, 9], "b", "a", done(2)),
     writeIfMatch([2, 9], "c", "a", done(3)),
   ],
-  "a refusal without a reason": [writeIfAbsent([0, 1], "a", refused())],
-  "a refusal that names a version which never was": [
+  "a write is refused although its condition holds": [writeIfAbsent([0, 1], "a", refused())],
+  "a refusal reports a version that never existed": [
     write([0, 1], "a", done(1)),
     writeIfAbsent([2, 3], "b", refused(2)),
   ],
-  "a refusal on the very version that was asked for": [
+  "a refusal reports the version that the condition required": [
     write([0, 1], "a", done(4)),
     writeIfVersion([2, 3], "b", 4, refused()),
   ],
-  "one version for two writes": [write([0, 9], "a", done(1)), write([0, 9], "b", done(1))],
-  "versions against the order of time": [write([0, 1], "a", done(2)), write([2, 3], "b", done(1))],
-  "a read with another write's version": [
+  "two writes get the same version": [write([0, 9], "a", done(1)), write([0, 9], "b", done(1))],
+  "a later write gets a lower version": [write([0, 1], "a", done(2)), write([2, 3], "b", done(1))],
+  "a read returns one write's value with another write's version": [
     write([0, 1], "a", done(1)),
     write([2, 3], "b", done(2)),
     read([4, 5], "b", 1),
@@ -135,8 +152,8 @@ const bad: Record<string, readonly Operation[]> = {
     readAbsent([4, 5]),
     read([6, 7], "a", 1),
   ],
-  "a delete of what is absent": [remove([0, 1], done(1))],
-  "an unknown write that undoes itself": [
+  "a delete of an absent file succeeds": [remove([0, 1], done(1))],
+  "a write of unknown outcome takes effect and then disappears": [
     write([0, 1], "a", done()),
     write([2, 3], "b", unknown),
     read([4, 5], "b"),
@@ -145,13 +162,13 @@ const bad: Record<string, readonly Operation[]> = {
 };
 
 describe("linearizable histories", () => {
-  test.each(Object.entries(good))("%s", (_name, history) => {
+  test.each(Object.entries(linearizableHistories))("%s", (_name, history) => {
     expect(checkLinearizable(history)).toEqual({ ok: true });
   });
 });
 
 describe("non-linearizable histories", () => {
-  test.each(Object.entries(bad))("%s", (_name, history) => {
+  test.each(Object.entries(nonLinearizableHistories))("%s", (_name, history) => {
     expect(checkLinearizable(history).ok).toBe(false);
   });
 });

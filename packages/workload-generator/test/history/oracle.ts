@@ -8,40 +8,41 @@ export function isLinearizableByBruteForce(operations: readonly Operation[]): bo
   const meaningful = operations.filter(
     ({ kind, outcome }) => outcome.kind !== "failed" && !(kind === "read" && outcome.kind === "unknown"),
   );
-  return extend([], meaningful);
+  return canExtend([], meaningful);
 }
 
-function extend(order: readonly Operation[], left: readonly Operation[]): boolean {
-  if (left.every(({ outcome }) => outcome.kind === "unknown") && fits(order)) return true;
-  return left.some((operation) => {
-    const tooEarly = left.some(
+function canExtend(order: readonly Operation[], remaining: readonly Operation[]): boolean {
+  if (remaining.every(({ outcome }) => outcome.kind === "unknown") && isValidOrder(order)) return true;
+  return remaining.some((operation) => {
+    const tooEarly = remaining.some(
       (other) => other !== operation && other.outcome.kind !== "unknown" && other.endedAt < operation.startedAt,
     );
     return (
       !tooEarly &&
-      extend(
+      canExtend(
         [...order, operation],
-        left.filter((other) => other !== operation),
+        remaining.filter((other) => other !== operation),
       )
     );
   });
 }
 
+/** The register's state between two successive mutations. */
 interface Stage {
   readonly value: string | undefined;
   /** The versions observed for this stage; more than one is a contradiction. */
-  readonly is: Set<number>;
-  readonly isNot: Set<number>;
+  readonly observedVersions: Set<number>;
+  readonly excludedVersions: Set<number>;
 }
 
-function fits(order: readonly Operation[]): boolean {
-  let stage: Stage = { value: undefined, is: new Set([0]), isNot: new Set() };
+function isValidOrder(order: readonly Operation[]): boolean {
+  let stage: Stage = { value: undefined, observedVersions: new Set([0]), excludedVersions: new Set() };
   const stages = [stage];
   for (const operation of order) {
     const { outcome } = operation;
     if (outcome.kind === "found") {
       if (stage.value !== outcome.value) return false;
-      if (outcome.version !== undefined) stage.is.add(outcome.version);
+      if (outcome.version !== undefined) stage.observedVersions.add(outcome.version);
     } else if (outcome.kind === "absent") {
       if (stage.value !== undefined) return false;
     } else if (operation.kind !== "read") {
@@ -55,8 +56,12 @@ function fits(order: readonly Operation[]): boolean {
           if (outcome.kind === "done" && outcome.version !== undefined) return false;
           continue;
         }
-        stage = { value: operation.kind === "write" ? operation.value : undefined, is: new Set(), isNot: new Set() };
-        if (outcome.kind === "done" && outcome.version !== undefined) stage.is.add(outcome.version);
+        stage = {
+          value: operation.kind === "write" ? operation.value : undefined,
+          observedVersions: new Set(),
+          excludedVersions: new Set(),
+        };
+        if (outcome.kind === "done" && outcome.version !== undefined) stage.observedVersions.add(outcome.version);
         stages.push(stage);
       }
     }
@@ -77,7 +82,7 @@ function allows(stage: Stage, condition: Condition): boolean {
     case "value":
       return stage.value === condition.value;
     case "version":
-      stage.is.add(condition.version);
+      stage.observedVersions.add(condition.version);
       return stage.value !== undefined;
   }
 }
@@ -86,10 +91,10 @@ function refuses(stage: Stage, condition: Condition, currentVersion: number | un
   if (currentVersion === 0 && stage.value !== undefined) return false;
   if (currentVersion !== undefined && currentVersion !== 0) {
     if (stage.value === undefined) return false;
-    stage.is.add(currentVersion);
+    stage.observedVersions.add(currentVersion);
   }
   if (condition.kind === "version") {
-    if (stage.value !== undefined) stage.isNot.add(condition.version);
+    if (stage.value !== undefined) stage.excludedVersions.add(condition.version);
     return true;
   }
   return !allows(stage, condition);
@@ -97,15 +102,15 @@ function refuses(stage: Stage, condition: Condition, currentVersion: number | un
 
 function canBeNumbered(stages: readonly Stage[]): boolean {
   let previous = -1;
-  for (const { is, isNot } of stages) {
-    if (is.size > 1) return false;
+  for (const { observedVersions, excludedVersions } of stages) {
+    if (observedVersions.size > 1) return false;
     let version = previous + 1;
-    for (const wanted of is) {
-      if (wanted < version) return false;
-      version = wanted;
+    for (const observedVersion of observedVersions) {
+      if (observedVersion < version) return false;
+      version = observedVersion;
     }
-    if (is.size === 1 && isNot.has(version)) return false;
-    while (isNot.has(version)) version += 1;
+    if (observedVersions.size === 1 && excludedVersions.has(version)) return false;
+    while (excludedVersions.has(version)) version += 1;
     previous = version;
   }
   return true;

@@ -8,11 +8,11 @@ const failure = new QuorumError({ code: "unavailable", message: "away" });
 
 test("adds up the live counts of several processes and exposes them as metrics", async () => {
   const [one, other] = [new LiveCounts(), new LiveCounts()];
-  for (const counts of [one, one, one, other, other]) counts.begun();
-  one.ended({ kind: "get", startedAt: 10, endedAt: 11, ending: "ok", bytes: 100 });
-  one.ended({ kind: "get", startedAt: 10, endedAt: 12, ending: "missed", bytes: 0 });
-  other.ended({ kind: "put", startedAt: 10, endedAt: 11, intendedAt: 1, ending: "ok", bytes: 5 });
-  other.ended({ kind: "get", startedAt: 10, endedAt: 11, ending: failure, bytes: 0 });
+  for (const counts of [one, one, one, other, other]) counts.recordStart();
+  one.recordEnd({ kind: "get", startedAt: 10, endedAt: 11, ending: "ok", bytes: 100 });
+  one.recordEnd({ kind: "get", startedAt: 10, endedAt: 12, ending: "missed", bytes: 0 });
+  other.recordEnd({ kind: "put", startedAt: 10, endedAt: 11, intendedAt: 1, ending: "ok", bytes: 5 });
+  other.recordEnd({ kind: "get", startedAt: 10, endedAt: 11, ending: failure, bytes: 0 });
 
   const live = addSnapshots([one.snapshot, other.snapshot]);
   expect(live).toMatchObject({ bytes: 105, inFlight: 1 });

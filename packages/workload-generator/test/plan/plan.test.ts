@@ -25,20 +25,20 @@ function share(chosen: readonly number[], files: number): number {
 }
 
 describe("distribution", () => {
-  test("uniform picks every file equally often", () => {
+  test("the uniform distribution picks every file equally often", () => {
     const chosen = counts("uniform", 100);
     expect(Math.min(...chosen)).toBeGreaterThan(800);
     expect(Math.max(...chosen)).toBeLessThan(1200);
   });
 
-  test("zipfian gives the first of 1,000 files 13 % and the first ten 38 %", () => {
+  test("the zipfian distribution sends 13 % of operations to the first of 1,000 files, and 38 % to the first ten", () => {
     const chosen = counts("zipfian", 1000);
     expect(share(chosen, 1)).toBeCloseTo(0.13, 1);
     expect(share(chosen, 10)).toBeCloseTo(0.38, 1);
     expect(chosen.filter((count) => count > 0).length).toBeGreaterThan(900);
   });
 
-  test("hotspot gives a fifth of the files four fifths of the operations", () => {
+  test("the hotspot distribution sends 80 % of operations to 20 % of the files", () => {
     expect(share(counts("hotspot", 1000), 200)).toBeCloseTo(0.8, 1);
   });
 
@@ -78,7 +78,7 @@ describe("mix", () => {
     return chosen;
   }
 
-  test("read-heavy makes 95 of 100 operations reads", () => {
+  test("95 % of the operations of a read-heavy run are reads", () => {
     const chosen = shares(fileMix({ readRatio: 0.95, conditional: false }));
     expect(chosen.get("get")).toBeCloseTo(0.95, 2);
     expect(chosen.get("put")).toBeCloseTo(0.05, 2);
@@ -149,7 +149,7 @@ describe("legacy positional arguments", () => {
       ["--ops", "100"],
     ],
     [[], []],
-  ])("%j", (given, meant) => {
-    expect(translateLegacyArgs(given)).toEqual(meant);
+  ])("translates %j to %j", (legacyArgs, translatedArgs) => {
+    expect(translateLegacyArgs(legacyArgs)).toEqual(translatedArgs);
   });
 });

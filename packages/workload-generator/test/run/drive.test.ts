@@ -33,7 +33,7 @@ function start(options: { count?: number; takesMs: number; concurrency: number; 
 }
 
 describe("closed loop", () => {
-  test("keeps the maximum number in flight, and ends after the last one", async () => {
+  test("keeps the maximum number of operations in flight, and ends after the last one", async () => {
     const { clock, begun, hasEnded, mostUnderWay } = start({ count: 10, takesMs: 5, concurrency: 4 });
     await clock.advance(14);
     expect(hasEnded()).toBe(false);
