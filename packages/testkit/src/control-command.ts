@@ -27,6 +27,6 @@ export async function controlCommand({ seed: first, seeds, scenario, trace }: Co
     }
   }
   coverage.count("ms for the longest takeover", Math.ceil(longestTakeoverMs));
-  for (const [what, count] of coverage.entries()) console.log(`${String(count).padStart(12)}  ${what}`);
+  for (const [situation, count] of coverage.entries()) console.log(`${String(count).padStart(12)}  ${situation}`);
   return coverage.get("runs that failed") === 0;
 }

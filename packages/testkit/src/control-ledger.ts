@@ -11,16 +11,16 @@ export class ControlLedger {
   /** Maps each bucket to whether it must exist. A bucket is left out if the outcome of its last change is unknown. */
   readonly #buckets = new Map<string, boolean>();
   readonly #contentById = new Map<string, string>();
-  readonly #layouts = new Set<number>();
+  readonly #layoutNumbers = new Set<number>();
   #bucketsCreated = 0;
-  #acknowledged = 0;
+  #acknowledgedChanges = 0;
 
   get acknowledged(): number {
-    return this.#acknowledged;
+    return this.#acknowledgedChanges;
   }
 
   get layouts(): number {
-    return this.#layouts.size;
+    return this.#layoutNumbers.size;
   }
 
   /** The buckets that must exist, oldest first. */
@@ -37,7 +37,7 @@ export class ControlLedger {
       throw thrown;
     });
     this.#buckets.set(name, true);
-    this.#acknowledged += 1;
+    this.#acknowledgedChanges += 1;
     return name;
   }
 
@@ -51,13 +51,13 @@ export class ControlLedger {
       throw thrown;
     });
     this.#buckets.set(name, false);
-    this.#acknowledged += 1;
+    this.#acknowledgedChanges += 1;
   }
 
   /** Checks a view that a SuperNode has published against all earlier ones. */
-  see({ clusterId, revision, layout, buckets, nodes }: Cluster): void {
+  observe({ clusterId, revision, layout, buckets, nodes }: Cluster): void {
     if (layout) {
-      this.#layouts.add(layout.number);
+      this.#layoutNumbers.add(layout.number);
       this.expectUnchanged(`layout ${layout.number}`, layout.partitions);
     }
     for (const { id, name } of buckets) this.expectUnchanged(`bucket id ${id}`, name);
@@ -78,9 +78,10 @@ export class ControlLedger {
 
   /** Checks that every acknowledged change is still in force. */
   async verify(client: QuorumFs): Promise<void> {
-    const present = new Set((await client.buckets.list()).map(({ name }) => name));
+    const existingBuckets = new Set((await client.buckets.list()).map(({ name }) => name));
     for (const [name, exists] of this.#buckets) {
-      if (exists !== present.has(name)) this.violations.push(`bucket ${name} ${exists ? "was lost" : "came back"}`);
+      if (exists !== existingBuckets.has(name))
+        this.violations.push(`bucket ${name} ${exists ? "was lost" : "came back"}`);
     }
   }
 }

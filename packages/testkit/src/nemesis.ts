@@ -69,15 +69,15 @@ async function run(config: NemesisConfig, signal: AbortSignal): Promise<void> {
   await requireReportDir(config);
   const machine = thisMachine();
   try {
-    const say = (line: string): void => void process.stderr.write(`${line}\n`);
-    const result = await runNemesis({ config, version, command: commandOf(config), machine, signal, say });
+    const printLine = (line: string): void => void process.stderr.write(`${line}\n`);
+    const result = await runNemesis({ config, version, command: commandOf(config), machine, signal, printLine });
     await writeReport(result, config);
     const { report } = result;
     process.stdout.write(config.json ? `${JSON.stringify(report, undefined, 2)}\n` : `\n${reportAsTable(report)}`);
     if (report.violations.length > 0) {
       throw new QuorumError({
         code: "internal",
-        message: `${report.violations.length} violations; look at ${report.evidence ?? "the report"}`,
+        message: `${report.violations.length} violations; see ${report.evidence ?? "the report"}`,
       });
     }
   } finally {

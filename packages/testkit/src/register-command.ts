@@ -34,17 +34,17 @@ export function registerCommand(quorum: QuorumSettings, { seed, histories, trace
     coverage.add(result.coverage);
     for (const line of result.trace) console.log(line);
     if (result.violation !== undefined) {
-      report(plan, result.violation);
+      printViolation(plan, result.violation);
       return false;
     }
   }
   const perSecond = Math.round((histories / elapsedMs()) * 1000);
   console.log(`N/R/W ${formatQuorum(quorum)}: ${histories} histories from seed ${seed}, no violation, ${perSecond}/s`);
-  for (const [what, count] of coverage.entries()) console.log(`  ${String(count).padStart(10)}  ${what}`);
+  for (const [situation, count] of coverage.entries()) console.log(`  ${String(count).padStart(10)}  ${situation}`);
   return true;
 }
 
-function report(plan: HistoryPlan, violation: string): void {
+function printViolation(plan: HistoryPlan, violation: string): void {
   const quorum = formatQuorum(plan.quorum);
   console.log(`N/R/W ${quorum}, seed ${plan.seed}: ${violation}\n`);
   const smallest = shrinkPlan(plan);

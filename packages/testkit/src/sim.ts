@@ -15,8 +15,8 @@ const seedOption = { type: "number", default: 1, describe: "The first seed; furt
 /** A yargs check that these options are positive integers. */
 function positiveIntegers<Name extends string>(...names: readonly Name[]) {
   return (options: Readonly<Record<Name, number>>): true => {
-    const wrong = names.find((name) => !Number.isSafeInteger(options[name]) || options[name] < 1);
-    if (wrong !== undefined) throw new Error(`--${wrong} must be a whole number, and at least 1`);
+    const invalidOption = names.find((name) => !Number.isSafeInteger(options[name]) || options[name] < 1);
+    if (invalidOption !== undefined) throw new Error(`--${invalidOption} must be a whole number, and at least 1`);
     return true;
   };
 }
@@ -72,7 +72,7 @@ await yargs(hideBin(process.argv))
         .check(positiveIntegers("seed", "histories"))
         .check(({ quorum }) => quorum.map(parseQuorum).length > 0),
     ({ quorum, ...options }) => {
-      for (const one of quorum.map(parseQuorum)) if (!registerCommand(one, options)) process.exitCode = 1;
+      for (const settings of quorum.map(parseQuorum)) if (!registerCommand(settings, options)) process.exitCode = 1;
     },
   )
   .command(

@@ -30,8 +30,8 @@ export async function systemCommand(options: SystemOptions, signal: AbortSignal)
   const elapsedMs = startStopwatch();
   let reportedAtMs = 0;
   const failures: { readonly seed: number; readonly violation: string }[] = [];
-  const onBatch = (batch: Batch, done: number): void => {
-    for (const [what, count] of batch.coverage) coverage.count(what, count);
+  const onBatch = (batch: Batch, seedsDone: number): void => {
+    for (const [situation, count] of batch.coverage) coverage.count(situation, count);
     for (const failure of batch.failures) {
       failures.push(failure);
       console.log(
@@ -39,18 +39,18 @@ export async function systemCommand(options: SystemOptions, signal: AbortSignal)
       );
     }
     const nowMs = elapsedMs();
-    if (done < seeds && nowMs - reportedAtMs < progressEveryMs && !signal.aborted) return;
+    if (seedsDone < seeds && nowMs - reportedAtMs < progressEveryMs && !signal.aborted) return;
     reportedAtMs = nowMs;
-    const perSecond = (done * 1000) / nowMs;
-    const left = done < seeds ? `, ${Math.ceil((seeds - done) / perSecond / 60)} min to go` : "";
+    const perSecond = (seedsDone * 1000) / nowMs;
+    const timeLeft = seedsDone < seeds ? `, ${Math.ceil((seeds - seedsDone) / perSecond / 60)} min to go` : "";
     console.log(
-      `${done} of ${seeds} seeds, ${failures.length} failed, ${perSecond.toFixed(1)}/s${signal.aborted ? "" : left}`,
+      `${seedsDone} of ${seeds} seeds, ${failures.length} failed, ${perSecond.toFixed(1)}/s${signal.aborted ? "" : timeLeft}`,
     );
   };
   await runInProcesses({ seed, seeds, jobs, batchSeeds, signal, onBatch });
-  for (const [what, count] of coverage.entries()) console.log(`${String(count).padStart(12)}  ${what}`);
+  for (const [situation, count] of coverage.entries()) console.log(`${String(count).padStart(12)}  ${situation}`);
   const [first] = failures;
-  if (first && shrink && !signal.aborted) await showSmallest(first.seed);
+  if (first && shrink && !signal.aborted) await printSmallestPlan(first.seed);
   return failures.length === 0;
 }
 
@@ -79,7 +79,7 @@ export async function traceSystem(seed: number): Promise<boolean> {
   return violation === undefined;
 }
 
-async function showSmallest(seed: number): Promise<void> {
+async function printSmallestPlan(seed: number): Promise<void> {
   const { plan, violation } = await shrinkSystemPlan(drawSystemPlan(seed));
   console.log(`the smallest plan of seed ${seed} that still fails:`);
   console.log(JSON.stringify(plan, undefined, 2));

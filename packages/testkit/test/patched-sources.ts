@@ -20,8 +20,9 @@ export interface SourcePatch {
 type Patches = readonly SourcePatch[];
 
 // Modules that only real processes need (gRPC, LMDB, log files) are imported but never used, so they are stubbed.
-const forProcesses = /^(@grpc|aws4|lmdb|winston|grpc-health-check|hash-wasm|hdr-histogram|prom-client|@opentelemetry)/;
-const nothing = `
+const stubbedModules =
+  /^(@grpc|aws4|lmdb|winston|grpc-health-check|hash-wasm|hdr-histogram|prom-client|@opentelemetry)/;
+const stubModuleSource = `
   const nothing = new Proxy(function () {}, { get: (_, name) => (name === Symbol.toPrimitive ? () => "" : nothing) });
   // The bundler copies only own properties but keeps the prototype, so the stub goes in the prototype.
   module.exports = Object.create(nothing);
@@ -37,7 +38,7 @@ const nothing = `
  */
 export function loadPatched(entry: string, patches: Patches): Promise<unknown> {
   return loadBundle(entry, patches, (file, source) =>
-    patches.filter((one) => one.file === file).reduce(applyPatch, source),
+    patches.filter((patch) => patch.file === file).reduce(applyPatch, source),
   );
 }
 
@@ -49,12 +50,14 @@ export function loadPatched(entry: string, patches: Patches): Promise<unknown> {
  * @returns a function that switches to the mutant with these patches, and returns the module's exports
  */
 export function mutantLoader(entry: string, mutants: readonly Patches[]): (patches: Patches) => Promise<unknown> {
-  let shared;
+  let sharedBuild;
   return async (patches) => {
     if (!isSwitchable(patches)) return loadPatched(entry, patches);
     if (!mutants.includes(patches)) throw new Error("this mutant is not one of the loader's");
-    const switchable = mutants.map((each) => (isSwitchable(each) ? each : []));
-    const exports = await (shared ??= loadBundle(entry, switchable.flat(), (file) => withSwitches(file, switchable)));
+    const switchable = mutants.map((mutant) => (isSwitchable(mutant) ? mutant : []));
+    const exports = await (sharedBuild ??= loadBundle(entry, switchable.flat(), (file) =>
+      withSwitches(file, switchable),
+    ));
     exports.setMutant(mutants.indexOf(patches));
     return exports;
   };
@@ -75,9 +78,9 @@ function isSwitchable(patches: Patches): boolean {
 function withSwitches(file: string, mutants: readonly Patches[]): string {
   const switched = partsOf(file).map(({ text, isBlock }) =>
     mutants.reduce((otherwise, patches, index) => {
-      const own = patches.filter((patch) => patch.file === file && text.includes(patch.find));
-      if (own.length === 0) return otherwise;
-      const [isActive, patched] = [`activeMutant === ${index}`, own.reduce(applyPatch, text)];
+      const matchingPatches = patches.filter((patch) => patch.file === file && text.includes(patch.find));
+      if (matchingPatches.length === 0) return otherwise;
+      const [isActive, patched] = [`activeMutant === ${index}`, matchingPatches.reduce(applyPatch, text)];
       return isBlock
         ? `{ if (${isActive}) ${patched} else ${otherwise} }`
         : `(${isActive} ? (${patched}) : ${otherwise})`;
@@ -99,14 +102,14 @@ function partsOf(file: string) {
     return node.params && node.body ? [node.body] : Object.values(node).flatMap(bodiesIn);
   };
   const parts = [];
-  let done = 1;
+  let consumedBytes = 1;
   for (const { span, stmts } of bodiesIn(program).sort((a, b) => a.span.start - b.span.start)) {
     const [start, end] = [span.start - program.span.start, span.end - program.span.start];
-    parts.push({ text: bytes.toString("utf8", done, start) });
+    parts.push({ text: bytes.toString("utf8", consumedBytes, start) });
     parts.push({ text: bytes.toString("utf8", start, end), isBody: true, isBlock: stmts !== undefined });
-    done = end;
+    consumedBytes = end;
   }
-  parts.push({ text: bytes.toString("utf8", done) });
+  parts.push({ text: bytes.toString("utf8", consumedBytes) });
   partsByFile.set(file, parts);
   return parts;
 }
@@ -130,17 +133,17 @@ async function loadBundle(entry: string, patches: Patches, edit: (file: string, 
             const [, name = "", entry = ""] = path.split("/");
             return { path: join(packages, name, "src", entry, "index.ts") };
           });
-          builder.onResolve({ filter: forProcesses }, () => ({ path: "nothing", namespace: "nothing" }));
+          builder.onResolve({ filter: stubbedModules }, () => ({ path: "nothing", namespace: "nothing" }));
           // The native module for chunk checksums cannot be bundled.
           builder.onResolve({ filter: /^@node-rs/ }, ({ path, importer }) => {
             return { path: createRequire(importer).resolve(path), external: true };
           });
-          builder.onLoad({ filter: /.*/, namespace: "nothing" }, () => ({ contents: nothing, loader: "js" }));
+          builder.onLoad({ filter: /.*/, namespace: "nothing" }, () => ({ contents: stubModuleSource, loader: "js" }));
           // Only files that may be patched pass through here: esbuild reads the others much faster itself.
           const names = patches.map(({ file }) => basename(file)).join("|");
           builder.onLoad({ filter: new RegExp(`(${names})$`) }, ({ path }) => {
             const file = relative(packages, path).replaceAll("\\", "/");
-            if (!patches.some((one) => one.file === file)) return undefined;
+            if (!patches.some((patch) => patch.file === file)) return undefined;
             edited.add(file);
             return { contents: edit(file, readFileSync(path, "utf8")), loader: "ts" };
           });
@@ -148,14 +151,15 @@ async function loadBundle(entry: string, patches: Patches, edit: (file: string, 
       },
     ],
   });
-  const missed = patches.find((patch) => !edited.has(patch.file));
-  if (missed) throw new Error(`${missed.file} is no part of ${entry} any more`);
+  const unappliedPatch = patches.find((patch) => !edited.has(patch.file));
+  if (unappliedPatch) throw new Error(`${unappliedPatch.file} is no longer part of ${entry}`);
   return load(outputFiles[0]?.text ?? "");
 }
 
 function applyPatch(source: string, { file, find, replace }: SourcePatch): string {
   const pieces = source.split(find);
-  if (pieces.length !== 2) throw new Error(`${file} has this ${pieces.length - 1} times, not once: ${find}`);
+  if (pieces.length !== 2)
+    throw new Error(`${file} contains this text ${pieces.length - 1} times instead of once: ${find}`);
   return pieces.join(replace);
 }
 

@@ -28,29 +28,29 @@ export async function runInProcesses(options: {
   readonly jobs: number;
   readonly batchSeeds: number;
   readonly signal: AbortSignal;
-  readonly onBatch: (batch: Batch, done: number) => void;
+  readonly onBatch: (batch: Batch, seedsDone: number) => void;
 }): Promise<void> {
   const { seed, seeds, jobs, batchSeeds, signal, onBatch } = options;
-  let next = seed;
-  let done = 0;
+  let nextSeed = seed;
+  let seedsDone = 0;
   /** Resolves when no seeds are left or the worker has reached its batch limit. */
   const runWorker = (): Promise<void> =>
     new Promise((resolve, reject) => {
       const child = fork(new URL("../seed-player.js", import.meta.url));
       let batches = 0;
       const sendNextBatch = (): void => {
-        const count = Math.min(batchSeeds, seed + seeds - next);
+        const count = Math.min(batchSeeds, seed + seeds - nextSeed);
         if (count <= 0 || batches === batchesPerProcess || signal.aborted) {
           child.disconnect();
           return;
         }
         batches += 1;
-        child.send({ from: next, count } satisfies BatchRequest);
-        next += count;
+        child.send({ from: nextSeed, count } satisfies BatchRequest);
+        nextSeed += count;
       };
       child.on("message", (batch: Batch) => {
-        done += batch.count;
-        onBatch(batch, done);
+        seedsDone += batch.count;
+        onBatch(batch, seedsDone);
         sendNextBatch();
       });
       child.on("error", reject);
@@ -61,17 +61,17 @@ export async function runInProcesses(options: {
       sendNextBatch();
     });
   const runWorkers = async (): Promise<void> => {
-    while (next < seed + seeds && !signal.aborted) await runWorker();
+    while (nextSeed < seed + seeds && !signal.aborted) await runWorker();
   };
   await Promise.all(Array.from({ length: jobs }, runWorkers));
 }
 
 /** In a worker process, runs the batches that {@link runInProcesses} sends. */
-export function serveBatches(play: (request: BatchRequest) => Promise<Batch>): void {
+export function serveBatches(runBatch: (request: BatchRequest) => Promise<Batch>): void {
   // Ctrl-C reaches the whole process group. Workers ignore it and leave the shutdown to the parent.
   process.on("SIGINT", () => undefined);
   process.on("message", (request: BatchRequest) => {
-    play(request).then(
+    runBatch(request).then(
       (batch) => process.send?.(batch),
       (thrown: unknown) => {
         console.error(thrown);

@@ -17,14 +17,14 @@ export interface DriverOptions {
   readonly signal: AbortSignal;
   readonly progress: Progress;
   /** Resolves when clients are served everywhere; rejects if that takes too long. */
-  readonly served: () => Promise<void>;
+  readonly untilServing: () => Promise<void>;
   readonly onRecord: (record: FaultRecord) => void;
   readonly onInjected: (fault: Fault) => void;
 }
 
 const transientLanes = 2;
 /** The fraction of faults that may impair so many nodes that some files lose their quorum. */
-const beyondShare = 0.08;
+const quorumLossShare = 0.08;
 /**
  * The fraction of faults that run alone until clients are served again, so that their effect on clients can be
  * measured.
@@ -34,30 +34,33 @@ const soloShare = 0.35;
 const gapMs = { least: 200, most: 1_800 } as const;
 const retryMs = 100;
 /** A fault that did not go as planned has tested nothing, so its kind is retried, at most this often per run. */
-const extraTurnsMax = 5;
+const faultRetriesMax = 5;
 /** How long a solo fault waits for the other faults to end. */
 const soloWaitMs = 4_000;
 
-interface Active {
+interface ActiveFault {
   readonly fault: Fault;
+  /** Whether more DataNodes are impaired than a majority quorum tolerates. */
   readonly beyond: boolean;
+  /** Whether no other fault has overlapped with this one so far. */
   alone: boolean;
 }
 
 export class Driver {
   readonly #options: DriverOptions;
-  readonly #active = new Set<Active>();
-  readonly #done = new Set<string>();
-  readonly #mayEndUntilMs = new Map<Party, number>();
+  readonly #activeFaults = new Set<ActiveFault>();
+  readonly #kindsInjected = new Set<string>();
+  /** For each process, the time until which a fault that has ended still explains its exit. */
+  readonly #mayExitUntilMs = new Map<Party, number>();
   /** The lane whose next fault must run alone. */
-  #solo: object | undefined;
+  #soloLane: object | undefined;
   /**
    * Set if the cluster has failed to restore lost copies. The run then ends, because one more lost disk could destroy
    * data.
    */
   #isDegraded = false;
   #untilMs = 0;
-  #extraTurnsLeft = extraTurnsMax;
+  #faultRetriesLeft = faultRetriesMax;
 
   constructor(options: DriverOptions) {
     this.#options = options;
@@ -70,23 +73,23 @@ export class Driver {
     const lanes = { transient: transientLanes, lasting: 1 };
     await Promise.all(
       (["transient", "lasting"] as const).flatMap((lane) => {
-        const own = kinds.filter((kind) => kind.lane === lane);
-        if (own.length === 0) return [];
-        const bag = new WeightedShuffle(own, this.#options.tools.dice);
-        return Array.from({ length: lanes[lane] }, () => this.#runLane(bag));
+        const laneKinds = kinds.filter((kind) => kind.lane === lane);
+        if (laneKinds.length === 0) return [];
+        const shuffle = new WeightedShuffle(laneKinds, this.#options.tools.dice);
+        return Array.from({ length: lanes[lane] }, () => this.#runLane(shuffle));
       }),
     );
   }
 
   /** The kinds of fault that have not run yet. */
-  get missing(): readonly string[] {
-    return this.#options.kinds.map(({ name }) => name).filter((name) => !this.#done.has(name));
+  get kindsNotInjected(): readonly string[] {
+    return this.#options.kinds.map(({ name }) => name).filter((name) => !this.#kindsInjected.has(name));
   }
 
   /** Whether a process exit is explained by an active fault, or by the delayed effect of an earlier one. */
-  explains(party: Party): boolean {
-    if (this.#options.clock.nowMs() < (this.#mayEndUntilMs.get(party) ?? -Infinity)) return true;
-    return [...this.#active].some(({ fault }) => fault.mayEnd.includes(party));
+  expectsExitOf(party: Party): boolean {
+    if (this.#options.clock.nowMs() < (this.#mayExitUntilMs.get(party) ?? -Infinity)) return true;
+    return [...this.#activeFaults].some(({ fault }) => fault.mayExit.includes(party));
   }
 
   get #isTimeUp(): boolean {
@@ -96,25 +99,28 @@ export class Driver {
   }
 
   get #isOver(): boolean {
-    return this.#options.signal.aborted || this.#isDegraded || (this.#isTimeUp && this.missing.length === 0);
+    return this.#options.signal.aborted || this.#isDegraded || (this.#isTimeUp && this.kindsNotInjected.length === 0);
   }
 
-  async #runLane(bag: WeightedShuffle): Promise<void> {
+  async #runLane(shuffle: WeightedShuffle): Promise<void> {
     const { tools, progress } = this.#options;
     const lane = {};
     while (!this.#isOver) {
-      const kind = bag.draw();
-      const isWanted = !this.#isTimeUp || !this.#done.has(kind.name);
+      const kind = shuffle.draw();
+      const shouldRun = !this.#isTimeUp || !this.#kindsInjected.has(kind.name);
       // Leaders should also be killed during joins and drains, so leader faults do not wait for those to finish.
-      if (isWanted && tools.leaderKills === 0 && tools.dice.chance(soloShare)) await this.#acquireSolo(lane);
-      const planned = isWanted && (this.#solo === undefined || this.#solo === lane) ? this.#plan(kind) : undefined;
-      if (!planned) {
-        if (!this.#done.has(kind.name)) bag.postpone(kind);
+      if (shouldRun && tools.leaderKills === 0 && tools.dice.chance(soloShare)) await this.#acquireSolo(lane);
+      const plannedFault =
+        shouldRun && (this.#soloLane === undefined || this.#soloLane === lane) ? this.#plan(kind) : undefined;
+      if (!plannedFault) {
+        if (!this.#kindsInjected.has(kind.name)) shuffle.postpone(kind);
         this.#releaseSolo(lane);
         await this.#pause(retryMs);
         continue;
       }
-      await progress.waitUntil(`this fault is over: ${planned.fault.what}`, () => this.#runFault(kind, planned));
+      await progress.waitUntil(`this fault is over: ${plannedFault.fault.what}`, () =>
+        this.#runFault(kind, plannedFault),
+      );
       this.#releaseSolo(lane);
       await this.#pause(tools.pace * tools.dice.between(gapMs.least, gapMs.most));
     }
@@ -124,44 +130,46 @@ export class Driver {
    * Waits until no other fault is active, and blocks new faults until this lane's is over. Gives up after a short wait.
    */
   async #acquireSolo(lane: object): Promise<void> {
-    if (this.#solo) return;
-    this.#solo = lane;
+    if (this.#soloLane) return;
+    this.#soloLane = lane;
     const { clock } = this.#options;
     const giveUpAt = clock.nowMs() + soloWaitMs;
-    while (this.#active.size > 0 && clock.nowMs() < giveUpAt && !this.#isOver) await this.#pause(retryMs);
-    if (this.#active.size > 0) this.#releaseSolo(lane);
+    while (this.#activeFaults.size > 0 && clock.nowMs() < giveUpAt && !this.#isOver) await this.#pause(retryMs);
+    if (this.#activeFaults.size > 0) this.#releaseSolo(lane);
   }
 
   #releaseSolo(lane: object): void {
-    if (this.#solo === lane) this.#solo = undefined;
+    if (this.#soloLane === lane) this.#soloLane = undefined;
   }
 
   #plan(kind: FaultKind): { readonly fault: Fault; readonly beyond: boolean } | undefined {
     const { tools } = this.#options;
     const { bed, dice, replicas } = tools;
-    const active = [...this.#active].map(({ fault }) => fault);
+    const active = [...this.#activeFaults].map(({ fault }) => fault);
     const impaired = new Set(active.flatMap(({ impairs }) => impairs));
-    const busy = new Set(active.flatMap(({ mayEnd }) => mayEnd));
+    const mayBeExiting = new Set(active.flatMap(({ mayExit }) => mayExit));
     const healthy = bed.dataNodes.filter(
-      (party) => !impaired.has(party) && !busy.has(party) && bed.node(party).member.running,
+      (party) => !impaired.has(party) && !mayBeExiting.has(party) && bed.node(party).member.running,
     );
-    const tolerated = toleratedOf(replicas);
-    const durableTouched = kind.lane === "lasting" || active.some(({ name }) => isDestructive(name));
-    const isBeyond = !durableTouched && kind.name !== "disk-full" && dice.chance(beyondShare);
-    const impairedMax = isBeyond ? 1 + dice.below(healthy.length) : Math.min(1, Math.max(0, tolerated - impaired.size));
+    const toleratedFailures = toleratedFailuresOf(replicas);
+    const touchesDurableData = kind.lane === "lasting" || active.some(({ name }) => isDestructive(name));
+    const mayLoseQuorum = !touchesDurableData && kind.name !== "disk-full" && dice.chance(quorumLossShare);
+    const impairedMax = mayLoseQuorum
+      ? 1 + dice.below(healthy.length)
+      : Math.min(1, Math.max(0, toleratedFailures - impaired.size));
     const fault = kind.plan(tools, { healthy, impairedMax });
-    return fault && { fault, beyond: impaired.size + fault.impairs.length > tolerated };
+    return fault && { fault, beyond: impaired.size + fault.impairs.length > toleratedFailures };
   }
 
   async #runFault(
     kind: FaultKind,
     { fault, beyond }: { readonly fault: Fault; readonly beyond: boolean },
   ): Promise<void> {
-    const { clock, served, onRecord, onInjected } = this.#options;
-    const entry: Active = { fault, beyond, alone: this.#active.size === 0 };
-    for (const other of this.#active) other.alone = false;
-    this.#active.add(entry);
-    this.#done.add(kind.name);
+    const { clock, untilServing, onRecord, onInjected } = this.#options;
+    const entry: ActiveFault = { fault, beyond, alone: this.#activeFaults.size === 0 };
+    for (const other of this.#activeFaults) other.alone = false;
+    this.#activeFaults.add(entry);
+    this.#kindsInjected.add(kind.name);
     const injectedAt = clock.nowMs();
     let healedAt: number | undefined;
     let servedAt: number | undefined;
@@ -175,10 +183,10 @@ export class Driver {
       isHealing = true;
       await fault.heal();
       healedAt = clock.nowMs();
-      await served();
+      await untilServing();
       servedAt = clock.nowMs();
       if (kind.lane === "lasting") {
-        await this.#inSync();
+        await this.#untilInSync();
         syncedAt = clock.nowMs();
       }
     } catch (thrown) {
@@ -186,22 +194,23 @@ export class Driver {
       if (error.code !== "cancelled") trouble = error.message;
       // Whatever went wrong, this fault must be gone before the next one starts.
       if (!isHealing) await fault.heal().catch(() => undefined);
-      if (kind.lane === "lasting" && trouble !== undefined) await this.#inSync().catch(() => (this.#isDegraded = true));
+      if (kind.lane === "lasting" && trouble !== undefined)
+        await this.#untilInSync().catch(() => (this.#isDegraded = true));
     } finally {
-      this.#active.delete(entry);
-      if (fault.mayEndLateMs)
-        for (const party of fault.mayEnd) this.#mayEndUntilMs.set(party, clock.nowMs() + fault.mayEndLateMs);
+      this.#activeFaults.delete(entry);
+      if (fault.lateExitMs)
+        for (const party of fault.mayExit) this.#mayExitUntilMs.set(party, clock.nowMs() + fault.lateExitMs);
     }
-    if (trouble !== undefined && this.#extraTurnsLeft > 0) {
-      this.#extraTurnsLeft -= 1;
-      this.#done.delete(kind.name);
+    if (trouble !== undefined && this.#faultRetriesLeft > 0) {
+      this.#faultRetriesLeft -= 1;
+      this.#kindsInjected.delete(kind.name);
     }
     const { name, what, count = () => 1 } = fault;
     const { alone } = entry;
     onRecord({ name, what, count: count(), injectedAt, healedAt, servedAt, syncedAt, alone, beyond, trouble });
   }
 
-  #inSync(): Promise<void> {
+  #untilInSync(): Promise<void> {
     const { health } = this.#options.tools;
     return health.until("every file is on all its replicas again", () => health.inSync());
   }
@@ -223,7 +232,7 @@ export class Driver {
 }
 
 /** The number of failed replicas that a majority quorum tolerates. */
-function toleratedOf(replicas: number): number {
+function toleratedFailuresOf(replicas: number): number {
   return Math.ceil(replicas / 2) - 1;
 }
 
@@ -235,20 +244,20 @@ function isDestructive(name: Fault["name"]): boolean {
 class WeightedShuffle {
   readonly #kinds: readonly FaultKind[];
   readonly #dice: FaultTools["dice"];
-  #left: FaultKind[];
+  #remainingKinds: FaultKind[];
   #postponed: FaultKind[] = [];
 
   constructor(kinds: readonly FaultKind[], dice: FaultTools["dice"]) {
     this.#kinds = kinds;
     this.#dice = dice;
-    this.#left = dice.shuffled(kinds);
+    this.#remainingKinds = dice.shuffled(kinds);
   }
 
   draw(): FaultKind {
-    const next = this.#left.pop();
+    const next = this.#remainingKinds.pop();
     if (next) return next;
     const all = this.#kinds.flatMap((kind) => Array.from({ length: kind.weight }, () => kind));
-    this.#left = this.#dice.shuffled([...all, ...this.#postponed]);
+    this.#remainingKinds = this.#dice.shuffled([...all, ...this.#postponed]);
     this.#postponed = [];
     return this.draw();
   }

@@ -137,8 +137,8 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
   }
   const gateways = requireInteger("--gateways", values.gateways, { min: 0, max: 8 });
   // swap-disk is not a default, because it takes minutes, during which no other fault may change data or membership.
-  const possible = faultNames.filter((name) => name !== "swap-disk" && (name !== "gateway" || gateways > 0));
-  const faults = values.faults === undefined ? possible : faultsOf(values.faults);
+  const defaultFaults = faultNames.filter((name) => name !== "swap-disk" && (name !== "gateway" || gateways > 0));
+  const faults = values.faults === undefined ? defaultFaults : parseFaults(values.faults);
   if (gateways === 0 && faults.includes("gateway")) throw invalidArgument("the fault gateway needs --gateways");
   const leaderKills = requireInteger("--leader-kills", values["leader-kills"], { min: 0, max: 10_000 });
   if (![1, 3, 5].includes(values.supernodes)) throw invalidArgument("--supernodes must be 1, 3 or 5");
@@ -157,7 +157,7 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
     // One node may be down at any time, and its data must have somewhere to go.
     nodes: requireInteger("--nodes", nodes, { min: replicas, max: 12 }),
     replicas: requireInteger("--replicas", replicas, { min: 3, max: 7 }),
-    zones: listOf(values.zones),
+    zones: parseList(values.zones),
     clients: requireInteger("--clients", values.clients, { min: 1, max: 16 }),
     operationsPerSecond: values["ops-rate"],
     reportDir: values.report,
@@ -168,19 +168,19 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
   };
 }
 
-function faultsOf(text: string): readonly FaultName[] {
-  const wanted = listOf(text);
-  for (const name of wanted) {
+function parseFaults(text: string): readonly FaultName[] {
+  const requestedNames = parseList(text);
+  for (const name of requestedNames) {
     if (!faultNames.some((known) => known === name)) {
-      throw invalidArgument(`there is no fault ${JSON.stringify(name)}; there are ${faultNames.join(", ")}`);
+      throw invalidArgument(`unknown fault ${JSON.stringify(name)}; the faults are ${faultNames.join(", ")}`);
     }
   }
-  const faults = faultNames.filter((name) => wanted.includes(name));
+  const faults = faultNames.filter((name) => requestedNames.includes(name));
   if (faults.length === 0) throw invalidArgument("--faults is empty");
   return faults;
 }
 
-function listOf(text: string): readonly string[] {
+function parseList(text: string): readonly string[] {
   return text
     .split(",")
     .map((part) => part.trim())

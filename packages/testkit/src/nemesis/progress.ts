@@ -9,26 +9,26 @@ import { type Clock, noop, QuorumError } from "@quorumfs/core";
 const reportEveryMs = 20_000;
 
 interface Wait {
-  readonly what: () => string;
+  readonly describe: () => string;
   readonly sinceMs: number;
 }
 
 export class Progress {
   readonly #clock: Clock;
-  readonly #say: (line: string) => void;
+  readonly #printLine: (line: string) => void;
   readonly #waits = new Set<Wait>();
-  readonly #givenUp: Promise<never>;
+  readonly #rejectsOnGiveUp: Promise<never>;
   #reject: (error: QuorumError) => void = noop;
   #cancelReport: () => void = noop;
   #phase = "starting";
   #isGivenUp = false;
 
-  constructor(options: { readonly clock: Clock; readonly say: (line: string) => void }) {
+  constructor(options: { readonly clock: Clock; readonly printLine: (line: string) => void }) {
     this.#clock = options.clock;
-    this.#say = options.say;
-    this.#givenUp = new Promise((_, reject) => (this.#reject = reject));
-    this.#givenUp.catch(noop);
-    this.#reportLater();
+    this.#printLine = options.printLine;
+    this.#rejectsOnGiveUp = new Promise((_, reject) => (this.#reject = reject));
+    this.#rejectsOnGiveUp.catch(noop);
+    this.#scheduleReport();
   }
 
   get isGivenUp(): boolean {
@@ -41,12 +41,15 @@ export class Progress {
    */
   phase(name: string, work: () => Promise<void>): Promise<void> {
     this.#phase = name;
-    return Promise.race([this.#givenUp, work()]);
+    return Promise.race([this.#rejectsOnGiveUp, work()]);
   }
 
-  /** @param what the text that follows "waiting until ..."; a function is called anew for each report */
-  async waitUntil<Result>(what: string | (() => string), work: () => Promise<Result>): Promise<Result> {
-    const wait = { what: typeof what === "string" ? () => what : what, sinceMs: this.#clock.nowMs() };
+  /** @param condition the text that follows "waiting until ..."; a function is called anew for each report */
+  async waitUntil<Result>(condition: string | (() => string), work: () => Promise<Result>): Promise<Result> {
+    const wait = {
+      describe: typeof condition === "string" ? () => condition : condition,
+      sinceMs: this.#clock.nowMs(),
+    };
     this.#waits.add(wait);
     try {
       return await work();
@@ -56,9 +59,9 @@ export class Progress {
   }
 
   /** Fails the current phase with a message that lists all waits. */
-  giveUp(why: string): void {
+  giveUp(reason: string): void {
     this.#isGivenUp = true;
-    const message = [`gave up while ${this.#phase}: ${why}`, ...this.#describe(0)].join("\n  ");
+    const message = [`gave up while ${this.#phase}: ${reason}`, ...this.#describeWaits(0)].join("\n  ");
     this.#reject(new QuorumError({ code: "unavailable", message }));
   }
 
@@ -66,19 +69,20 @@ export class Progress {
     this.#cancelReport();
   }
 
-  #reportLater(): void {
+  #scheduleReport(): void {
     this.#cancelReport = this.#clock.after(reportEveryMs, () => {
-      for (const line of this.#describe(reportEveryMs)) this.#say(line);
-      this.#reportLater();
+      for (const line of this.#describeWaits(reportEveryMs)) this.#printLine(line);
+      this.#scheduleReport();
     });
   }
 
-  /** Describes the waits that have lasted at least `leastMs`, oldest first and without duplicates. */
-  #describe(leastMs: number): readonly string[] {
+  /** Describes the waits that have lasted at least `durationMsMin`, oldest first and without duplicates. */
+  #describeWaits(durationMsMin: number): readonly string[] {
     const lines = new Map<string, string>();
-    for (const { what, sinceMs } of this.#waits) {
-      const [text, ms] = [what(), this.#clock.nowMs() - sinceMs];
-      if (ms >= leastMs && !lines.has(text)) lines.set(text, `waiting for ${Math.round(ms / 1_000)} s until ${text}`);
+    for (const { describe, sinceMs } of this.#waits) {
+      const [text, ms] = [describe(), this.#clock.nowMs() - sinceMs];
+      if (ms >= durationMsMin && !lines.has(text))
+        lines.set(text, `waiting for ${Math.round(ms / 1_000)} s until ${text}`);
     }
     return [...lines.values()];
   }

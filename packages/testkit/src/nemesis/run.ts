@@ -31,7 +31,7 @@ export interface RunOptions {
   /** Ends the run early, with a partial report. */
   readonly signal: AbortSignal;
   /** Prints a progress line. */
-  readonly say: (line: string) => void;
+  readonly printLine: (line: string) => void;
 }
 
 export interface RunResult {
@@ -50,7 +50,8 @@ const fullPaceMinutes = 3;
 const shortRunPace = 0.4;
 /** Long enough for upload leases to expire and for the next sweep to find them. */
 const chunksTimeoutMs = 150_000;
-const briefMinutes = 1;
+/** Shorter runs skip the check for leaked chunks, and use shorter upload leases. */
+const leakCheckMinutesMin = 1;
 /** After a failure, anything that has not stopped within this time is left to the watchdog. */
 const closeTimeoutMs = 20_000;
 /**
@@ -60,21 +61,25 @@ const closeTimeoutMs = 20_000;
 const busyControlMs = 250;
 const calmControlMs = 1_500;
 
-const names = (prefix: string, count: number) => Array.from({ length: count }, (_, index) => `${prefix}${index}`);
-const coldFiles = [...names(`${bucket}/nemesis/cold/`, 18), ...names(`${copiesBucket}/nemesis/cold/`, 8)];
+const numberedNames = (prefix: string, count: number) =>
+  Array.from({ length: count }, (_, index) => `${prefix}${index}`);
+const coldFiles = [
+  ...numberedNames(`${bucket}/nemesis/cold/`, 18),
+  ...numberedNames(`${copiesBucket}/nemesis/cold/`, 8),
+];
 
 const filesOf = (replicas: number): FileSet => {
-  const wide = names(`${bucket}/nemesis/small/`, 36);
-  const narrow = names(`${narrowBucket}/nemesis/small/`, 8);
+  const mainFiles = numberedNames(`${bucket}/nemesis/small/`, 36);
+  const narrowFiles = numberedNames(`${narrowBucket}/nemesis/small/`, 8);
   return {
-    small: [...wide, ...narrow],
-    big: names(`${bucket}/nemesis/big/`, 8),
+    small: [...mainFiles, ...narrowFiles],
+    big: numberedNames(`${bucket}/nemesis/big/`, 8),
     narrowBucket,
     // The largest file takes about two and a half chunks.
     bigBytesMax: 10 * 2 ** 20 + replicas,
     directories: [
-      { name: `${bucket}/nemesis/small/`, files: wide },
-      { name: `${narrowBucket}/nemesis/small/`, files: narrow },
+      { name: `${bucket}/nemesis/small/`, files: mainFiles },
+      { name: `${narrowBucket}/nemesis/small/`, files: narrowFiles },
     ],
   };
 };
@@ -90,15 +95,15 @@ function targetsOf(bed: TestBed, { clients }: NemesisConfig): readonly Target[] 
 }
 
 export async function runNemesis(options: RunOptions): Promise<RunResult> {
-  const { machine, config, say } = options;
+  const { machine, config, printLine } = options;
   const { kinds, skipped, volumes } = await supportedFaults(options);
   const workspace = await machine.workspace();
-  const run = new Run({ ...options, dataDir: workspace.path, volumes, names: kinds, skipped });
+  const run = new Run({ ...options, dataDir: workspace.path, volumes, faultNames: kinds, skipped });
   const { progress } = run;
   try {
     await progress.phase("starting the cluster", () => run.start());
     await progress.phase("injecting faults", () => run.injectFaults());
-    await progress.phase("checking the healed cluster", () => run.settle());
+    await progress.phase("checking the healed cluster", () => run.auditHealedCluster());
     const result = run.result();
     const keep = config.keep || result.report.violations.length > 0;
     await progress.phase("stopping the cluster", () => run.close(keep));
@@ -108,7 +113,7 @@ export async function runNemesis(options: RunOptions): Promise<RunResult> {
     const keep = config.keep || progress.isGivenUp;
     await Promise.race([run.close(keep), pause(machine.clock, closeTimeoutMs)]);
     await workspace.close(keep);
-    if (keep) say(`logs and data are in ${workspace.path}`);
+    if (keep) printLine(`logs and data are in ${workspace.path}`);
     throw error;
   }
 }
@@ -116,8 +121,8 @@ export async function runNemesis(options: RunOptions): Promise<RunResult> {
 /** Determines which of the requested faults this machine supports. */
 async function supportedFaults({ config, machine }: RunOptions) {
   const skipped: { name: FaultName; why: string }[] = [];
-  const without = (names: readonly FaultName[], why: string): void => {
-    for (const name of names) if (config.faults.includes(name)) skipped.push({ name, why });
+  const skipFaults = (faultNames: readonly FaultName[], why: string): void => {
+    for (const name of faultNames) if (config.faults.includes(name)) skipped.push({ name, why });
   };
   if (!machine.canFindProcesses) {
     throw new QuorumError({
@@ -126,22 +131,22 @@ async function supportedFaults({ config, machine }: RunOptions) {
     });
   }
   const whyNoVolumes = config.faults.includes("disk-full") ? await machine.whyNoVolumes() : "not wanted";
-  if (whyNoVolumes !== undefined) without(["disk-full"], `no small volume can be mounted here (${whyNoVolumes})`);
+  if (whyNoVolumes !== undefined) skipFaults(["disk-full"], `no small volume can be mounted here (${whyNoVolumes})`);
   const kinds = config.faults.filter((name) => !skipped.some((other) => other.name === name));
   return { kinds, skipped, volumes: whyNoVolumes === undefined };
 }
 
-interface RunParts extends RunOptions {
+interface RunSetup extends RunOptions {
   readonly dataDir: string;
   /** Whether every DataNode gets a small volume. */
   readonly volumes: boolean;
-  readonly names: readonly FaultName[];
+  readonly faultNames: readonly FaultName[];
   readonly skipped: NemesisReport["skipped"];
 }
 
 class Run {
   readonly progress: Progress;
-  readonly #options: RunParts;
+  readonly #options: RunSetup;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #files: FileSet;
@@ -162,14 +167,17 @@ class Run {
   #startedAt = 0;
   #healedAt = Infinity;
   #endedAt = 0;
-  #wasSettled = false;
+  #finalChecksRan = false;
 
-  constructor(options: RunParts) {
+  constructor(options: RunSetup) {
     this.#options = options;
     this.#clock = options.machine.clock;
     this.#random = options.machine.seededRandom(options.config.seed);
     this.#files = filesOf(options.config.replicas);
-    this.progress = new Progress({ clock: this.#clock, say: (line) => options.say(`${this.#elapsed()}  ${line}`) });
+    this.progress = new Progress({
+      clock: this.#clock,
+      printLine: (line) => options.printLine(`${this.#elapsed()}  ${line}`),
+    });
     const { timeoutMinutes } = options.config;
     if (timeoutMinutes !== undefined) this.#clock.after(timeoutMinutes * 60_000, () => this.#onTimeout());
     const stop = (): void => this.#stop.abort();
@@ -178,20 +186,20 @@ class Run {
   }
 
   async start(): Promise<void> {
-    const { config, machine, dataDir, volumes, say } = this.#options;
+    const { config, machine, dataDir, volumes, printLine } = this.#options;
     const { watchdog } = machine;
     const { progress } = this;
     const { superNodes, gateways, tls, encrypt } = config;
-    say(`seed ${config.seed}: starting in ${dataDir}: ${setupOf(config)}`);
+    printLine(`seed ${config.seed}: starting in ${dataDir}: ${setupOf(config)}`);
     const bed = await TestBed.start({
       ...{ nodes: config.nodes, replicas: config.replicas, zones: config.zones, dataDir, volumes, watchdog },
       clock: this.#clock,
       random: this.#random,
       progress,
       ...{ superNodes, gateways, tls, encrypt, buckets: [bucket, narrowBucket] },
-      uploadLease: config.minutes < briefMinutes ? "12s" : "40s",
+      uploadLease: config.minutes < leakCheckMinutesMin ? "12s" : "40s",
       clientPids: () => this.#clientPool?.pids ?? [],
-      onExit: (party, how) => this.#onExit(party, how),
+      onExit: (party, exitDescription) => this.#onExit(party, exitDescription),
     });
     this.#bed = bed;
     const admin = await bed.connect();
@@ -204,7 +212,7 @@ class Run {
       progress,
     });
     this.#health = health;
-    await health.served();
+    await health.untilServing();
     await admin.buckets.create(narrowBucket, { readQuorum: 1, writeQuorum: config.replicas });
     await admin.buckets.create(copiesBucket);
     await admin.buckets.create(versionedBucket, { versioning: "enabled" });
@@ -213,9 +221,9 @@ class Run {
       ...{ timeoutMs: operationTimeoutMs, random: this.#random, clock: this.#clock },
       samples: this.#samples,
       startChild: (task, onMessage) => machine.startClient(task, onMessage),
-      onFailure: (message) => this.#note(message),
+      onFailure: (message) => this.#addNote(message),
       onFull: () => {
-        this.#note(
+        this.#addNote(
           "the run ends early, because its history has reached the largest size that can be checked; lower --ops-rate",
         );
         this.#stop.abort();
@@ -237,11 +245,11 @@ class Run {
 
   /** Injects faults until time is up, and resolves when their causes are gone. */
   async injectFaults(): Promise<void> {
-    const { config, names, machine, say } = this.#options;
-    const { bed, admin, health, clientPool } = this.#parts();
+    const { config, faultNames, machine, printLine } = this.#options;
+    const { bed, admin, health, clientPool } = this.#startedComponents();
     const dice = new Dice(this.#random);
     const pace = config.minutes < fullPaceMinutes ? shortRunPace : 1;
-    const kinds = kindsOf(names);
+    const kinds = kindsOf(faultNames);
     const driver = new Driver({
       kinds,
       clock: this.#clock,
@@ -264,8 +272,8 @@ class Run {
         control: this.#control,
         leaderKills: config.leaderKills,
       },
-      served: () => health.served(),
-      onInjected: ({ what }) => say(`${this.#elapsed()}  ${what}`),
+      untilServing: () => health.untilServing(),
+      onInjected: ({ what }) => printLine(`${this.#elapsed()}  ${what}`),
       onRecord: (record) => this.#onRecord(record),
     });
     this.#driver = driver;
@@ -273,52 +281,56 @@ class Run {
   }
 
   /** Stops the load, waits for the cluster to heal, and audits its data. */
-  async settle(): Promise<void> {
-    const { config, say } = this.#options;
-    const { bed, admin, health, clientPool } = this.#parts();
+  async auditHealedCluster(): Promise<void> {
+    const { config, printLine } = this.#options;
+    const { bed, admin, health, clientPool } = this.#startedComponents();
     const { progress } = this;
-    const stopped = this.#stop.signal;
-    say(`${this.#elapsed()}  faults are over; the load ends`);
+    const stopSignal = this.#stop.signal;
+    printLine(`${this.#elapsed()}  all faults are over; stopping the load`);
     await progress.waitUntil("the clients have ended", () =>
-      Promise.all([stopped.aborted ? clientPool.killAll() : clientPool.stop(), this.#versionLoad?.stop()]),
+      Promise.all([stopSignal.aborted ? clientPool.killAll() : clientPool.stop(), this.#versionLoad?.stop()]),
     );
     this.#endedAt = this.#clock.nowMs();
     await progress.waitUntil("the bucket changes have ended", async () => this.#control?.stop());
-    if (stopped.aborted) return;
-    await this.#check("not-recovered", async () => this.#control?.ledger.verify(admin));
-    for (const what of new Set(this.#control?.ledger.violations)) this.#violate("lost", what, undefined);
+    if (stopSignal.aborted) return;
+    await this.#recordFailureAs("not-recovered", async () => this.#control?.ledger.verify(admin));
+    for (const what of new Set(this.#control?.ledger.violations)) this.#addViolation("lost", what, undefined);
     const addresses = () => bed.dataNodes.map((party) => bed.node(party).address);
-    await this.#check("not-recovered", () => health.until("all DataNodes are up", () => health.allUp(addresses())));
-    await this.#check("not-recovered", () => health.until("all files are on all replicas", () => health.inSync()));
-    if (stopped.aborted) return;
-    say(`${this.#elapsed()}  healed; reading everything`);
+    await this.#recordFailureAs("not-recovered", () =>
+      health.until("all DataNodes are up", () => health.allUp(addresses())),
+    );
+    await this.#recordFailureAs("not-recovered", () =>
+      health.until("all files are on all replicas", () => health.inSync()),
+    );
+    if (stopSignal.aborted) return;
+    printLine(`${this.#elapsed()}  healed; reading everything`);
     this.#healedAt = this.#clock.nowMs();
     const files = [...this.#files.small, ...this.#files.big, ...coldFiles];
     const { reads, unreadable } = await progress.waitUntil("all files are read", () =>
       readAll({ client: admin, files, clock: this.#clock }),
     );
     clientPool.history.add(reads);
-    for (const { file, why } of unreadable) this.#violate("lost", why, file);
-    await this.#check("not-recovered", () => health.scrubbed());
-    await this.#check("not-recovered", async () => {
+    for (const { file, why } of unreadable) this.#addViolation("lost", why, file);
+    await this.#recordFailureAs("not-recovered", () => health.scrubAndRepair());
+    await this.#recordFailureAs("not-recovered", async () => {
       this.#copies = await compareReplicas({ client: admin, health });
     });
     await this.#auditVersions();
-    if (config.minutes >= briefMinutes && !stopped.aborted) {
+    if (config.minutes >= leakCheckMinutesMin && !stopSignal.aborted) {
       const versionChunks = (this.#versions?.chunks ?? 0) * config.replicas;
-      await this.#check("leaked", () =>
+      await this.#recordFailureAs("leaked", () =>
         untilNoOrphanedChunks({ client: admin, health, versionChunks, timeoutMs: chunksTimeoutMs }),
       );
       // Audit again, to show that the remaining chunks are the right ones.
       await this.#auditVersions();
     }
-    this.#wasSettled = !stopped.aborted;
+    this.#finalChecksRan = !stopSignal.aborted;
   }
 
   result(): RunResult {
-    const { config, version, command, skipped, say, machine } = this.#options;
-    const { clientPool } = this.#parts();
-    say(`${this.#elapsed()}  checking ${clientPool.history.size} operations`);
+    const { config, version, command, skipped, printLine, machine } = this.#options;
+    const { clientPool } = this.#startedComponents();
+    printLine(`${this.#elapsed()}  checking ${clientPool.history.size} operations`);
     const history = clientPool.history.operations;
     const verification = this.#verify(history);
     const violations = [
@@ -329,8 +341,8 @@ class Run {
     if (!verification.linearizable && violations.length === 0) {
       violations.push({ kind: "not-linearizable", file: undefined, what: "see the timeline", atMs: undefined });
     }
-    const whole = { fromMs: this.#startedAt, toMs: this.#endedAt };
-    const shift = (record: FaultRecord): FaultRecord => ({
+    const wholeRun = { fromMs: this.#startedAt, toMs: this.#endedAt };
+    const relativeToStart = (record: FaultRecord): FaultRecord => ({
       ...record,
       injectedAt: record.injectedAt - this.#startedAt,
       healedAt: record.healedAt === undefined ? undefined : record.healedAt - this.#startedAt,
@@ -340,10 +352,10 @@ class Run {
     const report: NemesisReport = {
       ...{ version, command, config, skipped, violations, verification },
       startedAt: machine.isoTime(this.#clock.wallMs() - (this.#clock.nowMs() - this.#startedAt)),
-      complete: this.#wasSettled,
+      complete: this.#finalChecksRan,
       elapsedMs: this.#endedAt - this.#startedAt,
-      rows: rowsOf({ records: this.#records, violations, samples: this.#samples, whole }),
-      records: this.#records.map(shift),
+      rows: rowsOf({ records: this.#records, violations, samples: this.#samples, wholeRun }),
+      records: this.#records.map(relativeToStart),
       notes: this.#notes,
       answered: this.#samples.all.filter(({ failure }) => !failure).length,
       answeredByS3: this.#samples.answered("s3"),
@@ -366,13 +378,13 @@ class Run {
   }
 
   #onTimeout(): void {
-    const missing = this.#driver?.missing ?? [];
+    const missing = this.#driver?.kindsNotInjected ?? [];
     const faults = missing.length > 0 ? `; faults not injected yet: ${missing.join(", ")}` : "";
     this.progress.giveUp(`--timeout-minutes ${this.#options.config.timeoutMinutes} has passed${faults}`);
   }
 
   #auditVersions(): Promise<void> {
-    return this.#check("lost", async () => {
+    return this.#recordFailureAs("lost", async () => {
       this.#versions = await this.progress.waitUntil("all versions are read", async () => this.#versionLoad?.audit());
     });
   }
@@ -394,32 +406,32 @@ class Run {
     this.#records.push(record);
     const { trouble, what, alone } = record;
     if (trouble === undefined) return;
-    this.#options.say(`${this.#elapsed()}  NOT AS PLANNED: ${what}: ${trouble}`);
+    this.#options.printLine(`${this.#elapsed()}  NOT AS PLANNED: ${what}: ${trouble}`);
     // If other faults overlapped with this one, the final checks decide whether the cluster recovers.
-    if (alone) this.#violate("not-recovered", `${what}: ${trouble}`, undefined);
+    if (alone) this.#addViolation("not-recovered", `${what}: ${trouble}`, undefined);
   }
 
-  #onExit(party: Parameters<typeof partyName>[0], how: string): void {
-    const text = `${partyName(party)} ended by itself: ${how}`;
-    this.#note(text);
-    if (!this.#driver?.explains(party)) this.#violate("crashed", text, undefined);
+  #onExit(party: Parameters<typeof partyName>[0], exitDescription: string): void {
+    const text = `${partyName(party)} exited on its own: ${exitDescription}`;
+    this.#addNote(text);
+    if (!this.#driver?.expectsExitOf(party)) this.#addViolation("crashed", text, undefined);
   }
 
-  #note(text: string): void {
-    this.#options.say(`${this.#elapsed()}  ${text}`);
+  #addNote(text: string): void {
+    this.#options.printLine(`${this.#elapsed()}  ${text}`);
     this.#notes.push({ atMs: this.#clock.nowMs() - this.#startedAt, text });
   }
 
-  #violate(kind: Violation["kind"], what: string, file: string | undefined): void {
+  #addViolation(kind: Violation["kind"], what: string, file: string | undefined): void {
     this.#violations.push({ kind, file, what, atMs: this.#clock.nowMs() });
   }
 
-  async #check(kind: Violation["kind"], action: () => Promise<void>): Promise<void> {
+  async #recordFailureAs(kind: Violation["kind"], action: () => Promise<void>): Promise<void> {
     try {
       await action();
     } catch (thrown) {
       const { code, message } = QuorumError.from(thrown);
-      if (code !== "cancelled") this.#violate(kind, message, undefined);
+      if (code !== "cancelled") this.#addViolation(kind, message, undefined);
     }
   }
 
@@ -428,7 +440,7 @@ class Run {
     return `${seconds.toFixed(1).padStart(7)} s`;
   }
 
-  #parts() {
+  #startedComponents() {
     const [bed, admin, health, clientPool] = [this.#bed, this.#admin, this.#health, this.#clientPool];
     if (bed && admin && health && clientPool) return { bed, admin, health, clientPool };
     throw new QuorumError({ code: "internal", message: "the run has not started" });

@@ -2,16 +2,16 @@
 export class Coverage {
   readonly #counts = new Map<string, number>();
 
-  count(what: string, by = 1): void {
-    this.#counts.set(what, (this.#counts.get(what) ?? 0) + by);
+  count(situation: string, by = 1): void {
+    this.#counts.set(situation, (this.#counts.get(situation) ?? 0) + by);
   }
 
-  get(what: string): number {
-    return this.#counts.get(what) ?? 0;
+  get(situation: string): number {
+    return this.#counts.get(situation) ?? 0;
   }
 
   add(other: Coverage): void {
-    for (const [what, count] of other.#counts) this.count(what, count);
+    for (const [situation, count] of other.#counts) this.count(situation, count);
   }
 
   /** In alphabetical order. */

@@ -9,7 +9,7 @@ interface Entry {
 /** Virtual time: a heap of events. Simultaneous events run in the order in which they were scheduled. */
 export class EventQueue {
   readonly #heap: Entry[] = [];
-  #order = 0;
+  #nextOrder = 0;
   #nowMs = 0;
 
   get nowMs(): number {
@@ -23,15 +23,15 @@ export class EventQueue {
   after(delayMs: number, action: () => void): void {
     assert(delayMs >= 0, "nothing happens in the past");
     const heap = this.#heap;
-    const entry: Entry = { atMs: this.#nowMs + delayMs, order: this.#order++, action };
+    const entry: Entry = { atMs: this.#nowMs + delayMs, order: this.#nextOrder++, action };
     let index = heap.length;
     heap.push(entry);
     while (index > 0) {
-      const above = (index - 1) >> 1;
-      const parent = heap[above];
-      if (!parent || before(parent, entry)) break;
+      const parentIndex = (index - 1) >> 1;
+      const parent = heap[parentIndex];
+      if (!parent || isEarlier(parent, entry)) break;
       heap[index] = parent;
-      index = above;
+      index = parentIndex;
     }
     heap[index] = entry;
   }
@@ -56,9 +56,9 @@ export class EventQueue {
       const leftEntry = heap[left];
       if (!leftEntry) break;
       const rightEntry = heap[left + 1];
-      const useRight = rightEntry !== undefined && before(rightEntry, leftEntry);
+      const useRight = rightEntry !== undefined && isEarlier(rightEntry, leftEntry);
       const child = useRight ? rightEntry : leftEntry;
-      if (before(last, child)) break;
+      if (isEarlier(last, child)) break;
       heap[index] = child;
       index = useRight ? left + 1 : left;
     }
@@ -66,6 +66,6 @@ export class EventQueue {
   }
 }
 
-function before(a: Entry, b: Entry): boolean {
+function isEarlier(a: Entry, b: Entry): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
 }

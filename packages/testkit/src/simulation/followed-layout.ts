@@ -17,26 +17,26 @@ export interface FollowedLayoutOptions {
   readonly prng: Prng;
   readonly syncMs: number;
   /** Requests the newest layout from the SuperNode. The caller passes the reply to `offer`. */
-  readonly ask: () => void;
+  readonly requestLayout: () => void;
 }
 
 /** A node's layout for the single simulated partition: the newest one that it has received and stored on disk. */
 export class FollowedLayout {
   readonly #options: FollowedLayoutOptions;
   #view: PartitionAssignment;
-  #durable: PartitionAssignment;
+  #durableView: PartitionAssignment;
   /** The highest layout number that is on disk or being written. */
-  #newest: number;
+  #newestNumber: number;
   readonly #listeners: (() => void)[] = [];
-  #waiting: { readonly layout: number; readonly then: () => void }[] = [];
+  #waiters: { readonly layout: number; readonly then: () => void }[] = [];
   /** Counts crashes, so that callbacks from before a crash are ignored. */
   #crashes = 0;
 
   constructor(options: FollowedLayoutOptions) {
     this.#options = options;
     this.#view = options.first;
-    this.#durable = options.first;
-    this.#newest = options.first.layout;
+    this.#durableView = options.first;
+    this.#newestNumber = options.first.layout;
   }
 
   get view(): PartitionAssignment {
@@ -48,14 +48,14 @@ export class FollowedLayout {
   }
 
   offer(view: PartitionAssignment): void {
-    if (view.layout <= this.#newest) return;
-    this.#newest = view.layout;
+    if (view.layout <= this.#newestNumber) return;
+    this.#newestNumber = view.layout;
     const { rules, queue, prng, syncMs } = this.#options;
     const crashes = this.#crashes;
     if (!rules.followsWhenDurable) this.#follow(view);
     queue.after(syncMs * prng.fraction(), () => {
       if (crashes !== this.#crashes) return;
-      if (view.layout > this.#durable.layout) this.#durable = view;
+      if (view.layout > this.#durableView.layout) this.#durableView = view;
       this.#follow(view);
     });
   }
@@ -64,9 +64,9 @@ export class FollowedLayout {
     if (view.layout <= this.#view.layout) return;
     this.#view = view;
     for (const listener of this.#listeners) listener();
-    const ready = this.#waiting.filter(({ layout }) => layout <= view.layout);
-    this.#waiting = this.#waiting.filter(({ layout }) => layout > view.layout);
-    for (const { then } of ready) then();
+    const readyWaiters = this.#waiters.filter(({ layout }) => layout <= view.layout);
+    this.#waiters = this.#waiters.filter(({ layout }) => layout > view.layout);
+    for (const { then } of readyWaiters) then();
   }
 
   /** Waits for a layout with at least this number. Calls exactly one of `then` and `onTimeout`. */
@@ -76,19 +76,19 @@ export class FollowedLayout {
       return;
     }
     const waiter = { layout, then };
-    this.#waiting.push(waiter);
+    this.#waiters.push(waiter);
     this.#options.queue.after(waitMs, () => {
-      const index = this.#waiting.indexOf(waiter);
+      const index = this.#waiters.indexOf(waiter);
       if (index < 0) return;
-      this.#waiting.splice(index, 1);
+      this.#waiters.splice(index, 1);
       onTimeout();
     });
-    this.#options.ask();
+    this.#options.requestLayout();
   }
 
   crash(): void {
     this.#crashes += 1;
-    this.#view = this.#durable;
-    this.#newest = this.#durable.layout;
+    this.#view = this.#durableView;
+    this.#newestNumber = this.#durableView.layout;
   }
 }

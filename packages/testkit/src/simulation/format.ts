@@ -48,8 +48,8 @@ export function formatReply(reply: ReplicaReply): string {
 export function formatValue(value: Value | undefined): string {
   if (!value) return "nothing";
   const marks = value.ring.map((mark) => `${formatId(mark.requestId)}@${isRefusal(mark) ? "refused" : mark.counter}`);
-  const what = value.kind === "tombstone" ? "tombstone" : formatContent(value);
-  return `<${what} v${formatBallot(value.version)} ring ${marks.join(",")}>`;
+  const content = value.kind === "tombstone" ? "tombstone" : formatContent(value);
+  return `<${content} v${formatBallot(value.version)} ring ${marks.join(",")}>`;
 }
 
 function formatContent(value: Value): string {

@@ -14,8 +14,8 @@ export class Network {
   readonly #plan: HistoryPlan;
   readonly #queue: EventQueue;
   readonly #coverage: Coverage;
-  readonly #links = new Map<number, Prng>();
-  readonly #cuts = new Map<number, number>();
+  readonly #prngByLink = new Map<number, Prng>();
+  readonly #cutUntilMs = new Map<number, number>();
   #healed = false;
 
   constructor(plan: HistoryPlan, queue: EventQueue, coverage: Coverage) {
@@ -25,11 +25,11 @@ export class Network {
   }
 
   /**
-   * @param options.lost called when the sender gives up on the message or its reply. It may never be called, and the
+   * @param options.onLost called when the sender gives up on the message or its reply. It may never be called, and the
    *   message may still have arrived
    */
-  send(options: { from: number; to: number; deliver: () => void; lost: () => void }): void {
-    const { from, to, deliver, lost } = options;
+  send(options: { from: number; to: number; deliver: () => void; onLost: () => void }): void {
+    const { from, to, deliver, onLost } = options;
     // A DataNode reaches its own replica without the network, and a crash takes down both ends.
     if (from === to) {
       this.#queue.after(0.05, deliver);
@@ -37,15 +37,15 @@ export class Network {
     }
     const { network } = this.#plan;
     const prng = this.#linkPrng(from, to);
-    const fate = prng.fraction();
+    const lossDraw = prng.fraction();
     const delayMs = network.delayMs * (0.5 + prng.fraction());
     const lateMs = prng.fraction() < network.reordering ? prng.fraction() * network.lateMs : 0;
     const duplicateMs = prng.fraction() < network.duplication ? prng.fraction() * network.lateMs : undefined;
-    const noticeMs = prng.fraction() * 40;
-    const notices = prng.fraction() < 0.7;
-    if (this.isCut(from, to) || (!this.#healed && fate < network.loss)) {
+    const noticeAfterMs = prng.fraction() * 40;
+    const senderNotices = prng.fraction() < 0.7;
+    if (this.isCut(from, to) || (!this.#healed && lossDraw < network.loss)) {
       this.#coverage.count("message lost");
-      if (notices || this.#healed) this.#queue.after(noticeMs, lost);
+      if (senderNotices || this.#healed) this.#queue.after(noticeAfterMs, onLost);
       return;
     }
     if (this.#healed) {
@@ -59,7 +59,7 @@ export class Network {
       this.#queue.after(delayMs + duplicateMs, deliver);
     }
     // Sometimes the sender gives up although the message is only late.
-    if (lateMs > noticeMs && notices) this.#queue.after(noticeMs, lost);
+    if (lateMs > noticeAfterMs && senderNotices) this.#queue.after(noticeAfterMs, onLost);
   }
 
   cut(a: number, b: number, forMs: number): void {
@@ -67,12 +67,12 @@ export class Network {
     this.#coverage.count("partition");
     for (const link of [linkOf(a, b), linkOf(b, a)]) {
       const until = this.#queue.nowMs + forMs;
-      this.#cuts.set(link, Math.max(this.#cuts.get(link) ?? 0, until));
+      this.#cutUntilMs.set(link, Math.max(this.#cutUntilMs.get(link) ?? 0, until));
     }
   }
 
   isCut(from: number, to: number): boolean {
-    return !this.#healed && (this.#cuts.get(linkOf(from, to)) ?? 0) > this.#queue.nowMs;
+    return !this.#healed && (this.#cutUntilMs.get(linkOf(from, to)) ?? 0) > this.#queue.nowMs;
   }
 
   /** Delivers every message from now on. Messages already in flight are not affected. */
@@ -82,10 +82,10 @@ export class Network {
 
   #linkPrng(from: number, to: number): Prng {
     const link = linkOf(from, to);
-    let prng = this.#links.get(link);
+    let prng = this.#prngByLink.get(link);
     if (!prng) {
       prng = new Prng(this.#plan.seed * 4099 + link + 1);
-      this.#links.set(link, prng);
+      this.#prngByLink.set(link, prng);
     }
     return prng;
   }

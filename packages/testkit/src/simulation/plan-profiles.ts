@@ -3,7 +3,7 @@
  * usual ranges rarely reach, and in which a bug was found or is likely.
  */
 import type { QuorumSettings } from "@quorumfs/core";
-import { type HistoryPlan, type PlanRanges, drawPlan, someOf } from "./plan.js";
+import { type HistoryPlan, type PlanRanges, drawPlan, pickDistinct } from "./plan.js";
 import { Prng } from "./prng.js";
 
 /** A profile overrides some of the usual ranges. */
@@ -261,7 +261,7 @@ export function drawResizingPlan(seed: number, quorum: QuorumSettings): HistoryP
   const faults = plan.faults
     .filter(({ kind }) => kind !== "loss" && kind !== "corruption")
     .map((fault) =>
-      fault.kind === "move" ? { ...fault, to: someOf(prng, plan.nodes, 1 + prng.below(plan.nodes)) } : fault,
+      fault.kind === "move" ? { ...fault, to: pickDistinct(prng, plan.nodes, 1 + prng.below(plan.nodes)) } : fault,
     );
   return { ...plan, faults };
 }

@@ -138,10 +138,10 @@ export function drawPlan(seed: number, ranges: PlanRanges): HistoryPlan {
   const prng = new Prng(seed);
   // A separate random stream, so that adding moves does not change the rest of the plan.
   const layoutPrng = new Prng(seed ^ 0x2545f491);
-  const nodes = ranges.quorum.replicas + (ranges.layout ? within(layoutPrng, ranges.layout.spares) : 0);
+  const nodes = ranges.quorum.replicas + (ranges.layout ? drawInRange(layoutPrng, ranges.layout.spares) : 0);
   const coordinators = nodes + (prng.chance(ranges.extraCoordinator) ? 1 : 0);
   const floorPrng = new Prng(seed ^ 0x1b873593);
-  const clients = Array.from({ length: within(prng, ranges.clients) }, () =>
+  const clients = Array.from({ length: drawInRange(prng, ranges.clients) }, () =>
     drawClient(prng, ranges, coordinators),
   ).map(({ operations }) => ({
     operations: operations.map((operation) => ({
@@ -174,7 +174,7 @@ export function drawPlan(seed: number, ranges: PlanRanges): HistoryPlan {
   };
 }
 
-function within(prng: Prng, [low, high]: readonly [low: number, high: number]): number {
+function drawInRange(prng: Prng, [low, high]: readonly [low: number, high: number]): number {
   return low + prng.below(high - low + 1);
 }
 
@@ -183,7 +183,7 @@ function drawClient(prng: Prng, ranges: PlanRanges, coordinators: number): Plann
   // that it has kept.
   const preferred = prng.below(coordinators);
   const affinity = prng.pick([0, 0.5, 0.9]);
-  const operations = Array.from({ length: within(prng, ranges.operationsPerClient) }, (): PlannedOperation => {
+  const operations = Array.from({ length: drawInRange(prng, ranges.operationsPerClient) }, (): PlannedOperation => {
     const kind = prng.weighted(ranges.kinds);
     const timeoutMs = prng.between(ranges.timeoutMs[0], ranges.timeoutMs[1]);
     const condition = kind === "read" || kind === "stat" ? "none" : prng.weighted(ranges.conditions);
@@ -191,7 +191,7 @@ function drawClient(prng: Prng, ranges: PlanRanges, coordinators: number): Plann
       kind,
       condition: kind === "delete" && condition === "absent" ? "none" : condition,
       restMs: prng.chance(0.3) ? 0 : prng.between(0, ranges.restMs),
-      coordinators: Array.from({ length: within(prng, ranges.attempts) }, () =>
+      coordinators: Array.from({ length: drawInRange(prng, ranges.attempts) }, () =>
         prng.chance(affinity) ? preferred : prng.below(coordinators),
       ),
       timeoutMs,
@@ -216,7 +216,7 @@ function drawFaults(
   for (const kind of Object.keys(kinds) as DrawnFault[]) if (prng.chance(ranges.faultFreeChance)) kinds[kind] = 0;
   if (Object.values(kinds).every((weight) => weight === 0)) return [];
   const faults: PlannedFault[] = [];
-  for (let count = within(prng, ranges.faultsPerHistory); count > 0; count -= 1) {
+  for (let count = drawInRange(prng, ranges.faultsPerHistory); count > 0; count -= 1) {
     const kind = prng.weighted(kinds);
     const atMs = prng.between(0, options.longestMs);
     const node = prng.below(
@@ -255,36 +255,40 @@ function drawMoves(
   const { nodes, coordinators, longestMs } = options;
   if (!layout) return [];
   const atMs = () => prng.between(0, longestMs);
-  const each = (range: readonly [low: number, high: number], draw: () => PlannedFault) =>
-    Array.from({ length: within(prng, range) }, draw);
+  const drawSeveral = (range: readonly [low: number, high: number], draw: () => PlannedFault) =>
+    Array.from({ length: drawInRange(prng, range) }, draw);
   return [
-    ...each(layout.moves, () => ({ kind: "move", atMs: atMs(), to: someOf(prng, nodes, quorum.replicas) })),
-    ...each(layout.catchUps, () => ({
+    ...drawSeveral(layout.moves, () => ({
+      kind: "move",
+      atMs: atMs(),
+      to: pickDistinct(prng, nodes, quorum.replicas),
+    })),
+    ...drawSeveral(layout.catchUps, () => ({
       kind: "catch_up",
       atMs: atMs(),
       node: prng.below(nodes),
       other: prng.below(nodes),
     })),
-    ...each(layout.isolations, () => ({
+    ...drawSeveral(layout.isolations, () => ({
       kind: "partition",
       atMs: atMs(),
       a: prng.below(coordinators),
       b: superNodeIndex,
       forMs: prng.between(0, layout.isolatedForMs),
     })),
-    ...each(layout.superNodeCrashes, () => ({
+    ...drawSeveral(layout.superNodeCrashes, () => ({
       kind: "super_node_crash",
       atMs: atMs(),
       forMs: prng.between(0, faultForMs),
     })),
-    ...each(layout.halfRounds, () => ({
+    ...drawSeveral(layout.halfRounds, () => ({
       kind: "half_round",
       atMs: atMs(),
       node: prng.below(coordinators),
       to: prng.below(nodes),
       above: prng.below(12),
     })),
-    ...each(prng.chance(layout.loss) ? [1, 1] : [0, 0], () => ({
+    ...drawSeveral(prng.chance(layout.loss) ? [1, 1] : [0, 0], () => ({
       kind: "loss",
       atMs: atMs(),
       node: prng.below(nodes),
@@ -293,7 +297,7 @@ function drawMoves(
 }
 
 /** Picks `count` distinct numbers below `bound`, in random order. */
-export function someOf(prng: Prng, bound: number, count: number): readonly number[] {
-  const left = Array.from({ length: bound }, (_, index) => index);
-  return Array.from({ length: count }, () => left.splice(prng.below(left.length), 1)).flat();
+export function pickDistinct(prng: Prng, bound: number, count: number): readonly number[] {
+  const remaining = Array.from({ length: bound }, (_, index) => index);
+  return Array.from({ length: count }, () => remaining.splice(prng.below(remaining.length), 1)).flat();
 }

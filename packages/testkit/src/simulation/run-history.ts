@@ -44,12 +44,12 @@ function linearizabilityViolation(operations: readonly Operation[]): string | un
 }
 
 // A limit on the clients' run time. The longest plan takes far less, because operations time out.
-const clientsMs = 60_000;
+const clientsTimeoutMs = 60_000;
 // Longer than any operation deadline or message delay, both of which plans keep below 1 s.
 const settlingMs = 3_000;
-const clientIndex = 40;
+const firstClientIndex = 40;
 // The deadline of a repair round. Without faults, a round takes a fraction of this.
-const repairMs = 100;
+const repairTimeoutMs = 100;
 
 class Simulation {
   readonly operations: Operation[] = [];
@@ -82,21 +82,21 @@ class Simulation {
   }
 
   run(): void {
-    const clients = this.#plan.clients.map((_, index) => this.#client(`c${index + 1}`, clientIndex + index));
+    const clients = this.#plan.clients.map((_, index) => this.#createClient(`c${index + 1}`, firstClientIndex + index));
     for (const [index, client] of clients.entries()) client.run(this.#plan.clients[index] ?? { operations: [] });
     for (const fault of this.#plan.faults) this.#queue.after(fault.atMs, () => this.#inject(fault));
-    const done = () => clients.every((client) => client.isDone);
-    this.#runUntil(done, "the clients gave up or were served", clientsMs);
+    const allClientsDone = () => clients.every((client) => client.isDone);
+    this.#runUntil(allClientsDone, "the clients gave up or were served", clientsTimeoutMs);
     this.#heal();
     this.#runFor(settlingMs);
     if (!this.#cluster.isIdle) throw new Violation("an operation never ended");
     if (this.#cluster.superNode.isMoving) throw new Violation("a move never ended");
-    const holders = this.#cluster.replicas.filter((replica) => replica.holds);
+    const holders = this.#cluster.replicas.filter((replica) => replica.holdsFile);
     if (!holders.every((replica) => replica.damage === undefined)) throw new Violation("a record stayed damaged");
-    this.#checkServes();
+    this.#checkAvailability();
   }
 
-  #client(name: string, index: number): SimulatedClient {
+  #createClient(name: string, index: number): SimulatedClient {
     return new SimulatedClient({
       name,
       index,
@@ -163,12 +163,12 @@ class Simulation {
     if (!coordinator?.isUp) return;
     this.coverage.count("round abandoned halfway");
     const counterHint = Math.max(...this.#cluster.replicas.map(({ promisedCounter }) => promisedCounter)) + above;
-    coordinator.halfRound({ to: nodeId(to + 1), counterHint, deadlineMs: this.#queue.nowMs + repairMs });
+    coordinator.halfRound({ to: nodeId(to + 1), counterHint, deadlineMs: this.#queue.nowMs + repairTimeoutMs });
   }
 
   #corrupt({ node, damage, forMs }: Extract<PlannedFault, { kind: "corruption" }>): void {
     const replica = this.#cluster.replicas[node];
-    if (!replica?.holds || !this.#canTolerate(damage) || !replica.corrupt(damage)) return;
+    if (!replica?.holdsFile || !this.#canTolerate(damage) || !replica.corrupt(damage)) return;
     this.coverage.count(`corrupt ${damage}`);
     this.#queue.after(forMs, () => this.#repair(node, forMs));
   }
@@ -187,7 +187,7 @@ class Simulation {
   }
 
   get #damages(): readonly Damage[] {
-    return this.#cluster.replicas.flatMap((replica) => (replica.holds ? (replica.damage ?? []) : []));
+    return this.#cluster.replicas.flatMap((replica) => (replica.holdsFile ? (replica.damage ?? []) : []));
   }
 
   /** At most one node may be lost, and only if the others still form a quorum. */
@@ -202,24 +202,24 @@ class Simulation {
     const replica = this.#cluster.replicas[node];
     const coordinator = this.#cluster.coordinators[node];
     if (!replica || !coordinator || replica.damage === undefined) return;
-    let isOver = false;
-    const again = () => {
-      if (isOver) return;
-      isOver = true;
+    let isRetryScheduled = false;
+    const scheduleRetry = () => {
+      if (isRetryScheduled) return;
+      isRetryScheduled = true;
       this.#queue.after(restMs + 1, () => this.#repair(node, restMs));
     };
     // A round never completes if its coordinator crashes.
-    this.#queue.after(3 * repairMs, again);
-    if (!coordinator.isUp || !replica.isUp || !replica.holds) return;
-    const round = () => ({ what: "repair", deadlineMs: this.#queue.nowMs + repairMs, orTombstone: true });
+    this.#queue.after(3 * repairTimeoutMs, scheduleRetry);
+    if (!coordinator.isUp || !replica.isUp || !replica.holdsFile) return;
+    const round = () => ({ what: "repair", deadlineMs: this.#queue.nowMs + repairTimeoutMs, orTombstone: true });
     coordinator.settle(round(), (outcome) => {
       if (outcome.kind === "applied" || !replica.abandon()) {
-        again();
+        scheduleRetry();
         return;
       }
       coordinator.settle(round(), () => {
-        replica.reconsider();
-        again();
+        replica.undoAbandon();
+        scheduleRetry();
       });
     });
   }
@@ -227,10 +227,10 @@ class Simulation {
   #raiseFloor(node: number, above: number): void {
     const replica = this.#cluster.replicas[node];
     // Nothing is erased while the partition moves.
-    if (!replica?.holds || this.#cluster.isMoving(node)) return;
+    if (!replica?.holdsFile || this.#cluster.isMoving(node)) return;
     this.coverage.count("floor raised by another file");
-    const highest = Math.max(...this.#cluster.replicas.map(({ promisedCounter }) => promisedCounter));
-    replica.raiseFloor(highest + above, "another file");
+    const highestCounter = Math.max(...this.#cluster.replicas.map(({ promisedCounter }) => promisedCounter));
+    replica.raiseFloor(highestCounter + above, "another file");
   }
 
   #heal(): void {
@@ -241,29 +241,29 @@ class Simulation {
   }
 
   /** Checks that the healed cluster can read the file, write it, and read the new value. */
-  #checkServes(): void {
-    this.#serve("read", 0, ["found", "absent"]);
+  #checkAvailability(): void {
+    this.#runFinalOperation("read", 0, ["found", "absent"]);
     // The first write through a coordinator may fail because it uses a stale kept promise. The second must succeed.
     let index = 0;
-    while (this.#serve("put", index, ["done", "unknown"]) === "unknown") index += 1;
-    this.#serve("read", index, ["found"]);
+    while (this.#runFinalOperation("put", index, ["done", "unknown"]) === "unknown") index += 1;
+    this.#runFinalOperation("read", index, ["found"]);
   }
 
-  #serve(kind: "read" | "put", index: number, allowed: readonly string[]): string | undefined {
+  #runFinalOperation(kind: "read" | "put", index: number, allowedOutcomes: readonly string[]): string | undefined {
     const { coordinators } = this.#plan;
-    let at = (index + 1) % coordinators;
-    while (this.#cluster.isLost(at)) at = (at + 1) % coordinators;
-    const client = this.#client(`final ${kind} ${index}`, clientIndex + 10 + index);
-    client.run({ operations: [{ ...healthy, kind, coordinators: [at] }] });
-    this.#runUntil(() => client.isDone, `a ${kind} after healing`, settlingMs);
+    let coordinatorIndex = (index + 1) % coordinators;
+    while (this.#cluster.isLost(coordinatorIndex)) coordinatorIndex = (coordinatorIndex + 1) % coordinators;
+    const client = this.#createClient(`final ${kind} ${index}`, firstClientIndex + 10 + index);
+    client.run({ operations: [{ ...finalOperationDefaults, kind, coordinators: [coordinatorIndex] }] });
+    this.#runUntil(() => client.isDone, `a ${kind} after healing has ended`, settlingMs);
     const outcome = this.operations.at(-1)?.outcome.kind;
-    if (outcome !== undefined && allowed.includes(outcome) && index <= coordinators) return outcome;
-    throw new Violation(`a ${kind} after healing: ${outcome}`);
+    if (outcome !== undefined && allowedOutcomes.includes(outcome) && index <= coordinators) return outcome;
+    throw new Violation(`a ${kind} after healing had the outcome ${outcome}`);
   }
 
-  #runUntil(condition: () => boolean, what: string, withinMs: number): void {
+  #runUntil(condition: () => boolean, description: string, withinMs: number): void {
     const untilMs = this.#queue.nowMs + withinMs;
-    while (!condition()) if (!this.#queue.step(untilMs)) throw new Violation(`in vain: ${what}`);
+    while (!condition()) if (!this.#queue.step(untilMs)) throw new Violation(`timed out waiting until ${description}`);
   }
 
   #runFor(forMs: number): void {
@@ -272,7 +272,7 @@ class Simulation {
   }
 }
 
-const healthy: Omit<PlannedOperation, "kind" | "coordinators"> = {
+const finalOperationDefaults: Omit<PlannedOperation, "kind" | "coordinators"> = {
   condition: "none",
   restMs: 0,
   timeoutMs: 2_000,

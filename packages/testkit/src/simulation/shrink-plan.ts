@@ -11,34 +11,34 @@ const trialsMax = 3_000;
 export function shrinkPlan(plan: HistoryPlan, options: SimulationOptions = {}): HistoryPlan {
   let smallest = plan;
   let trials = 0;
-  for (let progress = true; progress && trials < trialsMax;) {
-    progress = false;
-    for (const candidate of simplerThan(smallest)) {
+  for (let madeProgress = true; madeProgress && trials < trialsMax;) {
+    madeProgress = false;
+    for (const candidate of simplerPlans(smallest)) {
       trials += 1;
       if (trials > trialsMax) break;
       if (runHistory(candidate, options).violation === undefined) continue;
       smallest = candidate;
-      progress = true;
+      madeProgress = true;
       break;
     }
   }
   return smallest;
 }
 
-function* simplerThan(plan: HistoryPlan): Generator<HistoryPlan> {
-  for (const clients of without(plan.clients)) yield { ...plan, clients };
-  for (const faults of without(plan.faults)) yield { ...plan, faults };
+function* simplerPlans(plan: HistoryPlan): Generator<HistoryPlan> {
+  for (const clients of withOneRemoved(plan.clients)) yield { ...plan, clients };
+  for (const faults of withOneRemoved(plan.faults)) yield { ...plan, faults };
   for (const [index, client] of plan.clients.entries()) {
     for (const simpler of simplerClients(client)) yield { ...plan, clients: plan.clients.with(index, simpler) };
   }
-  for (const trouble of ["loss", "duplication", "reordering"] as const) {
-    const network: NetworkPlan = { ...plan.network, [trouble]: 0 };
-    if (plan.network[trouble] > 0) yield { ...plan, network };
+  for (const networkFault of ["loss", "duplication", "reordering"] as const) {
+    const network: NetworkPlan = { ...plan.network, [networkFault]: 0 };
+    if (plan.network[networkFault] > 0) yield { ...plan, network };
   }
 }
 
 function* simplerClients(client: PlannedClient): Generator<PlannedClient> {
-  for (const operations of without(client.operations)) yield { operations };
+  for (const operations of withOneRemoved(client.operations)) yield { operations };
   for (const [index, operation] of client.operations.entries()) {
     const { coordinators } = operation;
     if (coordinators.length < 2) continue;
@@ -46,6 +46,6 @@ function* simplerClients(client: PlannedClient): Generator<PlannedClient> {
   }
 }
 
-function* without<T>(list: readonly T[]): Generator<readonly T[]> {
+function* withOneRemoved<T>(list: readonly T[]): Generator<readonly T[]> {
   for (let index = 0; index < list.length; index += 1) yield list.toSpliced(index, 1);
 }

@@ -43,9 +43,9 @@ type Answer<Outcome> =
 export class SimulatedClient {
   readonly #options: SimulatedClientOptions;
   /** The last state of the file that the client saw, which may be stale. */
-  #known: { readonly version: number; readonly etag: Uint8Array } | undefined;
+  #lastSeen: { readonly version: number; readonly etag: Uint8Array } | undefined;
   #highestVersion = 0;
-  #count = 0;
+  #mutationCount = 0;
   isDone = false;
 
   constructor(options: SimulatedClientOptions) {
@@ -54,100 +54,104 @@ export class SimulatedClient {
 
   run(plan: PlannedClient): void {
     this.isDone = false;
-    this.#next(plan.operations, 0);
+    this.#runFrom(plan.operations, 0);
   }
 
-  #next(operations: readonly PlannedOperation[], index: number): void {
+  #runFrom(operations: readonly PlannedOperation[], index: number): void {
     const operation = operations[index];
     if (!operation) {
       this.isDone = true;
       return;
     }
     this.#options.queue.after(operation.restMs, () => {
-      const then = () => this.#next(operations, index + 1);
-      if (operation.kind === "read" || operation.kind === "stat") this.#read(operation, then);
-      else this.#mutate(operation, then);
+      const onDone = () => this.#runFrom(operations, index + 1);
+      if (operation.kind === "read" || operation.kind === "stat") this.#read(operation, onDone);
+      else this.#mutate(operation, onDone);
     });
   }
 
-  #read(plan: PlannedOperation, then: () => void): void {
+  #read(plan: PlannedOperation, onDone: () => void): void {
     const { queue, record, name } = this.#options;
     const startedAt = queue.nowMs;
     const withContent = plan.kind === "read";
     this.#trace(() => `${name} starts ${plan.kind}`);
     const end = (outcome: SeenRead) => {
-      this.#report(plan, outcome.kind);
+      this.#countOutcome(plan, outcome.kind);
       record({ kind: "read", file, client: name, startedAt, endedAt: queue.nowMs, outcome });
-      then();
+      onDone();
     };
-    const attempt = (number: number): void => {
-      const coordinator = plan.coordinators[number];
+    const attempt = (attemptIndex: number): void => {
+      const coordinator = plan.coordinators[attemptIndex];
       if (coordinator === undefined) {
         end({ kind: "failed" });
         return;
       }
-      this.#ask<ReadingOutcome>({
+      this.#sendAttempt<ReadingOutcome>({
         coordinator,
         timeoutMs: plan.timeoutMs,
         deadlineMs: plan.deadlineMs,
-        call: (target, deadlineMs, reply, gone) => target.read({ withContent, deadlineMs }, reply, gone),
+        call: (target, deadlineMs, reply, onDisconnect) =>
+          target.read({ withContent, deadlineMs }, reply, onDisconnect),
         done: (answer) => {
           const outcome = answer.kind === "answered" ? answer.outcome : undefined;
           if (outcome?.kind === "not_found") end({ kind: "absent" });
           else if (outcome?.kind === "found") {
             if (withContent) checkContent(outcome.value);
-            this.#learn(outcome.value);
+            this.#remember(outcome.value);
             end({ kind: "found", value: formatId(outcome.value.etag), version: outcome.value.version.counter });
-          } else attempt(number + 1);
+          } else attempt(attemptIndex + 1);
         },
       });
     };
     attempt(0);
   }
 
-  #mutate(plan: PlannedOperation, then: () => void): void {
+  #mutate(plan: PlannedOperation, onDone: () => void): void {
     const { queue, record, name, coverage } = this.#options;
     const startedAt = queue.nowMs;
-    const id = `${name}.${this.#count}`;
-    this.#count += 1;
-    const { condition, seen } = this.#condition(plan);
+    const id = `${name}.${this.#mutationCount}`;
+    this.#mutationCount += 1;
+    const { condition, recordedCondition } = this.#condition(plan);
     const floor = plan.sendsFloorOf === undefined ? 0 : (this.#options.coordinators[plan.sendsFloorOf]?.floor ?? 0);
     let seenVersion = Math.max(floor, plan.sendsSeenVersion ? this.#highestVersion : 0);
     let mayHaveRun = false;
     this.#trace(() => `${id} starts ${plan.kind} if ${condition.kind}`);
 
     const end = (outcome: SeenMutation) => {
-      this.#report(plan, outcome.kind);
+      this.#countOutcome(plan, outcome.kind);
       this.#trace(() => `${id} ends ${outcome.kind}`);
-      record(recordOf({ plan, id, client: name, startedAt, endedAt: queue.nowMs, condition: seen, outcome }));
-      then();
+      record(
+        recordOf({ plan, id, client: name, startedAt, endedAt: queue.nowMs, condition: recordedCondition, outcome }),
+      );
+      onDone();
     };
-    const attempt = (number: number): void => {
-      const coordinator = plan.coordinators[number];
+    const attempt = (attemptIndex: number): void => {
+      const coordinator = plan.coordinators[attemptIndex];
       if (coordinator === undefined) {
         end(mayHaveRun ? { kind: "unknown" } : { kind: "failed" });
         return;
       }
-      if (number > 0)
+      if (attemptIndex > 0)
         coverage.count(mayHaveRun ? "retry that may have run" : "retry after an attempt that had no effect");
       const retry = { requestId: bytesOf(id), mayHaveRun, mayBeRepeated: true, seenVersion };
       const request = { intent: intentOf(plan, id), condition, ...retry };
-      this.#ask<MutationOutcome>({
+      this.#sendAttempt<MutationOutcome>({
         coordinator,
         timeoutMs: plan.timeoutMs,
         deadlineMs: plan.deadlineMs,
-        call: (target, deadlineMs, reply, gone) => target.mutate({ ...request, deadlineMs }, reply, gone),
+        call: (target, deadlineMs, reply, onDisconnect) =>
+          target.mutate({ ...request, deadlineMs }, reply, onDisconnect),
         done: (answer) => {
           if (answer.kind === "lost") mayHaveRun = true;
           const outcome = answer.kind === "answered" ? answer.outcome : undefined;
           switch (outcome?.kind) {
             case "applied":
-              this.#learn(outcome.value);
+              this.#remember(outcome.value);
               end({ kind: "done", version: outcome.version });
               return;
             case "condition_failed": {
               const current = outcome.current?.kind === "live" ? outcome.current : undefined;
-              if (current) this.#learn(current);
+              if (current) this.#remember(current);
               if (outcome.before) end({ kind: "condition_failed" });
               else end({ kind: "condition_failed", currentVersion: current?.version.counter ?? 0 });
               return;
@@ -163,14 +167,14 @@ export class SimulatedClient {
               if (mayHaveRun) break;
               coverage.count("attempt repeated with a newer seen version");
               seenVersion = outcome.version;
-              attempt(number);
+              attempt(attemptIndex);
               return;
             case undefined:
             case "contended":
             case "quorum_unavailable":
               break;
           }
-          attempt(number + 1);
+          attempt(attemptIndex + 1);
         },
       });
     };
@@ -178,7 +182,7 @@ export class SimulatedClient {
   }
 
   /** One attempt, which ends when the answer arrives, the connection breaks or the client times out. */
-  #ask<Outcome>(options: {
+  #sendAttempt<Outcome>(options: {
     readonly coordinator: number;
     readonly timeoutMs: number;
     readonly deadlineMs: number;
@@ -186,65 +190,65 @@ export class SimulatedClient {
       target: SimulatedCoordinator,
       deadlineMs: number,
       reply: (outcome: Outcome) => void,
-      gone: () => void,
+      onDisconnect: () => void,
     ) => void;
     readonly done: (answer: Answer<Outcome>) => void;
   }): void {
     const { network, queue, coordinators, index } = this.#options;
     const target = coordinators[options.coordinator];
-    let over = false;
+    let isFinished = false;
     const finish = (answer: Answer<Outcome>) => {
-      if (over) return;
-      over = true;
+      if (isFinished) return;
+      isFinished = true;
       options.done(answer);
     };
     if (!target?.isUp) {
       queue.after(1, () => finish({ kind: "unsent" }));
       return;
     }
-    const lost = () => finish({ kind: "lost" });
+    const onLost = () => finish({ kind: "lost" });
     const { index: to } = target;
-    let arrived = false;
+    let hasArrived = false;
     network.send({
       from: index,
       to,
-      lost,
+      onLost,
       deliver: () => {
         // A connection delivers a request once, and not at all after the caller has cancelled it.
-        if (arrived || over) return;
-        arrived = true;
+        if (hasArrived || isFinished) return;
+        hasArrived = true;
         const reply = (outcome: Outcome) => {
-          network.send({ from: to, to: index, lost, deliver: () => finish({ kind: "answered", outcome }) });
+          network.send({ from: to, to: index, onLost, deliver: () => finish({ kind: "answered", outcome }) });
         };
-        options.call(target, queue.nowMs + options.deadlineMs, reply, () => queue.after(1, lost));
+        options.call(target, queue.nowMs + options.deadlineMs, reply, () => queue.after(1, onLost));
       },
     });
-    queue.after(options.timeoutMs * 1.05, lost);
+    queue.after(options.timeoutMs * 1.05, onLost);
   }
 
-  #condition(plan: PlannedOperation): { condition: Condition; seen: OperationCondition | undefined } {
+  #condition(plan: PlannedOperation): { condition: Condition; recordedCondition: OperationCondition | undefined } {
     switch (plan.condition) {
       case "none":
-        return { condition: { kind: plan.kind === "delete" ? "exists" : "none" }, seen: undefined };
+        return { condition: { kind: plan.kind === "delete" ? "exists" : "none" }, recordedCondition: undefined };
       case "absent":
-        return { condition: { kind: "absent" }, seen: { kind: "absent" } };
+        return { condition: { kind: "absent" }, recordedCondition: { kind: "absent" } };
       case "version": {
-        const counter = this.#known?.version ?? 1;
-        return { condition: { kind: "version", counter }, seen: { kind: "version", version: counter } };
+        const counter = this.#lastSeen?.version ?? 1;
+        return { condition: { kind: "version", counter }, recordedCondition: { kind: "version", version: counter } };
       }
       case "etag": {
-        const etag = this.#known?.etag ?? bytesOf("?");
-        return { condition: { kind: "etag", etag }, seen: { kind: "value", value: formatId(etag) } };
+        const etag = this.#lastSeen?.etag ?? bytesOf("?");
+        return { condition: { kind: "etag", etag }, recordedCondition: { kind: "value", value: formatId(etag) } };
       }
     }
   }
 
-  #learn(value: Value): void {
-    if (value.kind === "live") this.#known = { version: value.version.counter, etag: value.etag };
+  #remember(value: Value): void {
+    if (value.kind === "live") this.#lastSeen = { version: value.version.counter, etag: value.etag };
     this.#highestVersion = Math.max(this.#highestVersion, value.version.counter);
   }
 
-  #report(plan: PlannedOperation, outcome: string): void {
+  #countOutcome(plan: PlannedOperation, outcome: string): void {
     const condition = plan.condition === "none" ? "" : ` if ${plan.condition}`;
     this.#options.coverage.count(`${plan.kind}${condition}: ${outcome.replaceAll("_", " ")}`);
   }

@@ -40,10 +40,10 @@ export class SimulatedCluster {
   readonly coordinators: readonly SimulatedCoordinator[];
   readonly superNode: SimulatedSuperNode;
   readonly #options: SimulatedClusterOptions;
-  readonly #followed: readonly FollowedLayout[];
+  readonly #followedLayouts: readonly FollowedLayout[];
   readonly #takeovers: readonly SimulatedTakeover[];
   /** The indices of the nodes that are permanently lost. */
-  readonly #lost = new Set<number>();
+  readonly #lostNodes = new Set<number>();
 
   constructor(options: SimulatedClusterOptions) {
     this.#options = options;
@@ -53,8 +53,10 @@ export class SimulatedCluster {
     const ledger = new VoteLedger(plan.quorum, first);
     const allNodes = ids(plan.coordinators);
     this.superNode = this.#makeSuperNode(first, allNodes, ledger);
-    this.#followed = allNodes.map((_, index) => this.#makeFollowed(first, index));
-    this.replicas = ids(plan.nodes).map((node, index) => this.#makeReplica(node, this.#followedBy(index), ledger));
+    this.#followedLayouts = allNodes.map((_, index) => this.#makeFollowedLayout(first, index));
+    this.replicas = ids(plan.nodes).map((node, index) =>
+      this.#makeReplica(node, this.#followedLayoutOf(index), ledger),
+    );
     this.coordinators = allNodes.map((node, index) => this.#makeCoordinator(node, index, ledger));
     this.#takeovers = this.replicas.map((replica, index) => this.#makeTakeover(replica, index));
   }
@@ -82,7 +84,7 @@ export class SimulatedCluster {
     });
   }
 
-  #makeFollowed(first: PartitionAssignment, index: number): FollowedLayout {
+  #makeFollowedLayout(first: PartitionAssignment, index: number): FollowedLayout {
     const { plan, rules, queue, network } = this.#options;
     return new FollowedLayout({
       first,
@@ -90,16 +92,16 @@ export class SimulatedCluster {
       queue,
       prng: new Prng(plan.seed * 41 + index),
       syncMs: plan.syncMs,
-      ask: () => {
+      requestLayout: () => {
         const deliver = () => {
           if (!this.superNode.isDown) this.#sendLayout(index);
         };
-        network.send({ from: index, to: superNodeIndex, deliver, lost: noop });
+        network.send({ from: index, to: superNodeIndex, deliver, onLost: noop });
       },
     });
   }
 
-  #makeReplica(node: NodeId, followed: FollowedLayout, ledger: VoteLedger): SimulatedReplica {
+  #makeReplica(node: NodeId, followedLayout: FollowedLayout, ledger: VoteLedger): SimulatedReplica {
     const { plan, rules, queue, coverage } = this.#options;
     return new SimulatedReplica({
       node,
@@ -109,7 +111,7 @@ export class SimulatedCluster {
       prng: new Prng(plan.seed * 31 + node),
       syncMs: plan.syncMs,
       ledger,
-      followed,
+      followedLayout,
       coverage,
     });
   }
@@ -121,7 +123,7 @@ export class SimulatedCluster {
       node,
       protocol: rules.protocol ?? protocol,
       rules: rules.coordinatorRules ?? coordinatorRules,
-      followed: this.#followedBy(index),
+      followedLayout: this.#followedLayoutOf(index),
       ledger,
       replicas: this.replicas,
       network,
@@ -143,7 +145,7 @@ export class SimulatedCluster {
       quorum: plan.quorum,
       coordinator,
       replica,
-      followed: this.#followedBy(index),
+      followedLayout: this.#followedLayoutOf(index),
       replicas: this.replicas,
       network,
       queue,
@@ -152,10 +154,10 @@ export class SimulatedCluster {
     });
   }
 
-  #followedBy(index: number): FollowedLayout {
-    const followed = this.#followed[index];
-    if (!followed) throw new RangeError("every node follows layouts");
-    return followed;
+  #followedLayoutOf(index: number): FollowedLayout {
+    const followedLayout = this.#followedLayouts[index];
+    if (!followedLayout) throw new RangeError("every node follows layouts");
+    return followedLayout;
   }
 
   /** Sends the newest layout to a node, which replies with its report. */
@@ -164,19 +166,19 @@ export class SimulatedCluster {
     const { published } = this.superNode;
     const deliver = () => {
       const replica = this.replicas[index];
-      const followed = this.#followedBy(index);
-      if (this.#lost.has(index) || replica?.isUp === false) return;
-      followed.offer(published);
+      const followedLayout = this.#followedLayoutOf(index);
+      if (this.#lostNodes.has(index) || replica?.isUp === false) return;
+      followedLayout.offer(published);
       const synced = this.#takeovers[index]?.synced;
-      const report = { node: nodeId(index + 1), follows: followed.view.layout, synced };
-      network.send({ from: index, to: superNodeIndex, deliver: () => this.superNode.onReport(report), lost: noop });
+      const report = { node: nodeId(index + 1), follows: followedLayout.view.layout, synced };
+      network.send({ from: index, to: superNodeIndex, deliver: () => this.superNode.onReport(report), onLost: noop });
     };
-    network.send({ from: superNodeIndex, to: index, deliver, lost: noop });
+    network.send({ from: superNodeIndex, to: index, deliver, onLost: noop });
   }
 
   /** Whether this node believes that the file is being moved. */
   isMoving(index: number): boolean {
-    return this.#followedBy(index).view.joining.length > 0;
+    return this.#followedLayoutOf(index).view.joining.length > 0;
   }
 
   get isIdle(): boolean {
@@ -184,11 +186,11 @@ export class SimulatedCluster {
   }
 
   isLost(index: number): boolean {
-    return this.#lost.has(index);
+    return this.#lostNodes.has(index);
   }
 
   get hasLost(): boolean {
-    return this.#lost.size > 0;
+    return this.#lostNodes.size > 0;
   }
 
   /** @returns whether the replica was up */
@@ -201,7 +203,7 @@ export class SimulatedCluster {
   }
 
   restartReplica(index: number): void {
-    if (this.#lost.has(index)) return;
+    if (this.#lostNodes.has(index)) return;
     this.replicas[index]?.restart();
     this.#takeovers[index]?.begin();
   }
@@ -216,7 +218,7 @@ export class SimulatedCluster {
   }
 
   restartCoordinator(index: number): void {
-    if (this.#lost.has(index)) return;
+    if (this.#lostNodes.has(index)) return;
     this.coordinators[index]?.restart();
     this.#takeovers[index]?.begin();
   }
@@ -225,7 +227,7 @@ export class SimulatedCluster {
   lose(index: number): void {
     this.crashReplica(index);
     this.crashCoordinator(index);
-    this.#lost.add(index);
+    this.#lostNodes.add(index);
     this.superNode.replaceLost(nodeId(index + 1));
   }
 

@@ -49,7 +49,7 @@ export interface SimulatedCoordinatorOptions {
   readonly node: NodeId;
   readonly protocol: Protocol;
   readonly rules: CoordinatorRules;
-  readonly followed: FollowedLayout;
+  readonly followedLayout: FollowedLayout;
   readonly ledger: VoteLedger;
   readonly replicas: readonly SimulatedReplica[];
   readonly network: Network;
@@ -71,16 +71,16 @@ export interface MutateRequest {
 }
 
 /** Called when the caller's connection to the coordinator breaks. */
-export type Gone = () => void;
+export type OnDisconnect = () => void;
 
 /** One attempt at an operation, under one layout. */
 interface Attempt<Outcome> {
   readonly deadlineMs: number;
-  readonly gone: Gone;
+  readonly onDisconnect: OnDisconnect;
   readonly mayHaveRun: boolean;
   readonly machineFor: (voters: Electorate, mayHaveRun: boolean) => RegisterOperation<Outcome>;
   /** Called if this attempt failed but an earlier one, under an older layout, may still take effect. */
-  readonly inDoubt: () => void;
+  readonly onUnknownOutcome: () => void;
 }
 
 // As in the real coordinator, an operation fails after this many attempts under stale layouts.
@@ -89,7 +89,7 @@ const attemptsMax = 3;
 interface Run {
   readonly layout: number;
   readonly deadlineMs: number;
-  readonly gone: Gone;
+  readonly onDisconnect: OnDisconnect;
   /** The phases that the run went through, named by request kind. */
   readonly phases: Set<string>;
   ended: boolean;
@@ -107,10 +107,10 @@ export class SimulatedCoordinator {
   #paused = false;
   /** Counts crashes, so that callbacks from before a crash are ignored. */
   #crashes = 0;
-  #highestSeen = 0;
-  #kept: Kept | undefined;
+  #highestCounterSeen = 0;
+  #keptPromise: Kept | undefined;
   #mutating = false;
-  #waiting: (() => void)[] = [];
+  #queuedMutations: (() => void)[] = [];
   /** Events deferred while the coordinator was paused. */
   #backlog: (() => void)[] = [];
   readonly #runs = new Set<Run>();
@@ -118,8 +118,8 @@ export class SimulatedCoordinator {
   constructor(options: SimulatedCoordinatorOptions) {
     this.#options = options;
     this.index = options.index;
-    options.followed.onFollowed(() => {
-      if (options.rules.dropsPromisesOnLayoutChange) this.#kept = undefined;
+    options.followedLayout.onFollowed(() => {
+      if (options.rules.dropsPromisesOnLayoutChange) this.#keptPromise = undefined;
     });
   }
 
@@ -133,31 +133,31 @@ export class SimulatedCoordinator {
   }
 
   get isIdle(): boolean {
-    return this.#runs.size === 0 && this.#waiting.length === 0;
+    return this.#runs.size === 0 && this.#queuedMutations.length === 0;
   }
 
-  mutate(request: MutateRequest, end: (outcome: MutationOutcome) => void, gone: Gone): void {
+  mutate(request: MutateRequest, end: (outcome: MutationOutcome) => void, onDisconnect: OnDisconnect): void {
     this.#whenRunning(this.#crashes, () => {
-      const start = () => this.#startMutation(request, end, gone);
-      if (this.#mutating) this.#waiting.push(start);
+      const start = () => this.#startMutation(request, end, onDisconnect);
+      if (this.#mutating) this.#queuedMutations.push(start);
       else start();
     });
   }
 
-  #startMutation(request: MutateRequest, end: (outcome: MutationOutcome) => void, gone: Gone): void {
-    const { protocol, queue, coverage, ledger, followed, rules, replicas } = this.#options;
+  #startMutation(request: MutateRequest, end: (outcome: MutationOutcome) => void, onDisconnect: OnDisconnect): void {
+    const { protocol, queue, coverage, ledger, followedLayout, rules, replicas } = this.#options;
     const { deadlineMs, mayHaveRun } = request;
     if (queue.nowMs > deadlineMs) {
-      gone();
-      this.#waiting.shift()?.();
+      onDisconnect();
+      this.#queuedMutations.shift()?.();
       return;
     }
     this.#mutating = true;
-    let usesKept = false;
+    let usesKeptPromise = false;
     const machineFor = (voters: Electorate, mayHaveRunNow: boolean) => {
-      const kept = this.#kept;
-      this.#kept = undefined;
-      usesKept = kept !== undefined && !mayHaveRunNow;
+      const kept = this.#keptPromise;
+      this.#keptPromise = undefined;
+      usesKeptPromise = kept !== undefined && !mayHaveRunNow;
       return new protocol.Mutation({
         ...request,
         mayHaveRun: mayHaveRunNow,
@@ -173,32 +173,37 @@ export class SimulatedCoordinator {
     const finish = (outcome: MutationOutcome) => {
       this.#mutating = false;
       end(outcome);
-      this.#waiting.shift()?.();
+      this.#queuedMutations.shift()?.();
     };
-    const inDoubt = () => finish({ kind: "unknown", reason: "an attempt under an older layout may take effect" });
-    this.#operate<MutationOutcome>({ machineFor, inDoubt, mayHaveRun, deadlineMs, gone }, (outcome, run) => {
-      if (outcome.kind === "condition_failed" && outcome.current) ledger.expectChosen(outcome.current);
-      if (outcome.kind === "applied") {
-        ledger.expectChosen(outcome.value);
-        if (run.layout === followed.view.layout || !rules.dropsPromisesOnLayoutChange) this.#kept = outcome.kept;
-        const path = run.phases.has("prepare") ? "two round trips or more" : "one round trip";
-        coverage.count(`mutation applied, ${path}`);
-        if (usesKept) coverage.count(`mutation with a kept promise, ${path}`);
-      }
-      finish(outcome);
-    });
+    const onUnknownOutcome = () =>
+      finish({ kind: "unknown", reason: "an attempt under an older layout may take effect" });
+    this.#runWithRestarts<MutationOutcome>(
+      { machineFor, onUnknownOutcome, mayHaveRun, deadlineMs, onDisconnect },
+      (outcome, run) => {
+        if (outcome.kind === "condition_failed" && outcome.current) ledger.expectChosen(outcome.current);
+        if (outcome.kind === "applied") {
+          ledger.expectChosen(outcome.value);
+          if (run.layout === followedLayout.view.layout || !rules.dropsPromisesOnLayoutChange)
+            this.#keptPromise = outcome.kept;
+          const path = run.phases.has("prepare") ? "two round trips or more" : "one round trip";
+          coverage.count(`mutation applied, ${path}`);
+          if (usesKeptPromise) coverage.count(`mutation with a kept promise, ${path}`);
+        }
+        finish(outcome);
+      },
+    );
   }
 
   read(
     request: { readonly withContent: boolean; readonly deadlineMs: number },
     end: (outcome: ReadingOutcome) => void,
-    gone: Gone,
+    onDisconnect: OnDisconnect,
   ): void {
     this.#whenRunning(this.#crashes, () => {
       const { protocol, queue, coverage, ledger } = this.#options;
       const { deadlineMs } = request;
       if (queue.nowMs > deadlineMs) {
-        gone();
+        onDisconnect();
         return;
       }
       const machineFor = (voters: Electorate) =>
@@ -210,17 +215,17 @@ export class SimulatedCoordinator {
           requestId: bytesOf("read"),
           nowMs: Math.trunc(queue.nowMs),
         });
-      this.#operate<ReadingOutcome>(
-        { machineFor, inDoubt: noop, mayHaveRun: false, deadlineMs, gone },
+      this.#runWithRestarts<ReadingOutcome>(
+        { machineFor, onUnknownOutcome: noop, mayHaveRun: false, deadlineMs, onDisconnect },
         (outcome, run) => {
           if (outcome.kind === "found") ledger.expectChosen(outcome.value);
           if (outcome.kind === "found" || outcome.kind === "not_found") {
-            const how = run.phases.has("prepare")
+            const readPath = run.phases.has("prepare")
               ? "by an identity round"
               : run.phases.has("accept")
                 ? "with write-back"
                 : "in one vote";
-            coverage.count(`read settled ${how}`);
+            coverage.count(`read settled ${readPath}`);
           }
           end(outcome);
         },
@@ -241,8 +246,8 @@ export class SimulatedCoordinator {
           counterHint: this.#counterHint,
           nowMs: Math.trunc(queue.nowMs),
         });
-      this.#operate<CollectionOutcome>(
-        { machineFor, inDoubt: noop, mayHaveRun: false, deadlineMs, gone: noop },
+      this.#runWithRestarts<CollectionOutcome>(
+        { machineFor, onUnknownOutcome: noop, mayHaveRun: false, deadlineMs, onDisconnect: noop },
         (outcome) => {
           coverage.count(`collection ${outcome.kind.replaceAll("_", " ")}`);
         },
@@ -256,9 +261,9 @@ export class SimulatedCoordinator {
     this.#whenRunning(this.#crashes, () => {
       const { queue } = this.#options;
       if (queue.nowMs > deadlineMs) return;
-      const machineFor = (voters: Electorate) => this.#identity(voters, { what, orTombstone });
-      this.#operate<MutationOutcome>(
-        { machineFor, inDoubt: noop, mayHaveRun: false, deadlineMs, gone: noop },
+      const machineFor = (voters: Electorate) => this.#identityRound(voters, { what, orTombstone });
+      this.#runWithRestarts<MutationOutcome>(
+        { machineFor, onUnknownOutcome: noop, mayHaveRun: false, deadlineMs, onDisconnect: noop },
         (outcome) => {
           this.#onSettled(what, outcome);
           end(outcome);
@@ -270,11 +275,11 @@ export class SimulatedCoordinator {
   /** Runs an identity round that sends its ACCEPT to only one node, as if the coordinator had died halfway. */
   halfRound(options: { readonly to: NodeId; readonly counterHint: number; readonly deadlineMs: number }): void {
     this.#whenRunning(this.#crashes, () => {
-      const { protocol, plan, followed } = this.#options;
+      const { protocol, plan, followedLayout } = this.#options;
       const { to, counterHint, deadlineMs } = options;
-      const { view } = followed;
-      const machine = this.#identity(protocol.votersOf(view, plan.quorum), { what: "half", counterHint });
-      this.#run(machine, { view, deadlineMs, gone: noop, votesOnlyTo: to }, () => undefined);
+      const { view } = followedLayout;
+      const machine = this.#identityRound(protocol.votersOf(view, plan.quorum), { what: "half", counterHint });
+      this.#runMachine(machine, { view, deadlineMs, onDisconnect: noop, votesOnlyTo: to }, () => undefined);
     });
   }
 
@@ -284,18 +289,18 @@ export class SimulatedCoordinator {
    */
   transfer(layout: number, deadlineMs: number, end: (outcome: MutationOutcome) => void): void {
     this.#whenRunning(this.#crashes, () => {
-      const { protocol, plan, followed } = this.#options;
-      if (followed.view.layout !== layout) return;
-      const voters = protocol.transferVoters(protocol.votersOf(followed.view, plan.quorum));
-      const machine = this.#identity(voters, { what: "transfer", transfer: true });
-      this.#run(machine, { view: followed.view, deadlineMs, gone: noop }, (outcome) => {
+      const { protocol, plan, followedLayout } = this.#options;
+      if (followedLayout.view.layout !== layout) return;
+      const voters = protocol.transferVoters(protocol.votersOf(followedLayout.view, plan.quorum));
+      const machine = this.#identityRound(voters, { what: "transfer", transfer: true });
+      this.#runMachine(machine, { view: followedLayout.view, deadlineMs, onDisconnect: noop }, (outcome) => {
         this.#options.coverage.count(`transfer round: ${outcome.kind.replaceAll("_", " ")}`);
         end(outcome);
       });
     });
   }
 
-  #identity(
+  #identityRound(
     voters: Electorate,
     options: {
       readonly what: string;
@@ -328,45 +333,45 @@ export class SimulatedCoordinator {
   }
 
   /** Runs an operation, and restarts it if the voters turn out to have changed. */
-  #operate<Outcome extends MutationOutcome | ReadingOutcome | CollectionOutcome>(
+  #runWithRestarts<Outcome extends MutationOutcome | ReadingOutcome | CollectionOutcome>(
     attempt: Attempt<Outcome>,
     end: (outcome: Outcome, run: Run) => void,
-    number = 1,
+    attemptNumber = 1,
   ): void {
-    const { protocol, plan, followed, coverage, rules } = this.#options;
-    const { machineFor, mayHaveRun, deadlineMs, gone } = attempt;
-    const { view } = followed;
+    const { protocol, plan, followedLayout, coverage, rules } = this.#options;
+    const { machineFor, mayHaveRun, deadlineMs, onDisconnect } = attempt;
+    const { view } = followedLayout;
     // A failed later attempt does not undo what an attempt under an older layout started.
-    const isInDoubt = mayHaveRun && number > 1;
+    const isInDoubt = mayHaveRun && attemptNumber > 1;
     const machine = machineFor(protocol.votersOf(view, plan.quorum), mayHaveRun);
-    this.#run(machine, { view, deadlineMs, gone }, (outcome, run) => {
-      if (outcome.kind !== "stale_layout" || number === attemptsMax) {
+    this.#runMachine(machine, { view, deadlineMs, onDisconnect }, (outcome, run) => {
+      if (outcome.kind !== "stale_layout" || attemptNumber === attemptsMax) {
         const hadNoEffect = outcome.kind === "contended" || outcome.kind === "quorum_unavailable";
-        if (hadNoEffect && isInDoubt && rules.staysInDoubtAcrossLayouts) attempt.inDoubt();
+        if (hadNoEffect && isInDoubt && rules.staysInDoubtAcrossLayouts) attempt.onUnknownOutcome();
         else end(outcome, run);
         return;
       }
       coverage.count("operation restarted under a newer layout");
-      this.#refresh(outcome.layout, run, (hasLayout) => {
-        if (hasLayout) this.#operate({ ...attempt, mayHaveRun: outcome.mayHaveRun }, end, number + 1);
+      this.#awaitLayout(outcome.layout, run, (hasLayout) => {
+        if (hasLayout) this.#runWithRestarts({ ...attempt, mayHaveRun: outcome.mayHaveRun }, end, attemptNumber + 1);
         else end(outcome, run);
       });
     });
   }
 
-  #refresh(layout: number, run: Run, then: (hasLayout: boolean) => void): void {
-    const { followed, queue } = this.#options;
+  #awaitLayout(layout: number, run: Run, onDone: (hasLayout: boolean) => void): void {
+    const { followedLayout, queue } = this.#options;
     const crashes = this.#crashes;
-    const waiting: Run = { ...run, ended: false };
-    this.#runs.add(waiting);
+    const waitingRun: Run = { ...run, ended: false };
+    this.#runs.add(waitingRun);
     const end = (hasLayout: boolean) => {
       this.#whenRunning(crashes, () => {
-        this.#runs.delete(waiting);
-        then(hasLayout);
+        this.#runs.delete(waitingRun);
+        onDone(hasLayout);
       });
     };
     const waitMs = Math.max(0, run.deadlineMs - queue.nowMs);
-    followed.await(
+    followedLayout.await(
       layout,
       waitMs,
       () => end(true),
@@ -386,20 +391,20 @@ export class SimulatedCoordinator {
       case "own replica":
         return replicas[this.index]?.promisedCounter ?? 0;
       case "highest seen":
-        return this.#highestSeen;
+        return this.#highestCounterSeen;
     }
   }
 
-  #run<Outcome>(
+  #runMachine<Outcome>(
     machine: RegisterOperation<Outcome>,
-    options: { view: PartitionAssignment; deadlineMs: number; gone: Gone; votesOnlyTo?: NodeId },
+    options: { view: PartitionAssignment; deadlineMs: number; onDisconnect: OnDisconnect; votesOnlyTo?: NodeId },
     end: (outcome: Outcome, run: Run) => void,
   ): void {
     const { queue } = this.#options;
     const crashes = this.#crashes;
-    const { view, deadlineMs, gone, votesOnlyTo } = options;
+    const { view, deadlineMs, onDisconnect, votesOnlyTo } = options;
     const { layout } = view;
-    const run: Run = { layout, deadlineMs, gone, phases: new Set(), ended: false };
+    const run: Run = { layout, deadlineMs, onDisconnect, phases: new Set(), ended: false };
     this.#runs.add(run);
 
     const perform = (effects: Effects<Outcome>): void => {
@@ -408,10 +413,10 @@ export class SimulatedCoordinator {
         switch (effect.kind) {
           case "send":
             if (effect.round !== 0) run.phases.add(effect.request.kind);
-            this.#learn(effect.request);
+            this.#trackCounter(effect.request);
             for (const node of effect.to) {
               if (effect.request.kind === "accept" && votesOnlyTo !== undefined && node !== votesOnlyTo) continue;
-              this.#send(node, layout, effect.request, answerTo(effect.round, node));
+              this.#send(node, layout, effect.request, replyHandlerFor(effect.round, node));
             }
             break;
           case "timer":
@@ -433,7 +438,7 @@ export class SimulatedCoordinator {
         perform(!run.ended && queue.nowMs > run.deadlineMs ? machine.onDeadline() : event());
       });
     };
-    const answerTo = (round: number, node: NodeId): Answer | undefined => {
+    const replyHandlerFor = (round: number, node: NodeId): ReplyHandler | undefined => {
       if (round === 0) return undefined;
       return {
         reply: (reply) => feed(() => machine.onReply(round, node, reply)),
@@ -450,24 +455,24 @@ export class SimulatedCoordinator {
     return prng.fraction() * plan.network.delayMs * 2 ** attempt;
   }
 
-  #learn(request: ReplicaRequest): void {
-    if (request.kind !== "read") this.#highestSeen = Math.max(this.#highestSeen, request.ballot.counter);
+  #trackCounter(request: ReplicaRequest): void {
+    if (request.kind !== "read") this.#highestCounterSeen = Math.max(this.#highestCounterSeen, request.ballot.counter);
   }
 
-  #send(node: NodeId, layout: number, request: ReplicaRequest, answer: Answer | undefined): void {
+  #send(node: NodeId, layout: number, request: ReplicaRequest, replyHandler: ReplyHandler | undefined): void {
     const { network, queue, replicas, trace, coverage, prng } = this.#options;
     const to = node - 1;
     const replica = replicas[to];
     if (!replica) return;
     trace?.(() => `${this.#name} -> ${node} L${layout} ${formatRequest(request)}`);
-    const lost = () => answer?.fail();
+    const onLost = () => replyHandler?.fail();
     network.send({
       from: this.index,
       to,
-      lost,
+      onLost,
       deliver: () => {
         if (!replica.isUp) {
-          if (prng.chance(0.7)) queue.after(prng.fraction() * 20, lost);
+          if (prng.chance(0.7)) queue.after(prng.fraction() * 20, onLost);
           return;
         }
         replica.receive(layout, request, (reply) => {
@@ -475,9 +480,9 @@ export class SimulatedCoordinator {
             coverage.count(reply.kind);
           }
           if (request.kind === "accept" && request.creates) coverage.count(`create: ${reply.kind}`);
-          if (!answer) return;
+          if (!replyHandler) return;
           trace?.(() => `${this.#name} <- ${node} ${formatReply(reply)} to ${formatRequest(request)}`);
-          network.send({ from: to, to: this.index, lost, deliver: () => answer.reply(reply) });
+          network.send({ from: to, to: this.index, onLost, deliver: () => replyHandler.reply(reply) });
         });
       },
     });
@@ -511,13 +516,13 @@ export class SimulatedCoordinator {
     this.#crashes += 1;
     this.#paused = false;
     this.#backlog = [];
-    this.#waiting = [];
+    this.#queuedMutations = [];
     this.#mutating = false;
-    this.#kept = undefined;
-    this.#highestSeen = 0;
+    this.#keptPromise = undefined;
+    this.#highestCounterSeen = 0;
     const runs = [...this.#runs];
     this.#runs.clear();
-    for (const run of runs) run.gone();
+    for (const run of runs) run.onDisconnect();
   }
 
   restart(): void {
@@ -527,7 +532,7 @@ export class SimulatedCoordinator {
   }
 }
 
-interface Answer {
+interface ReplyHandler {
   readonly reply: (reply: ReplicaReply) => void;
   readonly fail: () => void;
 }

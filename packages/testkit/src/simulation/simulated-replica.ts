@@ -57,7 +57,7 @@ export interface ReportedState {
 }
 
 /** The state on disk, which is all that survives a crash. */
-interface Stored {
+interface StoredState {
   readonly register: Register | undefined;
   readonly floor: number;
   /**
@@ -74,7 +74,7 @@ interface Stored {
 /** `record`: the whole record is unreadable, and `register` is gone. `content`: only the content is unreadable. */
 export type Damage = "record" | "content";
 
-const empty: Stored = {
+const emptyState: StoredState = {
   register: undefined,
   floor: 0,
   ceiling: 0,
@@ -94,7 +94,7 @@ export interface SimulatedReplicaOptions {
   readonly prng: Prng;
   readonly syncMs: number;
   readonly ledger: VoteLedger;
-  readonly followed: FollowedLayout;
+  readonly followedLayout: FollowedLayout;
   readonly coverage: Coverage;
 }
 
@@ -103,10 +103,10 @@ export class SimulatedReplica {
   readonly node: NodeId;
   readonly #options: SimulatedReplicaOptions;
   /** Includes writes that are not durable yet. */
-  #state: Stored;
-  #durable: Stored;
+  #state: StoredState;
+  #durableState: StoredState;
   /** Writes being synced, oldest first. */
-  #syncing: Stored[] = [];
+  #pendingWrites: StoredState[] = [];
   #syncedAtMs = 0;
   #committed: Ballot = zeroBallot;
   /**
@@ -114,7 +114,7 @@ export class SimulatedReplica {
    * floor.
    */
   #erased = 0;
-  #history = new MarkHistory();
+  #markHistory = new MarkHistory();
   /** Whether the record is treated as lost although it is readable. */
   #abandoned = false;
   #up = true;
@@ -124,17 +124,17 @@ export class SimulatedReplica {
   constructor(options: SimulatedReplicaOptions) {
     this.#options = options;
     this.node = options.node;
-    const isMember = options.followed.view.nodes.includes(options.node);
-    this.#state = { ...empty, heldSince: isMember ? 0 : undefined };
-    this.#durable = this.#state;
-    options.followed.onFollowed(() => this.#followLayout());
+    const isMember = options.followedLayout.view.nodes.includes(options.node);
+    this.#state = { ...emptyState, heldSince: isMember ? 0 : undefined };
+    this.#durableState = this.#state;
+    options.followedLayout.onFollowed(() => this.#followLayout());
   }
 
   /** Whether the replica votes: it is a member of either group, and has durably recorded that it holds the file. */
-  get holds(): boolean {
-    const { nodes, joining, layout } = this.#options.followed.view;
-    if (nodes.includes(this.node)) return this.#durable.heldSince !== undefined;
-    return joining.includes(this.node) && this.#durable.heldSince === layout;
+  get holdsFile(): boolean {
+    const { nodes, joining, layout } = this.#options.followedLayout.view;
+    if (nodes.includes(this.node)) return this.#durableState.heldSince !== undefined;
+    return joining.includes(this.node) && this.#durableState.heldSince === layout;
   }
 
   /** The highest ballot that the replica remembers voting for. */
@@ -143,22 +143,22 @@ export class SimulatedReplica {
   }
 
   #followLayout(): void {
-    const { nodes, joining, layout } = this.#options.followed.view;
+    const { nodes, joining, layout } = this.#options.followedLayout.view;
     const { heldSince } = this.#state;
     if (nodes.includes(this.node)) return;
     if (joining.includes(this.node)) {
-      if (heldSince !== layout) this.#begin(layout);
-    } else if (heldSince !== undefined && this.#options.prng.chance(0.3)) this.#begin(undefined);
+      if (heldSince !== layout) this.#setHeldSince(layout);
+    } else if (heldSince !== undefined && this.#options.prng.chance(0.3)) this.#setHeldSince(undefined);
   }
 
   /** Starts to hold the file under this joint layout, or drops the file if `heldSince` is undefined. */
-  #begin(heldSince: number | undefined): void {
+  #setHeldSince(heldSince: number | undefined): void {
     const { rules, coverage } = this.#options;
     coverage.count(heldSince === undefined ? "replica dropped a file that had moved away" : "replica joined");
     this.#committed = zeroBallot;
     this.#abandoned = false;
-    const rest = rules.dropsStateOnJoin ? { ...empty, ceiling: this.#state.ceiling } : this.#state;
-    this.#sync({ ...rest, heldSince });
+    const retainedState = rules.dropsStateOnJoin ? { ...emptyState, ceiling: this.#state.ceiling } : this.#state;
+    this.#sync({ ...retainedState, heldSince });
   }
 
   get isUp(): boolean {
@@ -166,12 +166,12 @@ export class SimulatedReplica {
   }
 
   get floor(): number {
-    return this.#durable.floor;
+    return this.#durableState.floor;
   }
 
   /** The file's earlier mutations that the replica remembers, beyond those in the request ring. */
   get earlierMarks(): KnownMarks {
-    return this.#history;
+    return this.#markHistory;
   }
 
   get promisedCounter(): number {
@@ -182,7 +182,7 @@ export class SimulatedReplica {
 
   /** Includes damage that would reappear after a crash now. */
   get damage(): Damage | undefined {
-    return this.#durable.damage ?? this.#state.damage;
+    return this.#durableState.damage ?? this.#state.damage;
   }
 
   get #isRecordLost(): boolean {
@@ -192,22 +192,22 @@ export class SimulatedReplica {
   /** Answers a vote only under the layout that it was sent for. */
   receive(layout: number, request: ReplicaRequest, reply: (reply: ReplicaReply) => void): void {
     if (!this.#up) return;
-    const { followed, rules } = this.#options;
-    if (layout > followed.view.layout && rules.waitsForNewerLayouts && request.kind !== "commit") {
+    const { followedLayout, rules } = this.#options;
+    if (layout > followedLayout.view.layout && rules.waitsForNewerLayouts && request.kind !== "commit") {
       this.#awaitLayout(
         layout,
         () => this.receive(layout, request, reply),
-        () => reply(unavailable),
+        () => reply(notHeldReply),
       );
-    } else if (layout < followed.view.layout && rules.refusesOlderLayouts) {
-      reply({ kind: "stale_layout", layout: followed.view.layout });
-    } else if (!this.holds) reply(unavailable);
+    } else if (layout < followedLayout.view.layout && rules.refusesOlderLayouts) {
+      reply({ kind: "stale_layout", layout: followedLayout.view.layout });
+    } else if (!this.holdsFile) reply(notHeldReply);
     else this.#vote(request, reply);
   }
 
-  #awaitLayout(layout: number, then: () => void, onTimeout: () => void): void {
+  #awaitLayout(layout: number, onReady: () => void, onTimeout: () => void): void {
     this.#options.coverage.count("request under a newer layout");
-    this.#options.followed.await(layout, layoutWaitMs, then, onTimeout);
+    this.#options.followedLayout.await(layout, layoutWaitMs, onReady, onTimeout);
   }
 
   /**
@@ -216,18 +216,19 @@ export class SimulatedReplica {
    */
   reportState(layout: number, reply: (state: ReportedState | undefined) => void): void {
     if (!this.#up) return;
-    const { followed, rules } = this.#options;
-    if (layout > followed.view.layout && rules.reportsOnlyWhenFenced) {
+    const { followedLayout, rules } = this.#options;
+    if (layout > followedLayout.view.layout && rules.reportsOnlyWhenFenced) {
       this.#awaitLayout(
         layout,
         () => this.reportState(layout, reply),
         () => reply(undefined),
       );
-    } else if ((layout < followed.view.layout && rules.reportsOnlyWhenFenced) || !this.holds) reply(undefined);
-    else this.#whenSynced(() => reply({ held: this.#held, floor: this.#state.floor }));
+    } else if ((layout < followedLayout.view.layout && rules.reportsOnlyWhenFenced) || !this.holdsFile)
+      reply(undefined);
+    else this.#whenSynced(() => reply({ held: this.#heldState, floor: this.#state.floor }));
   }
 
-  get #held(): HeldState {
+  get #heldState(): HeldState {
     const { register } = this.#state;
     if (this.#isRecordLost) return { kind: "corrupt" };
     if (!register || isZeroBallot(register.accepted)) return { kind: "none" };
@@ -251,7 +252,7 @@ export class SimulatedReplica {
     const step = this.#options.answer(view, request);
     if (step.store && request.kind === "accept" && request.followsChosen) {
       const { ring } = request.value;
-      this.#history.note({ marks: ring.slice(0, -1), fromStart: ring.length < ringSizeMax });
+      this.#markHistory.note({ marks: ring.slice(0, -1), fromStart: ring.length < ringSizeMax });
     }
     this.#perform(step, reply);
   }
@@ -279,43 +280,43 @@ export class SimulatedReplica {
   }
 
   #store(register: Register): void {
-    const { floor, ceiling, damage, register: before, heldSince, votedIn } = this.#state;
-    const { rules, followed } = this.#options;
-    const isNewVote = !before || !sameBallot(before.accepted, register.accepted);
-    const highest = rules.ceilingCoversPromises ? register.promised : register.accepted;
+    const { floor, ceiling, damage, register: previousRegister, heldSince, votedIn } = this.#state;
+    const { rules, followedLayout } = this.#options;
+    const isNewVote = !previousRegister || !sameBallot(previousRegister.accepted, register.accepted);
+    const ballotToCover = rules.ceilingCoversPromises ? register.promised : register.accepted;
     // A new value replaces the damaged one; a promise does not.
-    const isReplaced = this.#isRecordLost || register.value !== before?.value;
+    const isReplaced = this.#isRecordLost || register.value !== previousRegister?.value;
     this.#abandoned = false;
     this.#sync({
       register,
       floor,
-      ceiling: Math.max(ceiling, highest.counter),
+      ceiling: Math.max(ceiling, ballotToCover.counter),
       damage: isReplaced ? undefined : damage,
       heldSince,
-      votedIn: isNewVote ? followed.view.layout : votedIn,
+      votedIn: isNewVote ? followedLayout.view.layout : votedIn,
     });
   }
 
-  #sync(state: Stored): void {
+  #sync(state: StoredState): void {
     const { queue, prng, syncMs } = this.#options;
     this.#state = state;
-    this.#syncing.push(state);
+    this.#pendingWrites.push(state);
     this.#syncedAtMs = Math.max(this.#syncedAtMs, queue.nowMs) + syncMs * prng.fraction();
     const crashes = this.#crashes;
     queue.after(this.#syncedAtMs - queue.nowMs, () => {
       if (crashes !== this.#crashes) return;
-      this.#syncing.shift();
+      this.#pendingWrites.shift();
       this.#persist(state);
     });
   }
 
-  #persist(state: Stored): void {
-    const { ledger, followed, rules } = this.#options;
+  #persist(state: StoredState): void {
+    const { ledger, followedLayout, rules } = this.#options;
     const { register, votedIn, heldSince } = state;
-    if (heldSince !== this.#durable.heldSince && rules.dropsStateOnJoin) {
-      ledger.onDropped(this.node, heldSince ?? followed.view.layout);
+    if (heldSince !== this.#durableState.heldSince && rules.dropsStateOnJoin) {
+      ledger.onDropped(this.node, heldSince ?? followedLayout.view.layout);
     }
-    this.#durable = state;
+    this.#durableState = state;
     if (register?.value) {
       ledger.onVote({ node: this.node, ballot: register.accepted, value: register.value, layout: votedIn });
     }
@@ -323,18 +324,18 @@ export class SimulatedReplica {
 
   crash(): void {
     // Any prefix of the pending writes may have reached the disk.
-    const written = this.#options.prng.below(this.#syncing.length + 1);
-    for (const state of this.#syncing.slice(0, written)) this.#persist(state);
+    const survivingWrites = this.#options.prng.below(this.#pendingWrites.length + 1);
+    for (const state of this.#pendingWrites.slice(0, survivingWrites)) this.#persist(state);
     this.#crashes += 1;
     this.#up = false;
-    this.#syncing = [];
+    this.#pendingWrites = [];
     this.#syncedAtMs = 0;
     this.#committed = zeroBallot;
     this.#abandoned = false;
-    this.#state = this.#durable;
-    this.#erased = this.#durable.floor;
-    this.#history = new MarkHistory();
-    this.#options.followed.crash();
+    this.#state = this.#durableState;
+    this.#erased = this.#durableState.floor;
+    this.#markHistory = new MarkHistory();
+    this.#options.followedLayout.crash();
   }
 
   restart(): void {
@@ -346,10 +347,10 @@ export class SimulatedReplica {
   /** Flips a bit on disk. @returns false, and does nothing, if there is nothing to damage or writes are pending */
   corrupt(damage: Damage): boolean {
     const { register } = this.#state;
-    if (!register || this.damage || this.#syncing.length > 0) return false;
+    if (!register || this.damage || this.#pendingWrites.length > 0) return false;
     if (damage === "content" && register.value?.kind !== "live") return false;
     this.#state = { ...this.#state, register: damage === "record" ? undefined : register, damage };
-    this.#durable = this.#state;
+    this.#durableState = this.#state;
     return true;
   }
 
@@ -364,24 +365,24 @@ export class SimulatedReplica {
   }
 
   /** Trusts an abandoned record again. */
-  reconsider(): void {
+  undoAbandon(): void {
     this.#abandoned = false;
   }
 
-  /** @param of which file's erasure raised the floor; "any file" includes the simulated one */
-  raiseFloor(floor: number, of: "another file" | "any file"): void {
+  /** @param erasedFile which file's erasure raised the floor; "any file" includes the simulated one */
+  raiseFloor(floor: number, erasedFile: "another file" | "any file"): void {
     if (!this.#up) return;
-    if (of === "any file") this.#erased = Math.max(this.#erased, floor);
+    if (erasedFile === "any file") this.#erased = Math.max(this.#erased, floor);
     if (floor <= this.#state.floor) return;
     // A floor this high implies that the replica promised an equally high ballot for another file.
     const ceiling = Math.max(this.#state.ceiling, floor);
     this.#sync({ ...this.#state, floor, ceiling });
   }
 
-  /** Calls `then` once everything received so far is on disk, unless the replica crashes first. */
-  settled(then: () => void): void {
-    if (this.#up) this.#whenSynced(then);
+  /** Calls `onReady` once everything received so far is on disk, unless the replica crashes first. */
+  afterSync(onReady: () => void): void {
+    if (this.#up) this.#whenSynced(onReady);
   }
 }
 
-const unavailable: ReplicaReply = { kind: "refused", code: "unavailable", reason: "does not hold the file" };
+const notHeldReply: ReplicaReply = { kind: "refused", code: "unavailable", reason: "does not hold the file" };

@@ -49,9 +49,9 @@ export interface SimulatedSuperNodeOptions {
 export class SimulatedSuperNode {
   readonly #options: SimulatedSuperNodeOptions;
   #published: PartitionAssignment;
-  readonly #lost = new Set<NodeId>();
+  readonly #lostNodes = new Set<NodeId>();
   #reports = new Map<NodeId, NodeReport>();
-  #ticking = false;
+  #isResendScheduled = false;
   #downUntilMs = 0;
 
   constructor(options: SimulatedSuperNodeOptions) {
@@ -73,11 +73,11 @@ export class SimulatedSuperNode {
 
   /** Moves the partition to these nodes, replacing any move in progress. */
   move(to: readonly NodeId[]): void {
-    if (!this.isDown) this.#begin(to);
+    if (!this.isDown) this.#beginMove(to);
   }
 
-  #begin(to: readonly NodeId[]): void {
-    const joining = this.#withoutLost(to);
+  #beginMove(to: readonly NodeId[]): void {
+    const joining = this.#withLostNodesReplaced(to);
     const { nodes } = this.#published;
     if (!joining) return;
     if (sameMembers(joining, nodes)) {
@@ -99,23 +99,23 @@ export class SimulatedSuperNode {
   /** The operator declares a node permanently lost, and another one takes its place. */
   replaceLost(node: NodeId): void {
     this.#options.coverage.count("layout: member lost for good");
-    this.#lost.add(node);
+    this.#lostNodes.add(node);
     const { nodes, joining } = this.#published;
     const target = this.isMoving ? joining : nodes;
-    if (target.includes(node)) this.#begin(target);
+    if (target.includes(node)) this.#beginMove(target);
   }
 
-  #withoutLost(to: readonly NodeId[]): readonly NodeId[] | undefined {
-    const spare = this.#options.nodes.filter((node) => !this.#lost.has(node) && !to.includes(node));
-    const replaced = to.map((node) => (this.#lost.has(node) ? spare.shift() : node));
-    return replaced.every((node) => node !== undefined) ? replaced : undefined;
+  #withLostNodesReplaced(to: readonly NodeId[]): readonly NodeId[] | undefined {
+    const spareNodes = this.#options.nodes.filter((node) => !this.#lostNodes.has(node) && !to.includes(node));
+    const replacedGroup = to.map((node) => (this.#lostNodes.has(node) ? spareNodes.shift() : node));
+    return replacedGroup.every((node) => node !== undefined) ? replacedGroup : undefined;
   }
 
   #publish(assignment: PartitionAssignment): void {
     this.#published = assignment;
     this.#options.onPublished(assignment);
     this.#broadcastLayout();
-    this.#tick();
+    this.#scheduleResend();
   }
 
   get #allNodes(): readonly NodeId[] {
@@ -128,19 +128,19 @@ export class SimulatedSuperNode {
   }
 
   /** Resends the layout until all nodes follow it. */
-  #tick(): void {
-    if (this.#ticking) return;
-    this.#ticking = true;
+  #scheduleResend(): void {
+    if (this.#isResendScheduled) return;
+    this.#isResendScheduled = true;
     this.#options.queue.after(this.#options.tickMs, () => {
-      this.#ticking = false;
+      this.#isResendScheduled = false;
       if (!this.isMoving && this.#allNodes.every((node) => this.#isUpToDate(node))) return;
       if (!this.isDown) this.#broadcastLayout();
-      this.#tick();
+      this.#scheduleResend();
     });
   }
 
   #isUpToDate(node: NodeId): boolean {
-    return this.#lost.has(node) || (this.#reports.get(node)?.follows ?? 0) >= this.#published.layout;
+    return this.#lostNodes.has(node) || (this.#reports.get(node)?.follows ?? 0) >= this.#published.layout;
   }
 
   /** Crashes, losing all reports. */
@@ -152,15 +152,15 @@ export class SimulatedSuperNode {
 
   onReport(report: NodeReport): void {
     if (this.isDown) return;
-    const before = this.#reports.get(report.node);
+    const previousReport = this.#reports.get(report.node);
     // Reports may be reordered. Both numbers only grow, so keep the maximum.
-    const follows = Math.max(report.follows, before?.follows ?? 0);
-    const synced = Math.max(report.synced ?? 0, before?.synced ?? 0);
+    const follows = Math.max(report.follows, previousReport?.follows ?? 0);
+    const synced = Math.max(report.synced ?? 0, previousReport?.synced ?? 0);
     this.#reports.set(report.node, { node: report.node, follows, synced });
-    if (this.isMoving && this.#isTakenOver && this.#isFenced) this.#finish();
+    if (this.isMoving && this.#isTakenOver && this.#isFenced) this.#finishMove();
   }
 
-  #finish(): void {
+  #finishMove(): void {
     this.#options.coverage.count("layout: moved");
     const { joining, layout } = this.#published;
     this.#publish({ nodes: joining, joining: [], layout: layout + 1 });
@@ -169,20 +169,20 @@ export class SimulatedSuperNode {
   get #isTakenOver(): boolean {
     const { rules, quorum } = this.#options;
     const { joining, layout } = this.#published;
-    const done = joining.filter((node) => {
+    const syncedNodes = joining.filter((node) => {
       const synced = this.#reports.get(node)?.synced ?? 0;
       return rules.checksTakeoverLayout ? synced === layout : synced > 0;
     });
-    return done.length >= (rules.waitsForAll ? joining.length : quorum.write);
+    return syncedNodes.length >= (rules.waitsForAll ? joining.length : quorum.write);
   }
 
   get #isFenced(): boolean {
     const { nodes, layout } = this.#published;
     const follows = (node: NodeId) => (this.#reports.get(node)?.follows ?? 0) >= layout;
-    return nodes.filter((node) => this.#lost.has(node) || follows(node)).length >= this.#fence;
+    return nodes.filter((node) => this.#lostNodes.has(node) || follows(node)).length >= this.#fencedNodesNeeded;
   }
 
-  get #fence(): number {
+  get #fencedNodesNeeded(): number {
     const { nodes, joining } = this.#published;
     const size = this.#options.rules.fencesOldSize ? nodes.length : Math.min(nodes.length, joining.length);
     const { replicas, read, write } = quorumsFor(this.#options.quorum, size);

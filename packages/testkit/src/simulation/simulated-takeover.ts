@@ -44,7 +44,7 @@ export interface SimulatedTakeoverOptions {
   readonly quorum: QuorumSettings;
   readonly coordinator: SimulatedCoordinator;
   readonly replica: SimulatedReplica;
-  readonly followed: FollowedLayout;
+  readonly followedLayout: FollowedLayout;
   readonly replicas: readonly SimulatedReplica[];
   readonly network: Network;
   readonly queue: EventQueue;
@@ -63,38 +63,38 @@ export class SimulatedTakeover {
   readonly #options: SimulatedTakeoverOptions;
   /** Counts attempts, so that callbacks from an earlier one are ignored. */
   #attempt = 0;
-  #synced: number | undefined;
+  #syncedLayout: number | undefined;
 
   constructor(options: SimulatedTakeoverOptions) {
     this.#options = options;
-    options.followed.onFollowed(() => this.begin());
+    options.followedLayout.onFollowed(() => this.begin());
   }
 
   /** The joint layout for which this node has finished its takeover; lost in a crash. */
   get synced(): number | undefined {
-    return this.#synced;
+    return this.#syncedLayout;
   }
 
   forget(): void {
     this.#attempt += 1;
-    this.#synced = undefined;
+    this.#syncedLayout = undefined;
   }
 
   /** Starts or restarts the takeover if this node is joining. */
   begin(): void {
-    const { followed, replica, rules } = this.#options;
-    const { view } = followed;
+    const { followedLayout, replica, rules } = this.#options;
+    const { view } = followedLayout;
     const { joining, nodes, layout } = view;
     this.#attempt += 1;
-    if (!joining.includes(replica.node) || this.#synced === layout) return;
-    if (nodes.includes(replica.node) && !rules.staysAndTakesOver) this.#synced = layout;
-    else this.#ask(view, this.#attempt);
+    if (!joining.includes(replica.node) || this.#syncedLayout === layout) return;
+    if (nodes.includes(replica.node) && !rules.staysAndTakesOver) this.#syncedLayout = layout;
+    else this.#queryOldGroup(view, this.#attempt);
   }
 
-  #ask(view: PartitionAssignment, attempt: number): void {
+  #queryOldGroup(view: PartitionAssignment, attempt: number): void {
     const { coordinator, replica, queue } = this.#options;
     if (attempt !== this.#attempt) return;
-    if (!coordinator.isUp || !replica.isUp || !replica.holds) {
+    if (!coordinator.isUp || !replica.isUp || !replica.holdsFile) {
       this.#retry(view, attempt);
       return;
     }
@@ -115,22 +115,22 @@ export class SimulatedTakeover {
   }
 
   #retry(view: PartitionAssignment, attempt: number): void {
-    this.#options.queue.after(pauseMs, () => this.#ask(view, attempt));
+    this.#options.queue.after(pauseMs, () => this.#queryOldGroup(view, attempt));
   }
 
   #decide(view: PartitionAssignment, attempt: number, answers: ReadonlyMap<NodeId, ReportedState>): void {
     const { protocol, rules, replica, quorum, coverage, trace } = this.#options;
     const self = replica.node;
-    const isOld = view.nodes.includes(self);
-    if (isOld && !answers.has(self)) {
+    const isInOldGroup = view.nodes.includes(self);
+    if (isInOldGroup && !answers.has(self)) {
       this.#retry(view, attempt);
       return;
     }
-    const held = new Map<NodeId, HeldState>();
-    for (const [node, state] of answers) held.set(node, state.held);
-    if (isOld && !rules.countsOwnRecord) held.set(self, { kind: "none" });
+    const heldStates = new Map<NodeId, HeldState>();
+    for (const [node, state] of answers) heldStates.set(node, state.held);
+    if (isInOldGroup && !rules.countsOwnRecord) heldStates.set(self, { kind: "none" });
     const from: VoterGroup = voterGroup(view.nodes, quorum);
-    const takeover = protocol.takeoverOf({ self, from, answers: held });
+    const takeover = protocol.takeoverOf({ self, from, answers: heldStates });
     const floor = Math.max(0, ...[...answers.values()].map((state) => state.floor));
     trace?.(() => `node ${self} takes over L${view.layout}: ${JSON.stringify(takeover)}`);
     coverage.count(`takeover: ${takeover.kind}`);
@@ -156,10 +156,10 @@ export class SimulatedTakeover {
   #copy(
     view: PartitionAssignment,
     attempt: number,
-    what: { readonly ballot: Ballot; readonly holders: readonly NodeId[]; readonly done: () => void },
+    chosenValue: { readonly ballot: Ballot; readonly holders: readonly NodeId[]; readonly done: () => void },
   ): void {
     const { replica, coverage } = this.#options;
-    const { ballot, holders, done } = what;
+    const { ballot, holders, done } = chosenValue;
     const transfer = () => this.#transfer(view, attempt, done);
     this.#fetch(view, { holders, ballot, onFailure: () => this.#retry(view, attempt) }, (value) => {
       if (attempt !== this.#attempt) return;
@@ -179,10 +179,10 @@ export class SimulatedTakeover {
   #transfer(view: PartitionAssignment, attempt: number, done: () => void): void {
     const { coordinator, queue } = this.#options;
     if (attempt !== this.#attempt) return;
-    let over = false;
+    let isFinished = false;
     const end = (isDone: boolean) => {
-      if (over || attempt !== this.#attempt) return;
-      over = true;
+      if (isFinished || attempt !== this.#attempt) return;
+      isFinished = true;
       if (isDone) done();
       else this.#retry(view, attempt);
     };
@@ -196,17 +196,17 @@ export class SimulatedTakeover {
   #finish(view: PartitionAssignment, attempt: number, floor: number): void {
     const { replica, rules } = this.#options;
     if (rules.carriesFloor) replica.raiseFloor(floor, "any file");
-    replica.settled(() => {
-      if (attempt === this.#attempt) this.#synced = view.layout;
+    replica.afterSync(() => {
+      if (attempt === this.#attempt) this.#syncedLayout = view.layout;
     });
   }
 
   /** Asks another replica for its state and, if that is newer, replays its vote with the original ballot. */
   catchUp(other: NodeId): void {
-    const { followed, replica, rules, coordinator, queue, coverage } = this.#options;
-    const { view } = followed;
+    const { followedLayout, replica, rules, coordinator, queue, coverage } = this.#options;
+    const { view } = followedLayout;
     const isVoter = (node: NodeId) => view.nodes.includes(node) || view.joining.includes(node);
-    if (!coordinator.isUp || !replica.isUp || !replica.holds || !isVoter(other) || other === replica.node) return;
+    if (!coordinator.isUp || !replica.isUp || !replica.holdsFile || !isVoter(other) || other === replica.node) return;
     if (view.joining.length > 0 && rules.catchesUpOnlyOutsideMoves) return;
     this.#askForState(other, view.layout, ({ held }) => {
       if (held.kind !== "record" || compareBallots(held.accepted, replica.accepted) <= 0) return;
@@ -222,12 +222,12 @@ export class SimulatedTakeover {
     });
   }
 
-  #askForState(node: NodeId, layout: number, then: (state: ReportedState) => void): void {
+  #askForState(node: NodeId, layout: number, onResult: (state: ReportedState) => void): void {
     this.#query<ReportedState | undefined>(
       node,
       (replica, reply) => replica.reportState(layout, reply),
       (state) => {
-        if (state) then(state);
+        if (state) onResult(state);
       },
     );
   }
@@ -236,63 +236,63 @@ export class SimulatedTakeover {
   #fetch(
     view: PartitionAssignment,
     from: { readonly holders: readonly NodeId[]; readonly ballot: Ballot; readonly onFailure: () => void },
-    then: (value: Value | undefined) => void,
+    onResult: (value: Value | undefined) => void,
   ): void {
     const { holders, ballot, onFailure } = from;
     const [holder, ...others] = holders;
     if (holder === undefined) {
-      then(undefined);
+      onResult(undefined);
       return;
     }
-    let over = false;
-    const next = () => {
-      if (over) return;
-      over = true;
+    let isFinished = false;
+    const tryNextHolder = () => {
+      if (isFinished) return;
+      isFinished = true;
       if (others.length === 0) onFailure();
-      else this.#fetch(view, { ...from, holders: others }, then);
+      else this.#fetch(view, { ...from, holders: others }, onResult);
     };
-    const ask = (replica: SimulatedReplica, reply: (reply: ReplicaReply) => void) =>
+    const sendRequest = (replica: SimulatedReplica, reply: (reply: ReplicaReply) => void) =>
       replica.receive(view.layout, { kind: "read", withContent: true }, reply);
-    this.#query<ReplicaReply>(holder, ask, (reply) => {
-      if (over) return;
+    this.#query<ReplicaReply>(holder, sendRequest, (reply) => {
+      if (isFinished) return;
       if (reply.kind !== "state") {
-        next();
+        tryNextHolder();
         return;
       }
-      over = true;
+      isFinished = true;
       const { value, accepted } = reply;
-      if (value && hasContent(value) && sameBallot(accepted, ballot)) then(value);
-      else this.#fetch(view, { ...from, holders: others }, then);
+      if (value && hasContent(value) && sameBallot(accepted, ballot)) onResult(value);
+      else this.#fetch(view, { ...from, holders: others }, onResult);
     });
-    this.#options.queue.after(4 * patienceMs, next);
+    this.#options.queue.after(4 * patienceMs, tryNextHolder);
   }
 
-  /** Queries a node, possibly this one, over the network. If a message is lost, `then` is never called. */
+  /** Queries a node, possibly this one, over the network. If a message is lost, `onResult` is never called. */
   #query<Reply>(
     node: NodeId,
-    ask: (replica: SimulatedReplica, reply: (reply: Reply) => void) => void,
-    then: (reply: Reply) => void,
+    sendRequest: (replica: SimulatedReplica, reply: (reply: Reply) => void) => void,
+    onResult: (reply: Reply) => void,
   ): void {
     const { network, replicas, coordinator } = this.#options;
     const replica = replicas[node - 1];
-    const [here, there] = [coordinator.index, node - 1];
+    const [ownIndex, peerIndex] = [coordinator.index, node - 1];
     if (!replica) return;
     let answered = false;
-    const lost = () => undefined;
+    const onLost = () => undefined;
     const deliver = () => {
-      ask(replica, (reply) => {
+      sendRequest(replica, (reply) => {
         network.send({
-          from: there,
-          to: here,
-          lost,
+          from: peerIndex,
+          to: ownIndex,
+          onLost,
           deliver: () => {
             if (answered || !coordinator.isUp) return;
             answered = true;
-            then(reply);
+            onResult(reply);
           },
         });
       });
     };
-    network.send({ from: here, to: there, lost, deliver });
+    network.send({ from: ownIndex, to: peerIndex, onLost, deliver });
   }
 }

@@ -14,7 +14,8 @@ import {
 import { formatValue } from "./format.js";
 import { Violation } from "./violation.js";
 
-interface Entry {
+/** The value proposed at one ballot, and the votes for it. */
+interface Proposal {
   readonly ballot: Ballot;
   readonly value: Value;
   readonly votes: Map<NodeId, CastVote>;
@@ -27,7 +28,7 @@ interface CastVote {
   readonly until: number;
 }
 
-interface Published {
+interface PublishedLayout {
   readonly layout: number;
   readonly voters: Electorate;
 }
@@ -41,9 +42,9 @@ interface Published {
  */
 export class VoteLedger {
   readonly #quorum: QuorumSettings;
-  readonly #layouts: Published[] = [];
-  readonly #entries = new Map<string, Entry>();
-  readonly #chosen: Entry[] = [];
+  readonly #layouts: PublishedLayout[] = [];
+  readonly #proposals = new Map<string, Proposal>();
+  readonly #chosenProposals: Proposal[] = [];
   readonly #chosenVersions = new Set<string>();
 
   constructor(quorum: QuorumSettings, first: PartitionAssignment) {
@@ -54,59 +55,60 @@ export class VoteLedger {
   onPublished(assignment: PartitionAssignment): void {
     const published = { layout: assignment.layout, voters: votersOf(assignment, this.#quorum) };
     this.#layouts.push(published);
-    for (const entry of this.#entries.values()) this.#count(entry, published);
+    for (const proposal of this.#proposals.values()) this.#checkIfChosen(proposal, published);
   }
 
   onVote(vote: { node: NodeId; ballot: Ballot; value: Value; layout: number }): void {
     const { node, ballot, value, layout } = vote;
     const key = formatBallot(ballot);
-    let entry = this.#entries.get(key);
-    if (entry && !isSameValue(entry.value, value)) {
-      if (this.#isVisible(entry)) {
-        throw new Violation(`two values at ballot ${key}: ${formatValue(entry.value)} and ${formatValue(value)}`);
+    let proposal = this.#proposals.get(key);
+    if (proposal && !isSameValue(proposal.value, value)) {
+      if (this.#isVisible(proposal)) {
+        throw new Violation(`two values at ballot ${key}: ${formatValue(proposal.value)} and ${formatValue(value)}`);
       }
-      entry = undefined;
+      proposal = undefined;
     }
-    if (!entry) {
-      entry = { ballot, value, votes: new Map(), chosen: false };
-      this.#entries.set(key, entry);
+    if (!proposal) {
+      proposal = { ballot, value, votes: new Map(), chosen: false };
+      this.#proposals.set(key, proposal);
     }
-    if (entry.votes.get(node)?.until !== Infinity) entry.votes.set(node, { from: layout, until: Infinity });
-    for (const published of this.#layouts) if (published.layout >= layout) this.#count(entry, published);
+    if (proposal.votes.get(node)?.until !== Infinity) proposal.votes.set(node, { from: layout, until: Infinity });
+    for (const published of this.#layouts) if (published.layout >= layout) this.#checkIfChosen(proposal, published);
   }
 
   /** Records that a replica dropped all its state under this layout. */
   onDropped(node: NodeId, layout: number): void {
-    for (const { votes } of this.#entries.values()) {
-      const cast = votes.get(node);
-      if (cast?.until === Infinity) votes.set(node, { ...cast, until: layout });
+    for (const { votes } of this.#proposals.values()) {
+      const castVote = votes.get(node);
+      if (castVote?.until === Infinity) votes.set(node, { ...castVote, until: layout });
     }
   }
 
   /** Whether a current or future query can see this value. Nodes that have left drop their votes before they rejoin. */
-  #isVisible({ chosen, votes }: Entry): boolean {
+  #isVisible({ chosen, votes }: Proposal): boolean {
     const members = this.#layouts.at(-1)?.voters.members ?? [];
     return chosen || members.some((node) => votes.get(node)?.until === Infinity);
   }
 
-  #count(entry: Entry, { layout, voters }: Published): void {
-    if (entry.chosen) return;
-    const { votes } = entry;
-    const counts = (node: NodeId) => {
-      const cast = votes.get(node);
-      return cast !== undefined && cast.from <= layout && layout < cast.until;
+  #checkIfChosen(proposal: Proposal, { layout, voters }: PublishedLayout): void {
+    if (proposal.chosen) return;
+    const { votes } = proposal;
+    const hasValidVote = (node: NodeId) => {
+      const castVote = votes.get(node);
+      return castVote !== undefined && castVote.from <= layout && layout < castVote.until;
     };
-    if (!hasQuorum(voters, "write", counts)) return;
-    entry.chosen = true;
-    this.#onChosen(entry);
+    if (!hasQuorum(voters, "write", hasValidVote)) return;
+    proposal.chosen = true;
+    this.#onChosen(proposal);
   }
 
   /**
    * Checks that chosen values form a chain: the value at a later ballot must derive from the value at an earlier one.
    */
-  #onChosen(entry: Entry): void {
-    for (const other of this.#chosen) {
-      const [earlier, later] = compareBallots(other.ballot, entry.ballot) < 0 ? [other, entry] : [entry, other];
+  #onChosen(proposal: Proposal): void {
+    for (const other of this.#chosenProposals) {
+      const [earlier, later] =
+        compareBallots(other.ballot, proposal.ballot) < 0 ? [other, proposal] : [proposal, other];
       const from = earlier.value.version;
       const to = later.value.version;
       if (to.counter > from.counter || sameBallot(to, from)) continue;
@@ -115,8 +117,8 @@ export class VoteLedger {
           `after ${formatValue(earlier.value)} at ${formatBallot(earlier.ballot)}`,
       );
     }
-    this.#chosen.push(entry);
-    this.#chosenVersions.add(formatBallot(entry.value.version));
+    this.#chosenProposals.push(proposal);
+    this.#chosenVersions.add(formatBallot(proposal.value.version));
   }
 
   /** Checks that a version is chosen before it is revealed. */

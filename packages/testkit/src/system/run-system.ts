@@ -36,13 +36,13 @@ const shortenedTimes = { uploadLeaseMs: 12_000, retireAfterMs: 3_000, scrubPerio
 const deadAfterMs = 20_000;
 
 /** Two minutes of virtual time after the last fault: far longer than any automatic recovery takes. */
-const healingMs = 120_000;
+const healTimeoutMs = 120_000;
 
 /** With default settings, an unreferenced chunk stays until it has not been read for ten minutes. */
-const lingeringMs = 600_000;
+const unreferencedChunkLifetimeMs = 600_000;
 
 /** With `shortenedTimes`, long enough for the collectors of tombstones and chunks to make a pass. */
-const collectedMs = 20_000;
+const collectionPassMs = 20_000;
 
 export interface RunOptions {
   /** Whether the result has a readable trace. */
@@ -63,8 +63,9 @@ export async function runSystem(plan: SystemPlan, options: RunOptions = {}): Pro
     violation = thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown);
   }
   // A violation in the history is often the cause of a failed recovery, and is the more useful report.
-  const inHistory = run.check();
-  if (inHistory !== undefined) violation = violation === undefined ? inHistory : `${inHistory}\nthen: ${violation}`;
+  const historyViolation = run.check();
+  if (historyViolation !== undefined)
+    violation = violation === undefined ? historyViolation : `${historyViolation}\nthen: ${violation}`;
   const { coverage } = run;
   coverage.count("runs");
   coverage.count("events", world.events);
@@ -85,9 +86,9 @@ class SystemRun {
   readonly #layouts = new LayoutWatch();
   /** Indexed by slot. A client that dies is replaced in its slot. */
   readonly #clients: { process: SimulatedProcess; machine: Machine }[] = [];
-  #clientsSoFar = 0;
+  #clientsConnected = 0;
   /** Clients that have not finished their operations. */
-  readonly #working = new Set<Promise<void>>();
+  readonly #pendingWork = new Set<Promise<void>>();
 
   constructor(plan: SystemPlan, world: World) {
     this.#plan = plan;
@@ -96,16 +97,16 @@ class SystemRun {
     const { nodes, partitions, buckets, hasShortLeases, versions } = plan;
     this.#versioned = versions && new VersionedBucket(world, plan, versions);
     const replicas = buckets[0]?.replicas ?? 3;
-    const times = { compareEveryMs: 10_000, ...(hasShortLeases ? shortenedTimes : {}) };
+    const timeSettings = { compareEveryMs: 10_000, ...(hasShortLeases ? shortenedTimes : {}) };
     this.#cluster = new SimulatedCluster({
       world,
       nodes,
       superNode: { replicas, partitions, initialNodes: nodes, deadAfterMs },
-      dataNode: times,
+      dataNode: timeSettings,
     });
     this.#cluster.network.observe = (path, message) => {
-      this.#ballots.see(path, message);
-      this.#layouts.see(path, message);
+      this.#ballots.observe(path, message);
+      this.#layouts.observe(path, message);
     };
   }
 
@@ -138,10 +139,10 @@ class SystemRun {
     });
     const slots = Array.from({ length: clients }, (_, slot) => slot);
     const faultPhase = runner.run(faults);
-    for (const slot of slots) this.#begin(slot, operations);
-    const work = Promise.all(this.#working);
+    for (const slot of slots) this.#startClient(slot, operations);
+    const work = Promise.all(this.#pendingWork);
     await Promise.all([faultPhase, Promise.race([work, this.#world.sleep(faultPhaseMs)])]);
-    this.#world.say(() => "all faults are healed");
+    this.#world.log(() => "all faults are healed");
     runner.heal();
     // Add a spare machine if the plan removes one, since a cluster of three cannot shrink.
     if (faults.some(({ kind }) => kind === "remove" || kind === "lost disk" || kind === "old disk")) {
@@ -153,18 +154,18 @@ class SystemRun {
 
   /** After healing, everything must work and every acknowledged write must be present. */
   async #checkRecovery(admin: QuorumFs): Promise<void> {
-    const inUse = () => this.#cluster.dataNodes.flatMap(({ latest }) => (latest ? [latest.nodeId] : []));
-    const inSync = untilInSync({ world: this.#world, admin, withinMs: healingMs, inUse });
+    const idsInUse = () => this.#cluster.dataNodes.flatMap(({ latest }) => (latest ? [latest.nodeId] : []));
+    const inSync = untilInSync({ world: this.#world, admin, withinMs: healTimeoutMs, idsInUse });
     const auditor = await this.#connect(this.#plan.clients);
     const user = this.#userOf(auditor);
     const names = this.#files;
-    const reads = Promise.all(names.map((name) => user.readWithRetries(name, healingMs)));
-    const writes = Promise.all(names.slice(0, 2).map((name) => user.writeWithRetries(name, healingMs)));
+    const reads = Promise.all(names.map((name) => user.readWithRetries(name, healTimeoutMs)));
+    const writes = Promise.all(names.slice(0, 2).map((name) => user.writeWithRetries(name, healTimeoutMs)));
     await Promise.all([inSync, reads, writes]);
-    while (this.#working.size > 0) await Promise.all(this.#working);
-    await untilInSync({ world: this.#world, admin, withinMs: healingMs, inUse });
-    await Promise.all(names.map((name) => user.readWithRetries(name, healingMs)));
-    const inventory = await this.#versioned?.audit(auditor, healingMs);
+    while (this.#pendingWork.size > 0) await Promise.all(this.#pendingWork);
+    await untilInSync({ world: this.#world, admin, withinMs: healTimeoutMs, idsInUse });
+    await Promise.all(names.map((name) => user.readWithRetries(name, healTimeoutMs)));
+    const inventory = await this.#versioned?.audit(auditor, healTimeoutMs);
     await untilOnlyReferencedChunks({
       cluster: this.#cluster,
       admin,
@@ -173,12 +174,12 @@ class SystemRun {
       published: () => this.#layouts.cluster,
       versionChunks: inventory?.chunks,
       skipsDays: !this.#plan.hasShortLeases,
-      withinMs: healingMs + (this.#plan.hasShortLeases ? 0 : lingeringMs),
+      withinMs: healTimeoutMs + (this.#plan.hasShortLeases ? 0 : unreferencedChunkLifetimeMs),
     });
     if (!this.#versioned) return;
     // Wait until tombstones and retired chunks have had time to be collected.
-    await this.#world.sleep(this.#plan.hasShortLeases ? collectedMs : 0);
-    await this.#versioned.audit(auditor, healingMs);
+    await this.#world.sleep(this.#plan.hasShortLeases ? collectionPassMs : 0);
+    await this.#versioned.audit(auditor, healTimeoutMs);
   }
 
   get #files(): readonly string[] {
@@ -197,18 +198,18 @@ class SystemRun {
     return `${verdict.file} is not linearizable:\n${formatTimeline(verdict.minimal)}`;
   }
 
-  #begin(slot: number, operations: number): void {
-    this.#track(this.#workAt(slot, operations));
+  #startClient(slot: number, operations: number): void {
+    this.#track(this.#runClient(slot, operations));
   }
 
-  #track(begun: Promise<void>): void {
-    const work = begun.finally(() => this.#working.delete(work));
-    this.#working.add(work);
+  #track(task: Promise<void>): void {
+    const work = task.finally(() => this.#pendingWork.delete(work));
+    this.#pendingWork.add(work);
     work.catch((thrown: unknown) => this.#world.fail(thrown));
   }
 
   /** Resolves when the work is done or the client dies, even while it is still connecting. */
-  async #workAt(slot: number, operations: number): Promise<void> {
+  async #runClient(slot: number, operations: number): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       this.#connect(slot, (process) => process.onDeath(() => resolve()))
         .then((caller) => this.#versioned?.work(caller, operations) ?? this.#userOf(caller).work(operations))
@@ -217,8 +218,8 @@ class SystemRun {
   }
 
   async #connect(slot: number, onProcess: (process: SimulatedProcess) => void = noop): Promise<Caller> {
-    this.#clientsSoFar += 1;
-    const name = `c${this.#clientsSoFar}`;
+    this.#clientsConnected += 1;
+    const name = `c${this.#clientsConnected}`;
     const { client, process } = await this.#cluster.connect((process) => {
       this.#clients[slot] = { process, machine: process.machine };
       onProcess(process);
@@ -246,8 +247,8 @@ class SystemRun {
     const slot = index % this.#plan.clients;
     const client = this.#clients[slot];
     if (!client || client.process.isDead) return;
-    this.#world.say(() => `${client.machine.name} dies`);
+    this.#world.log(() => `${client.machine.name} dies`);
     client.process.kill("killed");
-    this.#begin(slot, this.#plan.operations >> 1);
+    this.#startClient(slot, this.#plan.operations >> 1);
   }
 }

@@ -18,20 +18,20 @@ export async function shrinkSystemPlan(plan: SystemPlan): Promise<{ plan: System
     ({ violation } = result);
     return true;
   };
-  for (let isSmaller = true; isSmaller && runs < runsMax;) {
-    isSmaller = false;
+  for (let madeProgress = true; madeProgress && runs < runsMax;) {
+    madeProgress = false;
     for (let index = smallest.faults.length - 1; index >= 0; index -= 1) {
       const faults = smallest.faults.filter((_, other) => other !== index);
-      if (await tryPlan({ ...smallest, faults })) isSmaller = true;
+      if (await tryPlan({ ...smallest, faults })) madeProgress = true;
     }
-    const fewer: readonly Partial<SystemPlan>[] = [
+    const reductions: readonly Partial<SystemPlan>[] = [
       ...(smallest.clients > 1 ? [{ clients: smallest.clients - 1 }] : []),
       ...(smallest.operations > 4 ? [{ operations: smallest.operations >> 1 }] : []),
       ...(smallest.filesPerBucket > 1 ? [{ filesPerBucket: smallest.filesPerBucket - 1 }] : []),
       ...(smallest.buckets.length > 1 ? [{ buckets: smallest.buckets.slice(0, 1) }] : []),
       ...(smallest.largeShare > 0 ? [{ largeShare: 0 }] : []),
     ];
-    for (const change of fewer) if (await tryPlan({ ...smallest, ...change })) isSmaller = true;
+    for (const change of reductions) if (await tryPlan({ ...smallest, ...change })) madeProgress = true;
   }
   return { plan: smallest, violation };
 }

@@ -51,8 +51,8 @@ const weights = { put: 20, delete: 6, restore: 8, purge: 34, amend: 8, read: 12,
 export class VersionUser {
   readonly #options: VersionUserOptions;
   /** The versions of each file as far as this user knows, newest first. Others may have purged them since. */
-  readonly #known = new Map<string, readonly SeenVersion[]>();
-  #count = 0;
+  readonly #knownVersions = new Map<string, readonly SeenVersion[]>();
+  #nameCount = 0;
 
   constructor(options: VersionUserOptions) {
     this.#options = options;
@@ -62,12 +62,13 @@ export class VersionUser {
   async act(): Promise<void> {
     const { bucket, files, versionsKept, random } = this.#options;
     const file = `${bucket}/file${random.below(files)}`;
-    const known = this.#known.get(file) ?? [];
-    const target = known[random.chance(0.5) ? 0 : random.below(known.length)];
+    const knownVersions = this.#knownVersions.get(file) ?? [];
+    const target = knownVersions[random.chance(0.5) ? 0 : random.below(knownVersions.length)];
     const kind = random.weighted(weights);
     if (kind === "put") await this.#put(file);
     else if (kind === "delete") await this.#delete(file);
-    else if (kind === "list" || !target || (kind === "purge" && known.length <= versionsKept)) await this.#list();
+    else if (kind === "list" || !target || (kind === "purge" && knownVersions.length <= versionsKept))
+      await this.#list();
     else if (kind === "purge") await this.#purge(file, target);
     // Read the current version instead of a null version, whose id may have been reused, or a marker, which has no
     // content.
@@ -95,7 +96,8 @@ export class VersionUser {
       if (size > inlineBytesMax) chunks.add(etag);
       try {
         const { content } = await client.get(name, { versionId, timeoutMs });
-        if (hash("sha256", content) !== etag) throw new QuorumError({ code: "corrupt", message: "other content" });
+        if (hash("sha256", content) !== etag)
+          throw new QuorumError({ code: "corrupt", message: "the content does not match its etag" });
       } catch (cause) {
         const { code, message } = QuorumError.from(cause);
         throw new QuorumError({ code, message: `version ${versionId} of ${name} cannot be read: ${message}`, cause });
@@ -106,42 +108,46 @@ export class VersionUser {
 
   #put(file: string): Promise<void> {
     const { client, random, largeShare, largeBytes = inlineBytesMax } = this.#options;
-    const line = `${this.#unique()}|`;
+    const line = `${this.#uniqueName()}|`;
     const content = Buffer.alloc((random.chance(largeShare) ? largeBytes : 0) + line.length, line);
     const value = hash("sha256", content);
-    return this.#perform(file, { kind: "create", value }, async (call) => [
-      seenOf((await client.put(file, content, call)).file, value),
+    return this.#perform(file, { kind: "create", value }, async (callOptions) => [
+      seenVersionOf((await client.put(file, content, callOptions)).file, value),
     ]);
   }
 
   #delete(file: string): Promise<void> {
-    return this.#perform(file, { kind: "create", value: markerValue }, async (call) => {
-      const { version, versionId } = await this.#options.client.delete(file, { ...call, evenIfAbsent: true });
+    return this.#perform(file, { kind: "create", value: markerValue }, async (callOptions) => {
+      const { version, versionId } = await this.#options.client.delete(file, { ...callOptions, evenIfAbsent: true });
       return versionId === undefined ? [] : [{ id: version, value: markerValue, isNull: versionId === "null" }];
     });
   }
 
   #restore(file: string, { id, value }: SeenVersion): Promise<void> {
-    return this.#perform(file, { kind: "create", value, source: id }, async (call) => [
-      seenOf((await this.#options.client.restore(file, { ...call, versionId: String(id) })).file, value),
+    return this.#perform(file, { kind: "create", value, source: id }, async (callOptions) => [
+      seenVersionOf((await this.#options.client.restore(file, { ...callOptions, versionId: String(id) })).file, value),
     ]);
   }
 
   #purge(file: string, target: SeenVersion): Promise<void> {
     const id = target.isNull ? "null" : target.id;
     // Sometimes targets a version that this user has already purged.
-    const others = (this.#known.get(file) ?? []).filter((one) => one !== target);
-    if (this.#options.random.chance(0.9)) this.#known.set(file, others);
-    return this.#perform(file, { kind: "purge", id }, async (call) => {
-      await this.#options.client.delete(file, { ...call, versionId: String(id) });
+    const others = (this.#knownVersions.get(file) ?? []).filter((version) => version !== target);
+    if (this.#options.random.chance(0.9)) this.#knownVersions.set(file, others);
+    return this.#perform(file, { kind: "purge", id }, async (callOptions) => {
+      await this.#options.client.delete(file, { ...callOptions, versionId: String(id) });
       return [];
     });
   }
 
   #amend(file: string, id: number): Promise<void> {
-    const label = this.#unique();
-    return this.#perform(file, { kind: "amend", id, label }, async (call) => {
-      await this.#options.client.setAttributes(file, { [labelName(id)]: label }, { ...call, versionId: String(id) });
+    const label = this.#uniqueName();
+    return this.#perform(file, { kind: "amend", id, label }, async (callOptions) => {
+      await this.#options.client.setAttributes(
+        file,
+        { [labelName(id)]: label },
+        { ...callOptions, versionId: String(id) },
+      );
       return [];
     });
   }
@@ -149,30 +155,32 @@ export class VersionUser {
   #read(file: string, id: number | "current"): Promise<void> {
     return this.#perform(file, { kind: "read", id }, async ({ timeoutMs }) => {
       const versionId = id === "current" ? undefined : String(id);
-      const found = await this.#options.client.get(file, { timeoutMs, versionId });
-      return [seenOf(found.file, hash("sha256", found.content))];
+      const result = await this.#options.client.get(file, { timeoutMs, versionId });
+      return [seenVersionOf(result.file, hash("sha256", result.content))];
     });
   }
 
   async #list(): Promise<void> {
     const { random, timeoutsMs } = this.#options;
-    await this.#listWith({ timeoutMs: random.pick(timeoutsMs), pageSize: random.pick([1, 3, 1000]) }).catch(expected);
+    await this.#listWith({ timeoutMs: random.pick(timeoutsMs), pageSize: random.pick([1, 3, 1000]) }).catch(
+      requireExpectedError,
+    );
   }
 
   async #listWith(options: { readonly timeoutMs: number; readonly pageSize?: number }): Promise<void> {
     const { name, client, bucket, files, nowMs, history } = this.#options;
     const startedAt = nowMs();
-    const listed = new Map<string, SeenVersion[]>();
-    for (let index = 0; index < files; index += 1) listed.set(`${bucket}/file${index}`, []);
+    const versionsByFile = new Map<string, SeenVersion[]>();
+    for (let index = 0; index < files; index += 1) versionsByFile.set(`${bucket}/file${index}`, []);
     for await (const entry of client.versions(bucket, options)) {
       if (entry.kind !== "version") continue;
-      const seen = seenOf(entry, entry.isDeleteMarker ? markerValue : entry.etag);
-      listed.get(entry.name)?.push({ ...seen, id: entry.sequence });
+      const seenVersion = seenVersionOf(entry, entry.isDeleteMarker ? markerValue : entry.etag);
+      versionsByFile.get(entry.name)?.push({ ...seenVersion, id: entry.sequence });
     }
-    for (const [file, versions] of listed) {
+    for (const [file, versions] of versionsByFile) {
       const outcome = { kind: "done", versions } as const;
       history.push({ client: name, file, request: { kind: "list" }, startedAt, endedAt: nowMs(), outcome });
-      this.#known.set(file, versions);
+      this.#knownVersions.set(file, versions);
     }
   }
 
@@ -183,34 +191,35 @@ export class VersionUser {
   async #perform(
     file: string,
     request: VersionRequest,
-    send: (call: CallOptions) => Promise<readonly SeenVersion[]>,
+    send: (callOptions: CallOptions) => Promise<readonly SeenVersion[]>,
   ): Promise<void> {
     const { name, random, timeoutsMs, nowMs, history } = this.#options;
-    const begun = { client: name, file, request, startedAt: nowMs() };
-    const operation: VersionOperation = { ...begun, endedAt: Infinity, outcome: { kind: "unknown" } };
+    const startFields = { client: name, file, request, startedAt: nowMs() };
+    const operation: VersionOperation = { ...startFields, endedAt: Infinity, outcome: { kind: "unknown" } };
     history.push(operation);
-    for (let repeat: Omit<CallOptions, "timeoutMs"> | undefined; ;) {
+    for (let retryOptions: Omit<CallOptions, "timeoutMs"> | undefined; ;) {
       try {
-        const versions = await send({ timeoutMs: random.pick(timeoutsMs), ...repeat });
-        if (request.kind === "create") this.#known.set(file, [...versions, ...(this.#known.get(file) ?? [])]);
+        const versions = await send({ timeoutMs: random.pick(timeoutsMs), ...retryOptions });
+        if (request.kind === "create")
+          this.#knownVersions.set(file, [...versions, ...(this.#knownVersions.get(file) ?? [])]);
         operation.outcome = { kind: "done", versions };
         break;
       } catch (thrown) {
-        const error = expected(thrown);
+        const error = requireExpectedError(thrown);
         const outcome = outcomeOf(error);
         // A retry that had no effect says nothing about the earlier attempts.
-        if (!repeat || outcome.kind !== "failed") operation.outcome = outcome;
+        if (!retryOptions || outcome.kind !== "failed") operation.outcome = outcome;
         const { requestId } = error.details;
         const isRepeatable = error.code === "unknown_outcome" && request.kind !== "amend";
         if (!isRepeatable || requestId === undefined || random.chance(0.5)) break;
-        repeat = { requestId, mayHaveRun: true };
+        retryOptions = { requestId, mayHaveRun: true };
       }
     }
     operation.endedAt = nowMs();
   }
 
-  #unique(): string {
-    return `${this.#options.name}-${(this.#count += 1)}`;
+  #uniqueName(): string {
+    return `${this.#options.name}-${(this.#nameCount += 1)}`;
   }
 }
 
@@ -219,7 +228,7 @@ function labelName(id: number): string {
   return `label-of-${id}`;
 }
 
-function seenOf({ version, versionId = "null", attributes }: FileInfo, value: string): SeenVersion {
+function seenVersionOf({ version, versionId = "null", attributes }: FileInfo, value: string): SeenVersion {
   const isNull = versionId === "null";
   const id = isNull ? version : Number(versionId);
   return { id, value, isNull, label: attributes[labelName(id)] };
@@ -231,8 +240,8 @@ function outcomeOf({ code }: QuorumError): VersionOutcome {
 }
 
 /** Returns an error that a fault can explain. @throws anything else, since that is a bug */
-function expected(thrown: unknown): QuorumError {
-  const bugs = ["internal", "invalid_argument", "permission_denied"];
-  if (!(thrown instanceof QuorumError) || bugs.includes(thrown.code)) throw thrown;
+function requireExpectedError(thrown: unknown): QuorumError {
+  const bugCodes = ["internal", "invalid_argument", "permission_denied"];
+  if (!(thrown instanceof QuorumError) || bugCodes.includes(thrown.code)) throw thrown;
   return thrown;
 }

@@ -18,9 +18,9 @@ export interface VersionViolation {
 interface Lifetime {
   readonly id: number;
   /** The earliest-ending operation that showed this version, and so proves that it existed. */
-  readonly proof: VersionOperation;
+  readonly firstProof: VersionOperation;
   /** The earliest-ending operation that removed it, or that found it missing after it was proved to exist. */
-  gone: VersionOperation | undefined;
+  goneAfter: VersionOperation | undefined;
   isNull: boolean;
   value: string | undefined;
 }
@@ -46,32 +46,35 @@ class FileCheck {
 
   constructor(operations: readonly VersionOperation[]) {
     this.#operations = operations.toSorted((a, b) => a.startedAt - b.startedAt);
-    const changes = this.#operations.filter((one) => mayHaveChanged(one) && one.request.kind !== "create");
-    this.#changes = groupBy(changes, namedId);
-    for (const operation of operations.filter(isDone).sort((a, b) => a.endedAt - b.endedAt)) this.#learn(operation);
+    const changes = this.#operations.filter(
+      (operation) => mayHaveChanged(operation) && operation.request.kind !== "create",
+    );
+    this.#changes = groupBy(changes, targetIdOf);
+    for (const operation of operations.filter(isDone).sort((a, b) => a.endedAt - b.endedAt))
+      this.#recordEvidence(operation);
     this.#checkOrigins();
     this.#checkAbsences();
     for (const operation of this.#operations) {
-      this.#checkGone(operation);
+      this.#checkResurrections(operation);
       this.#checkListing(operation);
       for (const version of versionsIn(operation)) this.#checkLabel(operation, version);
     }
   }
 
-  #learn(operation: VersionOperation): void {
-    for (const id of shownBy(operation)) {
+  #recordEvidence(operation: VersionOperation): void {
+    for (const id of idsShownBy(operation)) {
       const lifetime = this.#lifetimes.get(id) ?? {
         id,
-        proof: operation,
-        gone: undefined,
+        firstProof: operation,
+        goneAfter: undefined,
         isNull: false,
         value: undefined,
       };
       this.#lifetimes.set(id, lifetime);
       if (operation.request.kind !== "purge") continue;
-      if (lifetime.gone)
-        this.#report("resurrected", operation, `removed version ${id}, and so did ${describe(lifetime.gone)}`);
-      lifetime.gone ??= operation;
+      if (lifetime.goneAfter)
+        this.#report("resurrected", operation, `removed version ${id}, and so did ${describe(lifetime.goneAfter)}`);
+      lifetime.goneAfter ??= operation;
     }
     for (const { id, value, isNull } of versionsIn(operation)) {
       const lifetime = this.#lifetimes.get(id);
@@ -85,70 +88,78 @@ class FileCheck {
 
   /** Checks that each version was created by a distinct request. */
   #checkOrigins(): void {
-    const acknowledged = new Set<number>();
-    const unanswered = new Map<string | undefined, number>();
+    const acknowledgedIds = new Set<number>();
+    const unansweredByValue = new Map<string | undefined, number>();
     for (const operation of this.#operations) {
       const { request, outcome } = operation;
       if (request.kind !== "create") continue;
-      if (outcome.kind === "unknown") unanswered.set(request.value, (unanswered.get(request.value) ?? 0) + 1);
+      if (outcome.kind === "unknown")
+        unansweredByValue.set(request.value, (unansweredByValue.get(request.value) ?? 0) + 1);
       for (const { id } of versionsIn(operation)) {
-        if (acknowledged.has(id)) this.#report("doubled", operation, `got the id ${id} of another version`);
-        acknowledged.add(id);
+        if (acknowledgedIds.has(id)) this.#report("doubled", operation, `got the id ${id} of another version`);
+        acknowledgedIds.add(id);
       }
     }
-    for (const { id, value, proof } of this.#lifetimes.values()) {
-      if (acknowledged.has(id)) continue;
-      const left = unanswered.get(value) ?? 0;
-      unanswered.set(value, left - 1);
-      if (left <= 0) this.#report("doubled", proof, `shows version ${id}, which no request accounts for`);
+    for (const { id, value, firstProof } of this.#lifetimes.values()) {
+      if (acknowledgedIds.has(id)) continue;
+      const unansweredCount = unansweredByValue.get(value) ?? 0;
+      unansweredByValue.set(value, unansweredCount - 1);
+      if (unansweredCount <= 0)
+        this.#report("doubled", firstProof, `shows version ${id}, which no request accounts for`);
     }
   }
 
   /** Checks each operation against the versions that were known to exist before it started. */
   #checkAbsences(): void {
-    const upcoming = [...this.#lifetimes.values()].reverse();
+    const pendingLifetimes = [...this.#lifetimes.values()].reverse();
     const present = new Set<Lifetime>();
-    let highest = 0;
+    let highestId = 0;
     for (const operation of this.#operations) {
       for (
-        let lifetime = upcoming.at(-1);
-        lifetime && lifetime.proof.endedAt < operation.startedAt;
-        lifetime = upcoming.at(-1)
+        let lifetime = pendingLifetimes.at(-1);
+        lifetime && lifetime.firstProof.endedAt < operation.startedAt;
+        lifetime = pendingLifetimes.at(-1)
       ) {
-        upcoming.pop();
+        pendingLifetimes.pop();
         present.add(lifetime);
-        highest = Math.max(highest, lifetime.id);
+        highestId = Math.max(highestId, lifetime.id);
       }
-      const made = operation.request.kind === "create" ? versionsIn(operation)[0] : undefined;
-      if (made && made.id <= highest) this.#report("stale", operation, `got the id ${made.id}, after ${highest}`);
+      const createdVersion = operation.request.kind === "create" ? versionsIn(operation)[0] : undefined;
+      if (createdVersion && createdVersion.id <= highestId)
+        this.#report("stale", operation, `got the id ${createdVersion.id}, after ${highestId}`);
       for (const lifetime of present) {
-        if (lifetime.gone && lifetime.gone.endedAt < operation.startedAt) present.delete(lifetime);
-        else if (lacks(operation, lifetime.id)) this.#missed(operation, lifetime);
+        if (lifetime.goneAfter && lifetime.goneAfter.endedAt < operation.startedAt) present.delete(lifetime);
+        else if (showsAbsenceOf(operation, lifetime.id)) this.#onVersionMissing(operation, lifetime);
       }
     }
   }
 
-  #missed(operation: VersionOperation, lifetime: Lifetime): void {
+  #onVersionMissing(operation: VersionOperation, lifetime: Lifetime): void {
     if (!this.#removals(lifetime).some(({ startedAt }) => startedAt <= operation.endedAt)) {
-      this.#report("lost", operation, `misses version ${lifetime.id}, which ${describe(lifetime.proof)} has shown`);
-    } else if (!lifetime.gone || operation.endedAt < lifetime.gone.endedAt) lifetime.gone = operation;
+      this.#report(
+        "lost",
+        operation,
+        `misses version ${lifetime.id}, which ${describe(lifetime.firstProof)} has shown`,
+      );
+    } else if (!lifetime.goneAfter || operation.endedAt < lifetime.goneAfter.endedAt) lifetime.goneAfter = operation;
   }
 
   /** The operations that may have removed a version. While versioning is not enabled, writes replace the null version. */
   #removals({ id, isNull }: Lifetime): readonly VersionOperation[] {
     if (!isNull) return (this.#changes.get(id) ?? []).filter(({ request }) => request.kind === "purge");
     return this.#operations.filter((operation) => {
-      const [made] = versionsIn(operation);
-      const replaces = operation.request.kind === "create" && (!made || (made.isNull && made.id > id));
-      return mayHaveChanged(operation) && (replaces || namedId(operation) === "null");
+      const [createdVersion] = versionsIn(operation);
+      const replaces =
+        operation.request.kind === "create" && (!createdVersion || (createdVersion.isNull && createdVersion.id > id));
+      return mayHaveChanged(operation) && (replaces || targetIdOf(operation) === "null");
     });
   }
 
-  #checkGone(operation: VersionOperation): void {
-    for (const id of shownBy(operation)) {
-      const gone = this.#lifetimes.get(id)?.gone;
-      if (!gone || gone.endedAt >= operation.startedAt) continue;
-      this.#report("resurrected", operation, `shows version ${id}, which was gone after ${describe(gone)}`);
+  #checkResurrections(operation: VersionOperation): void {
+    for (const id of idsShownBy(operation)) {
+      const goneAfter = this.#lifetimes.get(id)?.goneAfter;
+      if (!goneAfter || goneAfter.endedAt >= operation.startedAt) continue;
+      this.#report("resurrected", operation, `shows version ${id}, which was gone after ${describe(goneAfter)}`);
     }
   }
 
@@ -161,20 +172,25 @@ class FileCheck {
   /** A label is stale if another amendment started after the one that set it, and ended before the read. */
   #checkLabel(operation: VersionOperation, { id, label }: SeenVersion): void {
     const amendments = (this.#changes.get(id) ?? []).filter(({ request }) => request.kind === "amend");
-    const own = amendments.find(({ request }) => request.kind === "amend" && request.label === label);
-    if (label !== undefined && !own) this.#report("corrupt", operation, `shows version ${id} with the label ${label}`);
-    if (own?.outcome.kind === "unknown") return;
-    const later = amendments.find(
-      (other) => isDone(other) && other.startedAt > (own?.endedAt ?? -Infinity) && other.endedAt < operation.startedAt,
+    const sourceAmendment = amendments.find(({ request }) => request.kind === "amend" && request.label === label);
+    if (label !== undefined && !sourceAmendment)
+      this.#report("corrupt", operation, `shows version ${id} with the label ${label}`);
+    if (sourceAmendment?.outcome.kind === "unknown") return;
+    const laterAmendment = amendments.find(
+      (other) =>
+        isDone(other) &&
+        other.startedAt > (sourceAmendment?.endedAt ?? -Infinity) &&
+        other.endedAt < operation.startedAt,
     );
-    if (later) this.#report("stale", operation, `shows version ${id} as it was before ${describe(later)}`);
+    if (laterAmendment)
+      this.#report("stale", operation, `shows version ${id} as it was before ${describe(laterAmendment)}`);
   }
 
-  #report(kind: VersionViolation["kind"], operation: VersionOperation, what: string): void {
+  #report(kind: VersionViolation["kind"], operation: VersionOperation, description: string): void {
     this.violations.push({
       kind,
       file: operation.file,
-      what: `${describe(operation)} ${what}`,
+      what: `${describe(operation)} ${description}`,
       atMs: operation.endedAt,
     });
   }
@@ -192,24 +208,28 @@ function versionsIn({ outcome }: VersionOperation): readonly SeenVersion[] {
   return outcome.kind === "done" ? outcome.versions : [];
 }
 
-function namedId({ request }: VersionOperation): number | "null" | "current" | undefined {
+function targetIdOf({ request }: VersionOperation): number | "null" | "current" | undefined {
   if (request.kind === "list") return undefined;
   return request.kind === "create" ? request.source : request.id;
 }
 
 /** The versions that existed at some time during the operation. */
-function shownBy(operation: VersionOperation): ReadonlySet<number> {
+function idsShownBy(operation: VersionOperation): ReadonlySet<number> {
   const ids = new Set(versionsIn(operation).map(({ id }) => id));
-  const named = namedId(operation);
-  return isDone(operation) && typeof named === "number" ? ids.add(named) : ids;
+  const targetId = targetIdOf(operation);
+  return isDone(operation) && typeof targetId === "number" ? ids.add(targetId) : ids;
 }
 
 /** Whether the answer says that the version did not exist at some time during the operation. */
-function lacks(operation: VersionOperation, id: number): boolean {
-  const named = namedId(operation);
-  if (operation.outcome.kind === "not_found") return named === id;
-  if (named === "current") return versionsIn(operation).some((current) => current.id < id);
-  return isDone(operation) && operation.request.kind === "list" && !versionsIn(operation).some((one) => one.id === id);
+function showsAbsenceOf(operation: VersionOperation, id: number): boolean {
+  const targetId = targetIdOf(operation);
+  if (operation.outcome.kind === "not_found") return targetId === id;
+  if (targetId === "current") return versionsIn(operation).some((current) => current.id < id);
+  return (
+    isDone(operation) &&
+    operation.request.kind === "list" &&
+    !versionsIn(operation).some((version) => version.id === id)
+  );
 }
 
 function describe({ client, request, startedAt, endedAt }: VersionOperation): string {

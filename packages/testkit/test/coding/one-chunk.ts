@@ -10,13 +10,13 @@ import { targetsOf } from "../../../datanode/src/serve/coding/chunk-targets.js";
 import { reportOf } from "../../../datanode/src/serve/coding/piece-peers.js";
 import { Prng } from "../../src/simulation/prng.js";
 
-const ids = [1, 2, 3, 4];
+const nodeIds = [1, 2, 3, 4];
 const size = 1024 * 1024;
 const chunk = { owner: { bucket: 1, path: "a" }, upload: new Uint8Array(16), index: 0 };
 const schemes = [null, null, { data: 2, parity: 1 }, { data: 1, parity: 1 }];
 const clock = { nowMs: () => 0, wallMs: () => 0 };
-const right = 7;
-const wrong = 8;
+const rightChecksum = 7;
+const wrongChecksum = 8;
 
 function viewOf(revision, replicas, scheme, holders) {
   return {
@@ -24,7 +24,7 @@ function viewOf(revision, replicas, scheme, holders) {
     layout: { partitions: [{ nodes: replicas, joining: [] }] },
     shardTables: scheme ? [{ scheme, nodes: holders.slice(0, scheme.data + scheme.parity), crowded: false }] : [],
     buckets: new Map([[1, { store: { scheme: scheme ?? undefined, afterMs: 0, classes: [] } }]]),
-    nodes: new Map(ids.map((id) => [id, { state: "up" }])),
+    nodes: new Map(nodeIds.map((id) => [id, { state: "up" }])),
   };
 }
 
@@ -32,17 +32,17 @@ function viewOf(revision, replicas, scheme, holders) {
 export async function playOneChunk(seed: number) {
   const random = new Prng(seed);
   const shuffled = () =>
-    ids
+    nodeIds
       .map((id) => [random.fraction(), id])
       .sort(([a], [b]) => a - b)
       .map(([, id]) => id);
   const views = [viewOf(0, [1, 2, 3], undefined, [])];
-  const stores = new Map(ids.map((id) => [id, { view: views[0] }]));
-  let pieces = [1, 2, 3].map((node) => ({ node, checksum: right, isKept: true }));
+  const stores = new Map(nodeIds.map((id) => [id, { view: views[0] }]));
+  let pieces = [1, 2, 3].map((node) => ({ node, checksum: rightChecksum, isKept: true }));
   // A former replica may hold different bytes, from a client that reused an upload id.
-  if (random.chance(0.2)) pieces.push({ node: 4, checksum: wrong, isKept: true });
-  const pending: { readonly go: () => void; readonly chance: number }[] = [];
-  const step = (chance = 0.8) => new Promise<void>((go) => pending.push({ go, chance }));
+  if (random.chance(0.2)) pieces.push({ node: 4, checksum: wrongChecksum, isKept: true });
+  const pendingSteps: { readonly resume: () => void; readonly chance: number }[] = [];
+  const step = (chance = 0.8) => new Promise<void>((resume) => pendingSteps.push({ resume, chance }));
   let drops = 0;
 
   const piecesAt = (id) =>
@@ -66,10 +66,12 @@ export async function playOneChunk(seed: number) {
     };
     const find = async (node) => {
       await step();
-      const found = piecesAt(node).flatMap((piece) => reportOf(piece, 0).map((report) => ({ ...report, node })));
+      const reportedPieces = piecesAt(node).flatMap((piece) =>
+        reportOf(piece, 0).map((report) => ({ ...report, node })),
+      );
       const { revision } = stores.get(node).view;
       await step();
-      return { pieces: found, revision };
+      return { pieces: reportedPieces, revision };
     };
     const deliver = async (findings) => {
       for (const { step: next, content } of findings) {
@@ -95,22 +97,22 @@ export async function playOneChunk(seed: number) {
   }
 
   const isSafe = () => {
-    const good = pieces.filter(({ checksum }) => checksum === right);
+    const intactPieces = pieces.filter(({ checksum }) => checksum === rightChecksum);
     return views.some((view) => {
       const { copies, shards = copies } = targetsOf(view, chunk, size);
-      return shards.every((place) => includesPiece(good, place));
+      return shards.every((place) => includesPiece(intactPieces, place));
     });
   };
 
-  for (const id of ids) void work(id);
-  const hearing = new Map(ids.map((id) => [id, random.pick([0.5, 0.5, 0.03])]));
+  for (const id of nodeIds) void work(id);
+  const viewUpdateChances = new Map(nodeIds.map((id) => [id, random.pick([0.5, 0.5, 0.03])]));
   for (let turn = 0; turn < 200; turn += 1) {
     if (turn % 50 === 0) views.push(viewOf(views.length, shuffled().slice(1), random.pick(schemes), shuffled()));
-    for (const [id, chance] of hearing) if (random.chance(chance)) stores.get(id).view = views.at(-1);
+    for (const [id, chance] of viewUpdateChances) if (random.chance(chance)) stores.get(id).view = views.at(-1);
     // A copy that no known version references may be removed by an abort.
     if (random.chance(0.02)) pieces = pieces.filter(({ isKept }) => isKept);
-    const due = pending.filter(({ chance }) => random.chance(chance));
-    for (const action of due) pending.splice(pending.indexOf(action), 1)[0].go();
+    const dueSteps = pendingSteps.filter(({ chance }) => random.chance(chance));
+    for (const action of dueSteps) pendingSteps.splice(pendingSteps.indexOf(action), 1)[0].resume();
     await setImmediate();
     if (!isSafe()) return { drops, isLost: true };
   }

@@ -7,11 +7,14 @@ const update = process.env["UPDATE_GOLDEN"] === "1";
 const folder = new URL(".", import.meta.url);
 
 describe("golden traces", () => {
-  test.each(readdirSync(folder).filter((name) => name.endsWith(".txt")))("%s", (name) => {
-    const file = new URL(name, folder);
-    const script = readFileSync(file, "utf8");
-    const played = playScript(script);
-    if (update) writeFileSync(file, played);
-    else expect(played).toBe(script);
-  });
+  test.each(readdirSync(folder).filter((name) => name.endsWith(".txt")))(
+    "the protocol behaves as recorded in %s",
+    (name) => {
+      const file = new URL(name, folder);
+      const script = readFileSync(file, "utf8");
+      const actual = playScript(script);
+      if (update) writeFileSync(file, actual);
+      else expect(actual).toBe(script);
+    },
+  );
 });

@@ -12,10 +12,10 @@ export function playScript(script: string): string {
     .split("\n\n")
     .map((block) => {
       const lines = block.split("\n");
-      const remarks = lines.filter((line) => line.startsWith("#"));
+      const comments = lines.filter((line) => line.startsWith("#"));
       const command = lines.find((line) => line !== "" && !line.startsWith("#"));
-      if (command === undefined) return remarks.join("\n");
-      return [...remarks, command, "----", ...player.play(command)].join("\n");
+      if (command === undefined) return comments.join("\n");
+      return [...comments, command, "----", ...player.play(command)].join("\n");
     })
     .filter((block) => block !== "")
     .join("\n\n")

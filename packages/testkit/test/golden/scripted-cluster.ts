@@ -46,7 +46,7 @@ interface Replica {
 interface Operation {
   readonly name: string;
   readonly coordinator: number;
-  readonly life: number;
+  readonly crashCount: number;
   readonly layout: number;
   readonly machine: RegisterOperation<Outcome>;
   timer: number | undefined;
@@ -63,7 +63,7 @@ interface Message {
 interface Coordinator {
   incarnation: number;
   /** Counts crashes, so that replies to requests from before a crash are dropped. */
-  life: number;
+  crashCount: number;
   kept: Kept | undefined;
 }
 
@@ -76,7 +76,7 @@ export class ScriptedCluster {
   readonly #operations = new Map<string, Operation>();
   readonly #print: (line: string) => void;
   #messages: Message[] = [];
-  #cut = new Set<number>();
+  #cutOffNodes = new Set<number>();
 
   constructor(options: { replicas: number; read: number; write: number; print: (line: string) => void }) {
     const { replicas, read, write } = options;
@@ -88,8 +88,8 @@ export class ScriptedCluster {
   }
 
   #addReplica(node: NodeId): void {
-    const nothing = { register: undefined, floor: 0, committed: zeroBallot, ceiling: 0, forgotten: undefined };
-    this.#replicas.set(node, nothing);
+    const emptyReplica = { register: undefined, floor: 0, committed: zeroBallot, ceiling: 0, forgotten: undefined };
+    this.#replicas.set(node, emptyReplica);
   }
 
   get #voters(): Electorate {
@@ -129,7 +129,7 @@ export class ScriptedCluster {
   }
 
   #copy(node: NodeId, ballot: Ballot, value: Value | undefined): void {
-    if (!value) throw new Error("who voted for a ballot has its value");
+    if (!value) throw new Error("a replica that voted for a ballot must have its value");
     const request = { kind: "accept", ballot, value } as const;
     this.#print(`${node} -> ${node} ${formatRequest(request)}`);
     this.#print(`${node} <- ${node} ${formatReply(this.#answer(node, request))}`);
@@ -217,7 +217,7 @@ export class ScriptedCluster {
     const operation: Operation = {
       name,
       coordinator: at,
-      life: this.#coordinator(at).life,
+      crashCount: this.#coordinator(at).crashCount,
       layout: this.#assignment.layout,
       machine,
       timer: undefined,
@@ -259,13 +259,13 @@ export class ScriptedCluster {
       text,
       deliver: () => {
         this.#print(text);
-        const reply = layout < this.#assignment.layout ? this.#stale : this.#answer(node, request);
+        const reply = layout < this.#assignment.layout ? this.#staleLayoutReply : this.#answer(node, request);
         if (round !== 0) this.#sendReply(operation, round, node, reply);
       },
     });
   }
 
-  get #stale(): ReplicaReply {
+  get #staleLayoutReply(): ReplicaReply {
     return { kind: "stale_layout", layout: this.#assignment.layout };
   }
 
@@ -277,7 +277,7 @@ export class ScriptedCluster {
       to,
       text,
       deliver: () => {
-        if (operation.life !== this.#coordinator(to).life) {
+        if (operation.crashCount !== this.#coordinator(to).crashCount) {
           this.#print(`${text} (nobody there)`);
           return;
         }
@@ -288,7 +288,7 @@ export class ScriptedCluster {
   }
 
   #send(message: Message): void {
-    if (this.#cut.has(message.to) || this.#cut.has(message.from)) this.#print(`${message.text} (lost)`);
+    if (this.#cutOffNodes.has(message.to) || this.#cutOffNodes.has(message.from)) this.#print(`${message.text} (lost)`);
     else this.#messages.push(message);
   }
 
@@ -325,13 +325,13 @@ export class ScriptedCluster {
   }
 
   cut(nodes: readonly number[]): void {
-    this.#cut = new Set(nodes);
+    this.#cutOffNodes = new Set(nodes);
   }
 
   fire(name: string): void {
     const operation = this.#operation(name);
     const { timer } = operation;
-    if (timer === undefined) throw new Error(`${name} waits for nothing`);
+    if (timer === undefined) throw new Error(`${name} has no pending timer`);
     operation.timer = undefined;
     this.#perform(operation, operation.machine.onTimer(timer));
   }
@@ -344,7 +344,7 @@ export class ScriptedCluster {
   /** Restarts the process: its memory is lost, and its disk survives. */
   crash(node: number): void {
     const coordinator = this.#coordinator(node);
-    coordinator.life += 1;
+    coordinator.crashCount += 1;
     coordinator.incarnation += 1;
     coordinator.kept = undefined;
     const replica = this.#replicas.get(node);
@@ -388,7 +388,7 @@ export class ScriptedCluster {
   #coordinator(node: number): Coordinator {
     let coordinator = this.#coordinators.get(node);
     if (!coordinator) {
-      coordinator = { incarnation: 1, life: 1, kept: undefined };
+      coordinator = { incarnation: 1, crashCount: 1, kept: undefined };
       this.#coordinators.set(node, coordinator);
     }
     return coordinator;

@@ -20,7 +20,7 @@ const workers = 16;
 const files = 6;
 
 /** A seeded generator of integers below a bound. */
-function numbersFrom(start: number): (bound: number) => number {
+function seededIntegers(start: number): (bound: number) => number {
   let state = start >>> 0;
   return (bound) => {
     state = (state + 0x9e3779b9) >>> 0;
@@ -61,7 +61,7 @@ class Worker {
     this.#client = options.client;
     this.#name = options.name;
     this.#large = options.large;
-    this.#draw = numbersFrom(options.seed);
+    this.#draw = seededIntegers(options.seed);
   }
 
   async runUntil(endMs: number): Promise<void> {
@@ -87,10 +87,10 @@ class Worker {
       const { content, file: info } = await this.#client.get(file, { timeoutMs });
       this.#versions.set(file, info.version);
       const value = valueOf(content);
-      this.#note({ ...base, endedAt: performance.now(), outcome: { kind: "found", value, version: info.version } });
+      this.#record({ ...base, endedAt: performance.now(), outcome: { kind: "found", value, version: info.version } });
     } catch (thrown) {
       const code = this.#codeOf(thrown);
-      this.#note({
+      this.#record({
         ...base,
         endedAt: performance.now(),
         outcome: { kind: code === "not_found" ? "absent" : "failed" },
@@ -117,14 +117,14 @@ class Worker {
       endedAt: performance.now(),
       value,
     };
-    this.#note({ ...operation, outcome, ...(condition && { condition }) });
+    this.#record({ ...operation, outcome, ...(condition && { condition }) });
     if (outcome.kind === "done" && outcome.version !== undefined) this.#versions.set(file, outcome.version);
   }
 
   async #delete(file: string): Promise<void> {
     const startedAt = performance.now();
     const outcome = await this.#mutate(async () => (await this.#client.delete(file, { timeoutMs: 3_000 })).version);
-    this.#note({ kind: "delete", file, client: this.#name, startedAt, endedAt: performance.now(), outcome });
+    this.#record({ kind: "delete", file, client: this.#name, startedAt, endedAt: performance.now(), outcome });
   }
 
   async #mutate(mutation: () => Promise<number>): Promise<MutationOutcome> {
@@ -157,7 +157,7 @@ class Worker {
     return code;
   }
 
-  #note(operation: Operation): void {
+  #record(operation: Operation): void {
     this.history.push(operation);
   }
 }
@@ -192,8 +192,8 @@ async function injectFaults(cluster: LocalCluster, draw: (bound: number) => numb
         await cluster.kill("supernode");
         break;
       default: {
-        const dead = cluster.nodes.filter(({ running }) => !running);
-        if (dead.length < Math.ceil(ids.length / 2) - 1) await cluster.kill(node);
+        const stoppedNodes = cluster.nodes.filter(({ running }) => !running);
+        if (stoppedNodes.length < Math.ceil(ids.length / 2) - 1) await cluster.kill(node);
         break;
       }
     }
@@ -207,8 +207,8 @@ async function injectFaults(cluster: LocalCluster, draw: (bound: number) => numb
 
 async function restartAll(cluster: LocalCluster): Promise<void> {
   await cluster.restart("supernode");
-  const dead = cluster.nodes.filter(({ running }) => !running);
-  await Promise.all(dead.map(({ id }) => cluster.restart(id)));
+  const stoppedNodes = cluster.nodes.filter(({ running }) => !running);
+  await Promise.all(stoppedNodes.map(({ id }) => cluster.restart(id)));
 }
 
 /** Waits until only the chunks of current files remain, on all their replicas. */
@@ -217,12 +217,14 @@ async function expectSwept(cluster: LocalCluster): Promise<void> {
   await cluster.waitUntil(
     "orphaned chunks are deleted and all referenced chunks are present",
     async () => {
-      let needed = 0;
+      let neededChunks = 0;
       for await (const entry of client.list("files"))
-        if (entry.kind === "file" && entry.size >= largeBytes) needed += 3;
+        if (entry.kind === "file" && entry.size >= largeBytes) neededChunks += 3;
       const loads = (await client.nodes()).map(({ load }) => load);
-      const found = loads.reduce((sum, load) => sum + (load?.chunks ?? 0), 0);
-      return found === needed && loads.every((load) => load?.uploadingBytes === 0 && load.reclaimableBytes === 0);
+      const heldChunks = loads.reduce((sum, load) => sum + (load?.chunks ?? 0), 0);
+      return (
+        heldChunks === neededChunks && loads.every((load) => load?.uploadingBytes === 0 && load.reclaimableBytes === 0)
+      );
     },
     90_000,
   );
@@ -242,26 +244,26 @@ describe("real cluster", () => {
       const clients = await Promise.all(Array.from({ length: 4 }, () => cluster.client()));
       const running = Array.from({ length: workers }, (_, index) => {
         const client = clients[index % clients.length];
-        if (!client) throw new Error("there are clients");
+        if (!client) throw new Error("the test has no clients");
         return new Worker({ client, name: `w${index}`, seed: seed + index, large });
       });
       const endMs = performance.now() + durationMs;
       await Promise.all([
         ...running.map((worker) => worker.runUntil(endMs)),
-        injectFaults(cluster, numbersFrom(seed), endMs),
+        injectFaults(cluster, seededIntegers(seed), endMs),
       ]);
 
       await cluster.ready();
-      const last = running[0];
-      for (let index = 0; index < files; index += 1) await last?.read(`files/${index}`, 20_000);
+      const finalReader = running[0];
+      for (let index = 0; index < files; index += 1) await finalReader?.read(`files/${index}`, 20_000);
       const history = running.flatMap((worker) => worker.history);
-      const done = history.filter(({ outcome }) => ["done", "found", "absent"].includes(outcome.kind)).length;
+      const completedCount = history.filter(({ outcome }) => ["done", "found", "absent"].includes(outcome.kind)).length;
       const verdict = checkLinearizable(history);
-      console.log(`${nodes} DataNodes: ${done} of ${history.length} operations done`);
+      console.log(`${nodes} DataNodes: ${completedCount} of ${history.length} operations done`);
       if (!verdict.ok) throw new Error(`seed ${seed}, ${verdict.file}:\n${formatTimeline(verdict.minimal)}`);
-      expect(done).toBeGreaterThan(large ? 20 : 100);
+      expect(completedCount).toBeGreaterThan(large ? 20 : 100);
       // A healthy cluster can read every file, even after interrupted writes.
-      const finalReads = last?.history.slice(-files) ?? [];
+      const finalReads = finalReader?.history.slice(-files) ?? [];
       for (const { outcome } of finalReads) expect(["found", "absent"]).toContain(outcome.kind);
       expect(running.flatMap((worker) => worker.faults)).toEqual([]);
       if (large) await expectSwept(cluster);

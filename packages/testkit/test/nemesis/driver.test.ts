@@ -13,7 +13,7 @@ async function afterFault(parts: Partial<Fault>) {
     name: "disk-full",
     what: "",
     impairs: [1],
-    mayEnd: [1],
+    mayExit: [1],
     holdMs: 0,
     inject: nothing,
     heal: nothing,
@@ -25,8 +25,8 @@ async function afterFault(parts: Partial<Fault>) {
     tools: tools as unknown as FaultTools,
     clock: { ...systemClock(), nowMs: () => time.nowMs },
     signal: new AbortController().signal,
-    progress: new Progress({ clock: systemClock(), say: () => undefined }),
-    served: nothing,
+    progress: new Progress({ clock: systemClock(), printLine: () => undefined }),
+    untilServing: nothing,
     onRecord: () => undefined,
     onInjected: () => undefined,
   });
@@ -36,12 +36,12 @@ async function afterFault(parts: Partial<Fault>) {
 
 test("a process exit after a fault has ended counts as a crash", async () => {
   const { driver } = await afterFault({});
-  expect(driver.explains(1)).toBe(false);
+  expect(driver.expectsExitOf(1)).toBe(false);
 });
 
 test("a node may exit shortly after a fault with a delayed effect, but no other node may", async () => {
-  const { driver, time } = await afterFault({ mayEndLateMs: 3000 });
-  expect([driver.explains(1), driver.explains(2)]).toEqual([true, false]);
+  const { driver, time } = await afterFault({ lateExitMs: 3000 });
+  expect([driver.expectsExitOf(1), driver.expectsExitOf(2)]).toEqual([true, false]);
   time.nowMs = 3000;
-  expect(driver.explains(1)).toBe(false);
+  expect(driver.expectsExitOf(1)).toBe(false);
 });

@@ -23,7 +23,7 @@ const until = (what: string, condition: () => boolean) =>
   waitUntil({ what, condition, timeoutMs: 10_000, clock: systemClock() });
 
 /** Yields to the event loop twice, so that bytes already sent in the other direction have time to arrive. */
-const settled = () => new Promise<void>((resolve) => setImmediate(() => setImmediate(resolve)));
+const yieldTwice = () => new Promise<void>((resolve) => setImmediate(() => setImmediate(resolve)));
 
 beforeEach(async () => {
   [atServer, atClient] = ["", ""];
@@ -56,7 +56,7 @@ describe("LinkProxy", () => {
     socket.write("b");
     serverSide.write("x");
     await until("the client has received the answer", () => atClient === "x");
-    await settled();
+    await yieldTwice();
     expect(atServer).toBe("a");
     undo();
     undo();
@@ -64,9 +64,9 @@ describe("LinkProxy", () => {
   });
 
   test("a broken link closes its connections", async () => {
-    const ended = new Promise<void>((resolve) => socket.once("close", () => resolve()));
+    const closed = new Promise<void>((resolve) => socket.once("close", () => resolve()));
     links.apply({ from: [2], to: ["client"], passage: "broken" });
-    await ended;
+    await closed;
   });
 
   test("ignores rules for other links", async () => {
@@ -86,9 +86,9 @@ describe("LinkProxy", () => {
   });
 
   test("forwards a close to the other side", async () => {
-    const ended = new Promise<void>((resolve) => serverSide.once("close", () => resolve()));
+    const closed = new Promise<void>((resolve) => serverSide.once("close", () => resolve()));
     socket.destroy();
-    await ended;
+    await closed;
   });
 });
 
@@ -121,11 +121,11 @@ describe("ConnectingProcesses", () => {
 
   test("finds the candidate process that has connected, and no other", async () => {
     const connection = { remotePort: 0x9999, localPort: 0x1111 };
-    const ours = new ConnectingProcesses(() => [40, 41, 42], proc);
+    const processes = new ConnectingProcesses(() => [40, 41, 42], proc);
     const closing = { remotePort: 0x8888, localPort: 0x1111 };
     const unknown = { remotePort: 1, localPort: 0x1111 };
-    const found = [connection, closing, unknown].map((each) => ours.find(each));
-    expect(await Promise.all(found)).toEqual([42, undefined, undefined]);
+    const lookups = [connection, closing, unknown].map((each) => processes.find(each));
+    expect(await Promise.all(lookups)).toEqual([42, undefined, undefined]);
     expect(await new ConnectingProcesses(() => [41], proc).find(connection)).toBeUndefined();
   });
 });

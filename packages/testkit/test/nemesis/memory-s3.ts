@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
 
-/** A kind of wrong answer that the store can be told to give. */
+/** A kind of wrong answer that the store can be configured to give. */
 export type Defect =
   | "serves an overwritten object"
   | "lists an overwritten object"
@@ -15,7 +15,7 @@ export type Defect =
   | "drops a completed upload"
   | "refuses a retry of a write that took effect";
 
-interface Stored {
+interface StoredObject {
   readonly content: Buffer;
   readonly etag: string;
 }
@@ -36,11 +36,11 @@ const error = (status: number, code: string): Answer => ({ status, body: `<Error
 export class MemoryS3 implements AsyncDisposable {
   readonly #server = createServer((request, response) => void this.#serve(request, response));
   readonly #defect: Defect | undefined;
-  readonly #objects = new Map<string, Stored>();
-  readonly #overwritten = new Map<string, Stored>();
+  readonly #objects = new Map<string, StoredObject>();
+  readonly #overwritten = new Map<string, StoredObject>();
   readonly #parts = new Map<string, Buffer>();
   /** Invocation ids of the mutations that have taken effect. */
-  readonly #done = new Set<unknown>();
+  readonly #appliedInvocations = new Set<unknown>();
   #uploads = 0;
 
   constructor(defect?: Defect) {
@@ -60,9 +60,9 @@ export class MemoryS3 implements AsyncDisposable {
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const content = await buffer(request);
-    const doneBefore = this.#done.size;
+    const appliedBefore = this.#appliedInvocations.size;
     const { status, body, etag } = this.#answer(request, content);
-    if (this.#done.size > doneBefore && this.#done.size % 10 === 0) response.destroy();
+    if (this.#appliedInvocations.size > appliedBefore && this.#appliedInvocations.size % 10 === 0) response.destroy();
     else response.writeHead(status, etag === undefined ? {} : { ETag: `"${etag}"` }).end(body);
   }
 
@@ -73,8 +73,8 @@ export class MemoryS3 implements AsyncDisposable {
     if (query.has("uploads")) return { status: 200, body: `<Result><UploadId>${this.#uploads++}</UploadId></Result>` };
     if (uploadId !== null) return this.#upload(request, name, { uploadId, content });
     if (request.method === "GET") return this.#get(name);
-    if (request.method === "PUT") return this.#change(request, name, { content, etag: md5(content).toString("hex") });
-    return this.#defect === "ignores deletes" ? { status: 200 } : this.#change(request, name, undefined);
+    if (request.method === "PUT") return this.#mutate(request, name, { content, etag: md5(content).toString("hex") });
+    return this.#defect === "ignores deletes" ? { status: 200 } : this.#mutate(request, name, undefined);
   }
 
   #get(name: string): Answer {
@@ -106,26 +106,27 @@ export class MemoryS3 implements AsyncDisposable {
     if (request.method !== "POST") return { status: 200, etag: "part" };
     const part = this.#parts.get(uploadId) ?? Buffer.alloc(0);
     const object = { content: part, etag: `${md5(md5(part)).toString("hex")}-1` };
-    const answer = this.#defect === "drops a completed upload" ? { status: 200 } : this.#change(request, name, object);
+    const answer = this.#defect === "drops a completed upload" ? { status: 200 } : this.#mutate(request, name, object);
     return { body: "<CompleteMultipartUploadResult></CompleteMultipartUploadResult>", ...answer };
   }
 
   /** A repeated request takes effect again, as in S3, unless it has a condition. */
-  #change({ headers }: IncomingMessage, name: string, next: Stored | undefined): Answer {
+  #mutate({ headers }: IncomingMessage, name: string, next: StoredObject | undefined): Answer {
     const invocation = headers["amz-sdk-invocation-id"];
     const ifMatch = this.#defect === "ignores If-Match" ? undefined : headers["if-match"];
     const ifAbsent = headers["if-none-match"] === "*";
-    const present = this.#objects.get(name);
-    if ((ifMatch || ifAbsent) && this.#done.has(invocation)) {
+    const currentObject = this.#objects.get(name);
+    if ((ifMatch || ifAbsent) && this.#appliedInvocations.has(invocation)) {
       const refuses = this.#defect === "refuses a retry of a write that took effect";
       return refuses ? error(412, "PreconditionFailed") : { status: 200 };
     }
-    if (ifMatch && !present) return error(404, "NoSuchKey");
-    if ((ifMatch && ifMatch !== `"${present?.etag}"`) || (ifAbsent && present)) return error(412, "PreconditionFailed");
-    if (present) this.#overwritten.set(name, present);
+    if (ifMatch && !currentObject) return error(404, "NoSuchKey");
+    if ((ifMatch && ifMatch !== `"${currentObject?.etag}"`) || (ifAbsent && currentObject))
+      return error(412, "PreconditionFailed");
+    if (currentObject) this.#overwritten.set(name, currentObject);
     if (next) this.#objects.set(name, next);
     else this.#objects.delete(name);
-    this.#done.add(invocation);
+    this.#appliedInvocations.add(invocation);
     return { status: 200 };
   }
 }

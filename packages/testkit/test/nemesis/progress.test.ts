@@ -12,7 +12,7 @@ async function stuckRun() {
   const after = (_ms: number, action: () => void) => (timers.push(action), () => undefined);
   const progress = new Progress({
     clock: { ...systemClock(), nowMs: () => nowMs, after },
-    say: (line) => lines.push(line),
+    printLine: (line) => lines.push(line),
   });
   const phase = progress.phase("injecting faults", () => progress.waitUntil("DataNode 3 is ready", never));
   await progress.waitUntil("the clients have ended", async () => undefined);

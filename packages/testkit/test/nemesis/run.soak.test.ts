@@ -15,10 +15,10 @@ test.each([
   `with %s, no kind of fault breaks a guarantee or leaves a chunk behind (seed ${seed})`,
   async (_, options) => {
     const size = ["--minutes", "1", "--ops-rate", "40", "--timeout-minutes", "14"];
-    const ended = await run([...options, ...size, "--seed", seed, "--json"]);
-    const report = reportIn(ended);
+    const result = await run([...options, ...size, "--seed", seed, "--json"]);
+    const report = reportIn(result);
     expect(report).toMatchObject({ violations: [], complete: true, verification: { linearizable: true } });
-    expect(ended.code).toBe(0);
+    expect(result.code).toBe(0);
     expect(report.verification.operations).toBeGreaterThan(100);
     expect(faultsIn(report)).toEqual(expect.arrayContaining([...report.config.faults, "lose-disk", "join", "drain"]));
   },
@@ -28,8 +28,8 @@ test.each([
 test("Ctrl-C ends a run cleanly, with a partial report and no leftover files", async () => {
   const before = workspaces();
   const args = ["--minutes", "5", "--faults", "pause", "--nodes", "3", "--ops-rate", "20", "--json"];
-  const ended = await run(args, { text: "SIGSTOP of", signal: "SIGINT" });
-  expect([ended.code, ended.stderr]).toEqual([0, expect.anything()]);
-  expect(reportIn(ended)).toMatchObject({ complete: false, violations: [], verification: { linearizable: true } });
+  const result = await run(args, { text: "SIGSTOP of", signal: "SIGINT" });
+  expect([result.code, result.stderr]).toEqual([0, expect.anything()]);
+  expect(reportIn(result)).toMatchObject({ complete: false, violations: [], verification: { linearizable: true } });
   expect(workspaces().filter((name) => !before.includes(name))).toEqual([]);
 }, 120_000);

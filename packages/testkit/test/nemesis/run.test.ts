@@ -11,10 +11,10 @@ test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (
   const size = ["--nodes", "3", "--clients", "1", "--ops-rate", "30", "--minutes", "0.2"];
   // Time out before Jest does, which would discard the output.
   const limit = ["--timeout-minutes", "6"];
-  const ended = await run([...allOptions, ...size, ...limit, "--faults", faults.join(","), "--seed", seed, "--json"]);
-  const report = reportIn(ended);
+  const result = await run([...allOptions, ...size, ...limit, "--faults", faults.join(","), "--seed", seed, "--json"]);
+  const report = reportIn(result);
   expect(report).toMatchObject({ violations: [], complete: true, verification: { linearizable: true } });
-  expect(ended.code).toBe(0);
+  expect(result.code).toBe(0);
   expect(faultsIn(report)).toEqual(expect.arrayContaining(faults));
   expect(Object.keys(report.answeredByS3)).toEqual(expect.arrayContaining(["get", "put", "list", "put in parts"]));
   expect(report.control?.layouts).toBeGreaterThan(0);
@@ -27,7 +27,7 @@ test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (
 }, 400_000);
 
 test.each([
-  ["kill,flood", /^nemesis: there is no fault "flood"; there are kill, /],
+  ["kill,flood", /^nemesis: unknown fault "flood"; the faults are kill, /],
   ["gateway", /^nemesis: the fault gateway needs --gateways/],
 ])("--faults %s is refused with one line that says why", async (names, line) => {
   const { code, stderr } = await run(["--faults", names]);

@@ -26,20 +26,21 @@ describe(`histories of one file, seeds from ${firstSeed}`, () => {
     const quorum = { replicas, read, write };
     const coverage = new Coverage();
     for (let seed = firstSeed; seed < firstSeed + historiesPerQuorum; seed += 1) {
-      const { violation, coverage: covered } = runHistory(drawAnyPlan(seed, quorum));
-      coverage.add(covered);
+      const { violation, coverage: historyCoverage } = runHistory(drawAnyPlan(seed, quorum));
+      coverage.add(historyCoverage);
       if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);
     }
-    const possible = mustHappen.filter((what) => !cannotHappen(what, { replicas, read, write }));
-    for (const what of possible) expect([what, coverage.get(what) > 0]).toEqual([what, true]);
+    const possibleSituations = mustHappen.filter((situation) => !cannotHappen(situation, { replicas, read, write }));
+    for (const situation of possibleSituations)
+      expect([situation, coverage.get(situation) > 0]).toEqual([situation, true]);
   });
 
   // With a ring of one entry, every mutation evicts the previous request id, so retries constantly fail to find theirs.
   test("every history is linearizable when a record remembers only one request id", async () => {
-    const shortened = await buildMutant([shortRing]);
+    const shortRingProtocol = await buildMutant([shortRing]);
     const quorum = { replicas: 3, read: 2, write: 2 };
     for (let seed = firstSeed; seed < firstSeed + historiesPerQuorum; seed += 1) {
-      const { violation } = runHistory(drawAnyPlan(seed, quorum), { protocol: shortened });
+      const { violation } = runHistory(drawAnyPlan(seed, quorum), { protocol: shortRingProtocol });
       if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);
     }
   });
@@ -61,12 +62,13 @@ describe(`histories of one file that moves, seeds from ${firstSeed}`, () => {
     const quorum = { replicas, read, write };
     const coverage = new Coverage();
     for (let seed = firstSeed; seed < firstSeed + movesPerQuorum; seed += 1) {
-      const { violation, coverage: covered } = runHistory(drawMovingPlan(seed, quorum));
-      coverage.add(covered);
+      const { violation, coverage: historyCoverage } = runHistory(drawMovingPlan(seed, quorum));
+      coverage.add(historyCoverage);
       if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);
     }
-    const possible = mustHappenInMoves.filter((what) => !cannotHappen(what, quorum));
-    for (const what of possible) expect([what, coverage.get(what) > 0]).toEqual([what, true]);
+    const possibleSituations = mustHappenInMoves.filter((situation) => !cannotHappen(situation, quorum));
+    for (const situation of possibleSituations)
+      expect([situation, coverage.get(situation) > 0]).toEqual([situation, true]);
   });
 
   test.each([
@@ -110,13 +112,16 @@ const mustHappenInMoves = [
   "transfer round: applied",
 ];
 
-function cannotHappen(what: string, { replicas, read, write }: QuorumSettings): boolean {
+function cannotHappen(situation: string, { replicas, read, write }: QuorumSettings): boolean {
   // If R = N or W = 1, the data that one replica loses may be gone for good.
-  if (what.startsWith("corrupt") || what.startsWith("repair") || what.endsWith("for good")) return read === replicas;
-  if (what.startsWith("create")) return replicas > 3 || read > 2;
+  if (situation.startsWith("corrupt") || situation.startsWith("repair") || situation.endsWith("for good"))
+    return read === replicas;
+  if (situation.startsWith("create")) return replicas > 3 || read > 2;
   // With W = 1, a single vote makes a value chosen.
-  if (what.startsWith("takeover: unsettled") || what.startsWith("transfer")) return write === 1;
-  return write === 1 && (what === "read settled with write-back" || what === "read settled by an identity round");
+  if (situation.startsWith("takeover: unsettled") || situation.startsWith("transfer")) return write === 1;
+  return (
+    write === 1 && (situation === "read settled with write-back" || situation === "read settled by an identity round")
+  );
 }
 
 /** Situations that the histories must reach, or the simulation would prove nothing about them. */

@@ -7,7 +7,7 @@ import { World } from "../../src/system/world/world.js";
 async function smallRun(seed: number) {
   const world = new World({ seed });
   const cluster = new SimulatedCluster({ world, nodes: 3, superNode: { replicas: 3 }, dataNode: {} });
-  const found = await world.run(
+  const results = await world.run(
     (async () => {
       await cluster.start();
       const { client } = await cluster.connect();
@@ -16,20 +16,20 @@ async function smallRun(seed: number) {
       const large = new Uint8Array(140_000).fill(7);
       await client.put("box/large", large);
       const { content } = await client.get("box/a");
-      const back = await client.get("box/large");
+      const largeFile = await client.get("box/large");
       const listed: string[] = [];
       for await (const entry of client.list("box")) listed.push(entry.name);
       await client.close();
-      return { text: Buffer.from(content).toString(), large: back.content.length, listed };
+      return { text: Buffer.from(content).toString(), large: largeFile.content.length, listed };
     })(),
   );
-  return { world, found };
+  return { world, results };
 }
 
 describe("a simulated cluster", () => {
   test("serves puts, gets and listings", async () => {
-    const { world, found } = await smallRun(1);
-    expect(found).toEqual({ text: "hello", large: 140_000, listed: ["box/a", "box/large"] });
+    const { world, results } = await smallRun(1);
+    expect(results).toEqual({ text: "hello", large: 140_000, listed: ["box/a", "box/large"] });
     expect(world.nowMs).toBeGreaterThan(0);
   });
 

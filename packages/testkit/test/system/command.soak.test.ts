@@ -3,17 +3,17 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { beforeAll, describe, expect, test } from "@jest/globals";
 
-const clone = fileURLToPath(new URL("../../../../", import.meta.url));
+const repositoryRoot = fileURLToPath(new URL("../../../../", import.meta.url));
 
 /** The tests run real processes from dist, so build first. */
 beforeAll(() => {
-  const setup = spawnSync(process.execPath, [`${clone}scripts/setup.mjs`], { encoding: "utf8" });
+  const setup = spawnSync(process.execPath, [`${repositoryRoot}scripts/setup.mjs`], { encoding: "utf8" });
   if (setup.status !== 0) throw new Error(`the build failed:\n${setup.stderr}`);
 }, 180_000);
 
 /** @param interruptAt sends SIGINT once the output matches this */
 async function sim(args: readonly string[], interruptAt?: RegExp) {
-  const child = spawn(process.execPath, [`${clone}packages/testkit/dist/sim.js`, ...args]);
+  const child = spawn(process.execPath, [`${repositoryRoot}packages/testkit/dist/sim.js`, ...args]);
   let [stdout, stderr, interrupted] = ["", "", false];
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
     stdout += text;

@@ -9,8 +9,8 @@ export function playSeeds(
   planOf = drawSystemPlan,
 ): void {
   const seeds = Array.from({ length: count }, (_, index) => from + index);
-  const share = isSoak ? seeds.slice(count / 25) : seeds.slice(0, count / 25);
-  test.each(share)("seed %i causes no violation", async (seed) => {
+  const seedsOfSuite = isSoak ? seeds.slice(count / 25) : seeds.slice(0, count / 25);
+  test.each(seedsOfSuite)("seed %i causes no violation", async (seed) => {
     expect((await runSystem(planOf(seed))).violation).toBeUndefined();
   });
 }

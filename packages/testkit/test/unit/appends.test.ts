@@ -12,24 +12,24 @@ function history(options: { seen: readonly string[]; outcomeOfB?: "unknown" | "f
   const contents = new Contents();
   const pieces = new Map(["a", "b", "c"].map((id) => [id, contents.make(id, 20 + id.charCodeAt(0))]));
   const joined = (ids: readonly string[]) => Buffer.concat(ids.map((id) => pieces.get(id) ?? Buffer.alloc(0)));
-  const other = new Contents();
-  for (const id of pieces.keys()) other.make(id, 20 + id.charCodeAt(0));
+  const referenceContents = new Contents();
+  for (const id of pieces.keys()) referenceContents.make(id, 20 + id.charCodeAt(0));
   // Computed separately, so that `contents` learns only the etags, as from a listing.
-  const etagOf = (ids: readonly string[]) => other.etagOf(other.identify(joined(ids)) ?? "");
+  const etagOf = (ids: readonly string[]) => referenceContents.etagOf(referenceContents.identify(joined(ids)) ?? "");
   const value = byEtag ? nameOfEtag(contents, etagOf(seen)) : contents.identify(joined(seen));
   const timed = (startedAt: number) => ({ file, client: "c1", startedAt, endedAt: startedAt + 1 });
   const operations: readonly Operation[] = [
     { kind: "write", ...timed(0), value: "a", outcome: { kind: "done", version: 1 } },
     { kind: "read", ...timed(9), outcome: { kind: "found", value: value ?? "torn" } },
   ];
-  const madeOfC = outcomeOfB ? (seen.includes("b") ? ["a", "b", "c"] : ["a", "c"]) : ["a", "b", "c"];
+  const piecesAfterC = outcomeOfB ? (seen.includes("b") ? ["a", "b", "c"] : ["a", "c"]) : ["a", "b", "c"];
   const appends: readonly Append[] = [
     {
       ...timed(2),
       piece: "b",
       outcome: outcomeOfB ? { kind: outcomeOfB } : { kind: "done", version: 2, etag: etagOf(["a", "b"]) },
     },
-    { ...timed(4), piece: "c", outcome: { kind: "done", version: 3, etag: etagOf(madeOfC) } },
+    { ...timed(4), piece: "c", outcome: { kind: "done", version: 3, etag: etagOf(piecesAfterC) } },
   ];
   return checkLinearizable(asWrites({ operations, appends, contents })).ok;
 }
@@ -40,12 +40,12 @@ describe("appends in a history", () => {
   });
 
   test.each([
-    ["lost", ["a", "c"]],
-    ["doubled", ["a", "b", "b", "c"]],
-    ["doubled at the end", ["a", "b", "c", "c"]],
-    ["out of order", ["a", "c", "b"]],
+    ["a piece is lost", ["a", "c"]],
+    ["a piece appears twice", ["a", "b", "b", "c"]],
+    ["the last piece appears twice", ["a", "b", "c", "c"]],
+    ["the pieces are out of order", ["a", "c", "b"]],
     ["the earlier content is missing", ["b", "c"]],
-  ])("rejects a read with a wrong piece: %s", (_, seen) => {
+  ])("rejects a read in which %s", (_, seen) => {
     expect(history({ seen })).toBe(false);
     expect(history({ seen, byEtag: true })).toBe(false);
   });

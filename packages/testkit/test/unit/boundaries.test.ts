@@ -93,7 +93,7 @@ function readJson(path: string): unknown {
   return JSON.parse(readFileSync(new URL(path, packages), "utf8"));
 }
 
-function oursAmong(dependencies: Readonly<Record<string, string>> = {}): readonly string[] {
+function workspacePackagesIn(dependencies: Readonly<Record<string, string>> = {}): readonly string[] {
   return Object.keys(dependencies)
     .filter((name) => name.startsWith("@quorumfs/"))
     .map((name) => name.slice("@quorumfs/".length))
@@ -130,8 +130,8 @@ describe("boundaries", () => {
 
   test.each(Object.entries(allowed))("%s has only allowed dependencies", (name, dependencies) => {
     const manifest = readJson(`${name}/package.json`) as Manifest;
-    expect(dependencies).toEqual(expect.arrayContaining([...oursAmong(manifest.dependencies)]));
-    expect(oursAmong(manifest.devDependencies)).toEqual([]);
+    expect(dependencies).toEqual(expect.arrayContaining([...workspacePackagesIn(manifest.dependencies)]));
+    expect(workspacePackagesIn(manifest.devDependencies)).toEqual([]);
   });
 
   test("core has no dependencies", () => {

@@ -38,8 +38,8 @@ export class Registers {
     return this.#values.get(`${id}/${path}`);
   }
 
-  update({ intent, seenVersion, ...named }) {
-    const key = `${named.bucket.id}/${named.path}`;
+  update({ intent, seenVersion, ...target }) {
+    const key = `${target.bucket.id}/${target.path}`;
     const counter = Math.max(this.#promised.get(key) ?? 0, this.#erased, seenVersion) + 1;
     this.#promised.set(key, counter);
     const current = this.#values.get(key);
@@ -58,7 +58,7 @@ export class Registers {
     return { files: files.sort((a, b) => (a.path < b.path ? -1 : 1)), commonPrefixes: [], nextAfter: "" };
   }
 
-  /** A put by a node that has not heard that the bucket is versioned. */
+  /** A put by a node that has not learned that the bucket is versioned. */
   putPlain(name: string): void {
     const key = `${bucket.id}/${file.path}`;
     const value = this.#values.get(key);
@@ -96,32 +96,32 @@ export class Registers {
 /** A coordinator of one file. Versions are identified by their contents; those named `large...` have a chunk. */
 export class Node {
   /** Rounds of this kind fail. */
-  failing: Round | undefined;
+  failingRound: Round | undefined;
   #hold: { readonly round: Round; readonly until: Promise<void> } | undefined;
   readonly #history: VersionHistory;
   readonly #changes: VersionedChanges;
   readonly #chunks: NeededChunks;
 
   constructor(registers: Registers) {
-    const found = (request) => {
+    const readOrThrow = (request) => {
       const value = registers.get(request);
       if (value) return { value };
       throw new QuorumError({ code: "not_found", message: "no value" });
     };
     const coordinator = {
-      read: this.#round("read", found),
-      settle: this.#round("read", (request) => ({ value: registers.get(request) })),
-      update: this.#round("update", (request) => registers.update(request)),
+      read: this.#fakeRound("read", readOrThrow),
+      settle: this.#fakeRound("read", (request) => ({ value: registers.get(request) })),
+      update: this.#fakeRound("update", (request) => registers.update(request)),
       guess: () => undefined,
     };
-    const lister = { list: this.#round("list", (request) => registers.list(request)) };
+    const lister = { list: this.#fakeRound("list", (request) => registers.list(request)) };
     const history = (this.#history = new VersionHistory({ coordinator, lister }));
-    const rest = { coordinator, history, clock, log: silentLog, onChunksRemoved: () => undefined };
-    this.#changes = new VersionedChanges(rest);
+    const sharedDeps = { coordinator, history, clock, log: silentLog, onChunksRemoved: () => undefined };
+    this.#changes = new VersionedChanges(sharedDeps);
     const open = async (_file, { size, etag }) => ({
       ranges: size === largeBytes ? [{ upload: etag, first: 0, count: 1 }] : [],
     });
-    this.#chunks = new NeededChunks({ ...rest, current: { open } });
+    this.#chunks = new NeededChunks({ ...sharedDeps, current: { open } });
   }
 
   /** @returns the id of the new version */
@@ -142,8 +142,8 @@ export class Node {
   }
 
   /** The file's versions, newest first, each followed by its label. */
-  async versions({ hasHeardOfVersioning = true } = {}): Promise<readonly string[]> {
-    const view = hasHeardOfVersioning ? bucket : { ...bucket, versioning: undefined };
+  async versions({ knowsOfVersioning = true } = {}): Promise<readonly string[]> {
+    const view = knowsOfVersioning ? bucket : { ...bucket, versioning: undefined };
     const query = { prefix: "", delimiter: "", after: "", afterVersion: undefined, limit: 100 };
     const { versions } = await this.#history.list({ ...file, bucket: view, query }, signal);
     return versions.map(({ value }) => `${textOf(value.etag)} ${value.attributes.get("label") ?? ""}`.trim());
@@ -156,12 +156,12 @@ export class Node {
   }
 
   /** Runs `work` until just before its first round of this kind. @returns a function that lets it finish */
-  async heldAt<Result>(round: Round, work: () => Promise<Result>): Promise<() => Promise<Result>> {
+  async pauseBefore<Result>(round: Round, work: () => Promise<Result>): Promise<() => Promise<Result>> {
     let release;
     this.#hold = { round, until: new Promise((resolve) => (release = resolve)) };
     const result = work();
     await nextTurn();
-    if (this.#hold) throw new Error(`the coordinator has not come to the round "${round}"`);
+    if (this.#hold) throw new Error(`the coordinator has not reached the round "${round}"`);
     return () => (release(), result);
   }
 
@@ -173,7 +173,7 @@ export class Node {
     return blockOf(value).id;
   }
 
-  #round(verb: "read" | "list" | "update", perform) {
+  #fakeRound(verb: "read" | "list" | "update", perform) {
     const run = async (request) => {
       const round = `${verb} ${isTwinBucketId(request.bucket.id) ? "entry" : "head"}`;
       const hold = this.#hold;
@@ -181,7 +181,7 @@ export class Node {
         this.#hold = undefined;
         await hold.until;
       }
-      if (this.failing === round) throw new QuorumError({ code: "quorum_unavailable", message: "no answer" });
+      if (this.failingRound === round) throw new QuorumError({ code: "quorum_unavailable", message: "no answer" });
       return perform(request);
     };
     return (request, done) => {

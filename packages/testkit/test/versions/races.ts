@@ -12,19 +12,19 @@ interface Bed {
 const races = {
   async "a version stays if the coordinator that replaces it dies before the copy"({ slow, other }: Bed) {
     await other.put("first");
-    await slow.heldAt("update entry", () => slow.put("second"));
+    await slow.pauseBefore("update entry", () => slow.put("second"));
     deepStrictEqual(await other.versions(), ["first"]);
   },
 
   async "a version is listed once if the coordinator that replaces it dies after the copy"({ slow, other }: Bed) {
     await other.put("first");
-    await slow.heldAt("update head", () => slow.put("second"));
+    await slow.pauseBefore("update head", () => slow.put("second"));
     deepStrictEqual(await other.versions(), ["first"]);
   },
 
   async "two concurrent writers each create a version"({ slow, other }: Bed) {
     await other.put("first");
-    const resume = await slow.heldAt("update head", () => slow.put("third"));
+    const resume = await slow.pauseBefore("update head", () => slow.put("third"));
     await other.put("second");
     await resume();
     deepStrictEqual(await other.versions(), ["third", "second", "first"]);
@@ -32,7 +32,7 @@ const races = {
 
   async "a listing includes a version that is replaced during the listing"({ slow, other }: Bed) {
     await other.put("first");
-    const resume = await slow.heldAt("list head", () => slow.versions());
+    const resume = await slow.pauseBefore("list head", () => slow.versions());
     await other.put("second");
     deepStrictEqual(await resume(), ["second", "first"]);
   },
@@ -40,7 +40,7 @@ const races = {
   async "a purged version stays hidden even if its entry could not be removed"({ slow, other }: Bed) {
     const first = await other.put("first");
     await other.put("second");
-    slow.failing = "update entry";
+    slow.failingRound = "update entry";
     await slow.purge(first);
     deepStrictEqual(await other.versions(), ["second"]);
     await other.put("third");
@@ -49,7 +49,7 @@ const races = {
 
   async "a late copy does not undo an amendment"({ slow, other }: Bed) {
     const first = await other.put("first");
-    const resume = await slow.heldAt("update entry", () => slow.put("third"));
+    const resume = await slow.pauseBefore("update entry", () => slow.put("third"));
     await other.put("second");
     await other.label(first, "amended");
     await resume();
@@ -63,7 +63,7 @@ const races = {
 
   async "a copy does not bring back a null version that a plain put has replaced"({ registers, slow, other }: Bed) {
     registers.putPlain("replaced");
-    const resume = await slow.heldAt("update head", () => slow.put("versioned"));
+    const resume = await slow.pauseBefore("update head", () => slow.put("versioned"));
     registers.putPlain("plain");
     await resume();
     deepStrictEqual(await other.versions(), ["versioned", "plain"]);
@@ -79,13 +79,13 @@ const races = {
   async "a node that has not learned of versioning does not list a partial history"({ slow, other }: Bed) {
     await other.put("first");
     await other.put("second");
-    await rejects(slow.versions({ hasHeardOfVersioning: false }), { code: "unavailable" });
+    await rejects(slow.versions({ knowsOfVersioning: false }), { code: "unavailable" });
   },
 
   async "a sweep does not retire the chunk of a version that is restored and purged meanwhile"({ slow, other }: Bed) {
     const large = await other.put("large");
     await other.put("small");
-    const resume = await slow.heldAt("list entry", () => slow.sweep());
+    const resume = await slow.pauseBefore("list entry", () => slow.sweep());
     await other.restore(large);
     await other.purge(large);
     const kept = await resume().catch(() => undefined);
@@ -98,7 +98,7 @@ const races = {
 async function lateCopyOfPurged({ registers, slow, other }: Bed, { isCollected }: { readonly isCollected: boolean }) {
   await other.put("first");
   const purged = await other.put("purged");
-  const resume = await slow.heldAt("update entry", () => slow.put("second"));
+  const resume = await slow.pauseBefore("update entry", () => slow.put("second"));
   await other.purge(purged);
   if (isCollected) registers.collectTombstones();
   await resume();

@@ -18,14 +18,14 @@ export interface Connection {
   readonly localPort: number;
 }
 
-interface Waiting extends Connection {
+interface PendingLookup extends Connection {
   readonly resolve: (pid: number | undefined) => void;
 }
 
 export class ConnectingProcesses {
   readonly #candidates: () => readonly number[];
   readonly #proc: string;
-  #waiting: Waiting[] = [];
+  #pendingLookups: PendingLookup[] = [];
 
   /**
    * @param candidates ids of the processes to search
@@ -38,25 +38,25 @@ export class ConnectingProcesses {
 
   /** @returns undefined if no candidate still has this connection */
   find(connection: Connection): Promise<number | undefined> {
-    if (this.#waiting.length === 0) setImmediate(() => this.#scan());
+    if (this.#pendingLookups.length === 0) setImmediate(() => this.#scan());
     return new Promise((resolve) => {
-      this.#waiting.push({ ...connection, resolve });
+      this.#pendingLookups.push({ ...connection, resolve });
     });
   }
 
   #scan(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
+    const lookups = this.#pendingLookups;
+    this.#pendingLookups = [];
     const inodes = socketInodes(this.#proc);
-    const owners = ownersOf(this.#candidates(), this.#proc);
-    for (const { remotePort, localPort, resolve } of waiting) {
-      const inode = inodes.get(`${hex(remotePort)} ${hex(localPort)}`);
+    const owners = socketOwners(this.#candidates(), this.#proc);
+    for (const { remotePort, localPort, resolve } of lookups) {
+      const inode = inodes.get(`${portAsHex(remotePort)} ${portAsHex(localPort)}`);
       resolve(inode === undefined ? undefined : owners.get(`socket:[${inode}]`));
     }
   }
 }
 
-function hex(port: number): string {
+function portAsHex(port: number): string {
   return port.toString(16).toUpperCase().padStart(4, "0");
 }
 
@@ -75,12 +75,12 @@ function socketInodes(proc: string): ReadonlyMap<string, string> {
   return inodes;
 }
 
-function ownersOf(candidates: readonly number[], proc: string): ReadonlyMap<string, number> {
+function socketOwners(candidates: readonly number[], proc: string): ReadonlyMap<string, number> {
   const owners = new Map<string, number>();
   for (const pid of candidates) {
     const directory = `${proc}/${pid}/fd`;
     try {
-      for (const fd of readdirSync(directory)) owners.set(linkIn(directory, fd), pid);
+      for (const fd of readdirSync(directory)) owners.set(readFdLink(directory, fd), pid);
     } catch {
       // The process has exited in the meantime.
     }
@@ -88,7 +88,7 @@ function ownersOf(candidates: readonly number[], proc: string): ReadonlyMap<stri
   return owners;
 }
 
-function linkIn(directory: string, fd: string): string {
+function readFdLink(directory: string, fd: string): string {
   try {
     return readlinkSync(`${directory}/${fd}`);
   } catch {

@@ -12,44 +12,47 @@ export interface Disks {
   flipInStore(directory: string, dice: Dice): Promise<number>;
 }
 
-const notChunks = /^(LOCK|quarantine|drafts?)$/;
+const nonChunkNames = /^(LOCK|quarantine|drafts?)$/;
 
 export const disks: Disks = {
   flipInChunks: async (directory, bits, dice) => {
     const files = await filesBelow(join(directory, "chunks"));
-    let flipped = 0;
-    for (const file of dice.shuffled(files).slice(0, bits)) flipped += await flip(file, dice);
-    return flipped;
+    let flipCount = 0;
+    for (const file of dice.shuffled(files).slice(0, bits)) flipCount += await flipRandomBit(file, dice);
+    return flipCount;
   },
   flipInStore: async (directory, dice) => {
     // An encrypted store keeps its pages in a subdirectory, and only a notice at the usual path.
-    const encrypted = join(directory, "records", "encrypted");
-    let flipped = await flip(join(existsSync(encrypted) ? encrypted : join(directory, "records"), "data.mdb"), dice);
+    const encryptedDirectory = join(directory, "records", "encrypted");
+    let flipCount = await flipRandomBit(
+      join(existsSync(encryptedDirectory) ? encryptedDirectory : join(directory, "records"), "data.mdb"),
+      dice,
+    );
     const journal = dice.pick(["journal-0", "journal-1"]);
-    if (journal !== undefined) flipped += await flip(join(directory, "records", journal), dice);
-    return flipped;
+    if (journal !== undefined) flipCount += await flipRandomBit(join(directory, "records", journal), dice);
+    return flipCount;
   },
 };
 
 async function filesBelow(directory: string): Promise<readonly string[]> {
   const entries = await readdir(directory, { recursive: true, withFileTypes: true }).catch(() => []);
   return entries
-    .filter((entry) => entry.isFile() && !notChunks.test(entry.name) && !entry.parentPath.includes("quarantine"))
+    .filter((entry) => entry.isFile() && !nonChunkNames.test(entry.name) && !entry.parentPath.includes("quarantine"))
     .map((entry) => join(entry.parentPath, entry.name));
 }
 
 /** Flips a random bit of a file. Returns the number of flips: 0 if the file is empty or gone. */
-async function flip(path: string, dice: Dice): Promise<number> {
+async function flipRandomBit(path: string, dice: Dice): Promise<number> {
   try {
     const { size } = await stat(path);
     if (size === 0) return 0;
     const file = await open(path, "r+");
     try {
-      const at = dice.below(size);
+      const offset = dice.below(size);
       const byte = Buffer.alloc(1);
-      await file.read(byte, 0, 1, at);
+      await file.read(byte, 0, 1, offset);
       byte.writeUInt8(byte.readUInt8(0) ^ (1 << dice.below(8)));
-      await file.write(byte, 0, 1, at);
+      await file.write(byte, 0, 1, offset);
       return 1;
     } finally {
       await file.close();

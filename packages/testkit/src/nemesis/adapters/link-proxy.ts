@@ -19,7 +19,7 @@ export interface LinkProxyOptions {
 }
 
 /** Buffer limit per direction of a connection. Beyond it, the proxy stops reading and the sender sees backpressure. */
-const heldBytesMax = 256 * 1024;
+const queuedBytesMax = 256 * 1024;
 
 export class LinkProxy {
   readonly #options: LinkProxyOptions;
@@ -31,7 +31,7 @@ export class LinkProxy {
     this.#options = options;
     this.#server = server;
     this.#unwatch = options.links.watch(() => {
-      for (const proxied of this.#connections) proxied.onLinksChanged();
+      for (const proxiedConnection of this.#connections) proxiedConnection.onLinksChanged();
     });
   }
 
@@ -48,23 +48,23 @@ export class LinkProxy {
 
   async close(): Promise<void> {
     this.#unwatch();
-    for (const proxied of this.#connections) proxied.end();
+    for (const proxiedConnection of this.#connections) proxiedConnection.end();
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
   }
 
   #onConnection(incoming: Socket): void {
     const { remotePort = 0, localPort = 0 } = incoming;
     const { host, targetPort, to, links, identifyPeer } = this.#options;
-    const proxied = new ProxiedConnection({
+    const proxiedConnection = new ProxiedConnection({
       incoming,
       upstream: connect({ host, port: targetPort, noDelay: true }),
       identify: () => identifyPeer({ remotePort, localPort }),
       to,
       links,
-      onEnd: () => this.#connections.delete(proxied),
+      onEnd: () => this.#connections.delete(proxiedConnection),
     });
-    this.#connections.add(proxied);
-    proxied.onLinksChanged();
+    this.#connections.add(proxiedConnection);
+    proxiedConnection.onLinksChanged();
   }
 }
 
@@ -78,16 +78,16 @@ interface ProxiedConnectionOptions extends Pick<LinkProxyOptions, "to" | "links"
 /** One connection through a proxy. */
 class ProxiedConnection {
   readonly #options: ProxiedConnectionOptions;
-  readonly #toTarget: OneWay;
-  readonly #fromTarget: OneWay;
-  #from: Party | undefined;
-  #identifying: Promise<void> | undefined;
+  readonly #toTarget: OneWayPipe;
+  readonly #fromTarget: OneWayPipe;
+  #peer: Party | undefined;
+  #peerLookup: Promise<void> | undefined;
 
   constructor(options: ProxiedConnectionOptions) {
     const { incoming, upstream } = options;
     this.#options = options;
-    this.#toTarget = new OneWay({ source: incoming, sink: upstream, state: () => this.#state("to target") });
-    this.#fromTarget = new OneWay({ source: upstream, sink: incoming, state: () => this.#state("from target") });
+    this.#toTarget = new OneWayPipe({ source: incoming, sink: upstream, state: () => this.#state("to target") });
+    this.#fromTarget = new OneWayPipe({ source: upstream, sink: incoming, state: () => this.#state("from target") });
     for (const socket of [incoming, upstream]) {
       socket.on("error", () => undefined);
       socket.once("close", () => this.#onSocketClosed());
@@ -98,7 +98,7 @@ class ProxiedConnection {
   onLinksChanged(): void {
     const { links, to } = this.#options;
     // Look the process up only if a fault needs it: a lookup blocks all proxies for tens of milliseconds.
-    if (links.affects(to)) this.#identifying ??= this.#identify();
+    if (links.affects(to)) this.#peerLookup ??= this.#identify();
     if (this.#state("to target").passage === "broken" || this.#state("from target").passage === "broken") this.end();
     else {
       this.#toTarget.pump();
@@ -113,14 +113,14 @@ class ProxiedConnection {
   }
 
   async #identify(): Promise<void> {
-    this.#from = await this.#options.identify();
-    if (this.#from === undefined) this.end();
+    this.#peer = await this.#options.identify();
+    if (this.#peer === undefined) this.end();
     else this.onLinksChanged();
   }
 
   #state(direction: "to target" | "from target"): LinkState {
     const { links, to } = this.#options;
-    const from = this.#from;
+    const from = this.#peer;
     if (from !== undefined) return direction === "to target" ? links.state(from, to) : links.state(to, from);
     return { passage: links.affects(to) ? "held" : "open", delayMs: 0, bytesPerSecond: Infinity };
   }
@@ -131,66 +131,66 @@ class ProxiedConnection {
   }
 }
 
-interface Held {
+interface QueuedData {
   /** Undefined marks the end of the connection. */
   readonly bytes: Buffer | undefined;
   readonly dueMs: number;
 }
 
 /** One direction of a connection. */
-class OneWay {
+class OneWayPipe {
   readonly #source: Socket;
   readonly #sink: Socket;
   readonly #state: () => LinkState;
-  readonly #held: Held[] = [];
-  #heldBytes = 0;
+  readonly #queue: QueuedData[] = [];
+  #queuedBytes = 0;
   #busyUntilMs = 0;
   #timer: NodeJS.Timeout | undefined;
-  #isFull = false;
+  #isSinkFull = false;
 
   constructor(options: { source: Socket; sink: Socket; state: () => LinkState }) {
     const { source, sink, state } = options;
     this.#source = source;
     this.#sink = sink;
     this.#state = state;
-    source.on("data", (bytes) => this.#take(bytes));
-    source.once("close", () => this.#take(undefined));
+    source.on("data", (bytes) => this.#enqueue(bytes));
+    source.once("close", () => this.#enqueue(undefined));
     sink.on("drain", () => {
-      this.#isFull = false;
+      this.#isSinkFull = false;
       this.pump();
     });
     sink.once("close", () => clearTimeout(this.#timer));
   }
 
-  #take(bytes: Buffer | undefined): void {
+  #enqueue(bytes: Buffer | undefined): void {
     const { delayMs, bytesPerSecond } = this.#state();
     const nowMs = performance.now();
     this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs) + ((bytes?.length ?? 0) * 1000) / bytesPerSecond;
-    this.#held.push({ bytes, dueMs: this.#busyUntilMs + delayMs });
-    this.#heldBytes += bytes?.length ?? 0;
+    this.#queue.push({ bytes, dueMs: this.#busyUntilMs + delayMs });
+    this.#queuedBytes += bytes?.length ?? 0;
     this.pump();
-    if (this.#heldBytes > heldBytesMax) this.#source.pause();
+    if (this.#queuedBytes > queuedBytesMax) this.#source.pause();
   }
 
   /** Forwards the data that is due. */
   pump(): void {
     clearTimeout(this.#timer);
-    while (!this.#isFull && !this.#sink.destroyed && this.#state().passage === "open") {
-      const next = this.#held[0];
+    while (!this.#isSinkFull && !this.#sink.destroyed && this.#state().passage === "open") {
+      const next = this.#queue[0];
       if (!next) break;
       const waitMs = next.dueMs - performance.now();
       if (waitMs > 0) {
         this.#timer = setTimeout(() => this.pump(), waitMs);
         break;
       }
-      this.#held.shift();
+      this.#queue.shift();
       if (next.bytes === undefined) {
         this.#sink.destroy();
         return;
       }
-      this.#heldBytes -= next.bytes.length;
-      this.#isFull = !this.#sink.write(next.bytes);
+      this.#queuedBytes -= next.bytes.length;
+      this.#isSinkFull = !this.#sink.write(next.bytes);
     }
-    if (this.#heldBytes <= heldBytesMax / 2) this.#source.resume();
+    if (this.#queuedBytes <= queuedBytesMax / 2) this.#source.resume();
   }
 }

@@ -18,13 +18,13 @@ import {
 } from "@aws-sdk/client-s3";
 import { assert } from "@quorumfs/core";
 import {
-  type Change,
+  type MutationResult,
   type Delete,
   type Failure,
   type FileApi,
   nativeEtagOf,
   pageSize,
-  type Seen,
+  type SeenFile,
   splitName,
   valueOf,
   type Write,
@@ -73,50 +73,51 @@ export class S3Api implements FileApi {
     });
   }
 
-  async get(file: string, timeoutMs: number): Promise<Seen | undefined> {
+  async get(file: string, timeoutMs: number): Promise<SeenFile | undefined> {
     try {
-      const command = this.#balanced(new GetObjectCommand(objectOf(file)));
-      const { Body, ETag } = await this.#client.send(command, within(timeoutMs));
+      const command = this.#withRoundRobin(new GetObjectCommand(objectOf(file)));
+      const { Body, ETag } = await this.#client.send(command, timeoutOptions(timeoutMs));
       const content = (await Body?.transformToByteArray()) ?? new Uint8Array();
       const [value, etag] = [valueOf(content), unquoted(ETag)];
-      const fits = etag === nativeEtagOf(value) || etag === this.s3EtagOf({ content, inParts: etag.includes("-") });
+      const etagMatches =
+        etag === nativeEtagOf(value) || etag === this.s3EtagOf({ content, inParts: etag.includes("-") });
       // A mismatched ETag yields a value that was never written, which the audit reports as corrupt.
-      return { value: fits ? value : `${value} with the ETag ${etag}`, etag };
+      return { value: etagMatches ? value : `${value} with the ETag ${etag}`, etag };
     } catch (thrown) {
       if (codeOf(thrown) === "NoSuchKey") return undefined;
       throw thrown;
     }
   }
 
-  async list(directory: string, timeoutMs: number): Promise<ReadonlyMap<string, Seen>> {
+  async list(directory: string, timeoutMs: number): Promise<ReadonlyMap<string, SeenFile>> {
     const { bucket: Bucket, path: Prefix } = splitName(directory);
-    const options = within(timeoutMs);
-    const found = new Map<string, Seen>();
+    const options = timeoutOptions(timeoutMs);
+    const entries = new Map<string, SeenFile>();
     let ContinuationToken: string | undefined;
     do {
       const command = new ListObjectsV2Command({ Bucket, Prefix, MaxKeys: pageSize, ContinuationToken });
-      const page = await this.#client.send(this.#balanced(command), options);
+      const page = await this.#client.send(this.#withRoundRobin(command), options);
       for (const { Key, ETag } of page.Contents ?? []) {
-        found.set(`${Bucket}/${Key}`, { value: unquoted(ETag), etag: unquoted(ETag) });
+        entries.set(`${Bucket}/${Key}`, { value: unquoted(ETag), etag: unquoted(ETag) });
       }
       ContinuationToken = page.NextContinuationToken;
     } while (ContinuationToken !== undefined);
-    return found;
+    return entries;
   }
 
-  put(write: Write): Promise<Change> {
+  put(write: Write): Promise<MutationResult> {
     const { file, content, condition, inParts, timeoutMs, onAttempt } = write;
-    return this.#change(condition !== undefined, () => {
+    return this.#runMutation(condition !== undefined, () => {
       if (inParts) return this.#putInParts(write);
       const command = new PutObjectCommand({ ...objectOf(file), Body: content, ...headersOf(condition) });
-      return this.#client.send(this.#balanced(command, onAttempt), within(timeoutMs));
+      return this.#client.send(this.#withRoundRobin(command, onAttempt), timeoutOptions(timeoutMs));
     });
   }
 
-  delete({ file, ifMatch, timeoutMs, onAttempt }: Delete): Promise<Change> {
+  delete({ file, ifMatch, timeoutMs, onAttempt }: Delete): Promise<MutationResult> {
     const command = new DeleteObjectCommand({ ...objectOf(file), IfMatch: ifMatch && `"${ifMatch.etag}"` });
-    return this.#change(ifMatch !== undefined, () =>
-      this.#client.send(this.#balanced(command, onAttempt), within(timeoutMs)),
+    return this.#runMutation(ifMatch !== undefined, () =>
+      this.#client.send(this.#withRoundRobin(command, onAttempt), timeoutOptions(timeoutMs)),
     );
   }
 
@@ -138,30 +139,30 @@ export class S3Api implements FileApi {
    * Only the completion changes the object. A failed upload is aborted, even if its completion may have taken effect.
    */
   async #putInParts({ file, content, condition, timeoutMs, onAttempt }: Write): Promise<void> {
-    const options = within(timeoutMs);
+    const options = timeoutOptions(timeoutMs);
     const create = new CreateMultipartUploadCommand({ ...objectOf(file), ChecksumAlgorithm: "CRC32" });
-    const { UploadId } = await this.#client.send(this.#balanced(create), options);
+    const { UploadId } = await this.#client.send(this.#withRoundRobin(create), options);
     const upload = { ...objectOf(file), UploadId };
     try {
       const Parts = await Promise.all(
         partsOf(content).map(async (Body, index): Promise<CompletedPart> => {
           const PartNumber = index + 1;
           const command = new UploadPartCommand({ ...upload, PartNumber, Body, ChecksumAlgorithm: "CRC32" });
-          const { ETag, ChecksumCRC32 } = await this.#client.send(this.#balanced(command), options);
+          const { ETag, ChecksumCRC32 } = await this.#client.send(this.#withRoundRobin(command), options);
           return { PartNumber, ETag, ChecksumCRC32 };
         }),
       );
       const input = { ...upload, MultipartUpload: { Parts }, ...headersOf(condition) };
-      await this.#client.send(this.#balanced(new CompleteMultipartUploadCommand(input), onAttempt), options);
+      await this.#client.send(this.#withRoundRobin(new CompleteMultipartUploadCommand(input), onAttempt), options);
     } catch (thrown) {
-      const abort = this.#balanced(new AbortMultipartUploadCommand(upload));
-      await this.#client.send(abort, within(abortTimeoutMs)).catch(() => undefined);
+      const abort = this.#withRoundRobin(new AbortMultipartUploadCommand(upload));
+      await this.#client.send(abort, timeoutOptions(abortTimeoutMs)).catch(() => undefined);
       throw thrown;
     }
   }
 
   /** Most errors leave the outcome unknown: S3 promises nothing about a 5xx or a broken connection. */
-  async #change(isConditional: boolean, mutate: () => Promise<unknown>): Promise<Change> {
+  async #runMutation(isConditional: boolean, mutate: () => Promise<unknown>): Promise<MutationResult> {
     try {
       await mutate();
       return { outcome: { kind: "done" } };
@@ -180,12 +181,12 @@ export class S3Api implements FileApi {
    *
    * @param onAttempt called before the first attempt, and again only after an attempt that may have reached a gateway
    */
-  #balanced<Command extends Sendable>(command: Command, onAttempt?: () => Promise<void>): Command {
-    let turn = Math.floor(this.#draw() * this.#gateways.length);
+  #withRoundRobin<Command extends Sendable>(command: Command, onAttempt?: () => Promise<void>): Command {
+    let gatewayIndex = Math.floor(this.#draw() * this.#gateways.length);
     let wasRefused = false;
     command.middlewareStack.add(
       (next) => async (args) => {
-        const { hostname, port } = this.#gateway(turn++);
+        const { hostname, port } = this.#gateway(gatewayIndex++);
         Object.assign(Object(args.request), { hostname, port: Number(port) });
         if (!wasRefused) await onAttempt?.();
         wasRefused = false;
@@ -199,9 +200,9 @@ export class S3Api implements FileApi {
     return command;
   }
 
-  #gateway(turn: number): URL {
-    const gateway = this.#gateways[turn % this.#gateways.length];
-    assert(gateway !== undefined, "an S3 client has a gateway");
+  #gateway(gatewayIndex: number): URL {
+    const gateway = this.#gateways[gatewayIndex % this.#gateways.length];
+    assert(gateway !== undefined, "an S3 client has at least one gateway");
     return gateway;
   }
 }
@@ -230,7 +231,7 @@ function headersOf(condition: WriteCondition | undefined) {
 }
 
 /** A deadline for all attempts together. */
-function within(timeoutMs: number) {
+function timeoutOptions(timeoutMs: number) {
   return { abortSignal: AbortSignal.timeout(timeoutMs) };
 }
 

@@ -29,11 +29,11 @@ export async function whyNoVolumes(): Promise<string | undefined> {
 
 export async function mountVolume(path: string, bytes: number): Promise<void> {
   await mkdir(path, { recursive: true });
-  await run("mount", ["-t", "tmpfs", "-o", `size=${bytes},mode=0700`, "quorumfs-nemesis", path]);
+  await runCommand("mount", ["-t", "tmpfs", "-o", `size=${bytes},mode=0700`, "quorumfs-nemesis", path]);
 }
 
 export async function unmountVolume(path: string): Promise<void> {
-  await run("umount", ["-l", path]);
+  await runCommand("umount", ["-l", path]);
 }
 
 /** Fills a volume until only `freeBytes` are free. */
@@ -57,16 +57,16 @@ export async function freeVolume(path: string): Promise<void> {
   await rm(join(path, ballastFile), { force: true });
 }
 
-function run(command: string, args: readonly string[]): Promise<void> {
+function runCommand(command: string, args: readonly string[]): Promise<void> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, { stdio: ["ignore", "ignore", "pipe"] });
     let stderr = "";
     child.stderr.setEncoding("utf8").on("data", (text: string) => (stderr += text));
-    child.once("error", (cause) => reject(failure(command, cause.message)));
-    child.once("close", (code) => (code === 0 ? resolve() : reject(failure(command, stderr.trim()))));
+    child.once("error", (cause) => reject(commandError(command, cause.message)));
+    child.once("close", (code) => (code === 0 ? resolve() : reject(commandError(command, stderr.trim()))));
   });
 }
 
-function failure(command: string, reason: string): QuorumError {
+function commandError(command: string, reason: string): QuorumError {
   return new QuorumError({ code: "unavailable", message: `${command}: ${reason}` });
 }

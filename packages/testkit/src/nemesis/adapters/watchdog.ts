@@ -10,14 +10,14 @@ import { fileURLToPath } from "node:url";
 
 /** A handle to the watchdog. The code that starts and stops processes and mounts must keep it up to date. */
 export interface Watchdog {
-  readonly add: (kind: Kind, what: string | number) => void;
-  readonly remove: (kind: Kind, what: string | number) => void;
+  readonly add: (kind: ResourceKind, resource: string | number) => void;
+  readonly remove: (kind: ResourceKind, resource: string | number) => void;
   /** Stops the watchdog, which first cleans up everything still registered. */
   close(): Promise<void>;
 }
 
-const kinds = ["process", "mount", "directory"] as const;
-type Kind = (typeof kinds)[number];
+const resourceKinds = ["process", "mount", "directory"] as const;
+type ResourceKind = (typeof resourceKinds)[number];
 
 export function startWatchdog(): Watchdog {
   const child = spawn(process.execPath, [fileURLToPath(import.meta.url)], {
@@ -27,8 +27,8 @@ export function startWatchdog(): Watchdog {
   child.stdin.on("error", () => undefined);
   const exited = new Promise<void>((resolve) => child.once("exit", () => resolve()));
   return {
-    add: (kind, what) => void child.stdin.write(`+ ${kind} ${what}\n`),
-    remove: (kind, what) => void child.stdin.write(`- ${kind} ${what}\n`),
+    add: (kind, resource) => void child.stdin.write(`+ ${kind} ${resource}\n`),
+    remove: (kind, resource) => void child.stdin.write(`- ${kind} ${resource}\n`),
     close: async () => {
       child.stdin.end();
       await exited;
@@ -39,20 +39,20 @@ export function startWatchdog(): Watchdog {
 async function watch(): Promise<void> {
   // Ctrl-C reaches every process on the terminal. The watchdog ignores it, and stops when its stdin closes.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => undefined);
-  const registered = new Map(kinds.map((kind) => [kind, new Set<string>()]));
+  const registered = new Map(resourceKinds.map((kind) => [kind, new Set<string>()]));
   for await (const line of createInterface({ input: process.stdin })) {
-    const [, sign, kind, what] = /^([+-]) (\w+) (.*)$/.exec(line) ?? [];
-    const set = [...registered].find(([name]) => name === kind)?.[1];
-    if (what === undefined) continue;
-    if (sign === "+") set?.add(what);
-    else set?.delete(what);
+    const [, sign, kind, resource] = /^([+-]) (\w+) (.*)$/.exec(line) ?? [];
+    const resources = [...registered].find(([name]) => name === kind)?.[1];
+    if (resource === undefined) continue;
+    if (sign === "+") resources?.add(resource);
+    else resources?.delete(resource);
   }
-  for (const pid of registered.get("process") ?? []) end(Number(pid));
+  for (const pid of registered.get("process") ?? []) killProcess(Number(pid));
   for (const path of registered.get("mount") ?? []) spawnSync("umount", ["-l", path], { stdio: "ignore" });
   for (const path of registered.get("directory") ?? []) rmSync(path, { recursive: true, force: true, maxRetries: 5 });
 }
 
-function end(pid: number): void {
+function killProcess(pid: number): void {
   try {
     process.kill(pid, "SIGKILL");
   } catch {

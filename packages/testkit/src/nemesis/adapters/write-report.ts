@@ -6,7 +6,7 @@ import { reportAsHtml } from "../report/html.js";
 import { reportAsMarkdown } from "../report/table.js";
 import type { RunResult } from "../run.js";
 
-export interface ReportPlaces {
+export interface ReportPaths {
   readonly reportDir: string | undefined;
   readonly markdown: string | undefined;
 }
@@ -15,7 +15,7 @@ export interface ReportPlaces {
  * Checks before a run that its results can be written afterwards.
  * @throws QuorumError `invalid_argument`
  */
-export async function requireReportDir({ reportDir }: ReportPlaces): Promise<void> {
+export async function requireReportDir({ reportDir }: ReportPaths): Promise<void> {
   if (reportDir === undefined) return;
   try {
     await mkdir(reportDir, { recursive: true });
@@ -29,7 +29,7 @@ export async function requireReportDir({ reportDir }: ReportPlaces): Promise<voi
   }
 }
 
-export async function writeReport({ report, plots }: RunResult, { reportDir, markdown }: ReportPlaces): Promise<void> {
+export async function writeReport({ report, plots }: RunResult, { reportDir, markdown }: ReportPaths): Promise<void> {
   if (markdown !== undefined) await writeMarkdown(markdown, reportAsMarkdown(report));
   if (reportDir === undefined) return;
   await writeFile(join(reportDir, "report.json"), `${JSON.stringify(report, undefined, 2)}\n`);
@@ -37,12 +37,12 @@ export async function writeReport({ report, plots }: RunResult, { reportDir, mar
 }
 
 /** If the page contains these markers, only the text between them is replaced. */
-const marks = { begin: "<!-- nemesis:begin -->", end: "<!-- nemesis:end -->" } as const;
+const markers = { begin: "<!-- nemesis:begin -->", end: "<!-- nemesis:end -->" } as const;
 
 async function writeMarkdown(path: string, table: string): Promise<void> {
   const page = await readFile(path, "utf8").catch(() => "");
-  const [from, to] = [page.indexOf(marks.begin), page.indexOf(marks.end)];
+  const [from, to] = [page.indexOf(markers.begin), page.indexOf(markers.end)];
   const text =
-    from < 0 || to < from ? table : `${page.slice(0, from + marks.begin.length)}\n\n${table}\n${page.slice(to)}`;
+    from < 0 || to < from ? table : `${page.slice(0, from + markers.begin.length)}\n\n${table}\n${page.slice(to)}`;
   await writeFile(path, text);
 }

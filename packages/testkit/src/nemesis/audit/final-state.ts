@@ -60,18 +60,18 @@ export async function compareReplicas(options: { client: QuorumFs; health: Clust
 
 async function countCopies(client: QuorumFs): Promise<Copies> {
   const { replicas } = await client.status();
-  const lacks = (message: string) => new QuorumError({ code: "unavailable", message });
+  const missingCopyError = (message: string) => new QuorumError({ code: "unavailable", message });
   const copies = { files: 0, records: 0, chunks: 0, shards: 0 };
   for await (const { name, version, size, holders, behind } of client.state({ internal: true })) {
     if (holders.length < replicas || behind.length > 0) {
-      throw lacks(`version ${version} of ${name} is only on DataNodes ${holders.join(", ")}`);
+      throw missingCopyError(`version ${version} of ${name} is only on DataNodes ${holders.join(", ")}`);
     }
     copies.files += 1;
     copies.records += holders.length;
     // Versions share chunks, so their chunks are counted from the version listing instead.
     if (size <= inlineBytesMax || name.startsWith(`${versionedBucket}/`)) continue;
     for (const { node, wanted, held, shardsHeld = 0 } of (await client.explain(name)).chunkHolders) {
-      if (held < wanted) throw lacks(`DataNode ${node} holds ${held} of its ${wanted} chunks of ${name}`);
+      if (held < wanted) throw missingCopyError(`DataNode ${node} holds ${held} of its ${wanted} chunks of ${name}`);
       copies.chunks += held;
       copies.shards += shardsHeld;
     }
@@ -89,16 +89,16 @@ export async function untilNoOrphanedChunks(options: {
 }): Promise<void> {
   const { client, health, versionChunks, timeoutMs } = options;
   let summary = "";
-  const settled = async (): Promise<boolean> => {
-    const needed = (await countCopies(client)).chunks + versionChunks;
+  const holdsOnlyNeededChunks = async (): Promise<boolean> => {
+    const neededChunks = (await countCopies(client)).chunks + versionChunks;
     const loads = (await health.nodes()).map(({ load }) => load);
-    const sum = (of: "chunks" | "uploadingBytes" | "reclaimableBytes") =>
-      loads.reduce((total, load) => total + (load?.[of] ?? 0), 0);
-    summary = `${sum("chunks")} chunks for ${needed}, ${sum("uploadingBytes")} bytes of uploads, ${sum("reclaimableBytes")} to go`;
-    return sum("chunks") === needed && sum("uploadingBytes") === 0 && sum("reclaimableBytes") === 0;
+    const sum = (field: "chunks" | "uploadingBytes" | "reclaimableBytes") =>
+      loads.reduce((total, load) => total + (load?.[field] ?? 0), 0);
+    summary = `${sum("chunks")} chunks held, ${neededChunks} needed, ${sum("uploadingBytes")} bytes of uploads, ${sum("reclaimableBytes")} reclaimable bytes`;
+    return sum("chunks") === neededChunks && sum("uploadingBytes") === 0 && sum("reclaimableBytes") === 0;
   };
   try {
-    await health.until("the nodes hold exactly the chunks of existing files", settled, timeoutMs);
+    await health.until("the nodes hold exactly the chunks of existing files", holdsOnlyNeededChunks, timeoutMs);
   } catch (thrown) {
     const { code, message } = QuorumError.from(thrown);
     throw new QuorumError({ code, message: `${message}: ${summary}`, cause: thrown });

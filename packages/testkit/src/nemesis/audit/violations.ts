@@ -32,7 +32,7 @@ export interface Violation {
 const perFileMax = 3;
 
 /** A state that the file is known to have had at some instant between two times. */
-interface Known {
+interface KnownState {
   readonly fromMs: number;
   /** When the response that revealed this state arrived. */
   readonly atMs: number;
@@ -45,71 +45,76 @@ interface Known {
 export function findViolations(history: readonly Operation[], finalFrom: number): readonly Violation[] {
   const files = new Map<string, Operation[]>();
   for (const operation of history) {
-    const of = files.get(operation.file);
-    if (of) of.push(operation);
+    const fileOperations = files.get(operation.file);
+    if (fileOperations) fileOperations.push(operation);
     else files.set(operation.file, [operation]);
   }
   return [...files].flatMap(([file, operations]) => {
     const all = [
-      ...corrupt(file, operations),
-      ...outdated(file, operations, finalFrom),
-      ...doubleWinners(file, operations),
+      ...findCorruptReads(file, operations),
+      ...findOutdatedReads(file, operations, finalFrom),
+      ...findDoubleWinners(file, operations),
     ];
     return violationKinds.flatMap((kind) => all.filter((violation) => violation.kind === kind).slice(0, perFileMax));
   });
 }
 
 /** Finds reads of content that was never written. */
-function corrupt(file: string, operations: readonly Operation[]): readonly Violation[] {
-  const written = new Set(operations.flatMap((operation) => (operation.kind === "write" ? [operation.value] : [])));
+function findCorruptReads(file: string, operations: readonly Operation[]): readonly Violation[] {
+  const writtenValues = new Set(
+    operations.flatMap((operation) => (operation.kind === "write" ? [operation.value] : [])),
+  );
   return operations.flatMap((operation): readonly Violation[] => {
-    if (operation.kind !== "read" || operation.outcome.kind !== "found" || written.has(operation.outcome.value))
+    if (operation.kind !== "read" || operation.outcome.kind !== "found" || writtenValues.has(operation.outcome.value))
       return [];
-    const what = `${operation.client} found a content that nobody has written`;
+    const what = `${operation.client} read content that was never written`;
     return [{ kind: "corrupt", file, what, atMs: operation.endedAt }];
   });
 }
 
 /** Finds reads that return an older state than was acknowledged or seen before they started. */
-function outdated(file: string, operations: readonly Operation[], finalFrom: number): readonly Violation[] {
-  const known = operations.flatMap(knownFrom).sort((a, b) => a.atMs - b.atMs);
-  const highest = prefixMaxima(known, ({ version = 0 }) => version);
-  const latest = prefixMaxima(known, ({ fromMs }) => fromMs);
+function findOutdatedReads(file: string, operations: readonly Operation[], finalFrom: number): readonly Violation[] {
+  const knownStates = operations.flatMap(stateRevealedBy).sort((a, b) => a.atMs - b.atMs);
+  const highestVersionSoFar = prefixMaxima(knownStates, ({ version = 0 }) => version);
+  const latestStateSoFar = prefixMaxima(knownStates, ({ fromMs }) => fromMs);
   const deletes = operations.filter((operation) => operation.kind === "delete");
-  const writes = soleWrites(operations);
+  const writes = uniqueWritesByValue(operations);
   const changes = operations
     .filter(({ kind }) => kind !== "read")
-    .flatMap(knownFrom)
+    .flatMap(stateRevealedBy)
     .sort((a, b) => a.atMs - b.atMs);
-  const latestChange = prefixMaxima(changes, ({ fromMs }) => fromMs);
+  const latestChangeSoFar = prefixMaxima(changes, ({ fromMs }) => fromMs);
 
   /** The state that a read should have returned, if it returned an older one. */
-  function missedBy({ outcome, startedAt, endedAt }: ReadOperation): Known | undefined {
-    const at = lastBefore(known, startedAt);
+  function stateMissedBy({ outcome, startedAt, endedAt }: ReadOperation): KnownState | undefined {
+    const index = lastIndexBefore(knownStates, startedAt);
     if (outcome.kind === "absent") {
       // An absent file is not a violation if a delete that is in progress, or has an unknown outcome, may have come
       // first.
-      const isMissed = (state: Known) => !state.isDelete && !deletes.some((one) => mayHaveDeleted(one, state, endedAt));
-      return [highest[at], latest[at]].find((state) => state && isMissed(state));
+      const isMissed = (state: KnownState) =>
+        !state.isDelete && !deletes.some((deletion) => mayHaveDeleted(deletion, state, endedAt));
+      return [highestVersionSoFar[index], latestStateSoFar[index]].find((state) => state && isMissed(state));
     }
     if (outcome.kind !== "found") return undefined;
-    if ((outcome.version ?? Infinity) < (highest[at]?.version ?? 0)) return highest[at];
+    if ((outcome.version ?? Infinity) < (highestVersionSoFar[index]?.version ?? 0)) return highestVersionSoFar[index];
     const write = writes.get(outcome.value);
-    const change = latestChange[lastBefore(changes, startedAt)];
+    const change = latestChangeSoFar[lastIndexBefore(changes, startedAt)];
     return write?.outcome.kind === "done" && change && write.endedAt < change.fromMs ? change : undefined;
   }
 
   return operations.flatMap((read): readonly Violation[] => {
-    const missed = read.kind === "read" && missedBy(read);
-    if (!missed) return [];
-    const found = read.outcome.kind === "found" ? "an older content" : "nothing";
-    const newer = missed.version === undefined ? "a change through S3" : `version ${missed.version}`;
-    const kind = missed.isDelete ? "resurrected" : read.startedAt >= finalFrom ? "lost" : "stale";
-    return [{ kind, file, what: `${read.client} found ${found}, after ${newer} was known`, atMs: read.endedAt }];
+    const missedState = read.kind === "read" && stateMissedBy(read);
+    if (!missedState) return [];
+    const readResult = read.outcome.kind === "found" ? "older content" : "nothing";
+    const newerState = missedState.version === undefined ? "a change through S3" : `version ${missedState.version}`;
+    const kind = missedState.isDelete ? "resurrected" : read.startedAt >= finalFrom ? "lost" : "stale";
+    return [
+      { kind, file, what: `${read.client} found ${readResult}, after ${newerState} was known`, atMs: read.endedAt },
+    ];
   });
 }
 
-function knownFrom({ kind, outcome, startedAt, endedAt }: Operation): readonly Known[] {
+function stateRevealedBy({ kind, outcome, startedAt, endedAt }: Operation): readonly KnownState[] {
   if (outcome.kind !== "found" && outcome.kind !== "done") return [];
   return [{ fromMs: startedAt, atMs: endedAt, version: outcome.version, isDelete: kind === "delete" }];
 }
@@ -118,7 +123,7 @@ function knownFrom({ kind, outcome, startedAt, endedAt }: Operation): readonly K
  * Maps each written value to its write, or to undefined if several writes share it. Once overwritten, a unique value
  * must never reappear.
  */
-function soleWrites(operations: readonly Operation[]): ReadonlyMap<string, Operation | undefined> {
+function uniqueWritesByValue(operations: readonly Operation[]): ReadonlyMap<string, Operation | undefined> {
   const writes = new Map<string, Operation | undefined>();
   for (const operation of operations) {
     if (operation.kind === "write") writes.set(operation.value, writes.has(operation.value) ? undefined : operation);
@@ -126,9 +131,13 @@ function soleWrites(operations: readonly Operation[]): ReadonlyMap<string, Opera
   return writes;
 }
 
-function prefixMaxima(known: readonly Known[], rankOf: (state: Known) => number): readonly Known[] {
-  const result: Known[] = [];
-  for (const next of known) {
+/** For each index, the state with the highest rank up to and including that index. */
+function prefixMaxima(
+  knownStates: readonly KnownState[],
+  rankOf: (state: KnownState) => number,
+): readonly KnownState[] {
+  const result: KnownState[] = [];
+  for (const next of knownStates) {
     const last = result.at(-1);
     result.push(last && rankOf(last) >= rankOf(next) ? last : next);
   }
@@ -136,17 +145,21 @@ function prefixMaxima(known: readonly Known[], rankOf: (state: Known) => number)
 }
 
 /** Index of the last entry strictly before a time; -1 if there is none. */
-function lastBefore(known: readonly Known[], atMs: number): number {
-  let [low, high] = [0, known.length];
+function lastIndexBefore(knownStates: readonly KnownState[], atMs: number): number {
+  let [low, high] = [0, knownStates.length];
   while (low < high) {
     const middle = (low + high) >> 1;
-    if ((known[middle]?.atMs ?? Infinity) < atMs) low = middle + 1;
+    if ((knownStates[middle]?.atMs ?? Infinity) < atMs) low = middle + 1;
     else high = middle;
   }
   return low - 1;
 }
 
-function mayHaveDeleted({ outcome, startedAt, endedAt }: DeleteOperation, before: Known, untilMs: number): boolean {
+function mayHaveDeleted(
+  { outcome, startedAt, endedAt }: DeleteOperation,
+  before: KnownState,
+  untilMs: number,
+): boolean {
   if (startedAt > untilMs) return false;
   if (outcome.kind !== "done") return outcome.kind === "unknown";
   if (outcome.version === undefined || before.version === undefined) return endedAt >= before.fromMs;
@@ -154,8 +167,8 @@ function mayHaveDeleted({ outcome, startedAt, endedAt }: DeleteOperation, before
 }
 
 /** Finds two writers that were both told that they had replaced the same version or content. */
-function doubleWinners(file: string, operations: readonly Operation[]): readonly Violation[] {
-  const writes = soleWrites(operations);
+function findDoubleWinners(file: string, operations: readonly Operation[]): readonly Violation[] {
+  const writes = uniqueWritesByValue(operations);
   const winners = new Map<string, string>();
   return operations.flatMap((operation): readonly Violation[] => {
     if (operation.kind === "read" || operation.outcome.kind !== "done") return [];
@@ -163,9 +176,11 @@ function doubleWinners(file: string, operations: readonly Operation[]): readonly
     if (!condition || condition.kind === "absent") return [];
     if (condition.kind === "value" && !writes.get(condition.value)) return [];
     const replaced = condition.kind === "version" ? `version ${condition.version}` : `the content ${condition.value}`;
-    const other = winners.get(replaced);
+    const earlierWinner = winners.get(replaced);
     winners.set(replaced, client);
-    if (other === undefined) return [];
-    return [{ kind: "double-winner", file, what: `${other} and ${client} both replaced ${replaced}`, atMs: endedAt }];
+    if (earlierWinner === undefined) return [];
+    return [
+      { kind: "double-winner", file, what: `${earlierWinner} and ${client} both replaced ${replaced}`, atMs: endedAt },
+    ];
   });
 }

@@ -22,7 +22,7 @@ const scrubSettleMs = 6_000;
  */
 const replaceAfterMs = 5_000;
 /** Enough probe files that every DataNode holds some. */
-const probes = 12;
+const probeFileCount = 12;
 /** The timeout doubles with each attempt, so that probes also succeed on a slow machine. */
 const probeTimeoutMs = { first: 1_000, most: 8_000 } as const;
 
@@ -32,8 +32,8 @@ export class ClusterHealth {
   readonly #bucket: string;
   readonly #signal: AbortSignal;
   readonly #progress: Progress;
-  /** The sets of probe files that are in use. */
-  readonly #probing = new Set<number>();
+  /** The numbers of the sets of probe files that are in use. */
+  readonly #probeSetsInUse = new Set<number>();
 
   constructor(options: { client: QuorumFs; clock: Clock; bucket: string; signal: AbortSignal; progress: Progress }) {
     const { client, clock, bucket, signal, progress } = options;
@@ -48,10 +48,10 @@ export class ClusterHealth {
    * Polls a condition until it holds.
    * @throws QuorumError `unavailable` on timeout, or `cancelled` if the run is stopped
    */
-  until(what: string, condition: () => Promise<boolean>, timeoutMs = healTimeoutMs): Promise<void> {
+  until(description: string, condition: () => Promise<boolean>, timeoutMs = healTimeoutMs): Promise<void> {
     const startedMs = this.#clock.nowMs();
     let cause: unknown;
-    const describe = () => (cause === undefined ? what : `${what} (${QuorumError.from(cause).message})`);
+    const describe = () => (cause === undefined ? description : `${description} (${QuorumError.from(cause).message})`);
     return this.#progress.waitUntil(describe, async () => {
       do {
         if (this.#signal.aborted) throw new QuorumError({ code: "cancelled", message: "stopped" });
@@ -63,7 +63,7 @@ export class ClusterHealth {
         }
         await this.pause(pollIntervalMs);
       } while (this.#clock.nowMs() - startedMs < timeoutMs);
-      const message = `waited ${timeoutMs / 1000} s in vain until ${describe()}`;
+      const message = `timed out after ${timeoutMs / 1000} s of waiting until ${describe()}`;
       throw new QuorumError({ code: "unavailable", message, cause });
     });
   }
@@ -73,15 +73,17 @@ export class ClusterHealth {
   }
 
   /** Resolves once probe files spread across the cluster have been written. */
-  async served(): Promise<void> {
+  async untilServing(): Promise<void> {
     // Concurrent callers use different probe files, so that they do not contend with each other.
-    let set = 0;
-    while (this.#probing.has(set)) set += 1;
-    this.#probing.add(set);
+    let probeSet = 0;
+    while (this.#probeSetsInUse.has(probeSet)) probeSet += 1;
+    this.#probeSetsInUse.add(probeSet);
     try {
-      await Promise.all(Array.from({ length: probes }, (_, index) => this.#probe(`probes/${set}/${index}`)));
+      await Promise.all(
+        Array.from({ length: probeFileCount }, (_, index) => this.#probe(`probes/${probeSet}/${index}`)),
+      );
     } finally {
-      this.#probing.delete(set);
+      this.#probeSetsInUse.delete(probeSet);
     }
   }
 
@@ -120,20 +122,20 @@ export class ClusterHealth {
   }
 
   /** Resolves when a node that returned with a new disk is a member under a new id, and its old ids are gone. */
-  async replaced(address: string, before: readonly number[]): Promise<void> {
-    let fresh = 0;
+  async untilReplaced(address: string, oldIds: readonly number[]): Promise<void> {
+    let newId = 0;
     await this.until(`the DataNode at ${address} has a new id`, async () => {
-      const here = (await this.nodes()).filter((node) => node.address === address);
-      fresh = here.find(({ id, state }) => !before.includes(id) && state === "up")?.id ?? 0;
-      return fresh !== 0;
+      const nodesAtAddress = (await this.nodes()).filter((node) => node.address === address);
+      newId = nodesAtAddress.find(({ id, state }) => !oldIds.includes(id) && state === "up")?.id ?? 0;
+      return newId !== 0;
     });
-    const gone = async () => !(await this.nodes()).some(({ id }) => before.includes(id));
+    const oldIdsAreGone = async () => !(await this.nodes()).some(({ id }) => oldIds.includes(id));
     try {
-      await this.until(`node ${fresh} has replaced ${before.join(", ")}`, gone, replaceAfterMs);
+      await this.until(`node ${newId} has replaced ${oldIds.join(", ")}`, oldIdsAreGone, replaceAfterMs);
     } catch {
-      const left = (await this.nodes()).filter(({ id }) => before.includes(id));
-      await this.apply(left.map(({ id }) => ({ node: id, role: "lost" })));
-      await this.until(`node ${fresh} has replaced ${before.join(", ")}`, gone, layoutTimeoutMs);
+      const oldNodes = (await this.nodes()).filter(({ id }) => oldIds.includes(id));
+      await this.changeLayout(oldNodes.map(({ id }) => ({ node: id, role: "lost" })));
+      await this.until(`node ${newId} has replaced ${oldIds.join(", ")}`, oldIdsAreGone, layoutTimeoutMs);
     }
   }
 
@@ -141,12 +143,12 @@ export class ClusterHealth {
    * Applies a layout change, and resolves when it has finished.
    * @param replicas the new N
    */
-  async apply(changes: readonly NodeChange[], replicas?: number): Promise<void> {
-    let begun = false;
+  async changeLayout(changes: readonly NodeChange[], replicas?: number): Promise<void> {
+    let hasStarted = false;
     const isDone = async (): Promise<boolean> => {
-      if (!begun) {
+      if (!hasStarted) {
         await this.#client.layout.apply(changes, { replicas, timeoutMs: callTimeoutMs });
-        begun = true;
+        hasStarted = true;
       }
       const { change } = await this.#client.layout.show({ timeoutMs: callTimeoutMs });
       return change === undefined || change.endedAt !== undefined;
@@ -158,8 +160,8 @@ export class ClusterHealth {
   async allUp(addresses: readonly string[]): Promise<boolean> {
     const nodes = await this.nodes();
     const isUp = (address: string) => nodes.some((node) => node.address === address && node.state === "up");
-    const others = addresses.filter((address) => !isUp(address));
-    if (others.length > 0) throw notYet(`not those at ${others.join(", ")}`);
+    const downAddresses = addresses.filter((address) => !isUp(address));
+    if (downAddresses.length > 0) throw notYetError(`the DataNodes at ${downAddresses.join(", ")} are not up`);
     return true;
   }
 
@@ -173,62 +175,72 @@ export class ClusterHealth {
       const coding = load?.coding;
       if (coding && (coding.scanning || coding.degraded.length > 0)) {
         const { scanning, degraded, obstacle } = coding;
-        throw notYet(`node ${id} reports of its shards ${JSON.stringify({ scanning, degraded, obstacle })}`);
+        throw notYetError(
+          `node ${id} has not finished with its shards: ${JSON.stringify({ scanning, degraded, obstacle })}`,
+        );
       }
       const sync = load?.sync;
       if (!sync || (sync.state === "in_sync" && sync.joiningPartitions === 0)) continue;
       const { state, behindRecords, behindChunks, joiningPartitions, obstacle = "" } = sync;
-      throw notYet(
+      throw notYetError(
         `node ${id} is ${state}, ${behindRecords} records and ${behindChunks} chunks behind, ` +
           `joining ${joiningPartitions} partitions ${obstacle}`,
       );
     }
-    const first = await this.#behind();
-    if (first.size === 0) return true;
+    const behindAtFirst = await this.#underReplicatedFiles();
+    if (behindAtFirst.size === 0) return true;
     await this.pause(pollIntervalMs);
-    const second = [...(await this.#behind())].filter((entry) => first.has(entry));
-    if (second.length > 0) throw notYet(`${second.length} files are, such as ${second.slice(0, 3).join("; ")}`);
+    const stillBehind = [...(await this.#underReplicatedFiles())].filter((entry) => behindAtFirst.has(entry));
+    if (stillBehind.length > 0)
+      throw notYetError(`${stillBehind.length} files are behind, such as ${stillBehind.slice(0, 3).join("; ")}`);
     return true;
   }
 
   /** Describes the files that are missing from some replica, such as `files/a in version 7 on 1, 2`. */
-  async #behind(): Promise<ReadonlySet<string>> {
+  async #underReplicatedFiles(): Promise<ReadonlySet<string>> {
     const { replicas } = await this.#client.status({ timeoutMs: callTimeoutMs });
-    const found = new Set<string>();
+    const descriptions = new Set<string>();
     const query = this.#client.state({ bucket: this.#bucket, timeoutMs: callTimeoutMs });
     for await (const { name, version, holders, behind } of query) {
       if (holders.length < replicas || behind.length > 0) {
-        const late = behind.length === 0 ? "" : `, behind on ${behind.join(", ")}`;
-        found.add(`${name} in version ${version} on ${holders.join(", ")}${late}`);
+        const behindNote = behind.length === 0 ? "" : `, behind on ${behind.join(", ")}`;
+        descriptions.add(`${name} in version ${version} on ${holders.join(", ")}${behindNote}`);
       }
     }
     const unreachable = query.summary?.unreachable ?? [];
-    if (unreachable.length > 0) throw notYet(`DataNodes ${unreachable.join(", ")} did not answer`);
-    return found;
+    if (unreachable.length > 0) throw notYetError(`DataNodes ${unreachable.join(", ")} did not answer`);
+    return descriptions;
   }
 
   /** Scrubs one DataNode, or all of them, and resolves once the damage found is repaired. */
-  async scrubbed(address?: string): Promise<void> {
+  async scrubAndRepair(address?: string): Promise<void> {
     const ids = address === undefined ? undefined : [await this.idWhenUp(address)];
     const nodes = ids === undefined ? {} : { nodes: ids };
-    const call = { ...nodes, timeoutMs: callTimeoutMs };
+    const callOptions = { ...nodes, timeoutMs: callTimeoutMs };
     await this.until("a scrub has begun", async () => {
-      const begun = await this.#client.scrub.start({ ...call, restart: true, bytesPerSecond: scrubBytesPerSecond });
-      const failed = begun.filter(({ error }) => error !== undefined).map(({ node }) => node);
-      if (failed.length > 0) throw notYet(`not on DataNodes ${failed.join(", ")}`);
+      const startResults = await this.#client.scrub.start({
+        ...callOptions,
+        restart: true,
+        bytesPerSecond: scrubBytesPerSecond,
+      });
+      const failedNodes = startResults.filter(({ error }) => error !== undefined).map(({ node }) => node);
+      if (failedNodes.length > 0) throw notYetError(`the scrub did not start on DataNodes ${failedNodes.join(", ")}`);
       return true;
     });
-    let last = "";
-    let sinceMs = this.#clock.nowMs();
+    let lastDamageSummary = "";
+    let unchangedSinceMs = this.#clock.nowMs();
     await this.until("the damage that the scrub found is repaired", async () => {
-      const all = await this.#client.scrub.status(call);
-      if (all.some(({ scrub }) => !scrub || scrub.state === "running")) return false;
-      const left = all.filter(({ scrub }) => scrub && hasUnrepaired(scrub.damage));
-      if (left.length === 0) return true;
-      const now = left.map(({ node, scrub }) => `node ${node}: ${JSON.stringify(scrub?.damage)}`).join("; ");
-      if (now !== last) [last, sinceMs] = [now, this.#clock.nowMs()];
-      if (this.#clock.nowMs() - sinceMs > scrubSettleMs) return true;
-      throw notYet(now);
+      const statuses = await this.#client.scrub.status(callOptions);
+      if (statuses.some(({ scrub }) => !scrub || scrub.state === "running")) return false;
+      const unrepairedNodes = statuses.filter(({ scrub }) => scrub && hasUnrepaired(scrub.damage));
+      if (unrepairedNodes.length === 0) return true;
+      const damageSummary = unrepairedNodes
+        .map(({ node, scrub }) => `node ${node}: ${JSON.stringify(scrub?.damage)}`)
+        .join("; ");
+      if (damageSummary !== lastDamageSummary)
+        [lastDamageSummary, unchangedSinceMs] = [damageSummary, this.#clock.nowMs()];
+      if (this.#clock.nowMs() - unchangedSinceMs > scrubSettleMs) return true;
+      throw notYetError(damageSummary);
     });
   }
 }
@@ -238,6 +250,6 @@ function hasUnrepaired(damage: DamageInfo): boolean {
   return recordsRepaired < recordsDamaged || chunksRepaired < chunksDamaged;
 }
 
-function notYet(message: string): QuorumError {
+function notYetError(message: string): QuorumError {
   return new QuorumError({ code: "unavailable", message });
 }

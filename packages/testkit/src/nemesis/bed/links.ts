@@ -17,7 +17,7 @@ export interface LinkRule extends Partial<LinkState> {
   readonly to: readonly Party[];
 }
 
-const ranks = ["open", "held", "broken"] as const;
+const passagesBySeverity = ["open", "held", "broken"] as const;
 
 export class Links {
   readonly #rules = new Set<LinkRule>();
@@ -26,10 +26,10 @@ export class Links {
   /** Applies the rules until the returned function, which is idempotent, is called. */
   apply(...rules: readonly LinkRule[]): () => void {
     for (const rule of rules) this.#rules.add(rule);
-    this.#changed();
+    this.#notifyListeners();
     return () => {
-      const had = rules.filter((rule) => this.#rules.delete(rule));
-      if (had.length > 0) this.#changed();
+      const removedRules = rules.filter((rule) => this.#rules.delete(rule));
+      if (removedRules.length > 0) this.#notifyListeners();
     };
   }
 
@@ -41,9 +41,9 @@ export class Links {
   /** The combined effect of all rules for this direction. */
   state(from: Party, to: Party): LinkState {
     const rules = [...this.#rules].filter((rule) => rule.from.includes(from) && rule.to.includes(to));
-    const worst = Math.max(0, ...rules.map(({ passage = "open" }) => ranks.indexOf(passage)));
+    const worst = Math.max(0, ...rules.map(({ passage = "open" }) => passagesBySeverity.indexOf(passage)));
     return {
-      passage: ranks[worst] ?? "open",
+      passage: passagesBySeverity[worst] ?? "open",
       delayMs: rules.reduce((sum, { delayMs = 0 }) => sum + delayMs, 0),
       bytesPerSecond: Math.min(Infinity, ...rules.map(({ bytesPerSecond = Infinity }) => bytesPerSecond)),
     };
@@ -55,7 +55,7 @@ export class Links {
     return () => this.#listeners.delete(listener);
   }
 
-  #changed(): void {
+  #notifyListeners(): void {
     for (const listener of [...this.#listeners]) listener();
   }
 }

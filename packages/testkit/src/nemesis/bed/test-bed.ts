@@ -95,22 +95,22 @@ export interface TestBedOptions {
   /** The process ids of the clients, whose connections belong to the party "client". */
   readonly clientPids: () => readonly number[];
   /** Called when a process exits unexpectedly. */
-  readonly onExit: (party: Party, how: string) => void;
+  readonly onExit: (party: Party, exitDescription: string) => void;
 }
 
 export class TestBed {
   readonly links = new Links();
   readonly #options: TestBedOptions;
   readonly #nodes = new Map<Party, BedNode>();
-  readonly #processes = new ConnectingProcesses(() => [...this.#parties.keys()]);
+  readonly #processes = new ConnectingProcesses(() => [...this.#partyByPid.keys()]);
   readonly #gateways: ProcessMember[] = [];
   readonly #disksMachines = new Set<ProcessMember>();
   /** Failed starts of each member since it was last ready. */
   readonly #failedStarts = new Map<ProcessMember, number>();
   /** Cancels the pending restart of each member. */
-  readonly #restarts = new Map<ProcessMember, () => void>();
+  readonly #cancelRestart = new Map<ProcessMember, () => void>();
   #access: Access | undefined;
-  #highest = 0;
+  #highestNodeNumber = 0;
 
   private constructor(options: TestBedOptions) {
     this.#options = options;
@@ -175,7 +175,7 @@ export class TestBed {
 
   /** Adds a DataNode without starting it. */
   async addNode(): Promise<number> {
-    const id = (this.#highest += 1);
+    const id = (this.#highestNodeNumber += 1);
     const args = ["--node-id", String(id <= this.#options.nodes ? id : 0), ...(await this.#dataNodeArgs(id))];
     await this.#addBehindProxy(id, { hasVolume: this.#options.volumes, args });
     return id;
@@ -184,7 +184,7 @@ export class TestBed {
   /** Adds a machine with two empty disks, without starting it. */
   async addDisksMachine(): Promise<DisksMachine> {
     const { dataDir, random } = this.#options;
-    const party = (this.#highest += 1);
+    const party = (this.#highestNodeNumber += 1);
     const name = `machine-${party}`;
     const port = await freePorts({ host, count: 2, random });
     const diskAt = (index: number) => ({
@@ -201,14 +201,14 @@ export class TestBed {
       ...capacity,
       ...(await this.#dataNodeArgs(party)),
     ];
-    const member = this.#member({ party, component: "datanode", name, port, args });
+    const member = this.#createMember({ party, component: "datanode", name, port, args });
     this.#disksMachines.add(member);
     return { member, disks };
   }
 
   /** Stops a machine whose DataNodes have left the cluster, and removes its data. */
   async dropDisksMachine({ member }: DisksMachine): Promise<void> {
-    await this.#end(member, () => member.stop());
+    await this.#endProcess(member, () => member.stop());
     this.#disksMachines.delete(member);
     await removeDirectory(`${member.directory}-disks`);
   }
@@ -236,7 +236,7 @@ export class TestBed {
   async dropNode(party: number): Promise<void> {
     const { member, proxy, hasVolume } = this.node(party);
     this.#nodes.delete(party);
-    await this.#end(member, () => member.stop());
+    await this.#endProcess(member, () => member.stop());
     await proxy.close();
     if (hasVolume) await this.#unmount(member.directory);
     await removeDirectory(member.directory);
@@ -272,12 +272,12 @@ export class TestBed {
   }
 
   killMember(member: ProcessMember): Promise<void> {
-    return this.#end(member, () => member.kill());
+    return this.#endProcess(member, () => member.kill());
   }
 
   async stop(party: Party): Promise<void> {
     const { member } = this.node(party);
-    await this.#end(member, () => member.stop());
+    await this.#endProcess(member, () => member.stop());
   }
 
   /** Erases the disk of a stopped DataNode, including its certificate and its data keys. */
@@ -316,11 +316,11 @@ export class TestBed {
     }
   }
 
-  async #end(member: ProcessMember, how: () => Promise<void>): Promise<void> {
+  async #endProcess(member: ProcessMember, stopProcess: () => Promise<void>): Promise<void> {
     const { pid } = member;
     // Cancel a pending restart, or the member could start while a fault is replacing its data.
-    this.#restarts.get(member)?.();
-    await this.#options.progress.waitUntil(`${partyName(member.party)} has exited`, how);
+    this.#cancelRestart.get(member)?.();
+    await this.#options.progress.waitUntil(`${partyName(member.party)} has exited`, stopProcess);
     if (pid !== undefined) this.#options.watchdog.remove("process", pid);
   }
 
@@ -360,7 +360,7 @@ export class TestBed {
     const { watchdog, random } = this.#options;
     const port = await freePorts({ host, count: 2, random });
     const address = `${host}:${port + 1}`;
-    const member = this.#member({
+    const member = this.#createMember({
       ...{ party, port, args: [...args, "--advertise", address] },
       component: typeof party === "string" ? "supernode" : "datanode",
       name: typeof party === "string" ? party : `datanode-${party}`,
@@ -384,11 +384,11 @@ export class TestBed {
     const port = await freePorts({ host, count: 1, random: this.#options.random });
     const args = ["--endpoint", this.endpoints.join(","), ...this.#joinArgs, "--metrics-port", "off"];
     const name = `gateway-${this.#gateways.length + 1}`;
-    this.#gateways.push(this.#member({ party: "gateway", component: "s3", name, port, args }));
+    this.#gateways.push(this.#createMember({ party: "gateway", component: "s3", name, port, args }));
   }
 
   /** @param options.name the name of its data directory */
-  #member(options: {
+  #createMember(options: {
     readonly party: Party;
     readonly component: "supernode" | "datanode" | "s3";
     readonly name: string;
@@ -410,17 +410,17 @@ export class TestBed {
         ...[...args, "--log-level", "info", "--log-format", "none"],
       ],
       clock,
-      onUnexpectedExit: (ended, exit) => this.#onExit(ended, exit),
+      onUnexpectedExit: (exitedMember, exit) => this.#onExit(exitedMember, exit),
     });
   }
 
   async #identifyPeer(connection: Connection): Promise<Party | undefined> {
     const pid = await this.#processes.find(connection);
-    return pid === undefined ? undefined : this.#parties.get(pid);
+    return pid === undefined ? undefined : this.#partyByPid.get(pid);
   }
 
   /** The party of each running process, keyed by process id. */
-  get #parties(): ReadonlyMap<number, Party> {
+  get #partyByPid(): ReadonlyMap<number, Party> {
     const parties = new Map<number, Party>([[process.pid, "client"]]);
     for (const pid of this.#options.clientPids()) parties.set(pid, "client");
     for (const { pid } of this.#gateways) if (pid !== undefined) parties.set(pid, "client");
@@ -429,13 +429,13 @@ export class TestBed {
   }
 
   #onExit(member: ProcessMember, exit: Exit): void {
-    const belongs = () => this.#nodes.has(member.party) || this.#gateways.includes(member);
-    if (!belongs()) return;
+    const isStillMember = () => this.#nodes.has(member.party) || this.#gateways.includes(member);
+    if (!isStillMember()) return;
     this.#options.onExit(member.party, describeExit(exit));
     const cancel = this.#options.clock.after(restartDelayMs, () => {
       // If the start fails, the resulting exit reports it and triggers another attempt.
-      if (belongs()) this.startMember(member).catch(() => undefined);
+      if (isStillMember()) this.startMember(member).catch(() => undefined);
     });
-    this.#restarts.set(member, cancel);
+    this.#cancelRestart.set(member, cancel);
   }
 }

@@ -8,12 +8,12 @@ export class Dice {
     this.#random = random;
   }
 
-  chance(share: number): boolean {
-    return this.#random.fraction() < share;
+  chance(probability: number): boolean {
+    return this.#random.fraction() < probability;
   }
 
-  between(least: number, most: number): number {
-    return least + this.#random.fraction() * (most - least);
+  between(min: number, max: number): number {
+    return min + this.#random.fraction() * (max - min);
   }
 
   /** An integer in [0, bound). */
@@ -21,14 +21,14 @@ export class Dice {
     return Math.floor(this.#random.fraction() * bound);
   }
 
-  pick<T>(among: readonly T[]): T | undefined {
-    return among[this.below(among.length)];
+  pick<T>(items: readonly T[]): T | undefined {
+    return items[this.below(items.length)];
   }
 
-  shuffled<T>(all: readonly T[]): T[] {
-    const left = [...all];
+  shuffled<T>(items: readonly T[]): T[] {
+    const remaining = [...items];
     const result: T[] = [];
-    while (left.length > 0) result.push(...left.splice(this.below(left.length), 1));
+    while (remaining.length > 0) result.push(...remaining.splice(this.below(remaining.length), 1));
     return result;
   }
 }

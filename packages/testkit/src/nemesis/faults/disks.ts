@@ -20,15 +20,15 @@ export const diskFull: FaultKind = {
     if (node === undefined || !bed.node(node).hasVolume) return undefined;
     const { directory } = bed.node(node).member;
     // A nearly full node rejects new content. A completely full one rejects every write and may exit.
-    const entirely = dice.chance(0.6);
+    const fillsCompletely = dice.chance(0.6);
     return {
       name: "disk-full",
-      what: `disk of DataNode ${node} ${entirely ? "full to the last byte" : "nearly full"}`,
+      what: `disk of DataNode ${node} ${fillsCompletely ? "full to the last byte" : "nearly full"}`,
       impairs: [node],
-      mayEnd: [node],
-      mayEndLateMs: entirely ? lateExitMs : 0,
+      mayExit: [node],
+      lateExitMs: fillsCompletely ? lateExitMs : 0,
       holdMs: pace * dice.between(1_000, 5_000),
-      inject: () => fillVolume(directory, entirely ? 0 : 4 * 2 ** 20),
+      inject: () => fillVolume(directory, fillsCompletely ? 0 : 4 * 2 ** 20),
       heal: async () => {
         await freeVolume(directory);
         await bed.start(node);
@@ -49,28 +49,28 @@ export const bitFlip: FaultKind = {
     const node = pickHealthy(tools, targets);
     if (node === undefined) return undefined;
     const { directory } = bed.node(node).member;
-    const stopped = dice.chance(0.6);
-    let flipped = 0;
+    const stopsNode = dice.chance(0.6);
+    let flipCount = 0;
     return {
       name: "bit-flip",
-      what: `bits flipped on the ${stopped ? "stopped" : "running"} DataNode ${node}`,
+      what: `bits flipped on the ${stopsNode ? "stopped" : "running"} DataNode ${node}`,
       impairs: [node],
       // A node refuses to start with a store that is beyond repair, and is then treated as having lost its disk.
-      mayEnd: [node],
+      mayExit: [node],
       holdMs: pace * dice.between(100, 1_000),
-      count: () => flipped,
+      count: () => flipCount,
       inject: async () => {
         const bits = 1 + dice.below(bitsMax);
-        if (!stopped) {
-          flipped += await disks.flipInChunks(directory, bits, dice);
+        if (!stopsNode) {
+          flipCount += await disks.flipInChunks(directory, bits, dice);
           return;
         }
         await bed.stop(node);
-        flipped += await disks.flipInChunks(directory, bits, dice);
-        flipped += await disks.flipInStore(directory, dice);
+        flipCount += await disks.flipInChunks(directory, bits, dice);
+        flipCount += await disks.flipInStore(directory, dice);
       },
       heal: async () => {
-        if (await startOrWipe(tools, node)) await health.scrubbed(bed.node(node).address);
+        if (await startOrWipe(tools, node)) await health.scrubAndRepair(bed.node(node).address);
       },
     };
   },
@@ -90,7 +90,7 @@ export const loseDisk: FaultKind = {
       name: "lose-disk",
       what: rolledBack ? `DataNode ${node} rolled back to an old copy of its disk` : `disk of DataNode ${node} emptied`,
       impairs: [node],
-      mayEnd: [node],
+      mayExit: [node],
       holdMs: pace * dice.between(200, 2_000),
       inject: async () => {
         if (rolledBack) {
@@ -107,9 +107,9 @@ export const loseDisk: FaultKind = {
         }
       },
       heal: async () => {
-        const before = await health.idsAt(address);
+        const oldIds = await health.idsAt(address);
         await bed.start(node);
-        await health.replaced(address, before);
+        await health.untilReplaced(address, oldIds);
       },
     };
   },
@@ -123,33 +123,33 @@ export const swapDisk: FaultKind = {
   plan: (tools, targets) => {
     const { dice, bed, admin, health, pace } = tools;
     // The disk counts toward the limit on impaired nodes, so reserve a healthy node and keep other faults away from it.
-    const reserved = pickHealthy(tools, targets);
-    if (reserved === undefined) return undefined;
+    const reservedNode = pickHealthy(tools, targets);
+    if (reservedNode === undefined) return undefined;
     let machine: DisksMachine | undefined;
     return {
       name: "swap-disk",
       what: "a machine with two disks joins, one of them dies and is swapped, and the machine leaves",
-      impairs: [reserved],
-      mayEnd: [],
+      impairs: [reservedNode],
+      mayExit: [],
       holdMs: pace * dice.between(200, 5_000),
       inject: async () => {
         machine = await bed.addDisksMachine();
         await bed.startMember(machine.member);
         for (const { address } of machine.disks) await health.idWhenUp(address);
-        await health.apply([]);
+        await health.changeLayout([]);
         await pullDisk(machine.disks[0].path);
       },
       heal: async () => {
         if (!machine) return;
         const [{ path, address }] = machine.disks;
-        const before = await health.idsAt(address);
+        const oldIds = await health.idsAt(address);
         await health.until("the DataNode on the pulled disk is down", async () =>
-          (await health.nodes()).every(({ id, state }) => !before.includes(id) || state === "down"),
+          (await health.nodes()).every(({ id, state }) => !oldIds.includes(id) || state === "down"),
         );
         await insertDisk(path, bed.access.tls && (await admin.security.createJoinToken()).token);
-        await health.replaced(address, before);
+        await health.untilReplaced(address, oldIds);
         const ids = await Promise.all(machine.disks.map((disk) => health.idWhenUp(disk.address)));
-        await health.apply(ids.map((node) => ({ node, role: "leaving" })));
+        await health.changeLayout(ids.map((node) => ({ node, role: "leaving" })));
         await bed.dropDisksMachine(machine);
       },
     };
@@ -163,11 +163,11 @@ async function startOrWipe({ bed, health }: Parameters<FaultKind["plan"]>[0], no
     return true;
   } catch {
     const { address } = bed.node(node);
-    const before = await health.idsAt(address);
+    const oldIds = await health.idsAt(address);
     await bed.kill(node);
     await bed.wipe(node);
     await bed.start(node);
-    await health.replaced(address, before);
+    await health.untilReplaced(address, oldIds);
     return false;
   }
 }

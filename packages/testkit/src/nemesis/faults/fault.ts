@@ -17,9 +17,9 @@ export interface Fault {
   /** The DataNodes that may be unavailable while the fault lasts. */
   readonly impairs: readonly number[];
   /** Processes that are allowed to exit because of this fault. */
-  readonly mayEnd: readonly Party[];
+  readonly mayExit: readonly Party[];
   /** How long after the fault those processes may still exit because of it. Default 0. */
-  readonly mayEndLateMs?: number;
+  readonly lateExitMs?: number;
   readonly holdMs: number;
   /** The number of individual faults, such as flipped bits. Default 1. */
   readonly count?: () => number;

@@ -2,7 +2,7 @@ import type { ProcessMember } from "@quorumfs/local-cluster";
 import type { FaultKind } from "./fault.js";
 
 /** Gateways with an active fault. One that is restarting must not be hit by the next fault. */
-const faulty = new WeakSet<ProcessMember>();
+const faultyGateways = new WeakSet<ProcessMember>();
 
 /** Kills or pauses an S3 gateway while it serves requests. */
 export const gateway: FaultKind = {
@@ -10,7 +10,7 @@ export const gateway: FaultKind = {
   lane: "transient",
   weight: 4,
   plan: ({ bed, dice, pace }) => {
-    const healthy = bed.gateways.filter((one) => one.running && !faulty.has(one));
+    const healthy = bed.gateways.filter((candidate) => candidate.running && !faultyGateways.has(candidate));
     const member = dice.pick(healthy);
     // With several gateways, keep one up: clients that cannot connect at all test nothing.
     if (!member || (healthy.length === 1 && bed.gateways.length > 1)) return undefined;
@@ -19,10 +19,10 @@ export const gateway: FaultKind = {
       name: "gateway",
       what: `${kills ? "kill -9" : "SIGSTOP"} of S3 gateway ${bed.gateways.indexOf(member) + 1}`,
       impairs: [],
-      mayEnd: [],
+      mayExit: [],
       holdMs: pace * dice.between(100, 4_000),
       inject: async () => {
-        faulty.add(member);
+        faultyGateways.add(member);
         if (kills) await bed.killMember(member);
         else member.pause();
       },
@@ -31,7 +31,7 @@ export const gateway: FaultKind = {
           if (kills) await bed.startMember(member);
           else member.resume();
         } finally {
-          faulty.delete(member);
+          faultyGateways.delete(member);
         }
       },
     };

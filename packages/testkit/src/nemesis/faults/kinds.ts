@@ -7,11 +7,11 @@ import { oneWay, partition, slow } from "./network.js";
 import { kill, pause, superNode } from "./processes.js";
 import { scheme } from "./scheme.js";
 
-const all: readonly FaultKind[] = [
+const allFaultKinds: readonly FaultKind[] = [
   ...[kill, pause, partition, oneWay, slow, diskFull],
   ...[bitFlip, loseDisk, swapDisk, join, drain, resize, scheme, superNode, gateway],
 ];
 
 export function kindsOf(names: readonly FaultName[]): readonly FaultKind[] {
-  return all.filter(({ name }) => names.includes(name));
+  return allFaultKinds.filter(({ name }) => names.includes(name));
 }

@@ -38,7 +38,7 @@ const cutOff = (description: string, partiesOf: (bed: TestBed) => readonly Party
 const leaderFaults = [
   kill,
   pause,
-  cutOff("everybody", (bed) => [...bed.superNodes, ...bed.dataNodes, "client"]),
+  cutOff("all other processes", (bed) => [...bed.superNodes, ...bed.dataNodes, "client"]),
   cutOff("the other SuperNodes", (bed) => bed.superNodes),
 ];
 
@@ -46,25 +46,25 @@ const leaderFaults = [
 export function leaderFault(tools: FaultTools, control: ControlLoad): Fault | undefined {
   const { bed, admin, health, dice, pace, leaderKills } = tools;
   if (control.isLeaderFaulty) return undefined;
-  const chosen =
+  const chosenFault =
     leaderKills > 0 ? kill : (leaderFaults[control.report.takeoversMs.length % leaderFaults.length] ?? kill);
   let undo: (() => unknown) | undefined;
   return {
     name: "supernode",
-    what: chosen.what,
+    what: chosenFault.what,
     impairs: [],
-    mayEnd: [],
-    holdMs: chosen === kill ? 0 : pace * dice.between(0, 3_000),
+    mayExit: [],
+    holdMs: chosenFault === kill ? 0 : pace * dice.between(0, 3_000),
     inject: async () => {
       control.isLeaderFaulty = true;
       let leader: Party = "supernode";
       await health.until("all SuperNodes are up", async () => {
-        const all = await admin.superNodes.list();
-        const address = all.find((one) => one.leader)?.address;
+        const superNodes = await admin.superNodes.list();
+        const address = superNodes.find((superNode) => superNode.leader)?.address;
         leader = bed.superNodes.find((party) => bed.node(party).address === address) ?? leader;
-        return all.every(({ state }) => state === "up");
+        return superNodes.every(({ state }) => state === "up");
       });
-      await control.timeTakeover(async () => (undo = await chosen.inject(bed, leader)));
+      await control.timeTakeover(async () => (undo = await chosenFault.inject(bed, leader)));
     },
     heal: async () => {
       try {

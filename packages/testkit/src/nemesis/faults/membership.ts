@@ -2,11 +2,11 @@
 import type { FaultKind, FaultTools } from "./fault.js";
 
 /** How far the number of DataNodes may deviate from the initial one. */
-const drift = 2;
+const nodeCountDriftMax = 2;
 
 /** Drains leave at least N + 1 DataNodes, so that one may fail meanwhile. */
 export function fewestNodes({ initialNodes, replicas }: FaultTools): number {
-  return Math.max(initialNodes - drift, replicas + 1);
+  return Math.max(initialNodes - nodeCountDriftMax, replicas + 1);
 }
 
 export const join: FaultKind = {
@@ -14,22 +14,22 @@ export const join: FaultKind = {
   lane: "lasting",
   weight: 4,
   plan: ({ bed, health, initialNodes }) => {
-    if (bed.dataNodes.length >= initialNodes + drift) return undefined;
-    let joined: number | undefined;
+    if (bed.dataNodes.length >= initialNodes + nodeCountDriftMax) return undefined;
+    let newNode: number | undefined;
     return {
       name: "join",
       what: "one more DataNode joins and gets its share",
       impairs: [],
-      mayEnd: [],
+      mayExit: [],
       holdMs: 0,
       inject: async () => {
-        joined = await bed.addNode();
-        await bed.start(joined);
+        newNode = await bed.addNode();
+        await bed.start(newNode);
       },
       heal: async () => {
-        if (joined === undefined) return;
-        await health.idWhenUp(bed.node(joined).address);
-        await health.apply([]);
+        if (newNode === undefined) return;
+        await health.idWhenUp(bed.node(newNode).address);
+        await health.changeLayout([]);
       },
     };
   },
@@ -47,11 +47,11 @@ export const drain: FaultKind = {
       name: "drain",
       what: `DataNode ${node} hands over what it holds, and leaves`,
       impairs: [],
-      mayEnd: [node],
+      mayExit: [node],
       holdMs: 0,
       inject: async () => {
         const id = await health.idWhenUp(bed.node(node).address);
-        await health.apply([{ node: id, role: "leaving" }]);
+        await health.changeLayout([{ node: id, role: "leaving" }]);
       },
       heal: () => bed.dropNode(node),
     };
@@ -67,16 +67,16 @@ export const resize: FaultKind = {
   lane: "lasting",
   weight: 2,
   plan: ({ bed, health, replicas }) => {
-    const larger = Math.min(replicas + 2, bed.dataNodes.length);
-    if (larger <= replicas) return undefined;
+    const largerReplicas = Math.min(replicas + 2, bed.dataNodes.length);
+    if (largerReplicas <= replicas) return undefined;
     return {
       name: "resize",
-      what: `N goes from ${replicas} to ${larger}, and back`,
+      what: `N goes from ${replicas} to ${largerReplicas}, and back`,
       impairs: [],
-      mayEnd: [],
+      mayExit: [],
       holdMs: 0,
-      inject: () => health.apply([], larger),
-      heal: () => health.apply([], replicas),
+      inject: () => health.changeLayout([], largerReplicas),
+      heal: () => health.changeLayout([], replicas),
     };
   },
 };

@@ -23,7 +23,7 @@ export const partition: FaultKind = {
     ]);
     if (!from) return undefined;
     const passage = dice.chance(0.6) ? ("held" as const) : ("broken" as const);
-    return cut(tools, {
+    return linkFault(tools, {
       name: "partition",
       what: `${namesOf(isolated)} cut off from ${namesOf(from)}, connections ${passage}`,
       impairs: isolated,
@@ -53,9 +53,9 @@ export const oneWay: FaultKind = {
     ]);
     if (!partners) return undefined;
     const [from, to] = dice.chance(0.5) ? [[node], partners] : [partners, [node]];
-    return cut(tools, {
+    return linkFault(tools, {
       name: "one-way",
-      what: `nothing from ${namesOf(from)} to ${namesOf(to)}`,
+      what: `traffic blocked from ${namesOf(from)} to ${namesOf(to)}`,
       impairs: [node],
       holdMs: tools.pace * dice.between(300, 6_000),
       rules: [{ from, to, passage: "held" }],
@@ -72,25 +72,28 @@ export const slow: FaultKind = {
     // A slow node does not count as impaired. Pick a healthy one, since the delay would not show on an impaired one.
     const node = dice.pick(targets.healthy);
     if (node === undefined) return undefined;
-    const all: readonly Party[] = [...bed.dataNodes.filter((party) => party !== node), ...bed.superNodes, "client"];
-    const how = dice.chance(0.6)
+    const peers: readonly Party[] = [...bed.dataNodes.filter((party) => party !== node), ...bed.superNodes, "client"];
+    const slowdown = dice.chance(0.6)
       ? { delayMs: dice.between(20, 400) }
       : { bytesPerSecond: Math.round(dice.between(50_000, 1_000_000)) };
-    const description = "delayMs" in how ? `${Math.round(how.delayMs)} ms late` : `at ${how.bytesPerSecond} bytes/s`;
-    return cut(tools, {
+    const description =
+      "delayMs" in slowdown
+        ? `delayed by ${Math.round(slowdown.delayMs)} ms`
+        : `limited to ${slowdown.bytesPerSecond} bytes/s`;
+    return linkFault(tools, {
       name: "slow",
-      what: `all from and to ${namesOf([node])} ${description}`,
+      what: `traffic to and from ${namesOf([node])} ${description}`,
       impairs: [],
       holdMs: tools.pace * dice.between(1_000, 7_000),
       rules: [
-        { from: [node], to: all, ...how },
-        { from: all, to: [node], ...how },
+        { from: [node], to: peers, ...slowdown },
+        { from: peers, to: [node], ...slowdown },
       ],
     });
   },
 };
 
-function cut(
+function linkFault(
   { bed }: FaultTools,
   fault: Pick<Fault, "name" | "what" | "impairs" | "holdMs"> & { readonly rules: readonly LinkRule[] },
 ): Fault {
@@ -98,7 +101,7 @@ function cut(
   let undo = (): void => undefined;
   return {
     ...rest,
-    mayEnd: [],
+    mayExit: [],
     inject: async () => {
       undo = bed.links.apply(...rules);
     },

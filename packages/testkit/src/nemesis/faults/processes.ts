@@ -16,13 +16,13 @@ export const kill: FaultKind = {
     if (dice.chance(clientShare)) {
       const slot = dice.below(clients);
       return {
-        ...{ name: "kill", what: `kill -9 of client ${slot + 1}`, impairs: [], mayEnd: [], holdMs },
+        ...{ name: "kill", what: `kill -9 of client ${slot + 1}`, impairs: [], mayExit: [], holdMs },
         inject: () => clientPool.kill(slot),
         heal: async () => clientPool.replace(slot),
       };
     }
     const victims = dice.shuffled(targets.healthy).slice(0, targets.impairedMax);
-    return victims.length === 0 ? undefined : killOf(tools, "kill", victims, holdMs);
+    return victims.length === 0 ? undefined : killFault(tools, "kill", victims, holdMs);
   },
 };
 
@@ -35,7 +35,7 @@ export const pause: FaultKind = {
     const victims = dice.shuffled(targets.healthy).slice(0, targets.impairedMax);
     // Short pauses go unnoticed; long ones exceed every vote and membership timeout.
     const holdMs = pace * (dice.chance(0.4) ? dice.between(50, 600) : dice.between(600, 7_000));
-    return victims.length === 0 ? undefined : pauseOf(tools, "pause", victims, holdMs);
+    return victims.length === 0 ? undefined : pauseFault(tools, "pause", victims, holdMs);
   },
 };
 
@@ -50,15 +50,15 @@ export const superNode: FaultKind = {
     if (!member.running || member.paused) return undefined;
     const holdMs = pace * dice.between(200, 5_000);
     return dice.chance(0.75)
-      ? killOf(tools, "supernode", ["supernode"], holdMs)
-      : pauseOf(tools, "supernode", ["supernode"], holdMs);
+      ? killFault(tools, "supernode", ["supernode"], holdMs)
+      : pauseFault(tools, "supernode", ["supernode"], holdMs);
   },
 };
 
-function killOf(tools: FaultTools, name: Fault["name"], parties: readonly Party[], holdMs: number): Fault {
+function killFault(tools: FaultTools, name: Fault["name"], parties: readonly Party[], holdMs: number): Fault {
   const { bed } = tools;
   return {
-    ...{ name, what: `kill -9 of ${namesOf(parties)}`, impairs: numbersOf(parties), mayEnd: parties, holdMs },
+    ...{ name, what: `kill -9 of ${namesOf(parties)}`, impairs: dataNodesAmong(parties), mayExit: parties, holdMs },
     count: () => parties.length,
     inject: async () => {
       await Promise.all(parties.map((party) => bed.kill(party)));
@@ -69,17 +69,17 @@ function killOf(tools: FaultTools, name: Fault["name"], parties: readonly Party[
   };
 }
 
-function pauseOf(tools: FaultTools, name: Fault["name"], parties: readonly Party[], holdMs: number): Fault {
+function pauseFault(tools: FaultTools, name: Fault["name"], parties: readonly Party[], holdMs: number): Fault {
   const members = parties.map((party) => tools.bed.node(party).member);
   return {
-    ...{ name, what: `SIGSTOP of ${namesOf(parties)}`, impairs: numbersOf(parties), mayEnd: [], holdMs },
+    ...{ name, what: `SIGSTOP of ${namesOf(parties)}`, impairs: dataNodesAmong(parties), mayExit: [], holdMs },
     count: () => parties.length,
     inject: async () => members.forEach((member) => member.pause()),
     heal: async () => members.forEach((member) => member.resume()),
   };
 }
 
-function numbersOf(parties: readonly Party[]): readonly number[] {
+function dataNodesAmong(parties: readonly Party[]): readonly number[] {
   return parties.filter((party) => typeof party === "number");
 }
 

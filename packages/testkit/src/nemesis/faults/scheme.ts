@@ -19,21 +19,21 @@ export const scheme: FaultKind = {
     // A scheme needs one DataNode per shard, even after all drains.
     const nodes = Math.min(initialNodes, fewestNodes(tools));
     const [first, second] = dice.shuffled(schemes.filter((name) => widthOf(parseScheme(name)) <= nodes));
-    const interim = dice.chance(0.4) ? "default" : first;
-    if (interim === undefined || second === undefined) return undefined;
-    const change = (to: string) =>
+    const interimScheme = dice.chance(0.4) ? "default" : first;
+    if (interimScheme === undefined || second === undefined) return undefined;
+    const setScheme = (to: string) =>
       health.until(`the scheme is ${to}`, async () => {
         await admin.buckets.setStore(bucket, { scheme: to, afterMs: 0 });
         return true;
       });
     return {
       name: "scheme",
-      what: `large files are converted to ${interim}, and then to ${second}`,
+      what: `large files are converted to ${interimScheme}, and then to ${second}`,
       impairs: [],
-      mayEnd: [],
+      mayExit: [],
       holdMs: pace * dice.between(100, 5_000),
-      inject: () => change(interim),
-      heal: () => change(second),
+      inject: () => setScheme(interimScheme),
+      heal: () => setScheme(second),
     };
   },
 };

@@ -31,7 +31,7 @@ export class ClientPool {
   readonly history = new History();
   readonly #options: ClientPoolOptions;
   readonly #children = new Map<number, ClientChild>();
-  #started = 0;
+  #clientsStarted = 0;
   #stopping = false;
 
   constructor(options: ClientPoolOptions) {
@@ -43,7 +43,7 @@ export class ClientPool {
   }
 
   start(): void {
-    for (const slot of this.#options.targets.keys()) this.#startAt(slot);
+    for (const slot of this.#options.targets.keys()) this.#startInSlot(slot);
   }
 
   /** Kills one client with SIGKILL, and resolves once all its messages have been received. */
@@ -56,7 +56,7 @@ export class ClientPool {
 
   /** Starts a new client in the slot of one that was killed. */
   replace(slot: number): void {
-    if (!this.#stopping && !this.#children.has(slot)) this.#startAt(slot);
+    if (!this.#stopping && !this.#children.has(slot)) this.#startInSlot(slot);
   }
 
   /** Lets all clients finish their operations in flight, and kills those that take too long. */
@@ -79,11 +79,11 @@ export class ClientPool {
     await Promise.all(children.map(({ exited }) => exited));
   }
 
-  #startAt(slot: number): void {
+  #startInSlot(slot: number): void {
     const { targets, operationsPerSecond, files, timeoutMs, random, startChild } = this.#options;
     const target = targets[slot];
     assert(target !== undefined, "each client has a target");
-    const name = `${target.api}-${(this.#started++).toString(36)}`;
+    const name = `${target.api}-${(this.#clientsStarted++).toString(36)}`;
     const seed = Math.floor(random.fraction() * 2 ** 32);
     const task = { target, name, seed, operationsPerSecond: operationsPerSecond / targets.length, files, timeoutMs };
     this.#children.set(

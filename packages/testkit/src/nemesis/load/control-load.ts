@@ -41,7 +41,7 @@ export class ControlLoad {
   readonly #options: ControlLoadOptions;
   readonly #stop = new AbortController();
   readonly #takeoversMs: number[] = [];
-  readonly #failed: Record<string, number> = {};
+  readonly #failureCounts: Record<string, number> = {};
   readonly #loops: readonly Promise<void>[];
 
   constructor(options: ControlLoadOptions) {
@@ -57,7 +57,12 @@ export class ControlLoad {
 
   get report(): ControlReport {
     const { acknowledged, layouts } = this.ledger;
-    return { takeoversMs: this.#takeoversMs.toSorted((a, b) => a - b), acknowledged, failed: this.#failed, layouts };
+    return {
+      takeoversMs: this.#takeoversMs.toSorted((a, b) => a - b),
+      acknowledged,
+      failed: this.#failureCounts,
+      layouts,
+    };
   }
 
   /** Injects a leader fault, and resolves when the next leader has made a change. */
@@ -83,7 +88,7 @@ export class ControlLoad {
     while (!signal.aborted) {
       await operation().catch((thrown: unknown) => {
         const failure = `${name}: ${QuorumError.from(thrown).code}`;
-        this.#failed[failure] = (this.#failed[failure] ?? 0) + 1;
+        this.#failureCounts[failure] = (this.#failureCounts[failure] ?? 0) + 1;
       });
       await pause(this.#options.clock, this.#options.changeEveryMs, signal);
     }
@@ -100,7 +105,7 @@ export class ControlLoad {
           { revision: 0 },
           { signal },
         )) {
-          if (update?.$case === "cluster") this.ledger.see(update.value);
+          if (update?.$case === "cluster") this.ledger.observe(update.value);
         }
       } catch {
         // The SuperNode is down, or is not the leader.

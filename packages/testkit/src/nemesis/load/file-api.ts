@@ -16,7 +16,7 @@ export type OperationKind =
   | "delete if match";
 
 /** One version of a file, as a client saw it. */
-export interface Seen {
+export interface SeenFile {
   /** See {@link valueOf}. An S3 listing has only the ETag, which the history then translates. */
   readonly value: string;
   /** The S3 ETag of this content. */
@@ -45,7 +45,7 @@ export interface Write extends Mutation {
 
 export interface Delete extends Mutation {
   /** The content that the file must have. */
-  readonly ifMatch: Seen | undefined;
+  readonly ifMatch: SeenFile | undefined;
 }
 
 /** Why an operation failed. An unmet condition is a valid answer, not a failure. */
@@ -55,7 +55,7 @@ export interface Failure {
 }
 
 /** How a mutation ended. */
-export interface Change {
+export interface MutationResult {
   /** The outcome of the last attempt. */
   readonly outcome: MutationOutcome;
   readonly failure?: Failure;
@@ -70,17 +70,17 @@ export interface FileApi {
    * Resolves with undefined if the file does not exist.
    * @throws an error that {@link failureOf} can describe
    */
-  get(file: string, timeoutMs: number): Promise<Seen | undefined>;
+  get(file: string, timeoutMs: number): Promise<SeenFile | undefined>;
   /**
    * Lists a directory's files, keyed by `bucket/path`.
    * @param directory `bucket/prefix`
    * @throws an error that {@link failureOf} can describe
    */
-  list(directory: string, timeoutMs: number): Promise<ReadonlyMap<string, Seen>>;
+  list(directory: string, timeoutMs: number): Promise<ReadonlyMap<string, SeenFile>>;
   /** Never rejects. */
-  put(write: Write): Promise<Change>;
+  put(write: Write): Promise<MutationResult>;
   /** Never rejects. */
-  delete(removal: Delete): Promise<Change>;
+  delete(removal: Delete): Promise<MutationResult>;
   /** The ETag that S3 must return for content that was written through this API. */
   s3EtagOf(write: Pick<Write, "content" | "inParts"> & { readonly value: string }): string;
   failureOf(thrown: unknown): Failure;

@@ -5,11 +5,11 @@
 import type { Clock } from "@quorumfs/core";
 import { drive, type MutationOutcome, type Operation, seededDraw, UniqueContent } from "@quorumfs/workload-generator";
 import {
-  type Change,
+  type MutationResult,
   type Failure,
   type FileApi,
   type OperationKind,
-  type Seen,
+  type SeenFile,
   valueOf,
   type WriteCondition,
 } from "./file-api.js";
@@ -25,14 +25,14 @@ const bigConcurrency = 2;
 const narrowConcurrency = 3;
 const smallBytes = { least: 100, most: 6_000 } as const;
 /** Occasionally a write uses the largest size that is still sent inline with a vote. */
-const largestInline = 128 * 1024;
+const largestInlineBytes = 128 * 1024;
 const bigBytesMin = 200_000;
 
 const bigKinds: ReadonlySet<OperationKind> = new Set(["get big", "put big", "put in parts"]);
 /** The fraction of multipart uploads that are conditional. */
 const conditionalShare = 0.3;
 
-interface Planned {
+interface PlannedOperation {
   readonly kind: OperationKind;
   /** For a listing, the directory. */
   readonly file: string;
@@ -50,7 +50,7 @@ interface LoadClientOptions {
 }
 
 /** An operation's entries for the history and, if it got no answer, the failure. */
-type Ending = Pick<Extract<FromClient, { kind: "ended" }>, "attempts" | "reads"> & {
+type OperationResult = Pick<Extract<FromClient, { kind: "ended" }>, "attempts" | "reads"> & {
   readonly failure?: Failure | undefined;
 };
 
@@ -58,7 +58,7 @@ export class LoadClient {
   readonly #options: LoadClientOptions;
   readonly #draw: () => number;
   readonly #content: UniqueContent;
-  readonly #seen = new Map<string, Seen>();
+  readonly #lastSeen = new Map<string, SeenFile>();
   #writes = 0;
   #attempts = 0;
   #bigInFlight = 0;
@@ -73,7 +73,7 @@ export class LoadClient {
 
   /** Starts the load. `ended` resolves when it has finished after `stop`. */
   start(): { readonly ended: Promise<void>; stop(): void } {
-    return drive<Planned>({
+    return drive<PlannedOperation>({
       next: () => this.#plan(),
       perform: (operation) => this.#perform(operation),
       concurrency,
@@ -83,28 +83,31 @@ export class LoadClient {
     });
   }
 
-  #plan(): Planned {
+  #plan(): PlannedOperation {
     const { files, timeoutMs } = this.#options.task;
     let kind = this.#drawKind();
     if (bigKinds.has(kind) && this.#bigInFlight >= bigConcurrency) kind = "get";
     const isBig = bigKinds.has(kind);
-    const all = isBig ? files.big : kind === "list" ? files.directories.map(({ name }) => name) : files.small;
-    const among = this.#narrowInFlight < narrowConcurrency ? all : all.filter((file) => !this.#needsAll(file));
-    const file = among[Math.floor(this.#draw() * among.length)] ?? "";
+    const filesOfKind = isBig ? files.big : kind === "list" ? files.directories.map(({ name }) => name) : files.small;
+    const candidates =
+      this.#narrowInFlight < narrowConcurrency
+        ? filesOfKind
+        : filesOfKind.filter((file) => !this.#needsAllReplicas(file));
+    const file = candidates[Math.floor(this.#draw() * candidates.length)] ?? "";
     return { kind, file, isBig, sizeBytes: this.#drawSize(isBig), timeoutMs: timeoutMs * (isBig ? 3 : 1) };
   }
 
   /** Whether the file's operations need every replica. Even reads may, since a write-back needs W of them. */
-  #needsAll(file: string): boolean {
+  #needsAllReplicas(file: string): boolean {
     return file.startsWith(`${this.#options.task.files.narrowBucket}/`);
   }
 
   #drawKind(): OperationKind {
     const { mix } = this.#options.api;
-    let lot = this.#draw() * mix.reduce((sum, [, share]) => sum + share, 0);
+    let remainingWeight = this.#draw() * mix.reduce((sum, [, share]) => sum + share, 0);
     for (const [kind, share] of mix) {
-      lot -= share;
-      if (lot < 0) return kind;
+      remainingWeight -= share;
+      if (remainingWeight < 0) return kind;
     }
     return "get";
   }
@@ -112,14 +115,14 @@ export class LoadClient {
   #drawSize(isBig: boolean): number {
     const { bigBytesMax } = this.#options.task.files;
     if (isBig) return Math.floor(bigBytesMin + this.#draw() ** 2 * (bigBytesMax - bigBytesMin));
-    if (this.#draw() < 0.01) return largestInline;
+    if (this.#draw() < 0.01) return largestInlineBytes;
     return Math.floor(smallBytes.least + this.#draw() * (smallBytes.most - smallBytes.least));
   }
 
-  async #perform(operation: Planned): Promise<void> {
+  async #perform(operation: PlannedOperation): Promise<void> {
     const { task, clock, send } = this.#options;
     const { kind, file, isBig } = operation;
-    const needsAll = this.#needsAll(file);
+    const needsAll = this.#needsAllReplicas(file);
     if (isBig) this.#bigInFlight += 1;
     if (needsAll) this.#narrowInFlight += 1;
     try {
@@ -134,7 +137,7 @@ export class LoadClient {
     }
   }
 
-  #execute(operation: Planned): Promise<Ending> {
+  #execute(operation: PlannedOperation): Promise<OperationResult> {
     const { kind, file } = operation;
     switch (kind) {
       case "get":
@@ -145,7 +148,7 @@ export class LoadClient {
       case "delete":
         return this.#delete(operation, undefined);
       case "delete if match":
-        return this.#delete(operation, this.#seen.get(file));
+        return this.#delete(operation, this.#lastSeen.get(file));
       case "put":
       case "put big":
         return this.#put(operation, undefined);
@@ -162,18 +165,18 @@ export class LoadClient {
 
   /** If the client has seen no version of the file, the condition is that the file is absent. */
   #condition(kind: "version" | "value", file: string): WriteCondition {
-    const seen = this.#seen.get(file);
-    if (!seen) return { kind: "absent" };
-    const { version, value, etag } = seen;
+    const seenFile = this.#lastSeen.get(file);
+    if (!seenFile) return { kind: "absent" };
+    const { version, value, etag } = seenFile;
     return kind === "version" && version !== undefined ? { kind, version } : { kind: "value", value, etag };
   }
 
-  #get({ file, timeoutMs }: Planned): Promise<Ending> {
+  #get({ file, timeoutMs }: PlannedOperation): Promise<OperationResult> {
     return this.#read([file], async () => {
-      const seen = await this.#options.api.get(file, timeoutMs);
-      if (!seen) this.#seen.delete(file);
-      else this.#saw(file, seen);
-      return new Map([[file, seen]]);
+      const seenFile = await this.#options.api.get(file, timeoutMs);
+      if (!seenFile) this.#lastSeen.delete(file);
+      else this.#remember(file, seenFile);
+      return new Map([[file, seenFile]]);
     });
   }
 
@@ -181,54 +184,60 @@ export class LoadClient {
    * A listing counts as one read per file, since each file's presence or absence was true at some instant during the
    * call.
    */
-  #list({ file: directory, timeoutMs }: Planned): Promise<Ending> {
+  #list({ file: directory, timeoutMs }: PlannedOperation): Promise<OperationResult> {
     const { api, task } = this.#options;
     const files = task.files.directories.find(({ name }) => name === directory)?.files ?? [];
     return this.#read(files, () => api.list(directory, timeoutMs));
   }
 
-  async #read(files: readonly string[], call: () => Promise<ReadonlyMap<string, Seen | undefined>>): Promise<Ending> {
+  async #read(
+    files: readonly string[],
+    call: () => Promise<ReadonlyMap<string, SeenFile | undefined>>,
+  ): Promise<OperationResult> {
     const { api, clock, task } = this.#options;
     const startedAt = clock.nowMs();
-    let found: ReadonlyMap<string, Seen | undefined>;
+    let foundFiles: ReadonlyMap<string, SeenFile | undefined>;
     try {
-      found = await call();
+      foundFiles = await call();
     } catch (thrown) {
       return { failure: api.failureOf(thrown) };
     }
-    const times = { client: task.name, startedAt, endedAt: clock.nowMs() };
+    const commonFields = { client: task.name, startedAt, endedAt: clock.nowMs() };
     // A listed file that no client writes must appear in the history too.
-    const reads = [...new Set([...files, ...found.keys()])].map((file): Operation => {
-      const seen = found.get(file);
-      if (!seen) return { ...times, file, kind: "read", outcome: { kind: "absent" } };
-      const { value, version } = seen;
-      return { ...times, file, kind: "read", outcome: { kind: "found", value, ...(version && { version }) } };
+    const reads = [...new Set([...files, ...foundFiles.keys()])].map((file): Operation => {
+      const seenFile = foundFiles.get(file);
+      if (!seenFile) return { ...commonFields, file, kind: "read", outcome: { kind: "absent" } };
+      const { value, version } = seenFile;
+      return { ...commonFields, file, kind: "read", outcome: { kind: "found", value, ...(version && { version }) } };
     });
     return { reads };
   }
 
-  async #put({ kind, file, sizeBytes, timeoutMs }: Planned, condition: WriteCondition | undefined): Promise<Ending> {
+  async #put(
+    { kind, file, sizeBytes, timeoutMs }: PlannedOperation,
+    condition: WriteCondition | undefined,
+  ): Promise<OperationResult> {
     const { api, task } = this.#options;
     const content = this.#content.make(`${task.name}.${(this.#writes++).toString(36)}`, sizeBytes);
     const write = { file, content, condition, inParts: kind === "put in parts", timeoutMs };
     const value = valueOf(content);
     const etag = api.s3EtagOf({ ...write, value });
-    const begun = { kind: "write", file, value, etag, ...(condition && { condition }) } as const;
-    const { ending, change } = await this.#mutate(begun, (onAttempt) => api.put({ ...write, onAttempt }));
-    if (change.outcome.kind === "done") this.#saw(file, { value, etag, version: change.outcome.version });
-    return ending;
+    const mutation = { kind: "write", file, value, etag, ...(condition && { condition }) } as const;
+    const { result, change } = await this.#mutate(mutation, (onAttempt) => api.put({ ...write, onAttempt }));
+    if (change.outcome.kind === "done") this.#remember(file, { value, etag, version: change.outcome.version });
+    return result;
   }
 
-  async #delete({ file, timeoutMs }: Planned, ifMatch: Seen | undefined): Promise<Ending> {
+  async #delete({ file, timeoutMs }: PlannedOperation, ifMatch: SeenFile | undefined): Promise<OperationResult> {
     const { api } = this.#options;
-    const terms = ifMatch
+    const conditionFields = ifMatch
       ? { condition: { kind: "value", value: ifMatch.value } as const }
       : { missingOk: api.deletesMissingFiles };
-    const { ending, change } = await this.#mutate({ kind: "delete", file, ...terms }, (onAttempt) =>
+    const { result, change } = await this.#mutate({ kind: "delete", file, ...conditionFields }, (onAttempt) =>
       api.delete({ file, ifMatch, timeoutMs, onAttempt }),
     );
-    if (change.outcome.kind === "done") this.#seen.delete(file);
-    return ending;
+    if (change.outcome.kind === "done") this.#lastSeen.delete(file);
+    return result;
   }
 
   /**
@@ -239,29 +248,29 @@ export class LoadClient {
    */
   async #mutate(
     mutation: WithoutAttempt<BegunMutation>,
-    call: (onAttempt: () => Promise<void>) => Promise<Change>,
-  ): Promise<{ readonly ending: Ending; readonly change: Change }> {
+    call: (onAttempt: () => Promise<void>) => Promise<MutationResult>,
+  ): Promise<{ readonly result: OperationResult; readonly change: MutationResult }> {
     const { clock, send } = this.#options;
-    const ids: number[] = [];
+    const attemptIds: number[] = [];
     let startedAt: number | undefined;
     const change = await call(() => {
       const id = this.#attempts++;
-      ids.push(id);
+      attemptIds.push(id);
       startedAt ??= clock.nowMs();
       return send({ kind: "began", mutation: { ...mutation, id, startedAt } });
     });
     const { outcome, failure } = change;
-    const earlier: MutationOutcome = { kind: outcome.kind === "condition_failed" ? "failed" : "unknown" };
-    const attempts = ids.map((id) => ({ id, outcome: id === ids.at(-1) ? outcome : earlier }));
-    return { ending: { attempts, failure }, change };
+    const earlierOutcome: MutationOutcome = { kind: outcome.kind === "condition_failed" ? "failed" : "unknown" };
+    const attempts = attemptIds.map((id) => ({ id, outcome: id === attemptIds.at(-1) ? outcome : earlierOutcome }));
+    return { result: { attempts, failure }, change };
   }
 
   /**
    * Remembers the newest known version of a file. Responses may arrive out of order; without versions, the last to
    * arrive wins.
    */
-  #saw(file: string, seen: Seen): void {
-    if ((this.#seen.get(file)?.version ?? 0) < (seen.version ?? Infinity)) this.#seen.set(file, seen);
+  #remember(file: string, seenFile: SeenFile): void {
+    if ((this.#lastSeen.get(file)?.version ?? 0) < (seenFile.version ?? Infinity)) this.#lastSeen.set(file, seenFile);
   }
 }
 

@@ -48,11 +48,15 @@ export class Samples {
     const byCode = new Map<string, Failures>();
     for (const { failure, needsAll } of this.#samples) {
       if (!failure) continue;
-      const before = byCode.get(failure.code) ?? { count: 0, needsAll: 0, example: failure.message };
-      const { count, example } = before;
+      const previous = byCode.get(failure.code) ?? { count: 0, needsAll: 0, example: failure.message };
+      const { count, example } = previous;
       // Prefer an example from an operation that needed only a majority, which is more informative.
-      const shown = before.needsAll === count && !needsAll ? failure.message : example;
-      byCode.set(failure.code, { count: count + 1, needsAll: before.needsAll + (needsAll ? 1 : 0), example: shown });
+      const bestExample = previous.needsAll === count && !needsAll ? failure.message : example;
+      byCode.set(failure.code, {
+        count: count + 1,
+        needsAll: previous.needsAll + (needsAll ? 1 : 0),
+        example: bestExample,
+      });
     }
     return byCode;
   }
@@ -70,16 +74,16 @@ export class Samples {
   }
 
   #longestSilence(windows: readonly Window[]): number {
-    const answers = this.#samples.filter(({ failure }) => !failure).map(({ endedAt }) => endedAt);
-    answers.sort((a, b) => a - b);
+    const answerTimes = this.#samples.filter(({ failure }) => !failure).map(({ endedAt }) => endedAt);
+    answerTimes.sort((a, b) => a - b);
     let longest = 0;
     for (const { fromMs, toMs } of windows) {
-      let last = fromMs;
-      for (const at of answersIn(answers, fromMs, toMs)) {
-        longest = Math.max(longest, at - last);
-        last = at;
+      let lastAnswerMs = fromMs;
+      for (const answeredAtMs of timesBetween(answerTimes, fromMs, toMs)) {
+        longest = Math.max(longest, answeredAtMs - lastAnswerMs);
+        lastAnswerMs = answeredAtMs;
       }
-      longest = Math.max(longest, toMs - last);
+      longest = Math.max(longest, toMs - lastAnswerMs);
     }
     return longest;
   }
@@ -96,7 +100,7 @@ export class Samples {
   }
 }
 
-function answersIn(sorted: readonly number[], fromMs: number, toMs: number): readonly number[] {
+function timesBetween(sorted: readonly number[], fromMs: number, toMs: number): readonly number[] {
   const first = firstAtLeast(sorted, fromMs);
   return sorted.slice(first, firstAtLeast(sorted, toMs));
 }

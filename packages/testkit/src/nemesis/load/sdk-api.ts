@@ -3,13 +3,13 @@ import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { outcomeOf } from "@quorumfs/workload-generator";
 import {
-  type Change,
+  type MutationResult,
   type Delete,
   type Failure,
   type FileApi,
   nativeEtagOf,
   pageSize,
-  type Seen,
+  type SeenFile,
   splitName,
   valueOf,
   type Write,
@@ -35,36 +35,36 @@ export class SdkApi implements FileApi {
     this.#client = client;
   }
 
-  async get(file: string, timeoutMs: number): Promise<Seen | undefined> {
+  async get(file: string, timeoutMs: number): Promise<SeenFile | undefined> {
     try {
       const { content, file: info } = await this.#client.get(file, { timeoutMs });
-      return seenOf(valueOf(content), info.version);
+      return seenFileOf(valueOf(content), info.version);
     } catch (thrown) {
       if (QuorumError.from(thrown).code === "not_found") return undefined;
       throw thrown;
     }
   }
 
-  async list(directory: string, timeoutMs: number): Promise<ReadonlyMap<string, Seen>> {
+  async list(directory: string, timeoutMs: number): Promise<ReadonlyMap<string, SeenFile>> {
     const { bucket, path: prefix } = splitName(directory);
-    const found = new Map<string, Seen>();
+    const entries = new Map<string, SeenFile>();
     for await (const entry of this.#client.list(bucket, { prefix, timeoutMs, pageSize })) {
-      if (entry.kind === "file") found.set(entry.name, seenOf(entry.etag, entry.version));
+      if (entry.kind === "file") entries.set(entry.name, seenFileOf(entry.etag, entry.version));
     }
-    return found;
+    return entries;
   }
 
-  async put({ file, content, condition, timeoutMs, onAttempt }: Write): Promise<Change> {
+  async put({ file, content, condition, timeoutMs, onAttempt }: Write): Promise<MutationResult> {
     await onAttempt();
-    return this.#change("write", async () => {
+    return this.#runMutation("write", async () => {
       return (await this.#client.put(file, content, { timeoutMs, ...optionOf(condition) })).file.version;
     });
   }
 
-  async delete({ file, ifMatch, timeoutMs, onAttempt }: Delete): Promise<Change> {
+  async delete({ file, ifMatch, timeoutMs, onAttempt }: Delete): Promise<MutationResult> {
     const options = { timeoutMs, ...(ifMatch && { ifMatch: ifMatch.value }) };
     await onAttempt();
-    return this.#change("delete", async () => (await this.#client.delete(file, options)).version);
+    return this.#runMutation("delete", async () => (await this.#client.delete(file, options)).version);
   }
 
   s3EtagOf({ value }: { readonly value: string }): string {
@@ -81,7 +81,7 @@ export class SdkApi implements FileApi {
   }
 
   /** @param mutate resolves with the new version */
-  async #change(kind: "write" | "delete", mutate: () => Promise<number>): Promise<Change> {
+  async #runMutation(kind: "write" | "delete", mutate: () => Promise<number>): Promise<MutationResult> {
     try {
       return { outcome: { kind: "done", version: await mutate() } };
     } catch (thrown) {
@@ -91,7 +91,7 @@ export class SdkApi implements FileApi {
   }
 }
 
-function seenOf(value: string, version: number): Seen {
+function seenFileOf(value: string, version: number): SeenFile {
   return { value, version, etag: nativeEtagOf(value) };
 }
 

@@ -9,7 +9,7 @@ import type { Violation } from "../audit/violations.js";
 
 export const versionedBucket = "versioned";
 
-const users = 3;
+const userCount = 3;
 const files = 2;
 const largeShare = 0.5;
 const versionsKept = 8;
@@ -40,7 +40,9 @@ export class VersionLoad {
   constructor(options: VersionLoadOptions) {
     this.#options = options;
     this.#random = new Prng(options.seed);
-    this.#loops = Array.from({ length: users }, (_, index) => this.#repeat(this.#user(`versions-${index + 1}`)));
+    this.#loops = Array.from({ length: userCount }, (_, index) =>
+      this.#repeat(this.#createUser(`versions-${index + 1}`)),
+    );
   }
 
   get violations(): readonly Violation[] {
@@ -55,10 +57,10 @@ export class VersionLoad {
 
   /** Reads every version. @throws QuorumError naming one that cannot be read */
   async audit(): Promise<VersionsReport> {
-    return { ...(await this.#user("audit").audit(auditTimeoutMs)), operations: this.#history.length };
+    return { ...(await this.#createUser("audit").audit(auditTimeoutMs)), operations: this.#history.length };
   }
 
-  #user(name: string): VersionUser {
+  #createUser(name: string): VersionUser {
     const { client, clock } = this.#options;
     return new VersionUser({
       ...{ name, client, bucket: versionedBucket, files, largeShare, versionsKept, timeoutsMs },
@@ -71,7 +73,7 @@ export class VersionLoad {
   async #repeat(user: VersionUser): Promise<void> {
     const { clock, operationsPerSecond } = this.#options;
     const { signal } = this.#stop;
-    const meanPauseMs = (1_000 * users) / (rateShare * operationsPerSecond);
+    const meanPauseMs = (1_000 * userCount) / (rateShare * operationsPerSecond);
     try {
       while (!signal.aborted) {
         await user.act();

@@ -72,47 +72,49 @@ export function rowsOf(options: {
   readonly records: readonly FaultRecord[];
   readonly violations: readonly Violation[];
   readonly samples: Samples;
-  readonly whole: Window;
+  readonly wholeRun: Window;
 }): readonly FaultRow[] {
-  const { records, violations, samples, whole } = options;
+  const { records, violations, samples, wholeRun } = options;
   const rows = faultNames.flatMap((name): readonly FaultRow[] => {
-    const own = records.filter((record) => record.name === name && record.trouble === undefined);
+    const faultRecords = records.filter((record) => record.name === name && record.trouble === undefined);
     if (!records.some((record) => record.name === name)) return [];
-    return [rowOf({ name, own, samples, violations: violations.filter(({ atMs }) => isDuring(own, atMs)) })];
+    return [
+      rowOf({ name, faultRecords, samples, violations: violations.filter(({ atMs }) => isDuring(faultRecords, atMs)) }),
+    ];
   });
-  const total = rowOf({ name: "all", own: records, samples, violations });
-  return [...rows, { ...total, alone: undefined, together: samples.impactDuring([whole]) }];
+  const total = rowOf({ name: "all", faultRecords: records, samples, violations });
+  return [...rows, { ...total, alone: undefined, together: samples.impactDuring([wholeRun]) }];
 }
 
 function rowOf(options: {
   name: FaultRow["name"];
-  own: readonly FaultRecord[];
+  faultRecords: readonly FaultRecord[];
   samples: Samples;
   violations: readonly Violation[];
 }): FaultRow {
-  const { name, own, samples, violations } = options;
-  const alone = own.filter((record) => record.alone && !record.beyond);
-  const counts = (kind: ViolationKind): number => violations.filter((violation) => violation.kind === kind).length;
+  const { name, faultRecords, samples, violations } = options;
+  const alone = faultRecords.filter((record) => record.alone && !record.beyond);
+  const countOf = (kind: ViolationKind): number => violations.filter((violation) => violation.kind === kind).length;
   return {
     name,
-    times: own.length,
-    injected: own.reduce((sum, { count }) => sum + count, 0),
+    times: faultRecords.length,
+    injected: faultRecords.reduce((sum, { count }) => sum + count, 0),
     violations: {
-      lost: counts("lost"),
-      stale: counts("stale"),
-      corrupt: counts("corrupt"),
-      "double-winner": counts("double-winner"),
-      resurrected: counts("resurrected"),
-      doubled: counts("doubled"),
-      "not-linearizable": counts("not-linearizable"),
-      "not-recovered": counts("not-recovered"),
-      leaked: counts("leaked"),
-      crashed: counts("crashed"),
+      lost: countOf("lost"),
+      stale: countOf("stale"),
+      corrupt: countOf("corrupt"),
+      "double-winner": countOf("double-winner"),
+      resurrected: countOf("resurrected"),
+      doubled: countOf("doubled"),
+      "not-linearizable": countOf("not-linearizable"),
+      "not-recovered": countOf("not-recovered"),
+      leaked: countOf("leaked"),
+      crashed: countOf("crashed"),
     },
     alone: alone.length === 0 ? undefined : samples.impactDuring(alone.map(windowOf)),
-    together: samples.impactDuring(own.map(windowOf)),
-    serveMs: longest(alone.map(({ healedAt, servedAt }) => between(healedAt, servedAt))),
-    syncMs: longest(own.map(({ healedAt, syncedAt }) => between(healedAt, syncedAt))),
+    together: samples.impactDuring(faultRecords.map(windowOf)),
+    serveMs: longest(alone.map(({ healedAt, servedAt }) => durationBetween(healedAt, servedAt))),
+    syncMs: longest(faultRecords.map(({ healedAt, syncedAt }) => durationBetween(healedAt, syncedAt))),
   };
 }
 
@@ -128,11 +130,11 @@ function isDuring(records: readonly FaultRecord[], atMs: number | undefined): bo
   });
 }
 
-function between(from: number | undefined, to: number | undefined): number | undefined {
+function durationBetween(from: number | undefined, to: number | undefined): number | undefined {
   return from === undefined || to === undefined ? undefined : to - from;
 }
 
-function longest(all: readonly (number | undefined)[]): number | undefined {
-  const known = all.filter((value) => value !== undefined);
-  return known.length === 0 ? undefined : Math.max(...known);
+function longest(values: readonly (number | undefined)[]): number | undefined {
+  const durations = values.filter((value) => value !== undefined);
+  return durations.length === 0 ? undefined : Math.max(...durations);
 }

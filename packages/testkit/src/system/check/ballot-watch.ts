@@ -8,7 +8,7 @@ import { type ExchangeRequest, ReplicaServiceService } from "@quorumfs/proto";
  * the protocol. Since it sees the votes of every quorum, this also shows that no ballot chooses two values.
  */
 export class BallotWatch {
-  readonly #values = new Map<string, string>();
+  readonly #fingerprintByBallot = new Map<string, string>();
   #votes = 0;
 
   get votes(): number {
@@ -16,19 +16,20 @@ export class BallotWatch {
   }
 
   /** @throws Error if a ballot carries two values */
-  see(path: string, message: unknown): void {
+  observe(path: string, message: unknown): void {
     if (path !== ReplicaServiceService.exchange.path || !isExchange(message)) return;
-    for (const sent of message.requests) {
-      const hasValue = sent.vote?.$case === "accept" || sent.vote?.$case === "create";
-      const request = hasValue ? requestFromWire(sent).request : undefined;
+    for (const wireRequest of message.requests) {
+      const hasValue = wireRequest.vote?.$case === "accept" || wireRequest.vote?.$case === "create";
+      const request = hasValue ? requestFromWire(wireRequest).request : undefined;
       if (request?.kind !== "accept") continue;
       const { ballot, value } = request;
       this.#votes += 1;
-      const key = `${sent.bucket}/${sent.path} ${ballot.counter}.${ballot.node}.${ballot.incarnation}`;
-      const seen = fingerprint(value);
-      const before = this.#values.get(key);
-      if (before === undefined) this.#values.set(key, seen);
-      else if (before !== seen) throw new Error(`two values at ballot ${key}: ${before} and ${seen}`);
+      const key = `${wireRequest.bucket}/${wireRequest.path} ${ballot.counter}.${ballot.node}.${ballot.incarnation}`;
+      const newFingerprint = fingerprint(value);
+      const earlierFingerprint = this.#fingerprintByBallot.get(key);
+      if (earlierFingerprint === undefined) this.#fingerprintByBallot.set(key, newFingerprint);
+      else if (earlierFingerprint !== newFingerprint)
+        throw new Error(`two values at ballot ${key}: ${earlierFingerprint} and ${newFingerprint}`);
     }
   }
 }

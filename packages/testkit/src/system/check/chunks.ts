@@ -32,7 +32,7 @@ export interface ChunkCheckOptions {
   readonly versionChunks: number | undefined;
   /**
    * Whether each check advances all wall clocks by a day, so that leases of several hours expire. Nodes are then also
-   * told to scrub once.
+   * asked to scrub once.
    */
   readonly skipsDays: boolean;
   readonly withinMs: number;
@@ -71,7 +71,7 @@ export async function untilOnlyReferencedChunks(options: ChunkCheckOptions): Pro
       published?.shardTables ? findShardMismatch(published, chunks.chunks, stores) : findMismatch(chunks, stores);
     const mismatch = typeof referenced === "string" ? referenced : check(referenced);
     if (typeof referenced !== "string" && mismatch === undefined) {
-      count(coverage, referenced, stores);
+      recordCoverage(coverage, referenced, stores);
       return;
     }
     if (world.nowMs > endMs) throw new Error(`${withinMs} ms after the cluster was in sync: ${mismatch}`);
@@ -115,33 +115,34 @@ async function referencedChunks({
 }
 
 function findMismatch(referenced: ReferencedChunks, stores: readonly Store[]): string | undefined {
-  const copies = new Map<string, { readonly bytes: Buffer; readonly on: string[] }>();
-  let held = 0;
+  const copies = new Map<string, { readonly bytes: Buffer; readonly holders: string[] }>();
+  let copiesHeld = 0;
   for (const { name, nodeId, volume } of stores) {
     const rows = volume.rows("chunks").size;
-    const wanted = referenced.byNode ? (referenced.byNode.get(nodeId) ?? 0) : rows;
-    if (rows !== wanted) return `${name} holds ${rows} chunks, but current versions reference ${wanted} there`;
+    const expectedChunks = referenced.byNode ? (referenced.byNode.get(nodeId) ?? 0) : rows;
+    if (rows !== expectedChunks)
+      return `${name} holds ${rows} chunks, but current versions reference ${expectedChunks} there`;
     if (volume.files.size !== rows) return `${name} has ${volume.files.size} files for ${rows} chunks`;
-    held += rows;
+    copiesHeld += rows;
     for (const [place, bytes] of volume.files) {
       const key = volume.rows("chunk-places").get(Buffer.from(place, "latin1"))?.toString("latin1");
       if (key === undefined) return `${name} has a file that belongs to no chunk, ${place}`;
       const copy = copies.get(key);
-      if (copy?.bytes.equals(bytes) === false) return `a chunk on ${name} differs from that on ${copy.on.join()}`;
-      if (copy) copy.on.push(name);
-      else copies.set(key, { bytes, on: [name] });
+      if (copy?.bytes.equals(bytes) === false) return `a chunk on ${name} differs from that on ${copy.holders.join()}`;
+      if (copy) copy.holders.push(name);
+      else copies.set(key, { bytes, holders: [name] });
     }
   }
   if (copies.size !== referenced.chunks)
     return `there are ${copies.size} chunks, but versions reference ${referenced.chunks}`;
-  return held === referenced.copies
+  return copiesHeld === referenced.copies
     ? undefined
-    : `there are ${held} copies of chunks, but there should be ${referenced.copies}`;
+    : `there are ${copiesHeld} copies of chunks, but there should be ${referenced.copies}`;
 }
 
-function count(coverage: Coverage, referenced: ReferencedChunks, stores: readonly Store[]): void {
+function recordCoverage(coverage: Coverage, referenced: ReferencedChunks, stores: readonly Store[]): void {
   coverage.count("chunks: runs whose disks were checked");
   coverage.count("chunks: referenced, and intact on all their replicas", referenced.chunks);
-  const written = stores.reduce((sum, { volume }) => sum + volume.published, 0);
-  coverage.count("chunks: copies written and later deleted", written - referenced.copies);
+  const copiesWritten = stores.reduce((sum, { volume }) => sum + volume.published, 0);
+  coverage.count("chunks: copies written and later deleted", copiesWritten - referenced.copies);
 }

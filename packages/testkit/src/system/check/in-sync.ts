@@ -12,24 +12,24 @@ export async function untilInSync(options: {
   readonly admin: QuorumFs;
   readonly withinMs: number;
   /** The latest node id of each machine, so that a restarting node is not taken for lost. */
-  readonly inUse: () => readonly number[];
+  readonly idsInUse: () => readonly number[];
 }): Promise<void> {
-  const { world, admin, withinMs, inUse } = options;
+  const { world, admin, withinMs, idsInUse } = options;
   const endMs = world.nowMs + withinMs;
   for (;;) {
-    const missing = await whatIsMissing(admin);
-    if (missing === undefined) return;
-    await removeLostNodes(admin, inUse());
-    if (world.nowMs > endMs) throw new Error(`${withinMs} ms after all faults were healed: ${missing}`);
+    const problem = await findClusterProblem(admin);
+    if (problem === undefined) return;
+    await removeLostNodes(admin, idsInUse());
+    if (world.nowMs > endMs) throw new Error(`${withinMs} ms after all faults were healed: ${problem}`);
     await world.sleep(1_000);
   }
 }
 
 /** Removes node ids that will never return because their machines have new ids, as an operator would. */
-async function removeLostNodes(admin: QuorumFs, inUse: readonly number[]): Promise<void> {
+async function removeLostNodes(admin: QuorumFs, idsInUse: readonly number[]): Promise<void> {
   try {
     for (const { id, state } of await admin.nodes()) {
-      if (state === "down" && !inUse.includes(id)) await admin.layout.remove(id, { lost: true });
+      if (state === "down" && !idsInUse.includes(id)) await admin.layout.remove(id, { lost: true });
     }
   } catch (thrown) {
     // The removal came too early, or the SuperNode is down. The next poll tries again.
@@ -37,12 +37,12 @@ async function removeLostNodes(admin: QuorumFs, inUse: readonly number[]): Promi
   }
 }
 
-async function whatIsMissing(admin: QuorumFs): Promise<string | undefined> {
+async function findClusterProblem(admin: QuorumFs): Promise<string | undefined> {
   try {
     const nodes = await admin.nodes();
     for (const node of nodes) {
-      const missing = whatNodeLacks(node);
-      if (missing !== undefined) return missing;
+      const problem = findNodeProblem(node);
+      if (problem !== undefined) return problem;
     }
     const { change } = await admin.layout.show();
     if (change && change.endedAt === undefined) {
@@ -64,13 +64,15 @@ async function whatIsMissing(admin: QuorumFs): Promise<string | undefined> {
   }
 }
 
-function whatNodeLacks({ id, state, load }: NodeInfo): string | undefined {
+function findNodeProblem({ id, state, load }: NodeInfo): string | undefined {
   if (state !== "up") return `node ${id} is ${state}`;
   const sync = load?.sync;
-  if (!sync) return `node ${id} has not compared anything`;
+  if (!sync) return `node ${id} has not reported its sync state`;
   if (sync.state !== "in_sync") return `node ${id} is ${sync.state}: ${sync.obstacle ?? "no obstacle"}`;
-  if (sync.joiningPartitions > 0) return `node ${id} takes over ${sync.joiningPartitions} partitions: ${sync.obstacle}`;
-  if (sync.leavingPartitions > 0) return `node ${id} gives up ${sync.leavingPartitions} partitions: ${sync.obstacle}`;
+  if (sync.joiningPartitions > 0)
+    return `node ${id} is taking over ${sync.joiningPartitions} partitions: ${sync.obstacle}`;
+  if (sync.leavingPartitions > 0)
+    return `node ${id} is handing over ${sync.leavingPartitions} partitions: ${sync.obstacle}`;
   if (sync.behindRecords + sync.behindChunks > 0)
     return `node ${id} lacks ${sync.behindRecords} records, ${sync.behindChunks} chunks`;
   const { coding } = load;

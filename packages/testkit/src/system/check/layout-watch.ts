@@ -7,19 +7,19 @@ import { type Cluster, ClusterServiceService, type Partition, type WatchLayoutRe
  */
 export class LayoutWatch {
   #revision = 0;
-  #number = 0;
+  #layoutNumber = 0;
   #partitions: readonly Partition[] = [];
-  #published = 0;
+  #publishedCount = 0;
   /** The newest published cluster view. */
   cluster: Cluster | undefined;
 
   /** The number of distinct layouts published. */
   get published(): number {
-    return this.#published;
+    return this.#publishedCount;
   }
 
   /** @throws Error if a layout breaks a rule */
-  see(path: string, message: unknown): void {
+  observe(path: string, message: unknown): void {
     if (path !== ClusterServiceService.watchLayout.path || !isUpdate(message)) return;
     const { update } = message;
     if (update?.$case !== "cluster" || update.value.revision <= this.#revision) return;
@@ -27,9 +27,10 @@ export class LayoutWatch {
     this.#revision = revision;
     this.cluster = update.value;
     if (!layout) return;
-    if (layout.number < this.#number) throw new Error(`layout ${layout.number} was published after ${this.#number}`);
-    if (layout.number > this.#number) this.#published += 1;
-    this.#number = layout.number;
+    if (layout.number < this.#layoutNumber)
+      throw new Error(`layout ${layout.number} was published after ${this.#layoutNumber}`);
+    if (layout.number > this.#layoutNumber) this.#publishedCount += 1;
+    this.#layoutNumber = layout.number;
     for (const [index, partition] of layout.partitions.entries()) {
       const violation = findViolation(
         partition,
@@ -44,18 +45,18 @@ export class LayoutWatch {
 
 /** @param replicas undefined once N has changed, since groups may then have any size */
 function findViolation(
-  now: Partition,
-  before: Partition | undefined,
+  current: Partition,
+  previous: Partition | undefined,
   replicas: number | undefined,
 ): string | undefined {
-  for (const group of now.joining.length > 0 ? [now.nodes, now.joining] : [now.nodes]) {
-    const wanted = replicas ?? Math.max(1, group.length);
-    if (new Set(group).size !== wanted) return `nodes ${group.join()} are not ${wanted} different replicas`;
+  for (const group of current.joining.length > 0 ? [current.nodes, current.joining] : [current.nodes]) {
+    const expectedSize = replicas ?? Math.max(1, group.length);
+    if (new Set(group).size !== expectedSize) return `nodes ${group.join()} are not ${expectedSize} different replicas`;
   }
-  if (!before) return undefined;
-  const isSame = sameSet(now.nodes, before.nodes) && sameSet(now.joining, before.joining);
-  if (isSame) return now.layout < before.layout ? `its number falls to ${now.layout}` : undefined;
-  return now.layout > before.layout ? undefined : `it changed, and its number ${now.layout} did not grow`;
+  if (!previous) return undefined;
+  const isSame = sameSet(current.nodes, previous.nodes) && sameSet(current.joining, previous.joining);
+  if (isSame) return current.layout < previous.layout ? `its number falls to ${current.layout}` : undefined;
+  return current.layout > previous.layout ? undefined : `it changed, and its number ${current.layout} did not grow`;
 }
 
 function sameSet(one: readonly number[], other: readonly number[]): boolean {

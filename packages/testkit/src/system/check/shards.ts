@@ -4,7 +4,8 @@ import { schemeOfChunk, shardHolders, tableOf } from "@quorumfs/core";
 import type { Cluster } from "@quorumfs/proto";
 import type { Volume } from "../storage/volume.js";
 
-const chunkRowSizeAt = { copy: 4, shard: 20 } as const;
+/** The offset of the size field in a row of the table of chunks. */
+const sizeFieldOffset = { copy: 4, shard: 20 } as const;
 
 /** A row of the table of chunks, decoded independently of the DataNode's code. */
 interface Piece {
@@ -31,17 +32,17 @@ export function findShardMismatch(
   for (const { nodeId, volume } of stores) {
     const rows = volume.rows("chunks");
     if (volume.files.size !== rows.size) return `node ${nodeId} has ${volume.files.size} files for ${rows.size} rows`;
-    for (let at = 0; at < rows.size; at += 1) {
-      const key = Buffer.from(rows.keyAt(at) ?? "", "latin1");
-      const end = key.indexOf(0, 4) + 21;
-      const shard = [...key.subarray(end)];
-      const bytes = rows.get(key)?.readUInt32LE(chunkRowSizeAt[shard.length > 0 ? "shard" : "copy"]) ?? 0;
+    for (let rowIndex = 0; rowIndex < rows.size; rowIndex += 1) {
+      const key = Buffer.from(rows.keyAt(rowIndex) ?? "", "latin1");
+      const chunkKeyEnd = key.indexOf(0, 4) + 21;
+      const shard = [...key.subarray(chunkKeyEnd)];
+      const bytes = rows.get(key)?.readUInt32LE(sizeFieldOffset[shard.length > 0 ? "shard" : "copy"]) ?? 0;
       const name = {
         bucket: key.readUInt32BE(0),
-        upload: key.subarray(end - 20, end - 4),
-        index: key.readUInt32BE(end - 4),
+        upload: key.subarray(chunkKeyEnd - 20, chunkKeyEnd - 4),
+        index: key.readUInt32BE(chunkKeyEnd - 4),
       };
-      const chunk = key.toString("hex", 0, end);
+      const chunk = key.toString("hex", 0, chunkKeyEnd);
       byChunk.set(chunk, [...(byChunk.get(chunk) ?? []), { node: nodeId, ...name, bytes, shard }]);
     }
   }
@@ -56,16 +57,16 @@ function findMismatch(cluster: Cluster, pieces: readonly Piece[]): string | unde
   if (!first) return undefined;
   const scheme = schemeOfChunk(cluster.buckets.find(({ id }) => id === first.bucket)?.store, first);
   const table = scheme && tableOf(cluster.shardTables?.tables ?? [], scheme);
-  const found = pieces.map(({ node, shard }) => `${shard.join("/") || "a copy"} on node ${node}`).sort();
+  const actualPieces = pieces.map(({ node, shard }) => `${shard.join("/") || "a copy"} on node ${node}`).sort();
   const copies = pieces.filter(({ shard }) => shard.length === 0).length;
   if (!scheme || !table) {
     const isRight = copies === cluster.replicas && pieces.length === copies;
-    return isRight ? undefined : `a chunk should be ${cluster.replicas} copies, and has ${found.join(", ")}`;
+    return isRight ? undefined : `a chunk should be ${cluster.replicas} copies, and has ${actualPieces.join(", ")}`;
   }
   if (table.crowded && copies === cluster.replicas) return undefined;
-  const wanted = shardHolders(table, first)
+  const expectedPieces = shardHolders(table, first)
     .map((node, number) => `${scheme.data}/${scheme.parity}/${number} on node ${node}`)
     .sort();
-  if (wanted.join() === found.join()) return undefined;
-  return `a chunk should be ${wanted.join(", ")}, and has ${found.join(", ")}`;
+  if (expectedPieces.join() === actualPieces.join()) return undefined;
+  return `a chunk should be ${expectedPieces.join(", ")}, and has ${actualPieces.join(", ")}`;
 }

@@ -116,23 +116,23 @@ export class SimulatedServer<Running extends Service> {
     const process = new SimulatedProcess({ name: `${machine.name}.${this.#starts}`, machine, world });
     this.#process = process;
     this.#running = undefined;
-    world.say(() => `${process.name} starts`);
+    world.log(() => `${process.name} starts`);
     // The real binaries close what they can and exit. Here the process exits at once.
-    const end = (): void => {
+    const exitProcess = (): void => {
       world.after(0, () => {
         if (!process.isDead) process.kill("killed");
       });
     };
     const onFatal = (error: QuorumError): void => {
-      world.say(() => `${process.name} exits with an error: ${error.code}: ${error.message}`);
+      world.log(() => `${process.name} exits with an error: ${error.code}: ${error.message}`);
       this.ended.push(error);
       this.hold(restartAfterMs);
-      end();
+      exitProcess();
     };
     const onLeft = (): void => {
-      world.say(() => `${process.name} has left`);
+      world.log(() => `${process.name} has left`);
       this.#hasLeft = true;
-      end();
+      exitProcess();
     };
     try {
       const running = await program({ process, volume: this.volume, onFatal, onLeft });
@@ -142,7 +142,7 @@ export class SimulatedServer<Running extends Service> {
       }
     } catch (thrown) {
       if (isStoreUseless?.(thrown) === true) {
-        world.say(() => `${process.name} sets its store aside`);
+        world.log(() => `${process.name} sets its store aside`);
         this.volume.setAside();
       }
       onFatal(QuorumError.from(thrown));
@@ -154,7 +154,7 @@ export class SimulatedServer<Running extends Service> {
     const { world } = this.#options.deps;
     const process = this.#process;
     if (!process || process.isDead) return;
-    world.say(() => `${process.name} is stopped`);
+    world.log(() => `${process.name} is stopped`);
     // A process that is killed while it closes never finishes closing.
     const died = new Promise<void>((resolve) => process.onDeath(() => resolve()));
     await Promise.race([this.#running?.close(), died]);
@@ -164,21 +164,21 @@ export class SimulatedServer<Running extends Service> {
   kill(how: "killed" | "power"): void {
     const process = this.#process;
     if (!process || process.isDead) return;
-    process.world.say(() => `${process.name} dies (${how})`);
+    process.world.log(() => `${process.name} dies (${how})`);
     if (how === "power") this.machine.isOn = false;
     process.kill(how);
   }
 
   pause(): void {
     const process = this.#process;
-    process?.world.say(() => `${process.name} is paused`);
+    process?.world.log(() => `${process.name} is paused`);
     process?.pause();
   }
 
   resume(): void {
     const process = this.#process;
     if (!process?.isPaused) return;
-    process.world.say(() => `${process.name} resumes`);
+    process.world.log(() => `${process.name} resumes`);
     process.resume();
   }
 }

@@ -22,7 +22,7 @@ interface OnMachine {
   readonly machine: Machine;
 }
 
-const healingMs = 60_000;
+const healTimeoutMs = 60_000;
 
 /** A simulated cluster with several SuperNodes: the actions available to scenarios, and the invariants they check. */
 export class ControlBed {
@@ -47,18 +47,18 @@ export class ControlBed {
     });
     this.cluster.network.observe = (path, message) => {
       const update = path === ClusterServiceService.watchLayout.path && (message as WatchLayoutResponse).update;
-      if (update && update.$case === "cluster") this.ledger.see(update.value);
+      if (update && update.$case === "cluster") this.ledger.observe(update.value);
       this.onMessage(path, message);
     };
   }
 
   /** A client that, like the DataNodes, was given only the first SuperNode's address. */
   get client(): QuorumFs {
-    return this.#connected.client;
+    return this.#adminConnection.client;
   }
 
-  get everybody(): readonly OnMachine[] {
-    return [...this.cluster.superNodes, ...this.cluster.dataNodes, this.#connected.process];
+  get allParties(): readonly OnMachine[] {
+    return [...this.cluster.superNodes, ...this.cluster.dataNodes, this.#adminConnection.process];
   }
 
   /** The SuperNodes that have not been removed. */
@@ -72,7 +72,7 @@ export class ControlBed {
     await cluster.start();
     for (const server of [cluster.superNode, ...cluster.dataNodes]) void server.supervise();
     this.#admin = await cluster.connect();
-    await this.change();
+    await this.createBucket();
     await Promise.all(Array.from({ length: superNodes - 1 }, () => this.join()));
     return cluster.superNode;
   }
@@ -99,32 +99,32 @@ export class ControlBed {
   }
 
   /** Creates a bucket. */
-  change(): Promise<string> {
+  createBucket(): Promise<string> {
     return this.ledger.create((name) => this.client.buckets.create(name));
   }
 
   /** Creates a bucket through a given SuperNode, whether or not it is the leader. */
-  changeAt(server: Server): Promise<string> {
+  createBucketAt(server: Server): Promise<string> {
     const { createBucket } = AdminServiceService;
-    return this.ledger.create((name) => this.ask(server, createBucket, CreateBucketRequest.fromPartial({ name })));
+    return this.ledger.create((name) => this.call(server, createBucket, CreateBucketRequest.fromPartial({ name })));
   }
 
-  ask<Request, Response>(server: Server, method: Method<Request, Response>, request: Request): Promise<Response> {
-    const network = this.cluster.network.of(this.#connected.process);
+  call<Request, Response>(server: Server, method: Method<Request, Response>, request: Request): Promise<Response> {
+    const network = this.cluster.network.of(this.#adminConnection.process);
     const channel = network.connect({ address: superNodeAddress(server), purpose: "control", identity: new Map() });
     return channel.unary(method, request, { timeoutMs: 3000 }).finally(() => channel.close());
   }
 
   /** Awaits an operation that is allowed to fail, and counts its outcome. */
-  async attempt<Result>(what: string, operation: Promise<Result>): Promise<Result | undefined> {
+  async attempt<Result>(description: string, operation: Promise<Result>): Promise<Result | undefined> {
     try {
       const result = await operation;
-      this.coverage.count(`${what}: done`);
+      this.coverage.count(`${description}: done`);
       return result;
     } catch (thrown) {
       const { code } = QuorumError.from(thrown);
       if (code === "internal") throw thrown;
-      this.coverage.count(`${what}: ${code}`);
+      this.coverage.count(`${description}: ${code}`);
       return undefined;
     }
   }
@@ -137,22 +137,22 @@ export class ControlBed {
 
   /** Blocks traffic from the first group to the second. */
   block(from: readonly OnMachine[], to: readonly OnMachine[]): void {
-    const names = (some: readonly OnMachine[]) => some.map(({ machine }) => machine.name).join();
-    this.world.say(() => `blocked: ${names(from)} to ${names(to)}`);
-    for (const one of from) {
-      for (const other of to) if (one !== other) this.cluster.network.links.block(one.machine, other.machine);
+    const machineNames = (group: readonly OnMachine[]) => group.map(({ machine }) => machine.name).join();
+    this.world.log(() => `blocked: ${machineNames(from)} to ${machineNames(to)}`);
+    for (const source of from) {
+      for (const target of to) if (source !== target) this.cluster.network.links.block(source.machine, target.machine);
     }
   }
 
-  cut(some: readonly OnMachine[], others = this.everybody.filter((one) => !some.includes(one))): void {
-    this.block(some, others);
-    this.block(others, some);
+  cut(group: readonly OnMachine[], others = this.allParties.filter((source) => !group.includes(source))): void {
+    this.block(group, others);
+    this.block(others, group);
   }
 
   healNetwork(): void {
-    this.world.say(() => "the network is healed");
-    for (const from of this.everybody) {
-      for (const to of this.everybody) this.cluster.network.links.heal(from.machine, to.machine);
+    this.world.log(() => "the network is healed");
+    for (const from of this.allParties) {
+      for (const to of this.allParties) this.cluster.network.links.heal(from.machine, to.machine);
     }
   }
 
@@ -183,7 +183,7 @@ export class ControlBed {
   async finish(): Promise<void> {
     if (this.ledger.violations.length > 0) return;
     await this.heal();
-    await this.change();
+    await this.createBucket();
     await this.ledger.verify(this.client);
     await this.readEvents();
     const members = (await this.client.superNodes.list()).map(({ address }) => address);
@@ -196,15 +196,19 @@ export class ControlBed {
   }
 
   /** Polls a condition until it returns a result. A condition that rejects counts as not yet true. */
-  async until<T>(what: string, condition: () => T | false | undefined | Promise<T | false>, withinMs = healingMs) {
+  async until<T>(
+    description: string,
+    condition: () => T | false | undefined | Promise<T | false>,
+    withinMs = healTimeoutMs,
+  ) {
     for (const endMs = this.world.nowMs + withinMs; this.world.nowMs < endMs; await this.world.sleep(110)) {
       const result = await Promise.resolve(condition()).catch(() => undefined);
       if (result) return result;
     }
-    throw new Error(`timed out waiting until ${what}`);
+    throw new Error(`timed out waiting until ${description}`);
   }
 
-  get #connected() {
+  get #adminConnection() {
     assert(this.#admin !== undefined, "the cluster has been started");
     return this.#admin;
   }

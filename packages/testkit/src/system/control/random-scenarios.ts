@@ -41,7 +41,7 @@ export async function takeovers(bed: ControlBed, seed: number): Promise<void> {
       if (bed.superNodes.length === 5) fault(bed, random.pick(bed.superNodes.filter((other) => other !== leader)));
       fault(bed, leader);
       const failedAtMs = world.nowMs;
-      await bed.change();
+      await bed.createBucket();
       const tookMs = world.nowMs - failedAtMs;
       coverage.count("takeovers timed");
       bed.longestTakeoverMs = Math.max(bed.longestTakeoverMs, tookMs);
@@ -54,13 +54,14 @@ export async function takeovers(bed: ControlBed, seed: number): Promise<void> {
 /** Faults overlap and may hit a majority, while partitions move, SuperNodes are replaced and disks are lost. */
 export async function chaos(bed: ControlBed, seed: number): Promise<void> {
   const { world, random, coverage } = bed;
-  const count = [1, 3, 5][seed % 3] ?? 1;
-  await bed.start(count);
+  const superNodeCount = [1, 3, 5][seed % 3] ?? 1;
+  await bed.start(superNodeCount);
   await underLoad(bed, async () => {
     for (let round = 0; round < 4; round += 1) {
-      const finishDisruption = count > 1 ? await random.pick([loseDisk, restoreDisk, replaceMember])(bed) : undefined;
+      const finishDisruption =
+        superNodeCount > 1 ? await random.pick([loseDisk, restoreDisk, replaceMember])(bed) : undefined;
       const { layout } = bed.client;
-      const moving = bed.attempt("layout change", round % 2 === 0 ? layout.drain(4) : layout.activate(4));
+      const layoutChange = bed.attempt("layout change", round % 2 === 0 ? layout.drain(4) : layout.activate(4));
       for (let faults = 1 + random.below(5); faults > 0; faults -= 1) {
         await world.sleep(random.fraction() ** 4 * 2500);
         const leader = bed.superNodes.find(({ running }) => running?.isLeader);
@@ -70,7 +71,7 @@ export async function chaos(bed: ControlBed, seed: number): Promise<void> {
       }
       await world.sleep(random.between(0, 3000));
       await bed.heal();
-      await moving;
+      await layoutChange;
       await finishDisruption?.();
     }
   });
@@ -103,9 +104,9 @@ const replaceMember: Disruption = async (bed) => {
   const old = bed.random.pick(bed.superNodes);
   const addresses = { old: superNodeAddress(old), by: superNodeAddress(await bed.join({ spare: true })) };
   const replace = () => bed.attempt("replacement", bed.client.superNodes.replace(addresses));
-  const first = replace();
+  const firstAttempt = replace();
   return async () => {
-    await first;
+    await firstAttempt;
     await replace();
     await bed.until("the replaced SuperNode has left", () => !bed.superNodes.includes(old));
   };
@@ -123,7 +124,7 @@ async function underLoad(bed: ControlBed, scenario: () => Promise<void>): Promis
   };
   await Promise.all([
     scenario().finally(() => (isOver = true)),
-    repeat(() => bed.attempt("create bucket", bed.change())),
+    repeat(() => bed.attempt("create bucket", bed.createBucket())),
     repeat(async () => ledger.buckets.length > 5 && bed.attempt("delete bucket", ledger.deleteOldest(client))),
     repeat(() => bed.attempt("read events", bed.readEvents())),
     repeat(async () => {

@@ -6,22 +6,22 @@ import type { ControlBed, Server } from "./control-bed.js";
 
 /** The follower that would take over first has missed a change when the leader dies. */
 export async function laggard(bed: ControlBed): Promise<void> {
-  const [leader, behind, other] = await bed.startThree();
-  bed.kill(behind);
-  await bed.change();
+  const [leader, laggingFollower, other] = await bed.startThree();
+  bed.kill(laggingFollower);
+  await bed.createBucket();
   bed.kill(leader);
-  await behind.start();
+  await laggingFollower.start();
   // Both followers begin to wait for a leader at the same time.
   other.kill("killed");
   await other.start();
-  await bed.change();
+  await bed.createBucket();
 }
 
 /** All SuperNodes lose power right after an acknowledgement, and the leader stays down. */
 export async function blackout(bed: ControlBed): Promise<void> {
   const [leader, ...others] = await bed.startThree();
   for (const { volume } of others) volume.syncMs = { min: 100, max: 100 };
-  const name = await bed.changeAt(leader);
+  const name = await bed.createBucketAt(leader);
   for (const server of [leader, ...others]) bed.kill(server);
   for (const server of others) server.release();
   await bed.leader();
@@ -34,9 +34,9 @@ export async function sleeper(bed: ControlBed): Promise<void> {
   const [leader, ...others] = await bed.startThree();
   leader.pause();
   bed.cut([leader], others);
-  const name = await bed.change();
+  const name = await bed.createBucket();
   leader.resume();
-  const answer = await bed.attempt("ask the deposed leader", bed.ask(leader, AdminServiceService.listBuckets, {}));
+  const answer = await bed.attempt("ask the deposed leader", bed.call(leader, AdminServiceService.listBuckets, {}));
   assert(!answer || answer.buckets.some((bucket) => bucket.name === name), "a deposed leader gave an outdated answer");
 }
 
@@ -44,12 +44,12 @@ export async function sleeper(bed: ControlBed): Promise<void> {
 export async function fence(bed: ControlBed): Promise<void> {
   const [leader] = await bed.startThree();
   const revisionAt = async (server: Server) =>
-    (await bed.ask(server, AdminServiceService.getStatus, {})).cluster?.revision ?? 0;
+    (await bed.call(server, AdminServiceService.getStatus, {})).cluster?.revision ?? 0;
   for (const node of bed.cluster.dataNodes) node.pause();
   await bed.world.sleep(3000);
-  const before = await revisionAt(leader);
+  const revisionBefore = await revisionAt(leader);
   bed.kill(leader);
-  assert((await revisionAt(await bed.leader())) > before, "the revision went back");
+  assert((await revisionAt(await bed.leader())) > revisionBefore, "the revision did not grow across the takeover");
   for (const node of bed.cluster.dataNodes) node.resume();
 }
 
@@ -70,11 +70,11 @@ export async function outsider(bed: ControlBed): Promise<void> {
 export async function crash(bed: ControlBed): Promise<void> {
   const { world } = bed;
   const [leader, ...others] = await bed.startThree();
-  await bed.change();
-  const rows: string[] = [];
+  await bed.createBucket();
+  const writtenTables: string[] = [];
   bed.onMessage = (path, message) => {
     const step = path === ControlServiceService.controlVote.path && (message as ControlVoteRequest).step;
-    if (step && step.$case === "accept") rows.push(...step.value.rows.map(({ table }) => table));
+    if (step && step.$case === "accept") writtenTables.push(...step.value.rows.map(({ table }) => table));
   };
   bed.kill(leader, "killed");
   await world.sleep(600);
@@ -83,7 +83,7 @@ export async function crash(bed: ControlBed): Promise<void> {
     "the followers waited for a leader that was dead",
   );
   await world.sleep(1000);
-  assert(!rows.includes("members"), "DataNodes that had not changed were stored again");
+  assert(!writtenTables.includes("members"), "DataNodes that had not changed were stored again");
 }
 
 /** Two SuperNodes have stored a change. One of them is restored from an older backup while the other is down. */
@@ -92,7 +92,7 @@ export async function backup(bed: ControlBed): Promise<void> {
   const copy = restored.volume.snapshot();
   await bed.world.sleep(3000);
   bed.kill(other);
-  await bed.change();
+  await bed.createBucket();
   bed.kill(leader);
   restored.kill("power");
   restored.volume.restore(copy);
@@ -112,7 +112,7 @@ export async function split(bed: ControlBed): Promise<void> {
   await bed.world.sleep(50);
   bed.cut([leader, spare], [staying, old]);
   await bed.world.sleep(1500);
-  for (const server of [leader, staying, old]) await bed.attempt("create bucket", bed.changeAt(server));
+  for (const server of [leader, staying, old]) await bed.attempt("create bucket", bed.createBucketAt(server));
   await replacing;
 }
 
@@ -123,9 +123,9 @@ export async function retry(bed: ControlBed): Promise<void> {
     const step = path === ControlServiceService.controlVote.path && (message as ControlVoteRequest).step;
     if (step && step.$case === "accept" && step.value.rows.some(({ table }) => table === "buckets")) bed.kill(leader);
   };
-  await bed.change();
+  await bed.createBucket();
   bed.onMessage = () => undefined;
-  assert(!leader.isAlive, "the leader was to die");
+  assert(!leader.isAlive, "the leader should have been killed");
 }
 
 /** The first SuperNode loses its disk, and is restarted with its original flags, without --join. */
@@ -153,11 +153,11 @@ export async function recovery(bed: ControlBed): Promise<void> {
   };
   assert(!(await reseed(survivor)), "a second group was founded beside a working one");
   // In half of the runs, the survivor misses a change that the DataNodes have seen.
-  if (bed.random.chance(0.5)) await bed.change();
+  if (bed.random.chance(0.5)) await bed.createBucket();
   await world.sleep(100);
   bed.cut([first, second]);
   assert(await reseed(survivor), "the recovery failed");
-  await bed.change();
+  await bed.createBucket();
   await world.sleep(3000);
 
   bed.kill(survivor);
@@ -166,7 +166,7 @@ export async function recovery(bed: ControlBed): Promise<void> {
   assert(!(await reseed(rival)), "one generation was founded twice");
   bed.healNetwork();
   await world.sleep(1000);
-  await bed.attempt("change with only the old group", bed.change());
+  await bed.attempt("change with only the old group", bed.createBucket());
   await survivor.start();
   await bed.until("the old leader has left", () => first.hasLeft, 10_000);
 

@@ -89,7 +89,7 @@ export class FaultRunner {
       }
       case "slow": {
         const { machine } = this.#server(fault.server);
-        world.say(() => `${machine.name} is slow to reach`);
+        world.log(() => `${machine.name} is slow to reach`);
         machine.slowMs = fault.delayMs;
         await world.sleep(forMs);
         machine.slowMs = 0;
@@ -97,13 +97,13 @@ export class FaultRunner {
       }
       case "clock": {
         const { machine } = this.#server(fault.server);
-        world.say(() => `the clock of ${machine.name} jumps by ${fault.byMs} ms`);
+        world.log(() => `the clock of ${machine.name} jumps by ${fault.byMs} ms`);
         machine.jump(fault.byMs);
         break;
       }
       case "slow disk": {
         const { volume, machine } = this.#server(fault.server);
-        world.say(() => `the disk of ${machine.name} is slow`);
+        world.log(() => `the disk of ${machine.name} is slow`);
         volume.syncMs = { min: fault.syncMs / 4, max: fault.syncMs };
         await world.sleep(forMs);
         volume.syncMs = usualSyncMs;
@@ -111,20 +111,20 @@ export class FaultRunner {
       }
       case "failed fsync": {
         const { volume, machine } = this.#server(fault.server);
-        world.say(() => `the next fsync of ${machine.name} fails`);
+        world.log(() => `the next fsync of ${machine.name} fails`);
         volume.failsNext = true;
         break;
       }
       case "full disk": {
         const { volume, machine } = this.#server(fault.server);
-        world.say(() => `the disk of ${machine.name} is full`);
+        world.log(() => `the disk of ${machine.name} is full`);
         volume.isFull = true;
         await world.sleep(forMs);
         volume.isFull = false;
         break;
       }
       case "bit flips":
-        await this.#flip(fault);
+        await this.#flipBits(fault);
         break;
       case "blackout":
         for (const server of this.#servers) {
@@ -139,14 +139,14 @@ export class FaultRunner {
         const [first] = this.#options.clients();
         if (first) inside.push(first);
         const outside = all.filter((machine) => !inside.includes(machine));
-        world.say(() => `${inside.map(({ name }) => name).join(", ")} are cut off`);
+        world.log(() => `${inside.map(({ name }) => name).join(", ")} are cut off`);
         const pairs = inside.flatMap((one) => outside.map((other) => [one, other] as const));
         for (const [one, other] of pairs) {
           network.links.block(one, other);
           network.links.block(other, one);
         }
         await world.sleep(forMs);
-        world.say(() => `${inside.map(({ name }) => name).join(", ")} are reachable again`);
+        world.log(() => `${inside.map(({ name }) => name).join(", ")} are reachable again`);
         for (const [one, other] of pairs) {
           network.links.heal(one, other);
           network.links.heal(other, one);
@@ -156,13 +156,13 @@ export class FaultRunner {
       case "one-way": {
         const { machine } = this.#server(fault.server);
         const peers = fault.peers.map((index) => this.#server(index).machine);
-        const ways = peers.map((peer) =>
+        const directions = peers.map((peer) =>
           fault.lost === "sent" ? ([machine, peer] as const) : ([peer, machine] as const),
         );
-        world.say(() => `one-way: ${ways.map(([from, to]) => `${from.name} to ${to.name}`).join(", ")}`);
-        for (const [from, to] of ways) network.links.block(from, to);
+        world.log(() => `one-way: ${directions.map(([from, to]) => `${from.name} to ${to.name}`).join(", ")}`);
+        for (const [from, to] of directions) network.links.block(from, to);
         await world.sleep(forMs);
-        for (const [from, to] of ways) network.links.heal(from, to);
+        for (const [from, to] of directions) network.links.heal(from, to);
         break;
       }
       case "broken connections":
@@ -172,52 +172,55 @@ export class FaultRunner {
         }
         break;
       case "add node":
-        await this.#join();
-        await this.#change("add node", () => this.#options.admin.layout.apply([], { timeoutMs: 10_000 }));
+        await this.#addDataNode();
+        await this.#requestChange("add node", () => this.#options.admin.layout.apply([], { timeoutMs: 10_000 }));
         break;
       case "drain": {
         const node = cluster.dataNodes[fault.server]?.running?.nodeId;
         if (node === undefined) break;
-        await this.#change("drain", () => this.#options.admin.layout.drain(node, { timeoutMs: 10_000 }));
+        await this.#requestChange("drain", () => this.#options.admin.layout.drain(node, { timeoutMs: 10_000 }));
         await world.sleep(forMs);
-        await this.#change("activate", () => this.#options.admin.layout.activate(node, { timeoutMs: 10_000 }));
+        await this.#requestChange("activate", () => this.#options.admin.layout.activate(node, { timeoutMs: 10_000 }));
         break;
       }
       case "remove": {
         const node = cluster.dataNodes[fault.server]?.running?.nodeId;
         if (node === undefined) break;
-        await this.#change("remove", () => this.#options.admin.layout.remove(node, { timeoutMs: 10_000 }));
+        await this.#requestChange("remove", () => this.#options.admin.layout.remove(node, { timeoutMs: 10_000 }));
         break;
       }
       case "replace": {
         const node = cluster.dataNodes[fault.server]?.running?.nodeId;
         if (node === undefined) break;
-        const other = await this.#join();
-        await this.#change("replace", () => this.#options.admin.layout.replace(node, other, { timeoutMs: 10_000 }));
+        const other = await this.#addDataNode();
+        await this.#requestChange("replace", () =>
+          this.#options.admin.layout.replace(node, other, { timeoutMs: 10_000 }),
+        );
         break;
       }
       case "resize": {
-        const terms = { replicas: fault.replicas, timeoutMs: 10_000 };
-        await this.#change("resize", () => this.#options.admin.layout.apply([], terms));
+        const callOptions = { replicas: fault.replicas, timeoutMs: 10_000 };
+        await this.#requestChange("resize", () => this.#options.admin.layout.apply([], callOptions));
         break;
       }
       case "scheme": {
         const { buckets } = this.#options.admin;
         const { scheme, afterMs } = fault;
-        await this.#change("scheme", async () => {
-          const terms = { timeoutMs: 10_000 };
-          for (const { name } of await buckets.list(terms)) await buckets.setStore(name, { scheme, afterMs }, terms);
+        await this.#requestChange("scheme", async () => {
+          const callOptions = { timeoutMs: 10_000 };
+          for (const { name } of await buckets.list(callOptions))
+            await buckets.setStore(name, { scheme, afterMs }, callOptions);
         });
         break;
       }
       case "stop change":
-        await this.#change("stop change", () => this.#options.admin.layout.stop({ timeoutMs: 10_000 }));
+        await this.#requestChange("stop change", () => this.#options.admin.layout.stop({ timeoutMs: 10_000 }));
         break;
       case "lost disk": {
         const server = this.#server(fault.server);
         server.hold(forMs);
         server.kill("power");
-        world.say(() => `the disk of ${server.machine.name} is lost`);
+        world.log(() => `the disk of ${server.machine.name} is lost`);
         server.volume.lose();
         break;
       }
@@ -226,7 +229,7 @@ export class FaultRunner {
         const snapshot = server.volume.snapshot();
         await world.sleep(forMs);
         server.kill("power");
-        world.say(() => `the disk of ${server.machine.name} is rolled back by ${forMs} ms`);
+        world.log(() => `the disk of ${server.machine.name} is rolled back by ${forMs} ms`);
         server.volume.restore(snapshot);
         break;
       }
@@ -237,7 +240,7 @@ export class FaultRunner {
   }
 
   /** Requests a layout change and counts its outcome. The SDK retries for a while if the SuperNode is down. */
-  async #change(kind: string, change: () => Promise<unknown>): Promise<void> {
+  async #requestChange(kind: string, change: () => Promise<unknown>): Promise<void> {
     const { coverage } = this.#options;
     try {
       await change();
@@ -250,23 +253,23 @@ export class FaultRunner {
   }
 
   /** Adds a DataNode, and resolves with its id once it has joined. */
-  async #join(): Promise<number> {
+  async #addDataNode(): Promise<number> {
     const { cluster } = this.#options;
     const server = cluster.addDataNode();
-    cluster.world.say(() => `${server.machine.name} is new`);
+    cluster.world.log(() => `${server.machine.name} is new`);
     void server.supervise();
     while (!server.running) await cluster.world.sleep(100);
     return server.running.nodeId;
   }
 
-  async #flip(fault: Extract<Fault, { kind: "bit flips" }>): Promise<void> {
+  async #flipBits(fault: Extract<Fault, { kind: "bit flips" }>): Promise<void> {
     const { cluster, coverage } = this.#options;
     const { world } = cluster;
     const { volume, machine } = this.#server(fault.server);
     for (let count = 0; count < fault.flips; count += 1) {
-      const where = fault.what === "chunks" ? volume.flipFile() : volume.flipRow(isRecordTable);
-      if (where !== undefined) coverage.count(`flipped: ${fault.what === "chunks" ? "file" : where}`);
-      world.say(() => `a bit of ${machine.name} flips in ${where ?? "nothing"}`);
+      const flipLocation = fault.what === "chunks" ? volume.flipFile() : volume.flipRow(isRecordTable);
+      if (flipLocation !== undefined) coverage.count(`flipped: ${fault.what === "chunks" ? "file" : flipLocation}`);
+      world.log(() => `a bit of ${machine.name} flips in ${flipLocation ?? "nothing"}`);
       await world.sleep(fault.forMs / fault.flips);
     }
   }

@@ -16,18 +16,18 @@ export type Frame =
   | { readonly kind: "cancel" };
 
 /** How many frames a stream queues beyond its window before it signals backpressure, as in the production network. */
-const framesWaitingMax = 2;
+const queuedFramesMax = 2;
 
 /** One end of a stream as the network sees it, independent of message types. */
 export interface AnyCallEnd extends FrameTarget {
   peer: FrameTarget | undefined;
   announce(arrive: () => void): void;
-  lost(reason: string): void;
+  onConnectionLost(reason: string): void;
 }
 
 interface FrameTarget {
-  /** @param taken called with the size of each frame once the receiver has consumed it */
-  arrive(frame: Frame, taken: (bytes: number) => void): void;
+  /** @param onConsumed called with the size of each frame once the receiver has consumed it */
+  arrive(frame: Frame, onConsumed: (bytes: number) => void): void;
 }
 
 export interface CallEndOptions<Out, In> {
@@ -48,19 +48,19 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
   readonly #order = { lastDueMs: 0 };
   /** Bytes sent but not yet consumed by the other end. */
   #unreadBytes = 0;
-  readonly #waiting: Frame[] = [];
+  readonly #sendQueue: Frame[] = [];
   #isBackpressured = false;
   /** Frames that arrived while the stream was paused. */
-  readonly #unread: { readonly frame: Frame; readonly taken: (bytes: number) => void }[] = [];
+  readonly #unreadFrames: { readonly frame: Frame; readonly onConsumed: (bytes: number) => void }[] = [];
   #paused = false;
-  #draining = false;
-  #closed = false;
+  #isDeliveryScheduled = false;
+  #isWriteClosed = false;
   #ended = false;
   #endedWith: Error | undefined;
   #onMessage: ((message: In) => void) | undefined;
   #onDrain: (() => void) | undefined;
   #onEnd: ((error: Error | undefined) => void) | undefined;
-  readonly #onGone: (() => void)[] = [];
+  readonly #goneListeners: (() => void)[] = [];
 
   constructor(options: CallEndOptions<Out, In>) {
     this.#options = options;
@@ -78,38 +78,40 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
   }
 
   write(message: Out, onSent?: () => void): boolean {
-    if (this.#closed) return true;
+    if (this.#isWriteClosed) return true;
     this.#send({ kind: "message", pieces: this.#options.encode(message), onSent });
-    this.#isBackpressured = this.#waiting.length >= framesWaitingMax;
+    this.#isBackpressured = this.#sendQueue.length >= queuedFramesMax;
     return !this.#isBackpressured;
   }
 
   end(): void {
-    if (this.#closed) return;
-    this.#closed = true;
+    if (this.#isWriteClosed) return;
+    this.#isWriteClosed = true;
     this.#send(this.isServer ? { kind: "status", error: undefined } : { kind: "half-close" });
   }
 
   cancel(): void {
     if (this.isServer) this.fail(new QuorumError({ code: "unavailable", message: "the server abandoned the stream" }));
     else
-      this.giveUp(new QuorumError({ code: "cancelled", message: "the call was cancelled", details: this.#mayHaveRun }));
+      this.giveUp(
+        new QuorumError({ code: "cancelled", message: "the call was cancelled", details: this.#errorDetails }),
+      );
   }
 
   fail(error: unknown): void {
-    if (this.#closed) return;
-    this.#closed = true;
-    this.#send({ kind: "status", error: overTheWire(error) });
+    if (this.#isWriteClosed) return;
+    this.#isWriteClosed = true;
+    this.#send({ kind: "status", error: asSeenByCaller(error) });
     this.#notifyEnd(new QuorumError({ code: "cancelled", message: QuorumError.from(error).message }));
   }
 
   /** Aborts the stream at both ends because of a local error. */
   giveUp(error: QuorumError): void {
     if (this.#ended) return;
-    this.#closed = true;
+    this.#isWriteClosed = true;
     this.#transmit({ kind: "cancel" });
     this.#notifyEnd(error);
-    this.#gone();
+    this.#release();
   }
 
   pause(): void {
@@ -138,28 +140,28 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
 
   /** Calls `listener` once the other end is gone, however the stream ended. */
   onGone(listener: () => void): void {
-    if (this.#options.side.calls.has(this)) this.#onGone.push(listener);
+    if (this.#options.side.calls.has(this)) this.#goneListeners.push(listener);
     else listener();
   }
 
-  lost(reason: string): void {
-    this.#closed = true;
+  onConnectionLost(reason: string): void {
+    this.#isWriteClosed = true;
     this.#notifyEnd(this.#options.lostError(reason));
-    this.#gone();
+    this.#release();
   }
 
-  get #mayHaveRun(): { readonly mayHaveRun: boolean } {
+  get #errorDetails(): { readonly mayHaveRun: boolean } {
     return { mayHaveRun: this.#options.connection.isOpen };
   }
 
-  #gone(): void {
+  #release(): void {
     this.#options.side.calls.delete(this);
-    this.#waiting.length = 0;
-    for (const listener of this.#onGone.splice(0)) listener();
+    this.#sendQueue.length = 0;
+    for (const listener of this.#goneListeners.splice(0)) listener();
   }
 
   #send(frame: Frame): void {
-    if (this.#waiting.length > 0 || !this.#hasRoom(bytesOf(frame))) this.#waiting.push(frame);
+    if (this.#sendQueue.length > 0 || !this.#hasRoom(bytesOf(frame))) this.#sendQueue.push(frame);
     else this.#transmit(frame);
   }
 
@@ -171,75 +173,77 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
     const { connection, side } = this.#options;
     const bytes = bytesOf(frame);
     this.#unreadBytes += bytes;
-    connection.send(side, this.#order, () => this.peer?.arrive(frame, (read) => this.#taken(read)));
+    connection.send(side, this.#order, () =>
+      this.peer?.arrive(frame, (consumedBytes) => this.#onPeerConsumed(consumedBytes)),
+    );
   }
 
   /** Called when the other end has consumed `bytes`. The window update travels back and releases queued frames. */
-  #taken(bytes: number): void {
+  #onPeerConsumed(bytes: number): void {
     this.#unreadBytes -= bytes;
-    if (this.#waiting.length === 0) return;
+    if (this.#sendQueue.length === 0) return;
     const { connection, side } = this.#options;
-    connection.send(connection.other(side), { lastDueMs: 0 }, () => this.#sendWaiting());
+    connection.send(connection.other(side), { lastDueMs: 0 }, () => this.#flushSendQueue());
   }
 
-  #sendWaiting(): void {
+  #flushSendQueue(): void {
     for (;;) {
-      const frame = this.#waiting[0];
+      const frame = this.#sendQueue[0];
       if (!frame || !this.#hasRoom(bytesOf(frame))) break;
-      this.#waiting.shift();
+      this.#sendQueue.shift();
       this.#transmit(frame);
     }
-    if (!this.#isBackpressured || this.#waiting.length >= framesWaitingMax) return;
+    if (!this.#isBackpressured || this.#sendQueue.length >= queuedFramesMax) return;
     this.#isBackpressured = false;
     this.#onDrain?.();
   }
 
-  arrive(frame: Frame, taken: (bytes: number) => void): void {
+  arrive(frame: Frame, onConsumed: (bytes: number) => void): void {
     if (frame.kind === "cancel") {
-      this.#closed = true;
+      this.#isWriteClosed = true;
       this.#notifyEnd(this.#options.lostError("the caller has gone"));
-      this.#gone();
+      this.#release();
       return;
     }
     // An error status discards unread frames.
-    const urgent = frame.kind === "status" && frame.error !== undefined;
-    if (urgent) this.#unread.length = 0;
-    if (!urgent && (this.#paused || this.#unread.length > 0 || this.#onMessage === undefined)) {
-      this.#unread.push({ frame, taken });
-    } else this.#deliver(frame, taken);
+    const isErrorStatus = frame.kind === "status" && frame.error !== undefined;
+    if (isErrorStatus) this.#unreadFrames.length = 0;
+    if (!isErrorStatus && (this.#paused || this.#unreadFrames.length > 0 || this.#onMessage === undefined)) {
+      this.#unreadFrames.push({ frame, onConsumed });
+    } else this.#deliver(frame, onConsumed);
   }
 
   #deliverSoon(): void {
-    if (this.#draining || this.#unread.length === 0) return;
-    this.#draining = true;
+    if (this.#isDeliveryScheduled || this.#unreadFrames.length === 0) return;
+    this.#isDeliveryScheduled = true;
     const { process } = this.#options.side;
     process?.clock.endOfTurn(() => {
-      this.#draining = false;
+      this.#isDeliveryScheduled = false;
       while (!this.#paused) {
-        const next = this.#unread.shift();
+        const next = this.#unreadFrames.shift();
         if (next === undefined) break;
-        this.#deliver(next.frame, next.taken);
+        this.#deliver(next.frame, next.onConsumed);
       }
     });
   }
 
-  #deliver(frame: Frame, taken: (bytes: number) => void): void {
+  #deliver(frame: Frame, onConsumed: (bytes: number) => void): void {
     switch (frame.kind) {
       case "message": {
-        taken(bytesOf(frame));
-        const bytes = joined(frame.pieces);
+        onConsumed(bytesOf(frame));
+        const bytes = concatPieces(frame.pieces);
         frame.onSent?.();
-        if (this.isServer ? !this.#closed : !this.#ended) this.#receive(bytes);
+        if (this.isServer ? !this.#isWriteClosed : !this.#ended) this.#receive(bytes);
         break;
       }
       case "half-close":
         this.#notifyEnd(undefined);
         break;
       case "status":
-        this.#closed = true;
+        this.#isWriteClosed = true;
         this.#notifyEnd(frame.error);
         this.#transmit({ kind: "cancel" });
-        this.#gone();
+        this.#release();
         break;
       case "cancel":
         break;
@@ -249,9 +253,9 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
   #receive(bytes: Uint8Array): void {
     const { path, connection, side, decode } = this.#options;
     const { trace, nowMs } = connection.world;
-    trace.mark(nowMs, bytes);
+    trace.addToChecksum(nowMs, bytes);
     const message = decode(bytes);
-    trace.say(nowMs, () => {
+    trace.log(nowMs, () => {
       const method = path.slice(path.lastIndexOf("/") + 1);
       return `${connection.other(side).machine.name} > ${side.machine.name} ${method} ${formatMessage(message)}`;
     });
@@ -281,12 +285,12 @@ function bytesOf(frame: Frame): number {
 /**
  * Copies the pieces only on delivery, so that a sender that reuses its buffer too early visibly corrupts the message.
  */
-function joined(pieces: readonly Uint8Array[]): Uint8Array {
+function concatPieces(pieces: readonly Uint8Array[]): Uint8Array {
   return Buffer.concat(pieces);
 }
 
 /** Converts a handler's exception to the error that the caller receives. Unexpected exceptions lose their details. */
-function overTheWire(thrown: unknown): QuorumError {
+function asSeenByCaller(thrown: unknown): QuorumError {
   const error =
     thrown instanceof QuorumError
       ? thrown

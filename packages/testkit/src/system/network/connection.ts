@@ -10,7 +10,7 @@ export interface Side {
   process: SimulatedProcess | undefined;
   broken: boolean;
   /** Notified when the connection breaks. */
-  readonly calls: Set<{ lost(reason: string): void }>;
+  readonly calls: Set<{ onConnectionLost(reason: string): void }>;
 }
 
 /** @param path the path of the RPC method */
@@ -34,7 +34,7 @@ export class Connection {
   readonly observe: Observer;
   readonly #links: Links;
   #open = false;
-  readonly #waiting: (() => void)[] = [];
+  readonly #sendsBeforeOpen: (() => void)[] = [];
 
   constructor(options: {
     readonly links: Links;
@@ -63,7 +63,7 @@ export class Connection {
   open(): void {
     if (this.client.broken) return;
     this.#open = true;
-    for (const send of this.#waiting.splice(0)) send();
+    for (const send of this.#sendsBeforeOpen.splice(0)) send();
   }
 
   /** Runs `arrive` at the other side, in order. */
@@ -71,7 +71,7 @@ export class Connection {
     if (from.broken) return;
     const to = this.other(from);
     const send = (): void => {
-      this.#links.cross(from.machine, to.machine, (latencyMs) => {
+      this.#links.transmit(from.machine, to.machine, (latencyMs) => {
         const { world } = this.#links;
         const dueMs = Math.max(order.lastDueMs, world.nowMs + latencyMs);
         order.lastDueMs = dueMs;
@@ -83,7 +83,7 @@ export class Connection {
       });
     };
     if (this.#open || from === this.server) send();
-    else this.#waiting.push(send);
+    else this.#sendsBeforeOpen.push(send);
   }
 
   /** One side or its OS resets the connection. The other side finds out if the link is not blocked. */
@@ -100,7 +100,7 @@ export class Connection {
 
   #replyWithReset(from: Side, to: Side): void {
     if (to.broken) return;
-    this.#links.cross(from.machine, to.machine, (latencyMs) => {
+    this.#links.transmit(from.machine, to.machine, (latencyMs) => {
       this.world.after(latencyMs, () => this.breakAt(to, "the connection was reset"), to.process);
     });
   }
@@ -109,12 +109,12 @@ export class Connection {
   breakAt(side: Side, reason: string): void {
     if (side.broken) return;
     side.broken = true;
-    for (const call of [...side.calls]) call.lost(reason);
+    for (const call of [...side.calls]) call.onConnectionLost(reason);
     side.calls.clear();
   }
 
   /** Closes the side of a process that has died, without notifying its calls. */
-  vanish(side: Side): void {
+  closeSilently(side: Side): void {
     side.broken = true;
     side.calls.clear();
   }

@@ -3,7 +3,7 @@ import type { Machine } from "../world/machine.js";
 import type { World } from "../world/world.js";
 
 /** Called with the latency once the link lets a packet through. */
-type Crossing = (latencyMs: number) => void;
+type OnTransmit = (latencyMs: number) => void;
 
 // TCP's retransmission delay after a link is unblocked.
 const resendMs = 200;
@@ -14,9 +14,9 @@ const resendMs = 200;
 class Link {
   blocked = false;
   /** Counts how often the link has been blocked, to tell one outage from the next. */
-  blocks = 0;
+  blockCount = 0;
   delayMs = 0;
-  readonly held: Crossing[] = [];
+  readonly held: OnTransmit[] = [];
 }
 
 /** The reachability and speed of the links between machines. */
@@ -39,45 +39,45 @@ export class Links {
     this.#onBlocked.push(listener);
   }
 
-  cross(from: Machine, to: Machine, crossing: Crossing): void {
-    const link = this.#between(from, to);
-    if (link.blocked) link.held.push(crossing);
-    else crossing(this.#latencyMs(link, from, to));
+  transmit(from: Machine, to: Machine, onTransmit: OnTransmit): void {
+    const link = this.#linkBetween(from, to);
+    if (link.blocked) link.held.push(onTransmit);
+    else onTransmit(this.#latencyMs(link, from, to));
   }
 
   isBlocked(from: Machine, to: Machine): boolean {
-    return this.#between(from, to).blocked;
+    return this.#linkBetween(from, to).blocked;
   }
 
   block(from: Machine, to: Machine): void {
-    const link = this.#between(from, to);
+    const link = this.#linkBetween(from, to);
     if (link.blocked) return;
     link.blocked = true;
-    link.blocks += 1;
-    const { blocks } = link;
-    for (const listener of this.#onBlocked) listener(from, to, () => link.blocked && link.blocks === blocks);
+    link.blockCount += 1;
+    const { blockCount } = link;
+    for (const listener of this.#onBlocked) listener(from, to, () => link.blocked && link.blockCount === blockCount);
   }
 
   heal(from: Machine, to: Machine): void {
-    const link = this.#between(from, to);
+    const link = this.#linkBetween(from, to);
     if (!link.blocked) return;
     link.blocked = false;
-    const resentMs = this.#random.between(0, resendMs);
-    for (const crossing of link.held.splice(0)) crossing(resentMs + this.#latencyMs(link, from, to));
+    const resendDelayMs = this.#random.between(0, resendMs);
+    for (const onTransmit of link.held.splice(0)) onTransmit(resendDelayMs + this.#latencyMs(link, from, to));
   }
 
   /** Adds latency from one machine to another. */
   delay(from: Machine, to: Machine, delayMs: number): void {
-    this.#between(from, to).delayMs = delayMs;
+    this.#linkBetween(from, to).delayMs = delayMs;
   }
 
   #latencyMs(link: Link, from: Machine, to: Machine): number {
-    const usual = this.#baseMs + this.#random.fraction() * this.#jitterMs;
+    const normalMs = this.#baseMs + this.#random.fraction() * this.#jitterMs;
     const slowMs = link.delayMs + from.slowMs + to.slowMs;
-    return slowMs === 0 ? usual : usual + slowMs * this.#random.between(0.5, 1);
+    return slowMs === 0 ? normalMs : normalMs + slowMs * this.#random.between(0.5, 1);
   }
 
-  #between(from: Machine, to: Machine): Link {
+  #linkBetween(from: Machine, to: Machine): Link {
     const name = `${from.name}>${to.name}`;
     let link = this.#links.get(name);
     if (!link) {

@@ -10,7 +10,7 @@ export function serve(route: Route, end: ServerEnd, caller: Pick<CallContext, "p
   switch (route.kind) {
     case "unary":
       end.onMessage((request) => {
-        answer(route, request, context).then(
+        handleUnary(route, request, context).then(
           (response) => {
             end.write(response);
             end.end();
@@ -21,7 +21,7 @@ export function serve(route: Route, end: ServerEnd, caller: Pick<CallContext, "p
       break;
     case "serverStream":
       end.onMessage((request) => {
-        sendAll(route, request, end, context).then(
+        streamResponses(route, request, end, context).then(
           () => end.end(),
           (thrown: unknown) => end.fail(thrown),
         );
@@ -54,7 +54,7 @@ class ServedCall implements CallContext {
   }
 }
 
-async function answer(
+async function handleUnary(
   route: Extract<Route, { kind: "unary" }>,
   request: unknown,
   context: CallContext,
@@ -62,21 +62,21 @@ async function answer(
   return route.handle(request, context);
 }
 
-async function sendAll(
+async function streamResponses(
   route: Extract<Route, { kind: "serverStream" }>,
   request: unknown,
   end: ServerEnd,
   context: CallContext,
 ): Promise<void> {
-  let gone = false;
+  let isCallerGone = false;
   let wake: () => void = () => undefined;
   end.onGone(() => {
-    gone = true;
+    isCallerGone = true;
     wake();
   });
   end.onDrain(() => wake());
   for await (const message of route.handle(request, context)) {
-    if (gone) return;
+    if (isCallerGone) return;
     if (!end.write(message)) await new Promise<void>((resolve) => (wake = resolve));
   }
 }

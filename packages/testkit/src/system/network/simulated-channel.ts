@@ -63,7 +63,7 @@ export class SimulatedChannel implements Channel {
   ): AsyncGenerator<Response, void, undefined> {
     const call = this.#call(method, options);
     const messages: Response[] = [];
-    let over: { readonly error: Error | undefined } | undefined;
+    let streamEnd: { readonly error: Error | undefined } | undefined;
     let wake: () => void = () => undefined;
     call.onMessage((message) => {
       messages.push(message);
@@ -72,7 +72,7 @@ export class SimulatedChannel implements Channel {
       wake();
     });
     call.onEnd((error) => {
-      over = { error };
+      streamEnd = { error };
       wake();
     });
     call.write(request);
@@ -84,8 +84,8 @@ export class SimulatedChannel implements Channel {
           yield message;
           continue;
         }
-        if (isOver(over)) {
-          if (over.error) throw over.error;
+        if (hasEnded(streamEnd)) {
+          if (streamEnd.error) throw streamEnd.error;
           return;
         }
         call.resume();
@@ -124,7 +124,7 @@ export class SimulatedChannel implements Channel {
       },
     });
     if (this.#closed) {
-      call.lost("the channel was closed");
+      call.onConnectionLost("the channel was closed");
       return call;
     }
     const { timeoutMs, signal } = options;
@@ -150,8 +150,8 @@ function cancelOnAbort(signal: CancelSignal, call: { cancel(): void; onGone(list
 }
 
 // Prevents type narrowing: the compiler does not see assignments made in callbacks.
-function isOver(
-  over: { readonly error: Error | undefined } | undefined,
-): over is { readonly error: Error | undefined } {
-  return over !== undefined;
+function hasEnded(
+  streamEnd: { readonly error: Error | undefined } | undefined,
+): streamEnd is { readonly error: Error | undefined } {
+  return streamEnd !== undefined;
 }

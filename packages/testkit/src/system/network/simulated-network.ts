@@ -54,7 +54,7 @@ export class SimulatedNetwork {
 
   /** The network as a process sees it. Its host is its machine's name. */
   of(process: SimulatedProcess): Network {
-    process.onDeath((power) => this.#onDeath(process, power));
+    process.onDeath((isPowerLoss) => this.#onDeath(process, isPowerLoss));
     return {
       connect: (options) => this.#connect(process, options),
       listen: async (options) => this.#listen(process, options),
@@ -63,10 +63,10 @@ export class SimulatedNetwork {
 
   /** Breaks a random connection, like a middlebox that drops its state. Data in flight is lost. */
   breakAny(): void {
-    const open = [...this.#connections].filter(({ client, server }) => !client.broken && !server.broken);
-    if (open.length === 0) return;
-    const connection = this.#random.pick(open);
-    this.#world.say(
+    const openConnections = [...this.#connections].filter(({ client, server }) => !client.broken && !server.broken);
+    if (openConnections.length === 0) return;
+    const connection = this.#random.pick(openConnections);
+    this.#world.log(
       () => `a connection from ${connection.client.machine.name} to ${connection.server.machine.name} breaks`,
     );
     this.#breakSoon(connection, connection.client, this.#random.between(0, 5));
@@ -84,7 +84,7 @@ export class SimulatedNetwork {
           const { process: server } = connection.server;
           const listener = this.#listeners.get(options.address);
           if (server === undefined || listener?.process !== server) {
-            end.lost("connection refused");
+            end.onConnectionLost("connection refused");
             return;
           }
           this.#accept(listener, connection, end, { path, timeoutMs, identity, peer: process.machine.name });
@@ -103,27 +103,28 @@ export class SimulatedNetwork {
       windowBytes: this.#windowBytes,
       observe: (path, message) => this.observe(path, message),
     });
-    for (const old of this.#connections) if (old.client.broken && old.server.broken) this.#connections.delete(old);
+    for (const existing of this.#connections)
+      if (existing.client.broken && existing.server.broken) this.#connections.delete(existing);
     this.#connections.add(connection);
     const refuse = (reason: string): void => {
       if (!connection.isOpen) this.#drop(connection, connection.client, reason);
     };
     const cancelTimeout = from.clock.after(connectTimeoutMs, () => refuse(`no answer within ${connectTimeoutMs} ms`));
-    this.links.cross(from.machine, to, (thereMs) => {
-      this.#world.after(thereMs, () => {
+    this.links.transmit(from.machine, to, (outboundMs) => {
+      this.#world.after(outboundMs, () => {
         if (!to.isOn) return;
         const listener = this.#listeners.get(address);
         if (listener && !connection.client.broken) {
           connection.server.process = listener.process;
           listener.connections.add(connection);
         }
-        this.links.cross(to, from.machine, (backMs) => {
-          const answered = (): void => {
+        this.links.transmit(to, from.machine, (returnMs) => {
+          const onHandshakeReply = (): void => {
             cancelTimeout();
             if (listener) connection.open();
             else refuse("connection refused");
           };
-          this.#world.after(backMs, answered, from);
+          this.#world.after(returnMs, onHandshakeReply, from);
         });
       });
     });
@@ -189,7 +190,7 @@ export class SimulatedNetwork {
     for (const connection of listener.connections) connection.reset(connection.server, "the server closed");
   }
 
-  #onDeath(process: SimulatedProcess, power: boolean): void {
+  #onDeath(process: SimulatedProcess, isPowerLoss: boolean): void {
     for (const [address, listener] of this.#listeners) {
       if (listener.process === process) this.#listeners.delete(address);
     }
@@ -197,9 +198,9 @@ export class SimulatedNetwork {
       for (const side of [connection.client, connection.server]) {
         if (side.process !== process) continue;
         const other = connection.other(side);
-        if (!power) connection.notifyClosed(side, "the connection was lost");
-        connection.vanish(side);
-        if (power) {
+        if (!isPowerLoss) connection.notifyClosed(side, "the connection was lost");
+        connection.closeSilently(side);
+        if (isPowerLoss) {
           this.#breakSoon(connection, other, this.#random.between(silenceMs.min, silenceMs.max));
         }
       }

@@ -108,14 +108,21 @@ const weights = {
 const allKinds = Object.keys(weights).filter((kind): kind is DrawnKind => kind in weights);
 
 /** Faults that destroy votes. A run has at most one, since two could destroy an acknowledged write. */
-const losses: ReadonlySet<FaultKind> = new Set(["bit flips", "lost disk", "old disk"]);
+const dataLossKinds: ReadonlySet<FaultKind> = new Set(["bit flips", "lost disk", "old disk"]);
 
 /** Faults that end a process abruptly or alter its disk. */
-const crashes: ReadonlySet<FaultKind> = new Set(["kill", "power", "failed fsync", "full disk", "blackout", ...losses]);
+const crashKinds: ReadonlySet<FaultKind> = new Set([
+  "kill",
+  "power",
+  "failed fsync",
+  "full disk",
+  "blackout",
+  ...dataLossKinds,
+]);
 
 /** Whether the fault can make a DataNode lose data that it has acknowledged. */
 export function losesUnsyncedData(fault: Fault): boolean {
-  return crashes.has(fault.kind) && !("server" in fault && fault.server === -1);
+  return crashKinds.has(fault.kind) && !("server" in fault && fault.server === -1);
 }
 
 const durationsMs: readonly (readonly [number, number])[] = [
@@ -132,12 +139,12 @@ export function withResizes(
   random: Prng,
   { faults, nodes, faultPhaseMs }: Pick<FaultRanges, "nodes" | "faultPhaseMs"> & { readonly faults: readonly Fault[] },
 ): readonly Fault[] {
-  const least = faults.some(({ kind }) => losses.has(kind)) ? 3 : 1;
+  const replicasMin = faults.some(({ kind }) => dataLossKinds.has(kind)) ? 3 : 1;
   const resizes = Array.from({ length: 1 + random.below(3) }, (): Fault => ({
     kind: "resize",
     atMs: random.between(0, faultPhaseMs),
     forMs: 0,
-    replicas: least + random.below(nodes - least + 1),
+    replicas: replicasMin + random.below(nodes - replicasMin + 1),
   }));
   return [...faults, ...resizes].sort((a, b) => a.atMs - b.atMs);
 }
@@ -167,14 +174,16 @@ export function withSchemes(
 export function drawFaults(random: Prng, ranges: FaultRanges): readonly Fault[] {
   const count = random.pick([0, 2, 4, 8, 12]);
   const mayDamage = ranges.minWrite > 1 && ranges.maxRead < ranges.replicas;
-  const loss = random.pick([...losses]);
-  const kinds = allKinds.filter((kind) => !losses.has(kind) || (mayDamage && kind === loss));
-  const chosen = { ...weights };
-  for (const kind of allKinds) if (!kinds.includes(kind) || random.chance(0.5)) chosen[kind] = 0;
-  if (Object.values(chosen).every((weight) => weight === 0)) chosen.kill = 1;
-  const faults = Array.from({ length: count }, () => drawFault(random, random.weighted(chosen), ranges));
-  const [firstLoss] = faults.filter(({ kind }) => losses.has(kind));
-  return faults.filter((fault) => !losses.has(fault.kind) || fault === firstLoss).sort((a, b) => a.atMs - b.atMs);
+  const lossKind = random.pick([...dataLossKinds]);
+  const allowedKinds = allKinds.filter((kind) => !dataLossKinds.has(kind) || (mayDamage && kind === lossKind));
+  const runWeights = { ...weights };
+  for (const kind of allKinds) if (!allowedKinds.includes(kind) || random.chance(0.5)) runWeights[kind] = 0;
+  if (Object.values(runWeights).every((weight) => weight === 0)) runWeights.kill = 1;
+  const faults = Array.from({ length: count }, () => drawFault(random, random.weighted(runWeights), ranges));
+  const [firstLoss] = faults.filter(({ kind }) => dataLossKinds.has(kind));
+  return faults
+    .filter((fault) => !dataLossKinds.has(fault.kind) || fault === firstLoss)
+    .sort((a, b) => a.atMs - b.atMs);
 }
 
 function drawFault(random: Prng, kind: DrawnKind, ranges: FaultRanges): Fault {
@@ -186,14 +195,14 @@ function drawFault(random: Prng, kind: DrawnKind, ranges: FaultRanges): Fault {
   const server = random.chance(0.15) ? -1 : dataNode;
   const others = Array.from({ length: nodes + 1 }, (_, index) => index - 1).filter((index) => index !== server);
   const timed = { atMs, forMs };
-  const on = { ...timed, server };
+  const onServer = { ...timed, server };
   switch (kind) {
     case "kill":
     case "power":
     case "restart":
     case "pause":
     case "failed fsync":
-      return { kind, ...on };
+      return { kind, ...onServer };
     case "drain":
     case "remove":
     case "replace":
@@ -204,15 +213,15 @@ function drawFault(random: Prng, kind: DrawnKind, ranges: FaultRanges): Fault {
     case "stop change":
       return { kind, ...timed };
     case "slow":
-      return { kind, ...on, delayMs: random.between(5, 1_500) };
+      return { kind, ...onServer, delayMs: random.between(5, 1_500) };
     case "clock":
       return {
         kind,
-        ...on,
+        ...onServer,
         byMs: random.pick([-1, 1]) * Math.round(random.between(1, hasShortLeases ? 1_000 : 3_600_000)),
       };
     case "slow disk":
-      return { kind, ...on, syncMs: random.between(20, 1_500) };
+      return { kind, ...onServer, syncMs: random.between(20, 1_500) };
     case "full disk":
       return { kind, ...timed, server: dataNode };
     case "bit flips":
@@ -233,7 +242,7 @@ function drawFault(random: Prng, kind: DrawnKind, ranges: FaultRanges): Fault {
     case "one-way":
       return {
         kind,
-        ...on,
+        ...onServer,
         lost: random.pick(["sent", "received"] as const),
         peers: others.filter(() => random.chance(0.6)),
       };

@@ -47,7 +47,7 @@ export interface SystemPlan {
 /** Every seed that is a multiple of this has a versioned bucket. */
 const versionedEvery = 4;
 
-const quorumsOf: Readonly<Record<number, readonly QuorumSettings[]>> = {
+const quorumsByReplicas: Readonly<Record<number, readonly QuorumSettings[]>> = {
   3: [
     { replicas: 3, read: 2, write: 2 },
     { replicas: 3, read: 2, write: 2 },
@@ -65,10 +65,10 @@ const quorumsOf: Readonly<Record<number, readonly QuorumSettings[]>> = {
 
 export function drawSystemPlan(seed: number): SystemPlan {
   const random = new Prng(seed * 2 + 1);
-  const nodes = random.weighted({ 3: 3, 4: 3, 5: 3, 6: 1 });
-  const count = Number(nodes);
-  const replicas = count >= 5 && random.chance(0.3) ? 5 : 3;
-  const quorums = quorumsOf[replicas] ?? [];
+  const drawnNodes = random.weighted({ 3: 3, 4: 3, 5: 3, 6: 1 });
+  const nodeCount = Number(drawnNodes);
+  const replicas = nodeCount >= 5 && random.chance(0.3) ? 5 : 3;
+  const quorums = quorumsByReplicas[replicas] ?? [];
   const buckets = Array.from({ length: random.pick([1, 2]) }, (_, index) => ({
     name: `bucket${index + 1}`,
     ...random.pick(quorums),
@@ -81,7 +81,7 @@ export function drawSystemPlan(seed: number): SystemPlan {
   const maxRead = Math.max(...buckets.map(({ read }) => read));
   const plan = {
     seed,
-    nodes: count,
+    nodes: nodeCount,
     partitions,
     clients: 2 + random.below(2),
     operations,
@@ -91,21 +91,21 @@ export function drawSystemPlan(seed: number): SystemPlan {
     thinkMs: random.chance(0.3) ? 30 : (3 * faultPhaseMs) / operations,
     faultPhaseMs,
     hasShortLeases,
-    faults: drawFaults(random, { nodes: count, replicas, minWrite, maxRead, faultPhaseMs, hasShortLeases }),
+    faults: drawFaults(random, { nodes: nodeCount, replicas, minWrite, maxRead, faultPhaseMs, hasShortLeases }),
   };
   // A crash loses unsynced writes, so a `memory` bucket is used only in runs without crashes.
   const mayBeInMemory = !plan.faults.some(losesUnsyncedData);
-  const plain: SystemPlan = {
+  const unversionedPlan: SystemPlan = {
     ...plan,
     buckets: buckets.map((bucket) => ({
       ...bucket,
       durability: mayBeInMemory && random.chance(0.5) ? "memory" : "fsync",
     })),
   };
-  if (seed % versionedEvery !== 0) return plain;
+  if (seed % versionedEvery !== 0) return unversionedPlan;
   const switches = Array.from({ length: random.pick([0, 0, 1, 3]) }, () => random.between(0, faultPhaseMs));
   return {
-    ...plain,
+    ...unversionedPlan,
     clients: plan.clients + 1,
     largeShare: random.pick([0, 0.2, 0.5]),
     versions: { files: 1 + random.below(2), switchesAtMs: switches.sort((a, b) => a - b) },

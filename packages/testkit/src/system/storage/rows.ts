@@ -23,16 +23,16 @@ export class Rows {
 
   /** @param value stored without copying; undefined removes the key */
   set(key: string, value: Buffer | undefined): void {
-    const known = this.#values.has(key);
+    const keyExists = this.#values.has(key);
     if (value === undefined) {
-      if (!known) return;
+      if (!keyExists) return;
       this.#values.delete(key);
       this.#keys.splice(this.#lowerBound(key), 1);
       this.#changes += 1;
       return;
     }
     this.#values.set(key, value);
-    if (known) return;
+    if (keyExists) return;
     const last = this.#keys.at(-1);
     if (last === undefined || last < key) this.#keys.push(key);
     else this.#keys.splice(this.#lowerBound(key), 0, key);
@@ -72,8 +72,8 @@ export class Rows {
     let high = this.#keys.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      const here = this.#keys[middle];
-      if (here !== undefined && here < key) low = middle + 1;
+      const middleKey = this.#keys[middle];
+      if (middleKey !== undefined && middleKey < key) low = middle + 1;
       else high = middle;
     }
     return low;

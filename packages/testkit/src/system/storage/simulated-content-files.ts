@@ -38,7 +38,7 @@ export class SimulatedContentFiles implements ContentFiles {
     return {
       write: async (bytes) => {
         assert(!ended, "a draft that was published or dropped is used again");
-        await this.#access();
+        await this.#simulateAccessDelay();
         if (bytes.byteLength > this.space().freeBytes) {
           throw new QuorumError({ code: "resource_exhausted", message: "the disk is full (ENOSPC)" });
         }
@@ -69,19 +69,19 @@ export class SimulatedContentFiles implements ContentFiles {
   }
 
   async read(place: string, offset: number, target: Uint8Array): Promise<number | undefined> {
-    await this.#access();
+    await this.#simulateAccessDelay();
     const bytes = this.#volume.files.get(place)?.subarray(offset, offset + target.byteLength);
     if (bytes) target.set(bytes);
     return bytes?.byteLength;
   }
 
   async size(place: string): Promise<number | undefined> {
-    await this.#access();
+    await this.#simulateAccessDelay();
     return this.#volume.files.get(place)?.byteLength;
   }
 
   async remove(places: readonly string[]): Promise<void> {
-    await this.#access();
+    await this.#simulateAccessDelay();
     const { files, removed } = this.#volume;
     const atMs = this.#process.world.nowMs;
     for (const place of places) {
@@ -91,12 +91,12 @@ export class SimulatedContentFiles implements ContentFiles {
   }
 
   async quarantine(place: string): Promise<void> {
-    await this.#access();
+    await this.#simulateAccessDelay();
     this.#volume.files.delete(place);
   }
 
   async *list(): AsyncGenerator<string, void, undefined> {
-    await this.#access();
+    await this.#simulateAccessDelay();
     yield* [...this.#volume.files.keys()];
   }
 
@@ -109,7 +109,7 @@ export class SimulatedContentFiles implements ContentFiles {
     return;
   }
 
-  #access(): Promise<void> {
+  #simulateAccessDelay(): Promise<void> {
     return this.#sleep(this.#volume.random.between(accessMs.min, accessMs.max));
   }
 

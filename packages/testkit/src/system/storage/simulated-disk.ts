@@ -8,7 +8,7 @@ import type { RowWrite, Volume } from "./volume.js";
 const keyBytesMax = 1978;
 
 /** Commits that become durable together. */
-interface Group {
+interface CommitGroup {
   readonly commits: (readonly RowWrite[])[];
   readonly promise: Promise<void>;
   readonly resolve: () => void;
@@ -25,8 +25,8 @@ export class SimulatedDisk implements Disk {
   readonly #process: SimulatedProcess;
   readonly #readsSeeUnsynced: boolean;
   readonly #tables = new Map<string, SimulatedTable>();
-  #gathering: Group | undefined;
-  #syncing: Group | undefined;
+  #nextGroup: CommitGroup | undefined;
+  #syncingGroup: CommitGroup | undefined;
   #failure: QuorumError | undefined;
   #closed = false;
   readonly #onIdle: (() => void)[] = [];
@@ -59,16 +59,16 @@ export class SimulatedDisk implements Disk {
     }
     if (this.#closed) return Promise.reject(new QuorumError({ code: "unavailable", message: "the store is closed" }));
     if (this.#failure) return Promise.reject(this.#failure);
-    const written = writes.map(({ table, key, value }) => ({
+    const rowWrites = writes.map(({ table, key, value }) => ({
       table: table.name,
       key: textOf(key),
       value: value === undefined ? undefined : Buffer.from(value),
     }));
-    if (this.#readsSeeUnsynced) this.#makeVisible(written);
-    this.#gathering ??= newGroup();
-    const group = this.#gathering;
-    group.commits.push(written);
-    if (group.commits.length === 1 && !this.#syncing) this.#process.clock.endOfTurn(() => this.#syncNext());
+    if (this.#readsSeeUnsynced) this.#makeVisible(rowWrites);
+    this.#nextGroup ??= newGroup();
+    const group = this.#nextGroup;
+    group.commits.push(rowWrites);
+    if (group.commits.length === 1 && !this.#syncingGroup) this.#process.clock.endOfTurn(() => this.#syncNext());
     return group.promise;
   }
 
@@ -78,7 +78,7 @@ export class SimulatedDisk implements Disk {
 
   async close(): Promise<void> {
     this.#closed = true;
-    if (!this.#gathering && !this.#syncing) return;
+    if (!this.#nextGroup && !this.#syncingGroup) return;
     await new Promise<void>((resolve) => this.#onIdle.push(resolve));
   }
 
@@ -87,31 +87,31 @@ export class SimulatedDisk implements Disk {
   }
 
   #syncNext(): void {
-    const group = this.#gathering;
-    if (this.#syncing || this.#failure) return;
+    const group = this.#nextGroup;
+    if (this.#syncingGroup || this.#failure) return;
     if (!group) {
       for (const resolve of this.#onIdle.splice(0)) resolve();
       return;
     }
-    this.#gathering = undefined;
-    this.#syncing = group;
+    this.#nextGroup = undefined;
+    this.#syncingGroup = group;
     const { world } = this.#process;
     const volume = this.#volume;
     if (volume.fakesSync) {
       const commits = group.commits;
       world.after(volume.random.between(500, 5000), () => this.#makeDurable(commits), this.#process);
     }
-    world.after(volume.nextSyncMs(), () => this.#synced(group), this.#process);
+    world.after(volume.nextSyncMs(), () => this.#onSynced(group), this.#process);
   }
 
-  #synced(group: Group): void {
+  #onSynced(group: CommitGroup): void {
     const volume = this.#volume;
     if (volume.failsNext) {
       volume.failsNext = false;
       this.#fail(group);
       return;
     }
-    this.#syncing = undefined;
+    this.#syncingGroup = undefined;
     if (!volume.fakesSync) this.#makeDurable(group.commits);
     if (!this.#readsSeeUnsynced) for (const writes of group.commits) this.#makeVisible(writes);
     group.resolve();
@@ -124,25 +124,25 @@ export class SimulatedDisk implements Disk {
   }
 
   /** Fails a group, leaving an unknown part of it on disk. */
-  #fail(group: Group): void {
+  #fail(group: CommitGroup): void {
     this.#persistPrefixOf(group);
     this.#failure = new QuorumError({
       code: "unavailable",
       message: "the disk refused a write (EIO); the process acknowledges nothing more until it is restarted",
     });
-    this.#syncing = undefined;
-    for (const failed of [group, this.#gathering]) failed?.reject(this.#failure);
-    this.#gathering = undefined;
+    this.#syncingGroup = undefined;
+    for (const failedGroup of [group, this.#nextGroup]) failedGroup?.reject(this.#failure);
+    this.#nextGroup = undefined;
     for (const resolve of this.#onIdle.splice(0)) resolve();
   }
 
   #crash(): void {
-    if (this.#syncing && !this.#volume.fakesSync) this.#persistPrefixOf(this.#syncing);
+    if (this.#syncingGroup && !this.#volume.fakesSync) this.#persistPrefixOf(this.#syncingGroup);
   }
 
-  #persistPrefixOf({ commits }: Group): void {
-    const kept = this.#volume.random.below(commits.length + 1);
-    if (kept > 0) this.#makeDurable(commits.slice(0, kept));
+  #persistPrefixOf({ commits }: CommitGroup): void {
+    const survivingCommits = this.#volume.random.below(commits.length + 1);
+    if (survivingCommits > 0) this.#makeDurable(commits.slice(0, survivingCommits));
   }
 }
 
@@ -169,7 +169,7 @@ class SimulatedTable implements Table {
   }
 }
 
-function newGroup(): Group {
+function newGroup(): CommitGroup {
   let resolve: () => void = () => undefined;
   let reject: (error: Error) => void = () => undefined;
   const promise = new Promise<void>((onResolve, onReject) => {

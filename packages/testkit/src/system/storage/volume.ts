@@ -99,7 +99,7 @@ export class Volume {
     const key = rows.keyAt(this.random.below(rows.size));
     const value = key === undefined ? undefined : rows.get(Buffer.from(key, "latin1"));
     if (key === undefined || value === undefined || value.length === 0) return undefined;
-    flipIn(value, this.random);
+    flipRandomBit(value, this.random);
     this.flips.push({ table, key });
     return table;
   }
@@ -111,7 +111,7 @@ export class Volume {
     const place = this.random.pick(places);
     const bytes = this.files.get(place);
     if (bytes === undefined || bytes.length === 0) return undefined;
-    flipIn(bytes, this.random);
+    flipRandomBit(bytes, this.random);
     return place;
   }
 }
@@ -123,7 +123,7 @@ export interface VolumeSnapshot {
   readonly published: number;
 }
 
-function flipIn(bytes: Buffer, random: Prng): void {
+function flipRandomBit(bytes: Buffer, random: Prng): void {
   const at = random.below(bytes.length);
   bytes[at] = (bytes[at] ?? 0) ^ (1 << random.below(8));
 }

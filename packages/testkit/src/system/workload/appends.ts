@@ -9,13 +9,14 @@ import type { Append } from "./history.js";
 
 /** The name of a content in the history, or a placeholder if only its etag is known so far. */
 export function nameOfEtag(contents: Contents, etag: string): string {
-  return contents.nameByEtag(etag) ?? `${unread}${etag}`;
+  return contents.nameByEtag(etag) ?? `${placeholderPrefix}${etag}`;
 }
 
-const unread = "etag ";
+/** Starts the placeholder name of a content of which only the etag is known. */
+const placeholderPrefix = "etag ";
 
 // The longest run of unobserved appends that the search tries. Longer runs are very rare.
-const unreadInARowMax = 3;
+const unobservedAppendsMax = 3;
 
 /** @param operations with contents named by {@link nameOfEtag} */
 export function asWrites(history: {
@@ -24,7 +25,7 @@ export function asWrites(history: {
   readonly contents: Contents;
 }): readonly Operation[] {
   const { appends, contents } = history;
-  const operations = history.operations.map((operation) => renamed(operation, contents));
+  const operations = history.operations.map((operation) => withResolvedName(operation, contents));
   const names = namesByFile(operations, appends, contents);
   if (resolveEtags(operations, { names, appends, contents })) return asWrites({ operations, appends, contents });
   return [...operations, ...appends.map((append) => asWrite(append, names.get(append.file) ?? new Set(), contents))];
@@ -33,18 +34,19 @@ export function asWrites(history: {
 function asWrite(append: Append, names: ReadonlySet<string>, contents: Contents): Operation {
   const { file, client, startedAt, endedAt, piece, outcome } = append;
   const base = { kind: "write", file, client, startedAt, endedAt } as const;
-  const made = outcome.kind === "done" ? nameOfEtag(contents, outcome.etag) : upTo(piece, names);
-  const ended =
+  const resultName = outcome.kind === "done" ? nameOfEtag(contents, outcome.etag) : nameUpToPiece(piece, names);
+  const writeOutcome =
     outcome.kind === "done" ? ({ kind: "done", version: outcome.version } as const) : { kind: outcome.kind };
   // The piece was never read, so the append may or may not have happened.
-  if (made === undefined) return { ...base, value: `unseen+${piece}`, outcome: ended };
-  const before = made.slice(0, -`+${piece}`.length);
-  const condition = made === piece ? ({ kind: "absent" } as const) : ({ kind: "value", value: before } as const);
-  return { ...base, value: made, condition, outcome: ended };
+  if (resultName === undefined) return { ...base, value: `unseen+${piece}`, outcome: writeOutcome };
+  const previousName = resultName.slice(0, -`+${piece}`.length);
+  const condition =
+    resultName === piece ? ({ kind: "absent" } as const) : ({ kind: "value", value: previousName } as const);
+  return { ...base, value: resultName, condition, outcome: writeOutcome };
 }
 
 /** Finds a content that contains `piece`, and returns its prefix up to and including that piece. */
-function upTo(piece: string, names: ReadonlySet<string>): string | undefined {
+function nameUpToPiece(piece: string, names: ReadonlySet<string>): string | undefined {
   for (const name of names) {
     const ids = name.split("+");
     const at = ids.indexOf(piece);
@@ -53,11 +55,14 @@ function upTo(piece: string, names: ReadonlySet<string>): string | undefined {
   return undefined;
 }
 
-function renamed(operation: Operation, contents: Contents): Operation {
+function withResolvedName(operation: Operation, contents: Contents): Operation {
   if (operation.kind !== "read" || operation.outcome.kind !== "found") return operation;
   const { value } = operation.outcome;
-  if (!value.startsWith(unread)) return operation;
-  return { ...operation, outcome: { ...operation.outcome, value: nameOfEtag(contents, value.slice(unread.length)) } };
+  if (!value.startsWith(placeholderPrefix)) return operation;
+  return {
+    ...operation,
+    outcome: { ...operation.outcome, value: nameOfEtag(contents, value.slice(placeholderPrefix.length)) },
+  };
 }
 
 function namesByFile(
@@ -67,9 +72,9 @@ function namesByFile(
 ): Map<string, Set<string>> {
   const names = new Map<string, Set<string>>();
   const add = (file: string, name: string): void => {
-    if (name.startsWith(unread)) return;
-    const known = names.get(file);
-    if (known) known.add(name);
+    if (name.startsWith(placeholderPrefix)) return;
+    const fileNames = names.get(file);
+    if (fileNames) fileNames.add(name);
     else names.set(file, new Set([name]));
   };
   for (const operation of operations) {
@@ -85,22 +90,22 @@ function resolveEtags(
   operations: readonly Operation[],
   { names, appends, contents }: { names: Map<string, Set<string>>; appends: readonly Append[]; contents: Contents },
 ): boolean {
-  const wanted = new Map<string, Set<string>>();
-  const want = (file: string, etag: string): void => {
+  const unresolvedEtags = new Map<string, Set<string>>();
+  const addIfUnresolved = (file: string, etag: string): void => {
     if (contents.nameByEtag(etag) !== undefined) return;
-    wanted.set(file, (wanted.get(file) ?? new Set()).add(etag));
+    unresolvedEtags.set(file, (unresolvedEtags.get(file) ?? new Set()).add(etag));
   };
   for (const { kind, file, outcome } of operations) {
-    if (kind === "read" && outcome.kind === "found" && outcome.value.startsWith(unread))
-      want(file, outcome.value.slice(unread.length));
+    if (kind === "read" && outcome.kind === "found" && outcome.value.startsWith(placeholderPrefix))
+      addIfUnresolved(file, outcome.value.slice(placeholderPrefix.length));
   }
-  for (const { file, outcome } of appends) if (outcome.kind === "done") want(file, outcome.etag);
+  for (const { file, outcome } of appends) if (outcome.kind === "done") addIfUnresolved(file, outcome.etag);
   let resolvedAny = false;
-  for (const [file, etags] of wanted) {
+  for (const [file, etags] of unresolvedEtags) {
     const pieces = appends.filter((append) => append.file === file).map(({ piece }) => piece);
-    let longer = [...(names.get(file) ?? []), ...pieces];
-    for (let added = 0; added < unreadInARowMax && etags.size > 0; added += 1) {
-      longer = longer.flatMap((name) => {
+    let candidateNames = [...(names.get(file) ?? []), ...pieces];
+    for (let added = 0; added < unobservedAppendsMax && etags.size > 0; added += 1) {
+      candidateNames = candidateNames.flatMap((name) => {
         const ids = name.split("+");
         return pieces.filter((piece) => !ids.includes(piece)).map((piece) => contents.append(name, piece));
       });

@@ -42,16 +42,16 @@ export class Contents {
   identify(content: Uint8Array): string | undefined {
     const bytes = Buffer.from(content.buffer, content.byteOffset, content.byteLength);
     const ids: string[] = [];
-    for (let at = 0; at < bytes.length;) {
+    for (let offset = 0; offset < bytes.length;) {
       const id =
         bytes
-          .subarray(at, at + idBytesMax)
+          .subarray(offset, offset + idBytesMax)
           .toString("latin1")
           .split("|")[0] ?? "";
       const piece = this.#pieces.get(id);
-      if (!piece || !bytes.subarray(at, at + piece.length).equals(piece)) return undefined;
+      if (!piece || !bytes.subarray(offset, offset + piece.length).equals(piece)) return undefined;
       ids.push(id);
-      at += piece.length;
+      offset += piece.length;
     }
     const name = ids.join("+");
     if (!this.#etags.has(name)) this.#register(name, bytes);
@@ -60,11 +60,14 @@ export class Contents {
 
   /** The name of the content that results from appending a piece. */
   append(name: string, id: string): string {
-    const longer = `${name}+${id}`;
-    if (!this.#etags.has(longer)) {
-      this.#register(longer, Buffer.concat(longer.split("+").map((one) => this.#pieces.get(one) ?? Buffer.alloc(0))));
+    const appendedName = `${name}+${id}`;
+    if (!this.#etags.has(appendedName)) {
+      this.#register(
+        appendedName,
+        Buffer.concat(appendedName.split("+").map((pieceId) => this.#pieces.get(pieceId) ?? Buffer.alloc(0))),
+      );
     }
-    return longer;
+    return appendedName;
   }
 
   #register(name: string, content: Buffer): void {

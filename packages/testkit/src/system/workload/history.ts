@@ -35,9 +35,9 @@ export interface Append {
 export class History {
   readonly #world: World;
   readonly #contents: Contents;
-  readonly #ended: Operation[] = [];
+  readonly #endedOperations: Operation[] = [];
   readonly #appends: Append[] = [];
-  readonly #open = new Set<Attempt>();
+  readonly #openAttempts = new Set<Attempt>();
 
   constructor(world: World, contents: Contents) {
     this.#world = world;
@@ -46,21 +46,21 @@ export class History {
 
   begin(client: string, request: Request): Attempt {
     const attempt = { request, client, startedAt: this.#world.nowMs };
-    this.#open.add(attempt);
+    this.#openAttempts.add(attempt);
     return attempt;
   }
 
-  read(attempt: Attempt, outcome: ReadOutcome): void {
+  endRead(attempt: Attempt, outcome: ReadOutcome): void {
     if (attempt.request.kind === "read") this.#end(attempt, { ...attempt.request, outcome });
   }
 
-  mutated(attempt: Attempt, outcome: MutationOutcome): void {
+  endMutation(attempt: Attempt, outcome: MutationOutcome): void {
     const { request } = attempt;
     if (request.kind === "write" || request.kind === "delete") this.#end(attempt, { ...request, outcome });
   }
 
-  appended(attempt: Attempt, outcome: AppendOutcome): void {
-    if (attempt.request.kind !== "append" || !this.#open.delete(attempt)) return;
+  endAppend(attempt: Attempt, outcome: AppendOutcome): void {
+    if (attempt.request.kind !== "append" || !this.#openAttempts.delete(attempt)) return;
     const { client, startedAt, request } = attempt;
     const { file, piece } = request;
     this.#appends.push({ file, piece, client, startedAt, endedAt: this.#world.nowMs, outcome });
@@ -69,24 +69,24 @@ export class History {
   /** Records a read that is part of another operation, such as a listing. */
   addRead(options: { client: string; file: string; startedAt: number; outcome: ReadOutcome }): void {
     const { client, file, startedAt, outcome } = options;
-    this.#ended.push({ kind: "read", client, file, startedAt, endedAt: this.#world.nowMs, outcome });
+    this.#endedOperations.push({ kind: "read", client, file, startedAt, endedAt: this.#world.nowMs, outcome });
   }
 
   get operations(): readonly Operation[] {
-    const operations = [...this.#ended];
+    const operations = [...this.#endedOperations];
     const appends = [...this.#appends];
-    for (const { request, client, startedAt } of this.#open) {
-      const endless = { client, startedAt, endedAt: Infinity, outcome: { kind: "unknown" } } as const;
-      if (request.kind === "append") appends.push({ ...endless, file: request.file, piece: request.piece });
-      else operations.push({ ...request, ...endless });
+    for (const { request, client, startedAt } of this.#openAttempts) {
+      const unfinished = { client, startedAt, endedAt: Infinity, outcome: { kind: "unknown" } } as const;
+      if (request.kind === "append") appends.push({ ...unfinished, file: request.file, piece: request.piece });
+      else operations.push({ ...request, ...unfinished });
     }
     return asWrites({ operations, appends, contents: this.#contents });
   }
 
   #end(attempt: Attempt, operation: DistributiveOmit<Operation, "client" | "startedAt" | "endedAt">): void {
-    if (!this.#open.delete(attempt)) return;
+    if (!this.#openAttempts.delete(attempt)) return;
     const { client, startedAt } = attempt;
-    this.#ended.push({ ...operation, client, startedAt, endedAt: this.#world.nowMs });
+    this.#endedOperations.push({ ...operation, client, startedAt, endedAt: this.#world.nowMs });
   }
 }
 

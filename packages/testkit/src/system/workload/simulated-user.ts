@@ -27,7 +27,7 @@ export interface Caller {
   readonly random: Prng;
 }
 
-const kinds = {
+const operationWeights = {
   get: 32,
   put: 26,
   "put if version": 8,
@@ -38,7 +38,7 @@ const kinds = {
   stat: 5,
   list: 7,
 } as const;
-type Kind = keyof typeof kinds;
+type Kind = keyof typeof operationWeights;
 
 /**
  * The file that receives the appends when other files may be large. It stays small, because appending to a large file
@@ -46,7 +46,7 @@ type Kind = keyof typeof kinds;
  */
 const appendedFile = "file0";
 
-interface Known {
+interface SeenFile {
   readonly version: number;
   readonly value: string | undefined;
 }
@@ -58,7 +58,7 @@ export class SimulatedUser {
   readonly #client: QuorumFs;
   readonly #random: Prng;
   /** The last state seen of each file, from which conditions are built. */
-  readonly #known = new Map<string, Known>();
+  readonly #lastSeen = new Map<string, SeenFile>();
   #writes = 0;
 
   constructor(options: WorkloadOptions & Caller) {
@@ -71,7 +71,7 @@ export class SimulatedUser {
   async work(operations: number): Promise<void> {
     const { world, thinkMs } = this.#options;
     for (let count = 0; count < operations; count += 1) {
-      await this.#perform(this.#random.weighted(kinds));
+      await this.#perform(this.#random.weighted(operationWeights));
       await world.sleep(this.#random.fraction() ** 2 * thinkMs);
     }
   }
@@ -130,7 +130,7 @@ export class SimulatedUser {
         await this.#delete(name);
         break;
       case "append":
-        await this.#append(this.#isLarge(name) ? `${bucket}/${appendedFile}` : name);
+        await this.#append(this.#mayBeLarge(name) ? `${bucket}/${appendedFile}` : name);
         break;
       case "put":
       case "put if version":
@@ -147,16 +147,16 @@ export class SimulatedUser {
     try {
       const { file, content } = await this.#client.get(name, { timeoutMs: this.#timeoutMs });
       const value = contents.identify(content);
-      if (value === undefined) throw new Error(`${this.#name} got bytes from ${name} that nobody ever wrote`);
-      this.#known.set(name, { version: file.version, value });
+      if (value === undefined) throw new Error(`${this.#name} got bytes from ${name} that were never written`);
+      this.#lastSeen.set(name, { version: file.version, value });
       this.#count("get", "done");
-      history.read(attempt, { kind: "found", value, version: file.version });
+      history.endRead(attempt, { kind: "found", value, version: file.version });
       return undefined;
     } catch (thrown) {
-      const error = this.#expected(thrown);
+      const error = this.#requireExpectedError(thrown);
       this.#count("get", error.code);
-      history.read(attempt, error.code === "not_found" ? { kind: "absent" } : { kind: "failed" });
-      if (error.code === "not_found") this.#known.delete(name);
+      history.endRead(attempt, error.code === "not_found" ? { kind: "absent" } : { kind: "failed" });
+      if (error.code === "not_found") this.#lastSeen.delete(name);
       return error.code === "not_found" ? undefined : error;
     }
   }
@@ -167,13 +167,13 @@ export class SimulatedUser {
     try {
       const { file } = await this.#client.stat(name, { timeoutMs: this.#timeoutMs });
       const value = nameOfEtag(contents, file.etag);
-      this.#known.set(name, { version: file.version, value: contents.nameByEtag(file.etag) });
+      this.#lastSeen.set(name, { version: file.version, value: contents.nameByEtag(file.etag) });
       this.#count("stat", "done");
-      history.read(attempt, { kind: "found", value, version: file.version });
+      history.endRead(attempt, { kind: "found", value, version: file.version });
     } catch (thrown) {
-      const error = this.#expected(thrown);
+      const error = this.#requireExpectedError(thrown);
       this.#count("stat", error.code);
-      history.read(attempt, error.code === "not_found" ? { kind: "absent" } : { kind: "failed" });
+      history.endRead(attempt, error.code === "not_found" ? { kind: "absent" } : { kind: "failed" });
     }
   }
 
@@ -181,26 +181,27 @@ export class SimulatedUser {
   async #list(bucket: string): Promise<void> {
     const { world, history, contents, filesPerBucket } = this.#options;
     const startedAt = world.nowMs;
-    const seen = new Map<string, { readonly version: number; readonly value: string }>();
+    const listedFiles = new Map<string, { readonly version: number; readonly value: string }>();
     try {
       const options = { timeoutMs: this.#timeoutMs, pageSize: this.#random.pick([1, 2, 1000]) };
-      let last = "";
+      let lastPath = "";
       for await (const entry of this.#client.list(bucket, options)) {
         if (entry.kind !== "file") throw new Error(`${entry.name}: a prefix in a listing that did not ask for one`);
-        if (entry.path <= last) throw new Error(`a listing of ${bucket} has ${entry.path} after ${last}, out of order`);
-        last = entry.path;
+        if (entry.path <= lastPath)
+          throw new Error(`a listing of ${bucket} has ${entry.path} after ${lastPath}, out of order`);
+        lastPath = entry.path;
         const value = nameOfEtag(contents, entry.etag);
-        seen.set(entry.name, { version: entry.version, value });
+        listedFiles.set(entry.name, { version: entry.version, value });
       }
     } catch (thrown) {
-      this.#count("list", this.#expected(thrown).code);
+      this.#count("list", this.#requireExpectedError(thrown).code);
       return;
     }
     this.#count("list", "done");
     for (let index = 0; index < filesPerBucket; index += 1) {
       const file = `${bucket}/file${index}`;
-      const found = seen.get(file);
-      const outcome = found ? ({ kind: "found", ...found } as const) : ({ kind: "absent" } as const);
+      const listedFile = listedFiles.get(file);
+      const outcome = listedFile ? ({ kind: "found", ...listedFile } as const) : ({ kind: "absent" } as const);
       history.addRead({ client: `${this.#name} (listing)`, file, startedAt, outcome });
     }
   }
@@ -212,13 +213,13 @@ export class SimulatedUser {
     const { history, contents, largeShare, largeBytes } = this.#options;
     this.#writes += 1;
     const value = `${this.#name}-${this.#writes}`;
-    const isLarge = this.#isLarge(name) && this.#random.chance(largeShare);
+    const isLarge = this.#mayBeLarge(name) && this.#random.chance(largeShare);
     const size = isLarge ? Contents.largeSize(this.#random.below(2_000), largeBytes) : this.#random.below(300);
     const content = contents.make(value, size);
-    const known = this.#known.get(name);
-    const condition = conditionOf(kind, known);
+    const lastSeen = this.#lastSeen.get(name);
+    const condition = conditionOf(kind, lastSeen);
     const attempt = history.begin(this.#name, { kind: "write", file: name, value, ...(condition && { condition }) });
-    const given =
+    const conditionOptions =
       condition === undefined
         ? {}
         : condition.kind === "absent"
@@ -226,26 +227,30 @@ export class SimulatedUser {
           : condition.kind === "version"
             ? { ifVersion: condition.version }
             : { ifMatch: contents.etagOf(condition.value) };
-    const counted = isLarge ? "large put" : kind;
-    let repeat: { readonly requestId: string; readonly mayHaveRun: true } | undefined;
+    const coverageName = isLarge ? "large put" : kind;
+    let retryOptions: { readonly requestId: string; readonly mayHaveRun: true } | undefined;
     for (;;) {
       try {
-        const { file } = await this.#client.put(name, content, { timeoutMs: this.#timeoutMs, ...given, ...repeat });
-        this.#known.set(name, { version: file.version, value });
-        this.#count(repeat ? `${counted} again` : counted, "done");
-        history.mutated(attempt, { kind: "done", version: file.version });
+        const { file } = await this.#client.put(name, content, {
+          timeoutMs: this.#timeoutMs,
+          ...conditionOptions,
+          ...retryOptions,
+        });
+        this.#lastSeen.set(name, { version: file.version, value });
+        this.#count(retryOptions ? `${coverageName} again` : coverageName, "done");
+        history.endMutation(attempt, { kind: "done", version: file.version });
         return undefined;
       } catch (thrown) {
-        const error = this.#expected(thrown);
-        this.#count(repeat ? `${counted} again` : counted, error.code);
+        const error = this.#requireExpectedError(thrown);
+        this.#count(retryOptions ? `${coverageName} again` : coverageName, error.code);
         const { requestId } = error.details;
         if (error.code === "unknown_outcome" && requestId !== undefined && this.#random.chance(0.5)) {
-          repeat = { requestId, mayHaveRun: true };
+          retryOptions = { requestId, mayHaveRun: true };
           continue;
         }
         const outcome = outcomeOf(error, "write");
         // A retry that had no effect says nothing about the earlier attempts.
-        history.mutated(attempt, repeat && outcome.kind === "failed" ? { kind: "unknown" } : outcome);
+        history.endMutation(attempt, retryOptions && outcome.kind === "failed" ? { kind: "unknown" } : outcome);
         return error;
       }
     }
@@ -259,20 +264,20 @@ export class SimulatedUser {
     const attempt = history.begin(this.#name, { kind: "append", file: name, piece });
     try {
       const { file } = await this.#client.append(name, content, { timeoutMs: this.#timeoutMs });
-      this.#known.set(name, { version: file.version, value: contents.nameByEtag(file.etag) });
+      this.#lastSeen.set(name, { version: file.version, value: contents.nameByEtag(file.etag) });
       this.#count("append", "done");
-      history.appended(attempt, { kind: "done", version: file.version, etag: file.etag });
+      history.endAppend(attempt, { kind: "done", version: file.version, etag: file.etag });
     } catch (thrown) {
-      const error = this.#expected(thrown);
+      const error = this.#requireExpectedError(thrown);
       this.#count("append", error.code);
       // The SDK must handle an append's internal condition itself.
       if (error.code === "precondition_failed") throw error;
-      history.appended(attempt, { kind: outcomeOf(error, "write").kind === "failed" ? "failed" : "unknown" });
+      history.endAppend(attempt, { kind: outcomeOf(error, "write").kind === "failed" ? "failed" : "unknown" });
     }
   }
 
   /** Whether a file may be large. */
-  #isLarge(name: string): boolean {
+  #mayBeLarge(name: string): boolean {
     return this.#options.largeShare > 0 && !name.endsWith(`/${appendedFile}`);
   }
 
@@ -281,13 +286,13 @@ export class SimulatedUser {
     const attempt = history.begin(this.#name, { kind: "delete", file: name });
     try {
       const { version } = await this.#client.delete(name, { timeoutMs: this.#timeoutMs });
-      this.#known.delete(name);
+      this.#lastSeen.delete(name);
       this.#count("delete", "done");
-      history.mutated(attempt, { kind: "done", version });
+      history.endMutation(attempt, { kind: "done", version });
     } catch (thrown) {
-      const error = this.#expected(thrown);
+      const error = this.#requireExpectedError(thrown);
       this.#count("delete", error.code);
-      history.mutated(attempt, outcomeOf(error, "delete"));
+      history.endMutation(attempt, outcomeOf(error, "delete"));
     }
   }
 
@@ -296,7 +301,7 @@ export class SimulatedUser {
   }
 
   /** Returns an error that the SDK is allowed to fail with. @throws anything else, since that is a bug */
-  #expected(thrown: unknown): QuorumError {
+  #requireExpectedError(thrown: unknown): QuorumError {
     if (!(thrown instanceof QuorumError)) throw thrown;
     if (thrown.code === "internal" || thrown.code === "invalid_argument" || thrown.code === "permission_denied")
       throw thrown;
@@ -304,10 +309,11 @@ export class SimulatedUser {
   }
 }
 
-function conditionOf(kind: Kind, known: Known | undefined) {
+function conditionOf(kind: Kind, lastSeen: SeenFile | undefined) {
   if (kind === "put if absent") return { kind: "absent" } as const;
-  if (kind === "put if version" && known) return { kind: "version", version: known.version } as const;
-  if (kind === "put if match" && known?.value !== undefined) return { kind: "value", value: known.value } as const;
+  if (kind === "put if version" && lastSeen) return { kind: "version", version: lastSeen.version } as const;
+  if (kind === "put if match" && lastSeen?.value !== undefined)
+    return { kind: "value", value: lastSeen.value } as const;
   return undefined;
 }
 

@@ -9,28 +9,28 @@ export class SimulatedLogs {
   readonly counts = new Map<string, number>();
 
   of(process: SimulatedProcess, fields: LogFields = {}): Log {
-    const say = (level: string) => (event: string, more?: LogFields) => {
+    const logAtLevel = (level: string) => (event: string, extraFields?: LogFields) => {
       if (level !== "debug") this.counts.set(event, (this.counts.get(event) ?? 0) + 1);
-      process.world.trace.mark(process.world.nowMs, event);
-      process.world.say(() => `${process.name} ${level} ${event} ${formatMessage({ ...fields, ...more })}`);
+      process.world.trace.addToChecksum(process.world.nowMs, event);
+      process.world.log(() => `${process.name} ${level} ${event} ${formatMessage({ ...fields, ...extraFields })}`);
     };
     return {
-      debug: say("debug"),
-      info: say("info"),
-      warn: say("warn"),
-      error: say("error"),
-      child: (more) => this.of(process, { ...fields, ...more }),
+      debug: logAtLevel("debug"),
+      info: logAtLevel("info"),
+      warn: logAtLevel("warn"),
+      error: logAtLevel("error"),
+      child: (extraFields) => this.of(process, { ...fields, ...extraFields }),
     };
   }
 }
 
 /** A message or the fields of a log event as one line of a readable trace. */
 export function formatMessage(message: unknown): string {
-  const text = JSON.stringify(message, replace) ?? "undefined";
+  const text = JSON.stringify(message, jsonReplacer) ?? "undefined";
   return text.length > charactersMax ? `${text.slice(0, charactersMax)}… (${text.length} characters)` : text;
 }
 
-function replace(this: unknown, _key: string, value: unknown): unknown {
+function jsonReplacer(this: unknown, _key: string, value: unknown): unknown {
   if (value instanceof Error) return `${"code" in value ? String(value.code) : value.name}: ${value.message}`;
   if (value instanceof Map) return Object.fromEntries(value);
   if (isBufferJson(value)) return shortHex(Buffer.from(value.data));

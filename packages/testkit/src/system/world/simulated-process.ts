@@ -15,7 +15,7 @@ export class SimulatedProcess {
   readonly random: Random;
   #state: "running" | "paused" | "dead" = "running";
   #backlog: { readonly action: () => void; readonly isCancelled: () => boolean }[] = [];
-  readonly #onDeath: ((power: boolean) => void)[] = [];
+  readonly #onDeath: ((isPowerLoss: boolean) => void)[] = [];
 
   constructor(options: { readonly name: string; readonly machine: Machine; readonly world: World }) {
     const { name, machine, world } = options;
@@ -62,7 +62,7 @@ export class SimulatedProcess {
     for (const listener of this.#onDeath.splice(0)) listener(how === "power");
   }
 
-  onDeath(listener: (power: boolean) => void): void {
+  onDeath(listener: (isPowerLoss: boolean) => void): void {
     this.#onDeath.push(listener);
   }
 }

@@ -1,8 +1,8 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 
-const numbers = new Float64Array(1);
-const numberBytes = Buffer.from(numbers.buffer);
+const timeBuffer = new Float64Array(1);
+const timeBytes = Buffer.from(timeBuffer.buffer);
 
 /** Records a run as a checksum, which must be the same for the same seed, and optionally as text. */
 export class Trace {
@@ -31,14 +31,14 @@ export class Trace {
     return this.#events;
   }
 
-  mark(atMs: number, what: Uint8Array | string): void {
+  addToChecksum(atMs: number, event: Uint8Array | string): void {
     this.#events += 1;
-    numbers[0] = atMs;
-    this.#checksum = crc32(what, crc32(numberBytes, this.#checksum));
+    timeBuffer[0] = atMs;
+    this.#checksum = crc32(event, crc32(timeBytes, this.#checksum));
   }
 
   /** @param line evaluated only if the trace is readable */
-  say(atMs: number, line: () => string): void {
+  log(atMs: number, line: () => string): void {
     this.#lines?.push(`${(atMs / 1000).toFixed(6).padStart(12)}  ${line()}`);
   }
 }

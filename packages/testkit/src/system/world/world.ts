@@ -59,8 +59,8 @@ export class World {
     return new Promise((resolve) => void this.after(delayMs, resolve));
   }
 
-  say(line: () => string): void {
-    this.trace.say(this.nowMs, line);
+  log(line: () => string): void {
+    this.trace.log(this.nowMs, line);
   }
 
   /** Fails the run with an error that must not happen under any seed. */
@@ -70,14 +70,14 @@ export class World {
 
   /** Advances time until `scenario` settles. @throws its error, an event's error, or the one passed to {@link fail} */
   async run<T>(scenario: Promise<T>): Promise<T> {
-    let over = false;
-    const end = (): void => {
-      over = true;
+    let hasSettled = false;
+    const onSettled = (): void => {
+      hasSettled = true;
     };
-    scenario.then(end, end);
+    scenario.then(onSettled, onSettled);
     const stopListening = onUnhandledRejection((reason) => this.fail(reason));
     try {
-      await this.#pump(() => over);
+      await this.#runEventsUntil(() => hasSettled);
     } finally {
       stopListening();
     }
@@ -85,7 +85,7 @@ export class World {
     return scenario;
   }
 
-  #pump(isOver: () => boolean): Promise<void> {
+  #runEventsUntil(isOver: () => boolean): Promise<void> {
     return new Promise<void>((resolve, reject) => {
       const step = (): void => {
         try {

@@ -76,7 +76,7 @@ class Disaster {
     return plan;
   }
 
-  async moved(): Promise<void> {
+  async untilLayoutSettled(): Promise<void> {
     for (let waitedMs = 0; ; waitedMs += 500) {
       const { change } = await this.fs.layout.show();
       if (!change) return;

@@ -99,13 +99,13 @@ export function playRandomDisaster(seed: number): Promise<void> {
         const bucket = plan.buckets.find((one) => name.startsWith(one.name));
         assert(
           index === -1 ? bucket.partitions > 0 : name in report,
-          `${name} has lost a write, and the report is silent`,
+          `${name} has lost a write, but the report does not list it`,
         );
       }
       return served;
     };
     const served = await check();
-    await disaster.moved();
+    await disaster.untilLayoutSettled();
     assert.deepEqual(await check(), served);
     for (const [name, history] of writes) {
       const { file } = await fs.put(name, "after");

@@ -77,7 +77,7 @@ export const stories = {
 
       await disaster.add(2);
       await fs.layout.apply([], { replicas: 3 });
-      await disaster.moved();
+      await disaster.untilLayoutSettled();
       await disaster.kill(3);
       assert.equal(await disaster.read("box/stale"), "restored");
       assert.equal(await disaster.read("box/kept"), large("kept").toString());
@@ -87,7 +87,7 @@ export const stories = {
     play({ nodes: 3, replicas: 3 }, async (disaster) => {
       await loseTwoMachines(disaster);
       await disaster.recover();
-      await disaster.moved();
+      await disaster.untilLayoutSettled();
       disaster.separate(disaster.node(1), disaster.node(3));
       await assertStopsWithItsStore(disaster, 1);
     }),
@@ -139,7 +139,7 @@ export const stories = {
       assert.notEqual(await disaster.read("box/file"), "first", "an older version was served");
       heal();
       await disaster.restart(5);
-      await disaster.moved();
+      await disaster.untilLayoutSettled();
       assert.equal(await disaster.read("box/file"), "second");
       await disaster.kill(5);
       assert.notEqual((await fs.explain("box/file")).verdict, "no_quorum", "one node is not a read quorum again");
@@ -160,7 +160,7 @@ export const stories = {
         ...Object.fromEntries(names.map((name) => [name, "unreadable"])),
       };
       assert.deepEqual(await disaster.report(), expected);
-      await disaster.moved();
+      await disaster.untilLayoutSettled();
       assert.deepEqual(await disaster.report(), expected);
       await fs.put("coded/1", large("restored"));
       assert.equal(await disaster.read("coded/1"), large("restored").toString());
@@ -206,7 +206,7 @@ export const stories = {
       for (let index = 0; index < 16; index += 1) await fs.put(`box/${index}`, large(`${index}`));
       await disaster.kill(1);
       assert.equal((await disaster.recover(1)).partitionsWithoutSurvivor, 1);
-      await disaster.moved();
+      await disaster.untilLayoutSettled();
       assert.equal(await disaster.read(name), "second", "the newest surviving version is not current");
       await fs.put(name, "fourth");
       assert.equal((await all(fs.versions("history"))).length, 3);

@@ -8,12 +8,12 @@ import { eventsTable } from "../../../../../deploy/src/event-reference.js";
 import { anchorsOf } from "../../../../../deploy/src/markdown.js";
 import { parseHelp } from "../../../../../deploy/src/settings-reference.js";
 
-const clone = new URL("../../../../../", import.meta.url);
-const read = (path: string): string => readFileSync(new URL(path, clone), "utf8");
+const repositoryRoot = new URL("../../../../../", import.meta.url);
+const read = (path: string): string => readFileSync(new URL(path, repositoryRoot), "utf8");
 const documents = [
   "README.md",
   "CONTRIBUTING.md",
-  ...readdirSync(new URL("docs", clone))
+  ...readdirSync(new URL("docs", repositoryRoot))
     .filter((name) => name.endsWith(".md"))
     .map((name) => `docs/${name}`),
 ];
@@ -22,8 +22,9 @@ describe("documents", () => {
   test.each(documents)("%s has no broken links", (path) => {
     const links = [...read(path).matchAll(/\]\((?!https?:)([^)#\s]*)(?:#([^)\s]+))?\)/g)];
     for (const [link, target = "", anchor] of links) {
-      const file = target === "" ? path : new URL(target, new URL(path, clone)).href.slice(clone.href.length);
-      if (statSync(new URL(file, clone)).isDirectory()) continue;
+      const file =
+        target === "" ? path : new URL(target, new URL(path, repositoryRoot)).href.slice(repositoryRoot.href.length);
+      if (statSync(new URL(file, repositoryRoot)).isDirectory()) continue;
       const text = read(file);
       if (anchor !== undefined)
         expect({ link, anchors: anchorsOf(text) }).toEqual({ link, anchors: expect.arrayContaining([anchor]) });

@@ -5,7 +5,7 @@ import { dashboards } from "../../../../../deploy/src/dashboards/dashboards.js";
 import { familyOf, groupingLabelsOf, selectorsOf } from "../../../../../deploy/src/expression.js";
 import { grafanaJson } from "../../../../../deploy/src/grafana.js";
 
-const clone = new URL("../../../../../", import.meta.url);
+const repositoryRoot = new URL("../../../../../", import.meta.url);
 
 interface GrafanaPanel {
   readonly id: number;
@@ -23,13 +23,13 @@ describe("grafana", () => {
     "%s: panels do not overlap and have unique ids",
     (_id, dashboard) => {
       const panels = panelsOf(dashboard);
-      const taken = new Set<string>();
+      const occupiedCells = new Set<string>();
       for (const { gridPos } of panels) {
         expect(gridPos.x + gridPos.w).toBeLessThanOrEqual(24);
         for (let x = gridPos.x; x < gridPos.x + gridPos.w; x += 1) {
           for (let y = gridPos.y; y < gridPos.y + gridPos.h; y += 1) {
-            expect(taken).not.toContain(`${x} ${y}`);
-            taken.add(`${x} ${y}`);
+            expect(occupiedCells).not.toContain(`${x} ${y}`);
+            occupiedCells.add(`${x} ${y}`);
           }
         }
       }
@@ -40,12 +40,15 @@ describe("grafana", () => {
   );
 
   test("panels query the provisioned data source", () => {
-    const provisioned = readFileSync(new URL("deploy/grafana/provisioning/datasources/prometheus.yaml", clone), "utf8");
+    const provisioned = readFileSync(
+      new URL("deploy/grafana/provisioning/datasources/prometheus.yaml", repositoryRoot),
+      "utf8",
+    );
     const uid = /^ +uid: (\w+)$/m.exec(provisioned)?.[1];
-    const asked = dashboards
+    const queriedUids = dashboards
       .flatMap(panelsOf)
       .flatMap(({ targets = [] }) => targets.map(({ datasource }) => datasource.uid));
-    expect(new Set(asked)).toEqual(new Set([uid]));
+    expect(new Set(queriedUids)).toEqual(new Set([uid]));
   });
 
   test("a dashboard description is laid out as panels in rows of 24 columns", () => {
@@ -54,13 +57,13 @@ describe("grafana", () => {
       { title: "first", panels: Array.from({ length: 4 }, (_, index) => ({ ...panel, title: `panel ${index}` })) },
       { title: "second", panels: [{ ...panel, title: "last", width: 24 }] },
     ];
-    const places = panelsOf({ id: "x", title: "x", variables: [], rows }).map(({ type, gridPos: { x, y, w } }) => [
+    const positions = panelsOf({ id: "x", title: "x", variables: [], rows }).map(({ type, gridPos: { x, y, w } }) => [
       type,
       x,
       y,
       w,
     ]);
-    expect(places).toEqual([
+    expect(positions).toEqual([
       ["row", 0, 0, 24],
       ["timeseries", 0, 1, 8],
       ["timeseries", 8, 1, 8],

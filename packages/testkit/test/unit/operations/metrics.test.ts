@@ -14,40 +14,42 @@ const labelsOf = (family: string): readonly string[] =>
   metrics.filter(({ name }) => name === family).flatMap(({ labels }) => labels);
 const allLabels = new Set([...targetLabels, "le", ...metrics.flatMap(({ labels }) => labels)]);
 
-const shown = dashboards.flatMap(({ title, rows }) =>
+const panelQueries = dashboards.flatMap(({ title, rows }) =>
   rows.flatMap(({ panels }) =>
     panels.flatMap((panel) =>
       panel.queries.map(({ expr, legend }) => ({ name: `${title}: ${panel.title}`, expr, legend })),
     ),
   ),
 );
-const asked = [
-  ...shown,
+const allQueries = [
+  ...panelQueries,
   ...alerts.map((alert) => ({ name: alertName(alert), expr: alert.expr, legend: alert.summary })),
 ];
 
 describe("metrics", () => {
   test("every metric is shown by a dashboard", () => {
-    const used = new Set(
-      shown.flatMap(({ expr }) => selectorsOf(expr).map(({ metric }) => familyOf(metric, histograms))),
+    const shownMetrics = new Set(
+      panelQueries.flatMap(({ expr }) => selectorsOf(expr).map(({ metric }) => familyOf(metric, histograms))),
     );
-    const hidden = metrics.map(({ name }) => name).filter((name) => !used.has(name));
-    expect(hidden).toEqual([]);
+    const metricsNotShown = metrics.map(({ name }) => name).filter((name) => !shownMetrics.has(name));
+    expect(metricsNotShown).toEqual([]);
   });
 
-  test.each(asked)("$name queries only existing metrics and labels", ({ expr, legend }) => {
-    const known = new Set(["up", ...metrics.map(({ name }) => name)]);
+  test.each(allQueries)("$name queries only existing metrics and labels", ({ expr, legend }) => {
+    const knownMetrics = new Set(["up", ...metrics.map(({ name }) => name)]);
     const selectors = selectorsOf(expr);
     expect(selectors).not.toEqual([]);
     for (const { metric, labels } of selectors) {
       const family = familyOf(metric, histograms);
-      expect(known).toContain(family);
+      expect(knownMetrics).toContain(family);
       // A histogram has no series under its bare name.
       expect(histograms).not.toContain(metric);
       expect([...targetLabels, "le", ...labelsOf(family)]).toEqual(expect.arrayContaining([...labels]));
     }
-    const named = [...legend.matchAll(/\{\{\s*(?:\$labels\.)?([a-z]\w*)\s*\}\}/g)].map(([, label = ""]) => label);
-    for (const label of [...groupingLabelsOf(expr), ...named]) expect(allLabels).toContain(label);
+    const legendLabels = [...legend.matchAll(/\{\{\s*(?:\$labels\.)?([a-z]\w*)\s*\}\}/g)].map(
+      ([, label = ""]) => label,
+    );
+    for (const label of [...groupingLabelsOf(expr), ...legendLabels]) expect(allLabels).toContain(label);
   });
 
   test("a metric name has the same definition in all processes", () => {
