@@ -22,8 +22,8 @@ export interface ConnectionOptions {
 export class Connection {
   readonly #options: ConnectionOptions;
   #client: Promise<QuorumFs> | undefined;
-  #users = 0;
-  #cancelIdle: CancelTimer | undefined;
+  #holders = 0;
+  #cancelIdleTimer: CancelTimer | undefined;
   #closed = false;
 
   constructor(options: ConnectionOptions) {
@@ -47,20 +47,20 @@ export class Connection {
    *
    * @returns a function that releases it
    */
-  use(): () => void {
-    this.#users += 1;
-    this.#cancelIdle?.();
+  acquire(): () => void {
+    this.#holders += 1;
+    this.#cancelIdleTimer?.();
     return () => {
-      this.#users -= 1;
-      if (this.#users > 0 || this.#closed) return;
-      this.#cancelIdle = this.#options.clock.after(idleMs, () => void this.#disconnect());
+      this.#holders -= 1;
+      if (this.#holders > 0 || this.#closed) return;
+      this.#cancelIdleTimer = this.#options.clock.after(idleMs, () => void this.#disconnect());
     };
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
     this.#closed = true;
-    this.#cancelIdle?.();
+    this.#cancelIdleTimer?.();
     await this.#disconnect();
   }
 

@@ -18,7 +18,7 @@ import { streamRoutes } from "./routes/stream.js";
 import { workloadRoutes } from "./routes/workload.js";
 import type { Authentication } from "./server/authentication.js";
 import { checkConsoleConfig, type ConsoleConfig } from "./config.js";
-import { front } from "./server/front.js";
+import { requestHandler } from "./server/request-handler.js";
 import { KeyAuthentication } from "./server/key-authentication.js";
 import { Page } from "./server/page.js";
 import { TokenAuthentication } from "./server/token-authentication.js";
@@ -63,7 +63,7 @@ export interface Console extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-const builtPage = consolePageDirectory();
+const defaultPageDirectory = consolePageDirectory();
 
 /** Room for 200 tabs, 24 transfers, and the other connections that browsers open. */
 const connectionsMax = 512;
@@ -94,9 +94,9 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
     "GET /metrics/targets": targets,
     "GET /healthz": async () => ({ status: "serving" }),
   };
-  const handler = front({
+  const handler = requestHandler({
     authentication,
-    page: new Page(options.pageDirectory ?? builtPage),
+    page: new Page(options.pageDirectory ?? defaultPageDirectory),
     routes: {
       ...sessionRoutes({ authentication, version: options.version }),
       ...streamRoutes,
@@ -154,8 +154,8 @@ function keyAuthentication(options: ConsoleOptions, security: ConsoleSecurity): 
     viewerFor: (key, onRefused) => {
       const login = { endpoints, clusterId: security.clusterId, authority: security.authority(), key };
       // Do not pass this process's network: it has the SuperNode's certificate, and with it every right.
-      const own: ViewerOptions = { endpoints, login, clock, random, log, workloadSlot, onRefused };
-      return new Viewer(own);
+      const viewerOptions: ViewerOptions = { endpoints, login, clock, random, log, workloadSlot, onRefused };
+      return new Viewer(viewerOptions);
     },
     clock,
     random,

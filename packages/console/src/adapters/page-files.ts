@@ -16,7 +16,7 @@ export interface PageFile {
   readonly brotli: Buffer | undefined;
 }
 
-const types: Readonly<Record<string, string>> = {
+const contentTypes: Readonly<Record<string, string>> = {
   ".html": "text/html; charset=utf-8",
   ".js": "text/javascript; charset=utf-8",
   ".css": "text/css; charset=utf-8",
@@ -44,11 +44,11 @@ const toGzip = promisify(gzip);
  * @returns an empty map if the page was not built
  */
 export async function readPageFiles(directory: string): Promise<ReadonlyMap<string, PageFile>> {
-  const names = await readdir(directory, { recursive: true, withFileTypes: true }).catch(() => []);
+  const entries = await readdir(directory, { recursive: true, withFileTypes: true }).catch(() => []);
   const files = new Map<string, PageFile>();
   let bytes = 0;
-  for (const entry of names.slice(0, filesMax)) {
-    const type = types[extname(entry.name)];
+  for (const entry of entries.slice(0, filesMax)) {
+    const type = contentTypes[extname(entry.name)];
     if (!entry.isFile() || type === undefined) continue;
     const path = join(entry.parentPath, entry.name);
     const plain = await readFile(path);
@@ -61,19 +61,19 @@ export async function readPageFiles(directory: string): Promise<ReadonlyMap<stri
       // Vite's naming scheme for hashed assets.
       immutable: /^\/?assets\/.+-[\w-]{8,}\.\w+$/.test(urlPath),
       plain,
-      ...(compressible.test(type) ? await compressed(plain) : { gzip: undefined, brotli: undefined }),
+      ...(compressible.test(type) ? await compressVariants(plain) : { gzip: undefined, brotli: undefined }),
     });
   }
   return files;
 }
 
-async function compressed(plain: Buffer): Promise<Pick<PageFile, "gzip" | "brotli">> {
-  const [small, smaller] = await Promise.all([
+async function compressVariants(plain: Buffer): Promise<Pick<PageFile, "gzip" | "brotli">> {
+  const [gzipBytes, brotliBytes] = await Promise.all([
     toGzip(plain, { level: 9 }),
     toBrotli(plain, { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } }),
   ]);
   return {
-    gzip: small.length < plain.length ? small : undefined,
-    brotli: smaller.length < plain.length ? smaller : undefined,
+    gzip: gzipBytes.length < plain.length ? gzipBytes : undefined,
+    brotli: brotliBytes.length < plain.length ? brotliBytes : undefined,
   };
 }

@@ -20,15 +20,15 @@ interface TemporaryLogin {
 }
 
 export interface WorkloadProcess {
-  /** Asks it to stop and report its results so far. */
+  /** Asks the generator to stop and report its results so far. */
   stop(): void;
   kill(): void;
-  readonly ended: Promise<WorkloadEnd>;
+  readonly ended: Promise<WorkloadExit>;
 }
 
-export interface WorkloadEnd {
+export interface WorkloadExit {
   readonly code: number | null;
-  /** What it wrote to stdout. */
+  /** Everything that the generator wrote to stdout. */
   readonly output: string;
   /** The last line on stderr that was not a progress line. */
   readonly lastLine: string | undefined;
@@ -46,7 +46,7 @@ export function startWorkloadProcess(options: {
 }): WorkloadProcess {
   const login = options.login ? temporaryLogin(options.login) : undefined;
   const child = spawn(process.execPath, [commandScript("quorumfs-workload"), ...options.args], {
-    // Keep the terminal's signals away from it.
+    // Keep the terminal's signals away from the child.
     detached: true,
     stdio: ["pipe", "pipe", "pipe"],
     env: {
@@ -70,7 +70,7 @@ export function startWorkloadProcess(options: {
     if (line.startsWith("{")) options.onProgress(line);
     else if (line.trim() !== "") lastLine = line;
   });
-  const ended = endOf(child).then(({ code, failure }) => {
+  const ended = waitForExit(child).then(({ code, failure }) => {
     process.off("exit", killWithParent);
     login?.remove();
     return { code, output, lastLine: failure ?? lastLine };
@@ -78,7 +78,7 @@ export function startWorkloadProcess(options: {
   return { stop: () => void child.kill("SIGTERM"), kill: () => void child.kill("SIGKILL"), ended };
 }
 
-function endOf(child: ChildProcess): Promise<{ readonly code: number | null; readonly failure?: string }> {
+function waitForExit(child: ChildProcess): Promise<{ readonly code: number | null; readonly failure?: string }> {
   return new Promise((resolve) => {
     child.once("error", (error) => resolve({ code: null, failure: error.message }));
     // "close" comes after the last line of output.

@@ -89,9 +89,9 @@ export interface LifecycleCounts {
   readonly locked: number;
 }
 
-/** What rules would remove if they were applied now. */
+/** What the given lifecycle rules would remove if they were applied now. */
 export interface LifecyclePreview extends LifecycleCounts {
-  /** The first few. */
+  /** The first few paths that would be removed. */
   readonly paths: readonly string[];
 }
 

@@ -13,9 +13,9 @@ import type { UsageView } from "./bucket.js";
 export type Durability = "fsync" | "memory";
 
 export interface BucketList {
-  /** N. */
+  /** The replica count, N. */
   readonly replicas: number;
-  /** By name. */
+  /** Sorted by name. */
   readonly buckets: readonly BucketView[];
   /** Every valid R and W for a new bucket, with its meaning, for the form. */
   readonly choices: readonly QuorumChoice[];

@@ -19,13 +19,13 @@ export interface ClusterView {
   readonly startedAtMs: number | null;
   /** Every file of every bucket can be read and written. */
   readonly ready: boolean;
-  /** N. */
+  /** The replica count, N. */
   readonly replicas: number;
   /** Number of the layout; null while the cluster is forming. */
   readonly layout: number | null;
   /** Health messages, worst first; at least one. */
   readonly conditions: readonly Condition[];
-  /** By id. */
+  /** Sorted by id. */
   readonly nodes: readonly NodeView[];
   /** A summary for the cluster's users. It is an error only if the cluster as a whole is failing. */
   readonly headline: Condition;
@@ -44,7 +44,7 @@ export interface BucketOutage {
   /** Fractions of its files, from 0 to 1. */
   readonly unreadable: number;
   readonly unwritable: number;
-  /** Follows the bucket's name: `can be read but not written`. */
+  /** Completes a sentence that begins with the bucket's name, such as `can be read but not written`. */
   readonly text: string;
 }
 
@@ -122,7 +122,7 @@ export interface NodeView {
   readonly incarnation: number;
   /** Null until its first heartbeat. */
   readonly load: NodeLoad | null;
-  /** Null: not known. */
+  /** Null if the node has not reported its sync state. */
   readonly sync: NodeSync | null;
 }
 

@@ -8,7 +8,7 @@
 
 export type Severity = "info" | "warning" | "error";
 
-/** Newest first. */
+/** A page of events, newest first. */
 export interface EventPage {
   readonly events: readonly EventView[];
   /** Older events exist; pass the last event's id as `before` to get them. */
@@ -20,7 +20,7 @@ export interface EventView {
   /** Increases with each event. */
   readonly id: number;
   readonly atMs: number;
-  /** Dotted: `node.joined`. */
+  /** A dotted name, such as `node.joined`. */
   readonly kind: string;
   readonly severity: Severity;
   /** Null if the event is not about one node. */

@@ -25,7 +25,7 @@ export interface FilePage {
   readonly prefix: string;
   /** In byte order of path. A directory entry replaces everything below it. */
   readonly entries: readonly FileEntry[];
-  /** For `after` of the next page; null: this is the last. */
+  /** Pass this as `after` to get the next page. Null on the last page. */
   readonly nextAfter: string | null;
 }
 
@@ -128,7 +128,7 @@ export interface VersionView extends FileView {
 export interface VersionPage {
   /** Newest first. */
   readonly versions: readonly VersionView[];
-  /** For `after` of the next page; null: this is the last. */
+  /** Pass this as `after` to get the next page. Null on the last page. */
   readonly nextAfter: string | null;
 }
 

@@ -15,7 +15,7 @@ import type { AccessRule } from "@quorumfs/core";
 export type { AccessRule };
 
 export interface KeyList {
-  /** By name, without the gateways' own keys. */
+  /** Sorted by name, without the gateways' own keys. */
   readonly keys: readonly KeyView[];
 }
 

@@ -31,18 +31,18 @@ export interface PlanView {
 export interface LayoutView {
   /** Null while the cluster is forming. */
   readonly number: number | null;
-  /** N. */
+  /** The replica count, N. */
   readonly replicas: number;
   /** Indexed by partition number, usually 0 to 1023. */
   readonly partitions: readonly PartitionView[];
-  /** By node. */
+  /** One entry per node. */
   readonly shares: readonly NodeShareView[];
   /** The latest change, in progress or ended; null if there has been none. */
   readonly change: LayoutChangeView | null;
 }
 
 export interface PartitionView {
-  /** Ids, the preferred coordinator first. */
+  /** Node ids, the preferred coordinator first. */
   readonly nodes: readonly number[];
   /** While the partition moves, all nodes that will hold it; otherwise empty. */
   readonly joining: readonly number[];
@@ -62,7 +62,7 @@ export type LayoutChangeState = "moving" | "stopping" | "stopped" | "done" | "su
 export interface LayoutChangeView {
   readonly id: number;
   readonly state: LayoutChangeState;
-  /** `node 4 joins`. */
+  /** Why the change was started, such as `node 4 joins`. */
   readonly reason: string;
   readonly startedAtMs: number;
   readonly endedAtMs: number | null;

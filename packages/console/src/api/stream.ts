@@ -26,7 +26,7 @@ export interface StreamEvents {
   history: History;
   /** The second that has just ended. */
   sample: LiveSample;
-  /** New ones, newest first; at most 200. */
+  /** New events, newest first; at most 200. */
   events: EventPage;
   nodes: ClusterView;
   layout: LayoutView;

@@ -53,7 +53,7 @@ export type WorkloadState =
   | "failed";
 
 export interface WorkloadRun {
-  /** 1, 2, ... */
+  /** Runs are numbered from 1. */
   readonly id: number;
   readonly state: WorkloadState;
   readonly request: WorkloadRequest;

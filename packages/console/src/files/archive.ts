@@ -18,10 +18,10 @@ const readAhead = { files: 16, bytesMax: 128 * 1024 };
  * @throws QuorumError `not_found`, `permission_denied`, `resource_exhausted`
  */
 export async function checkArchive(client: QuorumFs, request: ArchiveRequest, signal: AbortSignal): Promise<void> {
-  let last: FileInfo | undefined;
-  for await (const file of selectedFiles(client, request, signal)) last = file;
-  if (!last) throw new QuorumError({ code: "not_found", message: "the selected files no longer exist" });
-  await client.stat(last.name, { signal });
+  let lastFile: FileInfo | undefined;
+  for await (const file of selectedFiles(client, request, signal)) lastFile = file;
+  if (!lastFile) throw new QuorumError({ code: "not_found", message: "the selected files no longer exist" });
+  await client.stat(lastFile.name, { signal });
 }
 
 /** Fails instead of leaving out a file that cannot be read. */
@@ -37,13 +37,13 @@ export async function openArchive(client: QuorumFs, request: ArchiveRequest, sig
       : { name: entryName(relative), lastModified, input: content ?? body };
   };
   async function* entries() {
-    const small: FileInfo[] = [];
+    const smallFiles: FileInfo[] = [];
     for await (const file of selectedFiles(client, request, signal)) {
       if (file.size > readAhead.bytesMax) yield await open(file);
-      else small.push(file);
-      if (small.length === readAhead.files) yield* await Promise.all(small.splice(0).map(open));
+      else smallFiles.push(file);
+      if (smallFiles.length === readAhead.files) yield* await Promise.all(smallFiles.splice(0).map(open));
     }
-    yield* await Promise.all(small.map(open));
+    yield* await Promise.all(smallFiles.map(open));
   }
   return Readable.fromWeb(makeZip(entries()));
 }
@@ -54,10 +54,10 @@ async function* selectedFiles(
   signal: AbortSignal,
 ): AsyncGenerator<FileInfo> {
   const { bucket, prefix, names } = request;
-  const wanted = new Set(names);
+  const remainingNames = new Set(names);
   let count = 0;
   for await (const entry of client.list(bucket, { prefix, delimiter: "/", signal })) {
-    if (!wanted.delete(entry.path.slice(prefix.length))) continue;
+    if (!remainingNames.delete(entry.path.slice(prefix.length))) continue;
     for await (const file of entry.kind === "file" ? [entry] : client.list(bucket, { prefix: entry.path, signal })) {
       count += 1;
       if (count > archiveFilesMax) {
@@ -66,12 +66,12 @@ async function* selectedFiles(
       }
       if (file.kind === "file") yield file;
     }
-    if (wanted.size === 0) return;
+    if (remainingNames.size === 0) return;
   }
 }
 
 // The last alternative is a percent sign that could be mistaken for one of our own escapes.
-const unsafe = /^\.\.?$|[\u0000-\u001f\\]|(?<=^[A-Za-z]):|%(?=[01][0-9A-F]|2[5EF]|3A|5C)/g;
+const unsafePattern = /^\.\.?$|[\u0000-\u001f\\]|(?<=^[A-Za-z]):|%(?=[01][0-9A-F]|2[5EF]|3A|5C)/g;
 
 /**
  * Percent-encodes anything that could escape the folder in which the archive is unpacked. Different paths stay
@@ -81,6 +81,6 @@ export function entryName(path: string): string {
   const encode = (text: string): string => Buffer.from(text).toString("hex").toUpperCase().replace(/../g, "%$&");
   return path
     .split("/")
-    .map((segment) => (segment === "" ? "%2F" : segment.replace(unsafe, encode)))
+    .map((segment) => (segment === "" ? "%2F" : segment.replace(unsafePattern, encode)))
     .join("/");
 }

@@ -10,7 +10,7 @@ const copiesAtOnce = 8;
 
 /** Deletes each file that still has the given version. */
 export function deleteFiles(client: QuorumFs, request: DeleteRequest, signal: AbortSignal): Promise<BulkReport> {
-  return forEach(request.files, changesAtOnce, ({ path, version }) =>
+  return changeEach(request.files, changesAtOnce, ({ path, version }) =>
     client.delete(`${request.bucket}/${path}`, { ifVersion: version, signal }).catch((thrown: unknown) => {
       if (QuorumError.from(thrown).code !== "not_found") throw thrown;
     }),
@@ -18,7 +18,7 @@ export function deleteFiles(client: QuorumFs, request: DeleteRequest, signal: Ab
 }
 
 export function restoreFiles(client: QuorumFs, request: RestoreRequest, signal: AbortSignal): Promise<BulkReport> {
-  return forEach(request.files, changesAtOnce, ({ path, versionId, currentVersion }) => {
+  return changeEach(request.files, changesAtOnce, ({ path, versionId, currentVersion }) => {
     const condition = currentVersion === 0 ? { ifAbsent: true } : { ifVersion: currentVersion };
     return client.restore(`${request.bucket}/${path}`, { versionId, ...condition, signal });
   });
@@ -26,7 +26,7 @@ export function restoreFiles(client: QuorumFs, request: RestoreRequest, signal: 
 
 /** Copies and then deletes, as `quorumfs mv` does: a file can end up under both names, but never under neither. */
 export function moveFiles(client: QuorumFs, request: MoveRequest, signal: AbortSignal): Promise<BulkReport> {
-  return forEach(request.files, copiesAtOnce, async ({ path, to }) => {
+  return changeEach(request.files, copiesAtOnce, async ({ path, to }) => {
     const name = `${request.bucket}/${path}`;
     const { file } = await client.stat(name, { signal });
     await client.copy(name, `${request.bucket}/${to}`, { ifAbsent: true, signal });
@@ -34,15 +34,15 @@ export function moveFiles(client: QuorumFs, request: MoveRequest, signal: AbortS
   });
 }
 
-async function forEach<File extends { readonly path: string }>(
+async function changeEach<File extends { readonly path: string }>(
   files: readonly File[],
-  atOnce: number,
+  concurrency: number,
   change: (file: File) => Promise<unknown>,
 ): Promise<BulkReport> {
-  const turns = new Semaphore({ unitsMax: atOnce });
+  const slots = new Semaphore({ unitsMax: concurrency });
   const outcomes = files.map(async (file) => {
     try {
-      await turns.run(() => change(file));
+      await slots.run(() => change(file));
       return [];
     } catch (thrown) {
       const { code, message } = QuorumError.from(thrown);

@@ -17,14 +17,14 @@ export interface FolderQuery {
 
 /** If the key may list only some prefixes in the folder, yields those, so that the user can navigate to them. */
 export async function* folderEntries(client: QuorumFs, query: FolderQuery): AsyncGenerator<FileEntry> {
-  let isBegun = false;
+  let hasYielded = false;
   try {
     for await (const entry of entriesOf(client, query)) {
-      isBegun = true;
+      hasYielded = true;
       yield entry;
     }
   } catch (thrown) {
-    if (isBegun || QuorumError.from(thrown).code !== "permission_denied") throw thrown;
+    if (hasYielded || QuorumError.from(thrown).code !== "permission_denied") throw thrown;
     const prefixes = await allowedPrefixes(client, query);
     if (prefixes.length === 0) throw thrown;
     yield* entriesWithin(client, query, prefixes);
@@ -34,11 +34,11 @@ export async function* folderEntries(client: QuorumFs, query: FolderQuery): Asyn
 /** The result is sorted, and no prefix in it contains another. */
 async function allowedPrefixes(client: QuorumFs, { bucket, prefix, signal }: FolderQuery): Promise<readonly string[]> {
   const rules = ownKeyView(await client.status({ signal }))?.rules ?? [];
-  const all = rules
+  const prefixes = rules
     .filter((rule) => rule.bucket === bucket && rule.rights.includes("list") && rule.prefix.startsWith(prefix))
     .map((rule) => rule.prefix)
     .sort(comparePaths);
-  return all.filter((one, index) => !all.slice(0, index).some((other) => one.startsWith(other)));
+  return prefixes.filter((candidate, index) => !prefixes.slice(0, index).some((other) => candidate.startsWith(other)));
 }
 
 async function* entriesWithin(

@@ -9,8 +9,8 @@ const gatewayPrefix = "s3:";
 const tagLimits = { count: 10, nameLength: 128, valueLength: 256 } as const;
 
 export function metadataOf(attributes: Attributes): { metadata: readonly Pair[]; tags: readonly Pair[] } {
-  const own = Object.entries(attributes).filter(([name]) => !name.startsWith(gatewayPrefix));
-  return { metadata: pairsOf(own), tags: pairsOf([...new URLSearchParams(attributes[s3TagsAttribute])]) };
+  const userAttributes = Object.entries(attributes).filter(([name]) => !name.startsWith(gatewayPrefix));
+  return { metadata: pairsOf(userAttributes), tags: pairsOf([...new URLSearchParams(attributes[s3TagsAttribute])]) };
 }
 
 /** @throws QuorumError `invalid_argument` */
@@ -28,11 +28,14 @@ export function withMetadata(attributes: Attributes, { metadata, tags }: ReturnT
       `a file can have ${count} tags, with names of up to ${nameLength} characters and values of up to ${valueLength}`,
     );
   }
-  const kept = Object.entries(attributes).filter(
+  const gatewayAttributes = Object.entries(attributes).filter(
     ([name]) => name.startsWith(gatewayPrefix) && name !== s3TagsAttribute,
   );
   const tagging = new URLSearchParams(entriesOf(tags)).toString();
-  return { ...Object.fromEntries([...kept, ...entriesOf(metadata)]), ...(tagging && { [s3TagsAttribute]: tagging }) };
+  return {
+    ...Object.fromEntries([...gatewayAttributes, ...entriesOf(metadata)]),
+    ...(tagging && { [s3TagsAttribute]: tagging }),
+  };
 }
 
 function pairsOf(entries: readonly (readonly [string, string])[]): readonly Pair[] {

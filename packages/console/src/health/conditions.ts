@@ -6,10 +6,10 @@ import type { Machine } from "./machines.js";
 import type { Availability } from "./outages.js";
 import { serviceProblems, type Services } from "./services.js";
 
-const badness: Readonly<Record<ConditionLevel, number>> = { error: 3, warning: 2, info: 1, good: 0 };
+const severityRank: Readonly<Record<ConditionLevel, number>> = { error: 3, warning: 2, info: 1, good: 0 };
 
 /** A disk gets a warning if it would be full within a day, and not just because of a short burst. */
-const fullSoon = { withinMs: 86_400_000, observedMsMin: 10 * 60_000 };
+const diskFullWarning = { withinMs: 86_400_000, observedMsMin: 10 * 60_000 };
 
 export function clusterConditions(facts: {
   readonly status: ClusterStatus;
@@ -23,20 +23,20 @@ export function clusterConditions(facts: {
   if (availability.headline) {
     return { headline: availability.headline, conditions: worstFirst([...availability.conditions, ...problems]) };
   }
-  const whole = overallCondition(status, services);
-  const conditions = worstFirst([whole, ...problems]);
+  const overall = overallCondition(status, services);
+  const conditions = worstFirst([overall, ...problems]);
   const [worst] = problems;
-  if (!worst || whole.level === "error") return { headline: whole, conditions };
-  const more = problems.length > 1 ? ` ${countText(problems.length - 1, "more problem")}.` : "";
-  const text = `${worst.text}${more} All ${status.ready ? "" : "your "}buckets work.`;
+  if (!worst || overall.level === "error") return { headline: overall, conditions };
+  const moreText = problems.length > 1 ? ` ${countText(problems.length - 1, "more problem")}.` : "";
+  const text = `${worst.text}${moreText} All ${status.ready ? "" : "your "}buckets work.`;
   return { headline: { level: "warning", text }, conditions };
 }
 
 function overallCondition({ ready, layout, condition, change, nodes }: ClusterStatus, services: Services): Condition {
-  if (layout === undefined) return { level: "error", text: sentence(condition) };
+  if (layout === undefined) return { level: "error", text: toSentence(condition) };
   // The SuperNode's sentence would name a bucket that this login may not see.
   if (!ready) return { level: "info", text: "Your buckets can be read and written." };
-  if (condition !== "ready" || change) return { level: "info", text: sentence(condition) };
+  if (condition !== "ready" || change) return { level: "info", text: toSentence(condition) };
   const processes = Object.entries({ DataNode: nodes, SuperNode: services.superNodes, gateway: services.gateways })
     .map(([name, all]) => [name, all.filter(({ state }) => state === "up").length] as const)
     .flatMap(([name, count]) => (count === 0 ? [] : countText(count, name)));
@@ -49,65 +49,70 @@ export function machineSummary(machine: Machine): Condition {
   // Slowness does not matter on a machine that holds nothing.
   const [problem] = worstFirst(problemsOf(partitions === 0 ? { ...machine, slowness: undefined } : machine));
   if (problem) return problem;
-  const say = (level: ConditionLevel, text: string): Condition => ({
+  const condition = (level: ConditionLevel, text: string): Condition => ({
     level,
     text: `${machine.subject} ${text}.`,
     node: id,
   });
-  const held = countText(Math.max(partitions, sync?.leavingPartitions ?? 0), "partition");
+  const partitionsText = countText(Math.max(partitions, sync?.leavingPartitions ?? 0), "partition");
   switch (role) {
     case "lost":
-      return say("warning", "is lost, and the other nodes are making new copies of its files");
+      return condition("warning", "is lost, and the other nodes are making new copies of its files");
     case "leaving":
-      return say("info", `is leaving the cluster, with ${held} left to hand over`);
+      return condition("info", `is leaving the cluster, with ${partitionsText} left to hand over`);
     case "draining":
       return partitions === 0 && sync?.leavingPartitions === 0
-        ? say("info", "is drained and can be stopped")
-        : say("info", `is being drained, with ${held} left to hand over`);
+        ? condition("info", "is drained and can be stopped")
+        : condition("info", `is being drained, with ${partitionsText} left to hand over`);
     case "active":
-      if (partitions === 0) return say("info", "has joined but holds no files yet");
+      if (partitions === 0) return condition("info", "has joined but holds no files yet");
       if (sync?.joiningPartitions)
-        return say("info", `is taking over ${countText(sync.joiningPartitions, "partition")}`);
-      if (sync?.state !== "in_sync") return say("info", "is up and is comparing its files with the other replicas");
-      return say("good", `is up and in sync, and holds ${countText(partitions, "partition")}`);
+        return condition("info", `is taking over ${countText(sync.joiningPartitions, "partition")}`);
+      if (sync?.state !== "in_sync")
+        return condition("info", "is up and is comparing its files with the other replicas");
+      return condition("good", `is up and in sync, and holds ${countText(partitions, "partition")}`);
   }
 }
 
 function problemsOf({ view, subject, down, slowness }: Machine): readonly Condition[] {
   const { id, address, state, role, members, load, sync, forecast } = view;
-  const found: Condition[] = [];
-  const say = (level: ConditionLevel, text: string): void =>
-    void found.push({ level, text: sentence(`${subject} ${text}`), node: id });
+  const problems: Condition[] = [];
+  const addProblem = (level: ConditionLevel, text: string): void =>
+    void problems.push({ level, text: toSentence(`${subject} ${text}`), node: id });
   if (down === members.length) {
-    if (role !== "lost") say("error", `at ${address} is down`);
-    return found;
+    if (role !== "lost") addProblem("error", `at ${address} is down`);
+    return problems;
   }
-  if (down > 0) say("error", `has ${down} of its ${members.length} DataNodes down`);
-  if (state === "suspect") say("warning", `at ${address} is missing heartbeats`);
-  if (slowness !== undefined) say("warning", `is slow: ${slowness}`);
-  if (load?.full) say("error", "is full and accepts no new content: free some space on it, or add DataNodes");
+  if (down > 0) addProblem("error", `has ${down} of its ${members.length} DataNodes down`);
+  if (state === "suspect") addProblem("warning", `at ${address} is missing heartbeats`);
+  if (slowness !== undefined) addProblem("warning", `is slow: ${slowness}`);
+  if (load?.full) addProblem("error", "is full and accepts no new content: free some space on it, or add DataNodes");
   if (load?.damaged) {
-    say(
+    addProblem(
       "error",
       `has ${load.damaged} damaged ${load.damaged === 1 ? "record or chunk" : "records and chunks"} still to repair`,
     );
   }
   if (sync?.state === "catching_up") {
     const behind = `${countText(sync.behindRecords, "file")} and ${countText(sync.behindChunks, "chunk")}`;
-    say("warning", `is ${behind} behind the other replicas, and is catching up`);
+    addProblem("warning", `is ${behind} behind the other replicas, and is catching up`);
   }
-  if (sync?.obstacle) say("warning", `is held up: ${sync.obstacle}`);
-  if (forecast?.fullInMs && forecast.fullInMs < fullSoon.withinMs && forecast.observedMs >= fullSoon.observedMsMin) {
-    say("warning", `will be full in about ${durationText(forecast.fullInMs / 1000)} at the current rate`);
+  if (sync?.obstacle) addProblem("warning", `is held up: ${sync.obstacle}`);
+  if (
+    forecast?.fullInMs &&
+    forecast.fullInMs < diskFullWarning.withinMs &&
+    forecast.observedMs >= diskFullWarning.observedMsMin
+  ) {
+    addProblem("warning", `will be full in about ${durationText(forecast.fullInMs / 1000)} at the current rate`);
   }
-  return found;
+  return problems;
 }
 
 function worstFirst(conditions: readonly Condition[]): readonly Condition[] {
-  return conditions.toSorted((a, b) => badness[b.level] - badness[a.level]);
+  return conditions.toSorted((a, b) => severityRank[b.level] - severityRank[a.level]);
 }
 
-function sentence(text: string): string {
-  const begun = text.charAt(0).toUpperCase() + text.slice(1);
-  return /[.!?]$/.test(begun) ? begun : `${begun}.`;
+function toSentence(text: string): string {
+  const capitalized = text.charAt(0).toUpperCase() + text.slice(1);
+  return /[.!?]$/.test(capitalized) ? capitalized : `${capitalized}.`;
 }

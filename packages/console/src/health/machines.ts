@@ -7,10 +7,11 @@ import type { NodeTrends } from "./node-trends.js";
 
 export interface Machine {
   readonly view: Omit<MachineView, "summary">;
-  /** Its name in health messages. */
+  /** The machine's name in health messages. */
   readonly subject: string;
   /** How many of its DataNodes are down. */
   readonly down: number;
+  /** Why the machine counts as slow; undefined if it does not. */
   readonly slowness: string | undefined;
 }
 
@@ -33,7 +34,8 @@ export function machinesOf(
       ...group.map(nodeView).reduce(combineNodes),
       name: isSingle ? `Node ${key}` : `Machine ${key}`,
       members,
-      partitions: partitions.filter((one) => one.nodes.some(isMember) || one.joining.some(isMember)).length,
+      partitions: partitions.filter((partition) => partition.nodes.some(isMember) || partition.joining.some(isMember))
+        .length,
       isSlow: slowness !== undefined,
       forecast,
     };
@@ -43,12 +45,12 @@ export function machinesOf(
 }
 
 function combineNodes(a: NodeView, b: NodeView): NodeView {
-  const state = earlierIn(["down", "suspect", "up"], a.state, b.state);
+  const state = firstInOrder(["down", "suspect", "up"], a.state, b.state);
   return {
     ...a,
     state,
     stateSinceMs: (state === a.state ? a : b).stateSinceMs,
-    role: earlierIn(nodeRoles, a.role, b.role),
+    role: firstInOrder(nodeRoles, a.role, b.role),
     load: a.load && b.load ? combineLoads(a.load, b.load) : (a.load ?? b.load),
     sync: a.sync && b.sync ? combineSyncs(a.sync, b.sync) : null,
   };
@@ -75,7 +77,7 @@ function combineLoads(a: NodeLoad, b: NodeLoad): NodeLoad {
 
 function combineSyncs(a: NodeSync, b: NodeSync): NodeSync {
   return {
-    state: earlierIn(["catching_up", "comparing", "in_sync"], a.state, b.state),
+    state: firstInOrder(["catching_up", "comparing", "in_sync"], a.state, b.state),
     remainingMs: Math.max(a.remainingMs ?? 0, b.remainingMs ?? 0) || null,
     obstacle: a.obstacle ?? b.obstacle,
     behindRecords: a.behindRecords + b.behindRecords,
@@ -86,6 +88,6 @@ function combineSyncs(a: NodeSync, b: NodeSync): NodeSync {
   };
 }
 
-function earlierIn<T extends string>(order: readonly T[], a: T, b: T): T {
+function firstInOrder<T extends string>(order: readonly T[], a: T, b: T): T {
   return order.indexOf(a) <= order.indexOf(b) ? a : b;
 }

@@ -11,7 +11,7 @@ const stallLimits = [
 /** A slow disk or link does not delay the event loop, but shows when the node is compared with the others. */
 const lagLimit = { medianMs: 50, factor: 5, seconds: 5 };
 
-const diskEveryMs = 10_000;
+const diskSampleEveryMs = 10_000;
 const diskWindowMs = 60 * 60_000;
 const observedMsMin = 20_000;
 /** By default, DataNodes accept no new content with less than this share of the disk free. */
@@ -20,8 +20,10 @@ const diskReserve = 0.05;
 const forecastMsMax = 5 * 365 * 86_400_000;
 
 export class NodeTrends {
-  #recent: readonly LiveSample[] = [];
-  #sparse: readonly LiveSample[] = [];
+  /** Every sample of the last `slowWindowMs`. */
+  #recentSamples: readonly LiveSample[] = [];
+  /** One sample per `diskSampleEveryMs`, over the last `diskWindowMs`. */
+  #diskSamples: readonly LiveSample[] = [];
 
   /**
    * An out-of-order sample replaces all later ones: either the history is being sent again, or the clock was set back.
@@ -29,16 +31,16 @@ export class NodeTrends {
   add(sample: LiveSample): void {
     const within = (samples: readonly LiveSample[], windowMs: number): readonly LiveSample[] =>
       samples.filter(({ atMs }) => atMs < sample.atMs && atMs > sample.atMs - windowMs);
-    this.#recent = [...within(this.#recent, slowWindowMs), sample];
-    const sparse = within(this.#sparse, diskWindowMs);
-    const isDue = sample.atMs - (sparse.at(-1)?.atMs ?? -Infinity) >= diskEveryMs;
-    this.#sparse = isDue ? [...sparse, sample] : sparse;
+    this.#recentSamples = [...within(this.#recentSamples, slowWindowMs), sample];
+    const diskSamples = within(this.#diskSamples, diskWindowMs);
+    const isDue = sample.atMs - (diskSamples.at(-1)?.atMs ?? -Infinity) >= diskSampleEveryMs;
+    this.#diskSamples = isDue ? [...diskSamples, sample] : diskSamples;
   }
 
   /** @returns why the node counts as slow; undefined if it does not */
   slowness(node: number, nowMs: number): string | undefined {
-    const recent = this.#recent.filter(({ atMs }) => atMs > nowMs - slowWindowMs);
-    const delays = recent.map((sample) => ofNode(sample, node)?.load?.eventLoopDelayMs ?? 0);
+    const recent = this.#recentSamples.filter(({ atMs }) => atMs > nowMs - slowWindowMs);
+    const delays = recent.map((sample) => sampleOfNode(sample, node)?.load?.eventLoopDelayMs ?? 0);
     if (stallLimits.some(({ delayMs, seconds }) => delays.filter((delay) => delay >= delayMs).length >= seconds)) {
       return `it stalls for up to ${Math.round(Math.max(...delays))} ms at a time`;
     }
@@ -47,8 +49,8 @@ export class NodeTrends {
   }
 
   forecast(node: number, nowMs: number): DiskForecast | undefined {
-    const points = this.#sparse.flatMap((sample) => {
-      const load = ofNode(sample, node)?.load;
+    const points = this.#diskSamples.flatMap((sample) => {
+      const load = sampleOfNode(sample, node)?.load;
       return load && sample.atMs > nowMs - diskWindowMs ? [{ atMs: sample.atMs, load }] : [];
     });
     const [first, last] = [points[0], points.at(-1)];
@@ -62,13 +64,13 @@ export class NodeTrends {
   }
 }
 
-function ofNode({ nodes }: LiveSample, id: number): NodeSample | undefined {
+function sampleOfNode({ nodes }: LiveSample, id: number): NodeSample | undefined {
   return nodes.find(({ node }) => node === id);
 }
 
 function lagsBehind(sample: LiveSample, id: number): boolean {
-  const ownMs = ofNode(sample, id)?.traffic?.p50Ms ?? 0;
+  const ownMs = sampleOfNode(sample, id)?.traffic?.p50Ms ?? 0;
   if (ownMs < lagLimit.medianMs) return false;
-  const others = sample.nodes.flatMap(({ node, traffic }) => (node === id ? [] : (traffic?.p50Ms ?? [])));
-  return others.filter((otherMs) => ownMs > lagLimit.factor * otherMs).length > others.length / 2;
+  const otherLatenciesMs = sample.nodes.flatMap(({ node, traffic }) => (node === id ? [] : (traffic?.p50Ms ?? [])));
+  return otherLatenciesMs.filter((otherMs) => ownMs > lagLimit.factor * otherMs).length > otherLatenciesMs.length / 2;
 }

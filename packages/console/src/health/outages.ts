@@ -18,29 +18,29 @@ export interface Availability {
 export function availabilityOf(status: ClusterStatus, partitions: readonly PartitionInfo[]): Availability {
   const { nodes, replicas } = status;
   const buckets = status.buckets.filter(({ name }) => !isInternalBucket(name));
-  const running = nodes.filter(({ state }) => state !== "down");
-  const withRoom = running.filter(({ load }) => load?.full !== true);
-  if (withRoom.length === nodes.length) return { outages: [], conditions: [], headline: undefined };
-  const lacksVotes = shortfall(partitions, running);
-  const lacksRoom = shortfall(partitions, withRoom);
+  const runningNodes = nodes.filter(({ state }) => state !== "down");
+  const nodesWithRoom = runningNodes.filter(({ load }) => load?.full !== true);
+  if (nodesWithRoom.length === nodes.length) return { outages: [], conditions: [], headline: undefined };
+  const shareWithoutQuorum = shortfall(partitions, runningNodes);
+  const shareWithoutRoom = shortfall(partitions, nodesWithRoom);
   const outages = buckets.flatMap(({ name, readQuorum: read, writeQuorum: write, durability }) => {
     const { writesTolerate } = quorumMeaning({ replicas, read, write }, durability);
-    const unreadable = lacksVotes(read);
-    const unwritable = Math.max(lacksVotes(replicas - writesTolerate), lacksRoom(write));
+    const unreadable = shareWithoutQuorum(read);
+    const unwritable = Math.max(shareWithoutQuorum(replicas - writesTolerate), shareWithoutRoom(write));
     return unwritable === 0 ? [] : [{ bucket: name, unreadable, unwritable, text: outageText(unreadable, unwritable) }];
   });
   if (outages.length === 0) return { outages, conditions: [], headline: undefined };
 
   // A bucket that requires more than a majority is meant to stop early, so that does not count as a cluster failure.
-  const healthy = buckets.length - outages.length;
-  const level = healthy === 0 || lacksRoom(Math.floor(replicas / 2) + 1) > 0 ? "error" : "warning";
-  const others = healthy === 1 ? "The other bucket works." : `The other ${healthy} buckets work.`;
+  const healthyCount = buckets.length - outages.length;
+  const level = healthyCount === 0 || shareWithoutRoom(Math.floor(replicas / 2) + 1) > 0 ? "error" : "warning";
+  const healthyText = healthyCount === 1 ? "The other bucket works." : `The other ${healthyCount} buckets work.`;
   return {
     outages,
     conditions: sentencesOf(outages, Infinity).map((text) => ({ level, text })),
     headline: {
       level,
-      text: [...sentencesOf(outages, namesInHeadlineMax), ...(healthy > 0 ? [others] : [])].join(" "),
+      text: [...sentencesOf(outages, namesInHeadlineMax), ...(healthyCount > 0 ? [healthyText] : [])].join(" "),
     },
   };
 }
@@ -57,10 +57,10 @@ function shortfall(partitions: readonly PartitionInfo[], available: readonly Nod
 }
 
 function outageText(unreadable: number, unwritable: number): string {
-  const part = (share: number): string => (share === 1 ? "" : ` (${Math.ceil(share * 100)} % of the files)`);
-  if (unreadable === 0) return `can be read but not written${part(unwritable)}`;
-  if (unreadable === unwritable) return `cannot be read or written${part(unwritable)}`;
-  return `cannot be read${part(unreadable)} or written${part(unwritable) || " at all"}`;
+  const shareText = (share: number): string => (share === 1 ? "" : ` (${Math.ceil(share * 100)} % of the files)`);
+  if (unreadable === 0) return `can be read but not written${shareText(unwritable)}`;
+  if (unreadable === unwritable) return `cannot be read or written${shareText(unwritable)}`;
+  return `cannot be read${shareText(unreadable)} or written${shareText(unwritable) || " at all"}`;
 }
 
 function sentencesOf(outages: readonly BucketOutage[], namesMax: number): readonly string[] {

@@ -10,8 +10,8 @@ export async function fetchServices(
   call: { readonly timeoutMs?: number; readonly signal: AbortSignal },
 ): Promise<Services> {
   const [superNodes, gateways] = await Promise.all([
-    client.superNodes.list(call).catch(noneIfUnknown),
-    client.gateways.list(call).catch(noneIfUnknown),
+    client.superNodes.list(call).catch(emptyIfUnsupported),
+    client.gateways.list(call).catch(emptyIfUnsupported),
   ]);
   return {
     superNodes,
@@ -22,15 +22,15 @@ export async function fetchServices(
 }
 
 /** During an upgrade, the leader may run a release that does not know the call. */
-function noneIfUnknown(thrown: unknown): readonly never[] {
+function emptyIfUnsupported(thrown: unknown): readonly never[] {
   if (["internal", "precondition_failed"].includes(QuorumError.from(thrown).code)) return [];
   throw thrown;
 }
 
 export function serviceProblems({ superNodes, gateways }: Services): readonly Condition[] {
   const voters = superNodes.filter(({ role }) => role === "voter");
-  const isLastMajority = voters.filter(({ state }) => state === "up").length === Math.floor(voters.length / 2) + 1;
-  const risk = isLastMajority ? ", and the cluster cannot afford to lose another" : "";
+  const isBareMajority = voters.filter(({ state }) => state === "up").length === Math.floor(voters.length / 2) + 1;
+  const risk = isBareMajority ? ", and the cluster cannot afford to lose another" : "";
   const texts = [
     ...superNodes
       .filter(({ state }) => state === "down")

@@ -7,11 +7,11 @@ import { Tab } from "./tab.js";
 
 /** Each tab costs one sample per second. Larger audiences should use dashboards. */
 export const tabsMax = 200;
-const beatMs = 15_000;
+const heartbeatMs = 15_000;
 /** Long enough for a page to reload or reconnect. */
 const idleMs = 30_000;
 
-type LastEvent = Exclude<keyof StreamEvents, "history" | "sample">;
+type StateEvent = Exclude<keyof StreamEvents, "history" | "sample">;
 
 export interface HubOptions {
   readonly clock: Clock;
@@ -27,10 +27,10 @@ export class Hub {
   readonly #history = new SampleHistory();
   readonly #tabs = new Set<Tab>();
   /** The latest value of each event, sent to every new tab. */
-  readonly #last = new Map<LastEvent, string>();
-  #cancelBeat: CancelTimer | undefined;
+  readonly #latestValues = new Map<StateEvent, string>();
+  #cancelHeartbeat: CancelTimer | undefined;
   #cancelIdleTimer: CancelTimer | undefined;
-  #watched = false;
+  #isWatched = false;
   #closed = false;
 
   constructor(options: HubOptions) {
@@ -52,71 +52,71 @@ export class Hub {
       response,
       history: this.#history,
       clock: this.#options.clock,
-      onGone: (gone) => this.#onGone(gone),
+      onClosed: (closedTab) => this.#onTabClosed(closedTab),
     });
     this.#tabs.add(tab);
-    for (const [event, data] of this.#last) tab.send(event, data);
-    tab.begin();
-    if (this.#watched) return;
-    this.#watched = true;
-    this.#beat();
+    for (const [event, data] of this.#latestValues) tab.send(event, data);
+    tab.restartHistory();
+    if (this.#isWatched) return;
+    this.#isWatched = true;
+    this.#scheduleHeartbeat();
     this.#options.onWatched();
   }
 
   /** Broadcasts the second that has just ended. */
   sample(sample: LiveSample): void {
-    const goesBack = this.#history.isAfterClockReset(sample);
+    const wasClockSetBack = this.#history.isAfterClockReset(sample);
     // A chart's time axis cannot go backwards.
-    if (goesBack) this.#history.forget();
+    if (wasClockSetBack) this.#history.clear();
     if (!this.#history.add(sample)) return;
     const data = JSON.stringify(sample);
     for (const tab of this.#tabs) {
-      if (goesBack) tab.begin();
+      if (wasClockSetBack) tab.restartHistory();
       else tab.sendSample(data);
     }
   }
 
   /** Adds past samples. If any of them are new, all tabs get their history again. */
   backfill(samples: readonly LiveSample[]): void {
-    const delta = samples.filter((sample) => this.#history.add(sample));
-    if (delta.length > 0) for (const tab of this.#tabs) tab.begin();
+    const newSamples = samples.filter((sample) => this.#history.add(sample));
+    if (newSamples.length > 0) for (const tab of this.#tabs) tab.restartHistory();
   }
 
   /** Sends a value to all current and future tabs, unless it is unchanged. */
-  publish<Event extends LastEvent>(event: Event, data: StreamEvents[Event]): void {
+  publish<Event extends StateEvent>(event: Event, data: StreamEvents[Event]): void {
     const text = JSON.stringify(data);
-    if (this.#last.get(event) === text) return;
-    this.#last.set(event, text);
+    if (this.#latestValues.get(event) === text) return;
+    this.#latestValues.set(event, text);
     for (const tab of this.#tabs) tab.send(event, text);
   }
 
   /** Sends `delta` to the current tabs; future tabs get `all`. */
-  publishDelta<Event extends LastEvent>(event: Event, delta: StreamEvents[Event], all: StreamEvents[Event]): void {
-    this.#last.set(event, JSON.stringify(all));
+  publishDelta<Event extends StateEvent>(event: Event, delta: StreamEvents[Event], all: StreamEvents[Event]): void {
+    this.#latestValues.set(event, JSON.stringify(all));
     const text = JSON.stringify(delta);
     for (const tab of this.#tabs) tab.send(event, text);
   }
 
   /** Forgets a part that the login may no longer see, so that new tabs do not get it. */
   withhold(part: HiddenPart): void {
-    if (part === "activity") this.#history.forget();
-    else this.#last.delete(part);
+    if (part === "activity") this.#history.clear();
+    else this.#latestValues.delete(part);
   }
 
-  #beat(): void {
-    this.#cancelBeat = this.#options.clock.after(beatMs, () => {
-      for (const tab of this.#tabs) tab.beat();
-      this.#beat();
+  #scheduleHeartbeat(): void {
+    this.#cancelHeartbeat = this.#options.clock.after(heartbeatMs, () => {
+      for (const tab of this.#tabs) tab.sendHeartbeat();
+      this.#scheduleHeartbeat();
     });
   }
 
-  #onGone(tab: Tab): void {
+  #onTabClosed(tab: Tab): void {
     this.#tabs.delete(tab);
     if (this.#tabs.size > 0 || this.#closed) return;
     this.#cancelIdleTimer?.();
     this.#cancelIdleTimer = this.#options.clock.after(idleMs, () => {
-      this.#watched = false;
-      this.#cancelBeat?.();
+      this.#isWatched = false;
+      this.#cancelHeartbeat?.();
       this.#options.onUnwatched();
     });
   }
@@ -124,7 +124,7 @@ export class Hub {
   /** Idempotent. */
   close(): void {
     this.#closed = true;
-    this.#cancelBeat?.();
+    this.#cancelHeartbeat?.();
     this.#cancelIdleTimer?.();
     for (const tab of [...this.#tabs]) tab.end();
   }

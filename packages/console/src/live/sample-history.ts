@@ -42,7 +42,7 @@ export class SampleHistory {
   }
 
   /** Clears the history. The numbering continues. */
-  forget(): void {
+  clear(): void {
     this.#first = this.end;
     this.#texts.length = 0;
     this.#newestMs = -Infinity;
@@ -53,7 +53,7 @@ export class SampleHistory {
    *
    * @returns their JSON, and the number of the next sample
    */
-  piece(from: number, charactersMax: number): { readonly json: string; readonly to: number } {
+  readPiece(from: number, charactersMax: number): { readonly json: string; readonly to: number } {
     const texts: string[] = [];
     let characters = 0;
     for (const text of this.#texts.slice(from - this.#first)) {

@@ -17,18 +17,18 @@ export interface TabOptions {
   readonly response: ServerResponse;
   readonly history: SampleHistory;
   readonly clock: Clock;
-  readonly onGone: (tab: Tab) => void;
+  readonly onClosed: (tab: Tab) => void;
 }
 
 /** The event stream of one open page. A slow tab never holds up the others. */
 export class Tab {
   readonly #options: TabOptions;
   /** The number of the next history sample to send; undefined once the tab has caught up. */
-  #next: number | undefined;
+  #nextSample: number | undefined;
   /** How many history samples have been sent. */
-  #sent = 0;
-  #cancelStall: CancelTimer | undefined;
-  #gone = false;
+  #sentSamples = 0;
+  #cancelStallTimer: CancelTimer | undefined;
+  #isClosed = false;
 
   constructor(options: TabOptions) {
     this.#options = options;
@@ -45,9 +45,9 @@ export class Tab {
   }
 
   /** Sends the history from the start. Live samples follow once the tab has read it. */
-  begin(): void {
-    this.#sent = 0;
-    this.#next = this.#options.history.first;
+  restartHistory(): void {
+    this.#sentSamples = 0;
+    this.#nextSample = this.#options.history.first;
     this.#sendHistory();
   }
 
@@ -58,61 +58,61 @@ export class Tab {
 
   /** Sends the newest sample. A tab that is still reading the history gets it from there instead. */
   sendSample(data: string): void {
-    if (this.#next === undefined) this.send("sample", data);
+    if (this.#nextSample === undefined) this.send("sample", data);
   }
 
   /** A heartbeat, to detect closed tabs and to keep proxies from timing out. */
-  beat(): void {
+  sendHeartbeat(): void {
     this.#write(":\n\n");
   }
 
   /** Closes the stream gracefully, for server shutdown. */
   end(): void {
-    if (this.#gone) return;
+    if (this.#isClosed) return;
     this.#options.response.end();
-    this.#leave();
+    this.#markClosed();
   }
 
-  /** Idempotent. */
+  /** Destroys the connection at once. Idempotent. */
   drop(): void {
-    if (this.#gone) return;
+    if (this.#isClosed) return;
     this.#options.response.destroy();
-    this.#leave();
+    this.#markClosed();
   }
 
-  #leave(): void {
-    this.#gone = true;
-    this.#cancelStall?.();
-    this.#options.onGone(this);
+  #markClosed(): void {
+    this.#isClosed = true;
+    this.#cancelStallTimer?.();
+    this.#options.onClosed(this);
   }
 
   #sendHistory(): void {
     const { history, response } = this.#options;
-    while (this.#next !== undefined && !this.#gone) {
-      const from = Math.max(this.#next, history.first);
-      const { json, to } = history.piece(from, pieceCharactersMax);
+    while (this.#nextSample !== undefined && !this.#isClosed) {
+      const from = Math.max(this.#nextSample, history.first);
+      const { json, to } = history.readPiece(from, pieceCharactersMax);
       const more = to < history.end;
-      this.#next = more ? to : undefined;
-      const index = this.#sent;
-      this.#sent += to - from;
+      this.#nextSample = more ? to : undefined;
+      const index = this.#sentSamples;
+      this.#sentSamples += to - from;
       this.send("history", `{"from":${index},"samples":${json},"more":${more}}`);
       if (response.writableNeedDrain) return;
     }
   }
 
   #onDrain(): void {
-    this.#cancelStall?.();
-    this.#cancelStall = undefined;
+    this.#cancelStallTimer?.();
+    this.#cancelStallTimer = undefined;
     this.#sendHistory();
   }
 
   #write(text: string): void {
-    if (this.#gone) return;
+    if (this.#isClosed) return;
     const { response, clock } = this.#options;
     if (response.writableLength > waitingBytesMax) {
       this.drop();
       return;
     }
-    if (!response.write(text)) this.#cancelStall ??= clock.after(stalledMsMax, () => this.drop());
+    if (!response.write(text)) this.#cancelStallTimer ??= clock.after(stalledMsMax, () => this.drop());
   }
 }

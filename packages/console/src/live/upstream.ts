@@ -11,16 +11,16 @@ import { liveSample } from "../views/live-sample.js";
 import type { Hub } from "./hub.js";
 import { historySeconds } from "./sample-history.js";
 
-const everyMs = 1_000;
+const statusEveryMs = 1_000;
 /** The SuperNode is in this process, or on a nearby machine. */
 const statusTimeoutMs = 3_000;
 const retryMs = 1_000;
 /** Retry forbidden parts too, because the login may be granted the right later. */
 const retryDeniedMs = 10_000;
 /** History arrives as a burst of single samples, which are gathered for this long. */
-const gatherMs = 50;
+const historyBatchMs = 50;
 /** How many events a new tab gets. It requests older ones separately. */
-export const eventsShown = 100;
+export const initialEventCount = 100;
 
 export interface UpstreamOptions {
   readonly connection: Connection;
@@ -35,8 +35,8 @@ export interface UpstreamOptions {
 /** Watches the cluster's activity, events, nodes and layout for all tabs, as far as the login may see them. */
 export class Upstream {
   readonly #options: UpstreamOptions;
-  #following: { readonly abort: AbortController; readonly ended: Promise<unknown> } | undefined;
-  #seen: ClusterView | undefined;
+  #watchers: { readonly abort: AbortController; readonly ended: Promise<unknown> } | undefined;
+  #lastView: ClusterView | undefined;
   readonly #hidden = new Set<HiddenPart>();
 
   constructor(options: UpstreamOptions) {
@@ -45,7 +45,7 @@ export class Upstream {
   }
 
   start(): void {
-    if (this.#following) return;
+    if (this.#watchers) return;
     const abort = new AbortController();
     const { signal } = abort;
     const ended = Promise.all([
@@ -53,15 +53,15 @@ export class Upstream {
       this.#keepRunning(signal, "events", (client) => this.#followEvents(client, signal)),
       this.#keepRunning(signal, undefined, (client) => this.#followCluster(client, signal)),
     ]);
-    this.#following = { abort, ended };
+    this.#watchers = { abort, ended };
   }
 
   /** Idempotent. */
   async stop(): Promise<void> {
-    const following = this.#following;
-    this.#following = undefined;
-    following?.abort.abort();
-    await following?.ended;
+    const watchers = this.#watchers;
+    this.#watchers = undefined;
+    watchers?.abort.abort();
+    await watchers?.ended;
   }
 
   /**
@@ -84,8 +84,8 @@ export class Upstream {
         if (error.code === "internal") log.error("console.follow-failed", { error });
         else log.debug("console.follow-failed", { error });
         const isDenied = error.code === "permission_denied";
-        if (part === undefined) this.#onLost(error);
-        else if (isDenied) this.#hide(part, true);
+        if (part === undefined) this.#onStatusFailed(error);
+        else if (isDenied) this.#setHidden(part, true);
         await pause(clock, isDenied ? retryDeniedMs : retryMs, signal);
       }
     }
@@ -93,81 +93,82 @@ export class Upstream {
 
   async #followActivity(client: QuorumFs, signal: AbortSignal): Promise<void> {
     const { hub, trends, clock } = this.#options;
-    let past: ReturnType<typeof liveSample>[] = [];
-    let cancel: CancelTimer | undefined;
+    let historyBatch: ReturnType<typeof liveSample>[] = [];
+    let cancelFlush: CancelTimer | undefined;
     const flush = (): void => {
-      cancel?.();
-      cancel = undefined;
-      hub.backfill(past);
-      past = [];
+      cancelFlush?.();
+      cancelFlush = undefined;
+      hub.backfill(historyBatch);
+      historyBatch = [];
     };
     try {
       for await (const sample of client.activity({ historySeconds, signal })) {
-        this.#hide("activity", false);
+        this.#setHidden("activity", false);
         const live = liveSample(sample);
         trends.add(live);
         if (sample.isHistory) {
-          past.push(live);
-          cancel ??= clock.after(gatherMs, flush);
+          historyBatch.push(live);
+          cancelFlush ??= clock.after(historyBatchMs, flush);
         } else {
-          if (past.length > 0) flush();
+          if (historyBatch.length > 0) flush();
           hub.sample(live);
         }
       }
     } finally {
-      cancel?.();
+      cancelFlush?.();
     }
   }
 
   async #followEvents(client: QuorumFs, signal: AbortSignal): Promise<void> {
     const { hub } = this.#options;
-    const page = await client.events({ limit: eventsShown, signal });
-    this.#hide("events", false);
-    let shown: readonly EventView[] = page.events.map((event) => toJson(event));
+    const page = await client.events({ limit: initialEventCount, signal });
+    this.#setHidden("events", false);
+    let recentEvents: readonly EventView[] = page.events.map((event) => toJson(event));
     let more = page.more;
-    hub.publish("events", { events: shown, more });
-    for await (const event of client.watchEvents({ after: shown[0]?.id ?? 0, signal })) {
+    hub.publish("events", { events: recentEvents, more });
+    for await (const event of client.watchEvents({ after: recentEvents[0]?.id ?? 0, signal })) {
       const view = toJson(event);
-      more ||= shown.length >= eventsShown;
-      shown = [view, ...shown].slice(0, eventsShown);
-      hub.publishDelta("events", { events: [view], more: true }, { events: shown, more });
+      more ||= recentEvents.length >= initialEventCount;
+      recentEvents = [view, ...recentEvents].slice(0, initialEventCount);
+      hub.publishDelta("events", { events: [view], more: true }, { events: recentEvents, more });
     }
   }
 
   async #followCluster(client: QuorumFs, signal: AbortSignal): Promise<void> {
     const { hub, trends, clock } = this.#options;
     const hidden = this.#hidden;
-    let last: ClusterStatus | undefined;
+    let lastStatus: ClusterStatus | undefined;
     let partitions: readonly PartitionInfo[] = [];
     while (!signal.aborted) {
       const call = { timeoutMs: statusTimeoutMs, signal };
       const [status, services] = await Promise.all([client.status(call), fetchServices(client, call)]);
       const key = ownKeyView(status);
       if (key) hub.publish("key", key);
-      if (status.layout !== last?.layout) partitions = await client.layout.partitions(call);
-      this.#seen = clusterView({ status, partitions, services, trends, nowMs: clock.wallMs() });
-      hub.publish("nodes", this.#seen);
+      if (status.layout !== lastStatus?.layout) partitions = await client.layout.partitions(call);
+      this.#lastView = clusterView({ status, partitions, services, trends, nowMs: clock.wallMs() });
+      hub.publish("nodes", this.#lastView);
       // The layout lists every partition, so send it only if it has changed or is changing.
-      const isSame = last?.layout === status.layout && last?.change === undefined && status.change === undefined;
+      const isLayoutUnchanged =
+        lastStatus?.layout === status.layout && lastStatus?.change === undefined && status.change === undefined;
       // Activity and layout need the same right, so a viewer who may now see the activity gets the layout too.
       const isNewlyAllowed = hidden.has("layout") && !hidden.has("activity");
-      if (last === undefined || !isSame || isNewlyAllowed) await this.#tellLayout(client, signal);
-      last = status;
-      await pause(clock, everyMs, signal);
+      if (lastStatus === undefined || !isLayoutUnchanged || isNewlyAllowed) await this.#publishLayout(client, signal);
+      lastStatus = status;
+      await pause(clock, statusEveryMs, signal);
     }
   }
 
-  async #tellLayout(client: QuorumFs, signal: AbortSignal): Promise<void> {
+  async #publishLayout(client: QuorumFs, signal: AbortSignal): Promise<void> {
     try {
       this.#options.hub.publish("layout", await layoutView(client, signal));
-      this.#hide("layout", false);
+      this.#setHidden("layout", false);
     } catch (thrown) {
       if (QuorumError.from(thrown).code !== "permission_denied") throw thrown;
-      this.#hide("layout", true);
+      this.#setHidden("layout", true);
     }
   }
 
-  #hide(part: HiddenPart, isHidden: boolean): void {
+  #setHidden(part: HiddenPart, isHidden: boolean): void {
     if (this.#hidden.has(part) === isHidden) return;
     const { hub } = this.#options;
     if (isHidden) {
@@ -180,9 +181,9 @@ export class Upstream {
   }
 
   /** Handles a failure to get the data that every login may see. */
-  #onLost(error: QuorumError): void {
+  #onStatusFailed(error: QuorumError): void {
     const { hub, clock, onRefused } = this.#options;
     if (error.code === "permission_denied") onRefused();
-    else hub.publish("nodes", unreachableView(this.#seen, error, clock.wallMs()));
+    else hub.publish("nodes", unreachableView(this.#lastView, error, clock.wallMs()));
   }
 }

@@ -11,7 +11,7 @@ export const auditRoutes: Routes = {
     const limit = query.whole("limit", entriesMax) ?? entriesDefault;
     const [bucket, prefix, key, outcome] = ["bucket", "prefix", "key", "outcome"].map((name) => query.text(name));
     const [since, until] = [query.whole("since"), query.whole("until")];
-    const found = (await client()).audit.entries({
+    const matches = (await client()).audit.entries({
       ...(bucket && { bucket }),
       ...(prefix && { prefix }),
       ...(key && { key }),
@@ -25,7 +25,7 @@ export const auditRoutes: Routes = {
     const entries: AuditEntryView[] = [];
     let warning: string | null = null;
     try {
-      for await (const entry of found) entries.push(entryView(entry));
+      for await (const entry of matches) entries.push(entryView(entry));
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       if (error.code !== "unavailable") throw error;

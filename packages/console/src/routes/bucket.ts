@@ -23,7 +23,7 @@ import { unlessDenied } from "../unless-denied.js";
 import { bucketView, grantViews, keysOfBucket, usageView } from "../views/bucket-view.js";
 import { readFields, required } from "./fields.js";
 import { listKeys } from "./keys.js";
-import type { Exchange, Routes } from "./route.js";
+import type { RequestContext, Routes } from "./route.js";
 
 const previewPathsMax = 8;
 
@@ -34,41 +34,41 @@ const publicActions: Readonly<Record<PublicAccess, readonly PolicyAction[]>> = {
 };
 
 export const bucketPageRoutes: Routes = {
-  "GET /api/bucket": details,
+  "GET /api/bucket": bucketDetails,
   "GET /api/bucket/usage": async ({ client, query, signal }): Promise<readonly UsageView[]> =>
     (await (await client()).buckets.usage(query.required("bucket"), { signal })).map(usageView),
   "GET /api/bucket/folders": async ({ client, query, signal }): Promise<FolderSizes> =>
     folderSizes(await client(), { bucket: query.required("bucket"), prefix: query.text("prefix") ?? "", signal }),
   "POST /api/bucket/settings": changeSettings,
-  "POST /api/bucket/audit": async (exchange) => {
-    const { client, query, response, signal } = exchange;
-    const audit = (await readFields(exchange, ["audit"])).oneOf("audit", ["off", "writes", "all"]);
+  "POST /api/bucket/audit": async (context) => {
+    const { client, query, response, signal } = context;
+    const audit = (await readFields(context, ["audit"])).oneOf("audit", ["off", "writes", "all"]);
     await (await client()).buckets.setAudit(query.required("bucket"), required(audit, "audit"), { signal });
     response.statusCode = 204;
   },
   "POST /api/bucket/lifecycle-preview": previewLifecycle,
-  "POST /api/bucket/store-plan": async (exchange): Promise<StorePlanView> => {
-    const { client, query, signal } = exchange;
-    const change = await readStoreRequest(exchange);
+  "POST /api/bucket/store-plan": async (context): Promise<StorePlanView> => {
+    const { client, query, signal } = context;
+    const change = await readStoreRequest(context);
     const plan = await (await client()).buckets.planStore(query.required("bucket"), change, { signal });
     return { before: protectionView(plan.before), after: protectionView(plan.after), warnings: plan.warnings };
   },
-  "POST /api/bucket/store": async (exchange) => {
-    const { client, query, response, signal } = exchange;
-    const change = await readStoreRequest(exchange);
+  "POST /api/bucket/store": async (context) => {
+    const { client, query, response, signal } = context;
+    const change = await readStoreRequest(context);
     await (await client()).buckets.setStore(query.required("bucket"), change, { signal });
     response.statusCode = 204;
   },
 };
 
-async function details(exchange: Exchange): Promise<BucketDetails> {
-  const { query, clock, signal } = exchange;
+async function bucketDetails(context: RequestContext): Promise<BucketDetails> {
+  const { query, clock, signal } = context;
   const name = query.required("bucket");
-  const cluster = await exchange.client();
+  const cluster = await context.client();
   const [info, { revision, settings }, keys, { lastPass }, targets, replications] = await Promise.all([
     cluster.buckets.info(name, { signal }),
     cluster.buckets.settings(name, { signal }),
-    unlessDenied(listKeys(cluster, exchange)),
+    unlessDenied(listKeys(cluster, context)),
     cluster.lifecycle.status(name, { signal }),
     cluster.notificationTargets.list({ signal }),
     cluster.buckets.replications(name, { signal }),
@@ -90,24 +90,24 @@ async function details(exchange: Exchange): Promise<BucketDetails> {
   };
 }
 
-async function changeSettings(exchange: Exchange): Promise<void> {
-  const { query, response, signal } = exchange;
+async function changeSettings(context: RequestContext): Promise<void> {
+  const { query, response, signal } = context;
   const bucket = query.required("bucket");
-  const fields = await readFields(exchange, ["revision", "change", "publicAccess", "prefix"]);
+  const fields = await readFields(context, ["revision", "change", "publicAccess", "prefix"]);
   const ifRevision = required(fields.number("revision"), "revision");
   const access = fields.oneOf("publicAccess", ["none", "read", "list"]);
   let change = checkSettingsChange(fields.unchecked("change") ?? {}, bucket);
-  const { buckets } = await exchange.client();
+  const { buckets } = await context.client();
   if (access !== undefined) {
     const { settings } = await buckets.settings(bucket, { signal });
-    change = { ...change, ...publicChange(settings, { bucket, access, prefix: fields.text("prefix") ?? "" }) };
+    change = { ...change, ...publicAccessChange(settings, { bucket, access, prefix: fields.text("prefix") ?? "" }) };
   }
   await buckets.setSettings(bucket, change, { ifRevision, signal });
   response.statusCode = 204;
 }
 
-/** As `quorumfs bucket set --public`. */
-function publicChange(
+/** Builds the same settings change as `quorumfs bucket set --public`. */
+function publicAccessChange(
   { policy, acl, publicAccessBlock: block }: BucketSettings,
   { bucket, access, prefix }: { readonly bucket: string; readonly access: PublicAccess; readonly prefix: string },
 ): BucketSettingsChange {
@@ -120,19 +120,19 @@ function publicChange(
   };
 }
 
-async function previewLifecycle(exchange: Exchange): Promise<LifecyclePreview> {
-  const bucket = exchange.query.required("bucket");
-  const fields = await readFields(exchange, ["rules"]);
+async function previewLifecycle(context: RequestContext): Promise<LifecyclePreview> {
+  const bucket = context.query.required("bucket");
+  const fields = await readFields(context, ["rules"]);
   const rules = checkSettingsChange({ lifecycle: fields.unchecked("rules") }, bucket).lifecycle ?? [];
   const paths = new Set<string>();
-  const { lifecycle } = await exchange.client();
+  const { lifecycle } = await context.client();
   const pass = await lifecycle.run(bucket, {
     dryRun: true,
     rules,
     onAction: ({ name, outcome }) => {
       if (outcome === "due" && paths.size < previewPathsMax) paths.add(name.slice(bucket.length + 1));
     },
-    signal: exchange.signal,
+    signal: context.signal,
   });
   return { ...countsOf(pass), paths: [...paths] };
 }
@@ -141,8 +141,8 @@ function countsOf({ files, versions, markers, uploads, bytes, locked }: Lifecycl
   return { files, versions, markers, uploads, bytes, locked };
 }
 
-async function readStoreRequest(exchange: Exchange): Promise<BucketStoreChange> {
-  const fields = await readFields(exchange, ["scheme", "afterMs"]);
+async function readStoreRequest(context: RequestContext): Promise<BucketStoreChange> {
+  const fields = await readFields(context, ["scheme", "afterMs"]);
   const afterMs = fields.number("afterMs");
   return { scheme: required(fields.text("scheme"), "scheme"), ...(afterMs !== undefined && { afterMs }) };
 }

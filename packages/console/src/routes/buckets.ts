@@ -6,18 +6,18 @@ import { unlessDenied } from "../unless-denied.js";
 import { bucketView, grantViews, usageView } from "../views/bucket-view.js";
 import { quorumChoices } from "../views/quorum-meaning.js";
 import { listKeys } from "./keys.js";
-import type { Exchange, Routes } from "./route.js";
+import type { RequestContext, Routes } from "./route.js";
 
 /** Kept low, because measuring a bucket queries all DataNodes. */
-const measuredAtOnce = 4;
+const summariesAtOnce = 4;
 
 export const bucketRoutes: Routes = {
   "GET /api/buckets": async ({ client, signal }): Promise<BucketList> => {
     const { replicas, buckets } = await (await client()).status({ signal });
-    const listed = buckets.filter(({ name }) => !isInternalBucket(name));
-    return { replicas, buckets: listed.map(bucketView), choices: quorumChoices(replicas) };
+    const userBuckets = buckets.filter(({ name }) => !isInternalBucket(name));
+    return { replicas, buckets: userBuckets.map(bucketView), choices: quorumChoices(replicas) };
   },
-  "GET /api/buckets/summaries": summaries,
+  "GET /api/buckets/summaries": bucketSummaries,
   "POST /api/buckets": async ({ client, request, response, clock, signal }): Promise<BucketView> => {
     const fields = new Fields(await readJson(request, clock), [
       "name",
@@ -48,19 +48,23 @@ export const bucketRoutes: Routes = {
   },
 };
 
-async function summaries(exchange: Exchange): Promise<readonly BucketSummary[]> {
-  const { signal } = exchange;
-  const cluster = await exchange.client();
+async function bucketSummaries(context: RequestContext): Promise<readonly BucketSummary[]> {
+  const { signal } = context;
+  const cluster = await context.client();
   const [buckets, keys] = await Promise.all([
     cluster.buckets.list({ signal }),
-    unlessDenied(listKeys(cluster, exchange)),
+    unlessDenied(listKeys(cluster, context)),
   ]);
   const summaryOf = async (name: string): Promise<BucketSummary> => {
     const latest = (await unlessDenied(cluster.buckets.usage(name, { signal })))?.at(-1);
     const stored = await unlessDenied(cluster.buckets.settings(name, { signal }));
     const grants = stored && grantViews(name, stored.settings, keys ?? []);
-    return { name, usage: latest ? usageView(latest) : null, isPublic: grants?.some((one) => one.isPublic) ?? null };
+    return {
+      name,
+      usage: latest ? usageView(latest) : null,
+      isPublic: grants?.some((grant) => grant.isPublic) ?? null,
+    };
   };
-  const turns = new Semaphore({ unitsMax: measuredAtOnce });
-  return Promise.all(buckets.map(({ name }) => turns.run(() => summaryOf(name))));
+  const slots = new Semaphore({ unitsMax: summariesAtOnce });
+  return Promise.all(buckets.map(({ name }) => slots.run(() => summaryOf(name))));
 }

@@ -3,7 +3,7 @@ import { toJson } from "@quorumfs/client";
 import type { ClusterView, EventPage, LayoutView } from "../api/index.js";
 import { severities } from "../api/values.js";
 import { fetchServices } from "../health/services.js";
-import { eventsShown } from "../live/upstream.js";
+import { initialEventCount } from "../live/upstream.js";
 import { clusterView } from "../views/cluster-view.js";
 import { layoutView } from "../views/layout-view.js";
 import type { Routes } from "./route.js";
@@ -27,17 +27,17 @@ export const clusterRoutes: Routes = {
     const before = query.whole("before");
     const node = query.whole("node", 0xffff_ffff);
     const severity = query.text("severity") ?? "";
-    const worst = severities.find((each) => each === severity);
-    if (severity !== "" && worst === undefined)
+    const minimumSeverity = severities.find((name) => name === severity);
+    if (severity !== "" && minimumSeverity === undefined)
       throw invalidArgument(`severity must be one of ${severities.join(", ")}`);
     const page = await (
       await client()
     ).events({
-      limit: query.whole("limit", eventsMax) ?? eventsShown,
+      limit: query.whole("limit", eventsMax) ?? initialEventCount,
       kinds: query.list("kinds").slice(0, kindsMax),
       ...(before !== undefined && { before }),
       ...(node !== undefined && { node }),
-      ...(worst !== undefined && { severity: worst }),
+      ...(minimumSeverity !== undefined && { severity: minimumSeverity }),
       signal,
     });
     return { events: page.events.map((event) => toJson(event)), more: page.more };

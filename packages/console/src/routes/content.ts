@@ -13,11 +13,11 @@ import { invalidArgument, QuorumError, Semaphore } from "@quorumfs/core";
 import { piecesOf, Refusal } from "@quorumfs/service/http";
 import type { DeletedFile, StoredFile } from "../api/index.js";
 import { fileView, voteView } from "../views/file-view.js";
-import type { Exchange, Routes } from "./route.js";
+import type { RequestContext, Routes } from "./route.js";
 
 /** A client buffers at most 24 MiB across all its uploads, so more concurrent uploads would only share that. */
 export const uploadsMax = 8;
-/** Each reads a few chunks of 4 MiB ahead. */
+/** Each download reads a few chunks of 4 MiB ahead. */
 export const downloadsMax = 16;
 const retryAfterMs = 2_000;
 /** For larger uploads, the condition is also checked up front, so that it does not fail only after gigabytes. */
@@ -27,39 +27,39 @@ const precheckBytes = 1024 * 1024;
 type ByteRange =
   | { readonly from: number; readonly length: number | undefined }
   /** A number of bytes at the end. */
-  | { readonly last: number };
+  | { readonly suffixBytes: number };
 
 export function contentRoutes(): Routes {
-  const uploads = transfers(uploadsMax);
-  const downloads = transfers(downloadsMax);
+  const uploads = transferLimit(uploadsMax);
+  const downloads = transferLimit(downloadsMax);
   return {
-    "GET /api/files/content": (exchange) => downloads.run(() => download(exchange)),
-    "PUT /api/files/content": (exchange) => uploads.run(() => upload(exchange)),
+    "GET /api/files/content": (context) => downloads.run(() => download(context)),
+    "PUT /api/files/content": (context) => uploads.run(() => upload(context)),
     "DELETE /api/files/content": remove,
   };
 }
 
 /** Limits concurrent transfers. Extra ones are rejected rather than queued, since a waiting browser looks hung. */
-export function transfers(transfersMax: number): Semaphore {
+export function transferLimit(transfersMax: number): Semaphore {
   const message = `${transfersMax} transfers of this kind are already running; try again when one has ended`;
   return new Semaphore({ unitsMax: transfersMax, waitingMax: 0, refusal: { message, details: { retryAfterMs } } });
 }
 
-async function download(exchange: Exchange): Promise<undefined> {
-  const { request, response, signal } = exchange;
-  const name = nameOf(exchange);
-  const client = await exchange.client();
-  const found = await readRange(client, name, request, { versionId: exchange.query.text("versionId"), signal });
-  const { file, offset, length, body } = found;
+async function download(context: RequestContext): Promise<undefined> {
+  const { request, response, signal } = context;
+  const name = fileNameOf(context);
+  const client = await context.client();
+  const result = await readRange(client, name, request, { versionId: context.query.text("versionId"), signal });
+  const { file, offset, length, body } = result;
   try {
     response.setHeader("Content-Type", "application/octet-stream");
-    response.setHeader("Content-Disposition", attachment(file.path));
+    response.setHeader("Content-Disposition", attachmentHeader(file.path));
     response.setHeader("Content-Security-Policy", "sandbox; default-src 'none'");
     response.setHeader("Content-Length", length);
     response.setHeader("Accept-Ranges", "bytes");
     response.setHeader("ETag", versionTag(file.version));
     response.setHeader("Last-Modified", file.modifiedAt.toUTCString());
-    if (found.isPart) {
+    if (result.isPartial) {
       response.statusCode = 206;
       response.setHeader("Content-Range", `bytes ${offset}-${offset + length - 1}/${file.size}`);
     }
@@ -82,17 +82,17 @@ async function readRange(
   name: string,
   { headers }: IncomingMessage,
   call: { readonly versionId: string | undefined; readonly signal: AbortSignal },
-): Promise<ReadResult & { readonly isPart: boolean }> {
+): Promise<ReadResult & { readonly isPartial: boolean }> {
   const range = parseByteRange(headers.range);
-  if (!range) return { ...(await client.read(name, call)), isPart: false };
+  if (!range) return { ...(await client.read(name, call)), isPartial: false };
   const { file } = await client.stat(name, call);
   // The file has changed since the download began, so send all of it.
-  const since = headers["if-range"];
-  if (since !== undefined && since !== versionTag(file.version)) {
-    return { ...(await client.read(name, call)), isPart: false };
+  const ifRange = headers["if-range"];
+  if (ifRange !== undefined && ifRange !== versionTag(file.version)) {
+    return { ...(await client.read(name, call)), isPartial: false };
   }
-  const offset = "last" in range ? Math.max(0, file.size - range.last) : range.from;
-  const length = "last" in range ? file.size - offset : range.length;
+  const offset = "suffixBytes" in range ? Math.max(0, file.size - range.suffixBytes) : range.from;
+  const length = "suffixBytes" in range ? file.size - offset : range.length;
   if (offset >= file.size || length === 0) {
     throw new Refusal(
       416,
@@ -101,16 +101,16 @@ async function readRange(
     );
   }
   const part = await client.read(name, { offset, ...(length !== undefined && { length }), ...call });
-  return { ...part, isPart: true };
+  return { ...part, isPartial: true };
 }
 
-async function upload(exchange: Exchange): Promise<StoredFile> {
-  const { request, response, query, signal } = exchange;
+async function upload(context: RequestContext): Promise<StoredFile> {
+  const { request, response, query, signal } = context;
   const bucket = query.required("bucket");
-  const name = nameOf(exchange);
+  const name = fileNameOf(context);
   const size = sizeOf(request);
   const condition = conditionOf(request);
-  const client = await exchange.client();
+  const client = await context.client();
   if (condition.kind !== "none" && (size ?? Infinity) > precheckBytes) await precheck(client, name, condition, signal);
   const stored = await client.put(name, bytesOf(request), {
     ...(size !== undefined && { size }),
@@ -123,19 +123,19 @@ async function upload(exchange: Exchange): Promise<StoredFile> {
   return { bucket, file: fileView(stored.file), vote: voteView(stored) };
 }
 
-async function remove(exchange: Exchange): Promise<DeletedFile> {
-  const condition = conditionOf(exchange.request);
+async function remove(context: RequestContext): Promise<DeletedFile> {
+  const condition = conditionOf(context.request);
   if (condition.kind === "absent") throw invalidArgument("a delete accepts only If-Match");
   const deleted = await (
-    await exchange.client()
-  ).delete(nameOf(exchange), {
+    await context.client()
+  ).delete(fileNameOf(context), {
     ...(condition.kind === "version" && { ifVersion: condition.version }),
-    signal: exchange.signal,
+    signal: context.signal,
   });
   return { version: deleted.version, vote: voteView(deleted) };
 }
 
-export function nameOf({ query }: Exchange): string {
+export function fileNameOf({ query }: RequestContext): string {
   return `${query.required("bucket")}/${query.required("path")}`;
 }
 
@@ -164,7 +164,7 @@ function conditionOf({ headers }: IncomingMessage): Condition {
  * certainly fail then.
  */
 async function precheck(client: QuorumFs, name: string, condition: Condition, signal: AbortSignal): Promise<void> {
-  const found = await client.stat(name, { signal }).then(
+  const currentVersion = await client.stat(name, { signal }).then(
     ({ file }) => file.version,
     (thrown: unknown) => {
       const error = QuorumError.from(thrown);
@@ -172,12 +172,12 @@ async function precheck(client: QuorumFs, name: string, condition: Condition, si
       throw error;
     },
   );
-  const holds = condition.kind === "version" ? found === condition.version : found === 0;
-  if (holds) return;
+  const conditionHolds = condition.kind === "version" ? currentVersion === condition.version : currentVersion === 0;
+  if (conditionHolds) return;
   throw new QuorumError({
     code: "precondition_failed",
-    message: found === 0 ? `${name} does not exist` : `${name} is at version ${found}`,
-    details: { currentVersion: found },
+    message: currentVersion === 0 ? `${name} does not exist` : `${name} is at version ${currentVersion}`,
+    details: { currentVersion },
   });
 }
 
@@ -202,14 +202,14 @@ function versionTag(version: number): string {
 /**
  * A Content-Disposition for the last segment of a path, in a form that every browser accepts. @see RFC 6266, RFC 8187
  */
-export function attachment(path: string): string {
+export function attachmentHeader(path: string): string {
   const name = path.slice(path.lastIndexOf("/") + 1);
-  const plain = name.replace(/[^\w.\- ]/g, "_").slice(0, 200);
-  const whole = encodeURIComponent(name).replace(
+  const asciiName = name.replace(/[^\w.\- ]/g, "_").slice(0, 200);
+  const encodedName = encodeURIComponent(name).replace(
     /['()*]/g,
-    (each) => `%${each.charCodeAt(0).toString(16).toUpperCase()}`,
+    (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,
   );
-  return `attachment; filename="${plain}"; filename*=UTF-8''${whole}`;
+  return `attachment; filename="${asciiName}"; filename*=UTF-8''${encodedName}`;
 }
 
 /** @returns undefined for several ranges or an invalid one; the whole file is then sent (RFC 9110, 14.1.2) */
@@ -217,7 +217,7 @@ function parseByteRange(header: string | undefined): ByteRange | undefined {
   const match = /^bytes=(\d*)-(\d*)$/.exec((header ?? "").trim());
   if (!match) return undefined;
   const [from, to] = [numberIn(match[1]), numberIn(match[2])];
-  if (from === undefined) return to === undefined ? undefined : { last: to };
+  if (from === undefined) return to === undefined ? undefined : { suffixBytes: to };
   if (to === undefined) return { from, length: undefined };
   return to < from ? undefined : { from, length: to - from + 1 };
 }

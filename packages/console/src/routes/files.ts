@@ -14,44 +14,44 @@ import { folderEntries } from "../files/listing.js";
 import { metadataOf, withMetadata } from "../files/metadata.js";
 import { explanationView } from "../views/explanation-view.js";
 import { fileView, voteView } from "../views/file-view.js";
-import { nameOf } from "./content.js";
+import { fileNameOf } from "./content.js";
 import { readFields, required } from "./fields.js";
-import type { Exchange, Routes } from "./route.js";
+import type { RequestContext, Routes } from "./route.js";
 
 const entriesDefault = 200;
 const entriesMax = 1000;
-const versionsAtOnce = 50;
+const versionsPerPage = 50;
 
 /** Routes for listings, and for everything about one file but its content. */
 export const fileRoutes: Routes = {
   "GET /api/files": listFolder,
-  "GET /api/files/stat": async (exchange): Promise<FileStat> => {
-    const found = await (await exchange.client()).stat(nameOf(exchange), { signal: exchange.signal });
-    const { bucket, attributes, lock } = found.file;
+  "GET /api/files/stat": async (context): Promise<FileStat> => {
+    const stat = await (await context.client()).stat(fileNameOf(context), { signal: context.signal });
+    const { bucket, attributes, lock } = stat.file;
     return {
       bucket,
-      file: fileView(found.file),
+      file: fileView(stat.file),
       attributes,
       ...metadataOf(attributes),
       retention: lock?.retention ? { mode: lock.retention.mode, untilMs: lock.retention.until.getTime() } : null,
       legalHold: lock?.legalHold ?? false,
-      vote: voteView(found),
+      vote: voteView(stat),
     };
   },
-  "GET /api/files/explain": async (exchange): Promise<Explanation> =>
-    explanationView(await (await exchange.client()).explain(nameOf(exchange), { signal: exchange.signal })),
+  "GET /api/files/explain": async (context): Promise<Explanation> =>
+    explanationView(await (await context.client()).explain(fileNameOf(context), { signal: context.signal })),
   "GET /api/files/versions": listVersions,
   "POST /api/files/metadata": changeMetadata,
-  "POST /api/files/share": async (exchange): Promise<ShareView> => {
-    const fields = await readFields(exchange, ["validMs", "upload"]);
+  "POST /api/files/share": async (context): Promise<ShareView> => {
+    const fields = await readFields(context, ["validMs", "upload"]);
     const validMs = required(fields.whole("validMs", Number.MAX_SAFE_INTEGER), "validMs");
-    const options = { validMs, upload: fields.flag("upload") ?? false, signal: exchange.signal };
-    const { url, expiresAt, key } = await (await exchange.client()).share(nameOf(exchange), options);
+    const options = { validMs, upload: fields.flag("upload") ?? false, signal: context.signal };
+    const { url, expiresAt, key } = await (await context.client()).share(fileNameOf(context), options);
     return { url, expiresAtMs: expiresAt.getTime(), key };
   },
 };
 
-async function listFolder({ client, query, signal }: Exchange): Promise<FilePage> {
+async function listFolder({ client, query, signal }: RequestContext): Promise<FilePage> {
   const bucket = query.required("bucket");
   const prefix = query.text("prefix") ?? "";
   const limit = query.whole("limit", entriesMax) ?? entriesDefault;
@@ -73,20 +73,20 @@ async function listFolder({ client, query, signal }: Exchange): Promise<FilePage
   return { bucket, prefix, entries, nextAfter: null };
 }
 
-async function listVersions({ client, query, signal }: Exchange): Promise<VersionPage> {
+async function listVersions({ client, query, signal }: RequestContext): Promise<VersionPage> {
   const path = query.required("path");
   const afterVersionId = query.text("after");
   const listing = (await client()).versions(query.required("bucket"), {
     prefix: path,
     ...(afterVersionId && { after: path, afterVersionId }),
-    pageSize: versionsAtOnce + 1,
+    pageSize: versionsPerPage + 1,
     signal,
   });
   const versions: VersionView[] = [];
   let nextAfter: string | null = null;
   for await (const entry of listing) {
     if (entry.kind !== "version" || entry.path !== path) break;
-    if (versions.length === versionsAtOnce) return { versions, nextAfter };
+    if (versions.length === versionsPerPage) return { versions, nextAfter };
     const { versionId, isLatest, isDeleteMarker, sequence } = entry;
     versions.push({ ...fileView(entry), versionId, isLatest, isDeleteMarker });
     nextAfter = String(sequence);
@@ -94,13 +94,13 @@ async function listVersions({ client, query, signal }: Exchange): Promise<Versio
   return { versions, nextAfter: null };
 }
 
-async function changeMetadata(exchange: Exchange): Promise<void> {
-  const { response, signal } = exchange;
-  const fields = await readFields(exchange, ["version", "metadata", "tags"]);
+async function changeMetadata(context: RequestContext): Promise<void> {
+  const { response, signal } = context;
+  const fields = await readFields(context, ["version", "metadata", "tags"]);
   const ifVersion = required(fields.whole("version", Number.MAX_SAFE_INTEGER), "version");
   const pairs = (name: string): readonly Pair[] => fields.list(name, attributesMax).map(pairOf);
-  const client = await exchange.client();
-  const { file } = await client.stat(nameOf(exchange), { signal });
+  const client = await context.client();
+  const { file } = await client.stat(fileNameOf(context), { signal });
   if (file.version !== ifVersion) {
     const message = `${file.name} has changed since this page was loaded; reload it`;
     throw new QuorumError({ code: "precondition_failed", message, details: { currentVersion: file.version } });

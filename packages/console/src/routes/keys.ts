@@ -5,36 +5,36 @@ import { wallDate } from "../adapters/wall-date.js";
 import type { KeyList, KeySecret, KeyView } from "../api/index.js";
 import { keyView } from "../views/key-view.js";
 import { readFields, required } from "./fields.js";
-import type { Exchange, Routes } from "./route.js";
+import type { RequestContext, Routes } from "./route.js";
 
 const rulesMax = 1000;
 const allRights = [...rights, "bypass", ...clusterRights] as const;
 
 export const keyRoutes: Routes = {
-  "GET /api/keys": async (exchange): Promise<KeyList> => ({ keys: await listKeys(await exchange.client(), exchange) }),
-  "POST /api/keys": async (exchange): Promise<KeySecret> => {
-    const { name, allow, expiresAt } = await readKeyRequest(exchange);
-    const options = { allow, ...(typeof expiresAt === "object" && { expiresAt }), signal: exchange.signal };
-    const created = await (await exchange.client()).keys.create(name, options);
-    exchange.response.statusCode = 201;
+  "GET /api/keys": async (context): Promise<KeyList> => ({ keys: await listKeys(await context.client(), context) }),
+  "POST /api/keys": async (context): Promise<KeySecret> => {
+    const { name, allow, expiresAt } = await readKeyRequest(context);
+    const options = { allow, ...(typeof expiresAt === "object" && { expiresAt }), signal: context.signal };
+    const created = await (await context.client()).keys.create(name, options);
+    context.response.statusCode = 201;
     return secretOf(created);
   },
-  "POST /api/keys/change": async (exchange) => {
-    const { name, allow, expiresAt } = await readKeyRequest(exchange);
+  "POST /api/keys/change": async (context) => {
+    const { name, allow, expiresAt } = await readKeyRequest(context);
     const change = { ...(allow.length > 0 && { allow }), ...(expiresAt && { expiresAt }) };
-    await (await exchange.client()).keys.set(name, { ...change, signal: exchange.signal });
-    exchange.response.statusCode = 204;
+    await (await context.client()).keys.set(name, { ...change, signal: context.signal });
+    context.response.statusCode = 204;
   },
-  "POST /api/keys/enabled": async (exchange) => {
-    const fields = await readFields(exchange, ["name", "enabled"]);
+  "POST /api/keys/enabled": async (context) => {
+    const fields = await readFields(context, ["name", "enabled"]);
     const action = required(fields.flag("enabled"), "enabled") ? "enable" : "disable";
-    await (await exchange.client()).keys[action](required(fields.text("name"), "name"), { signal: exchange.signal });
-    exchange.response.statusCode = 204;
+    await (await context.client()).keys[action](required(fields.text("name"), "name"), { signal: context.signal });
+    context.response.statusCode = 204;
   },
-  "POST /api/keys/rotate": async (exchange): Promise<KeySecret> => {
-    const fields = await readFields(exchange, ["name", "graceMs"]);
-    const options = { graceMs: required(fields.number("graceMs"), "graceMs"), signal: exchange.signal };
-    return secretOf(await (await exchange.client()).keys.rotate(required(fields.text("name"), "name"), options));
+  "POST /api/keys/rotate": async (context): Promise<KeySecret> => {
+    const fields = await readFields(context, ["name", "graceMs"]);
+    const options = { graceMs: required(fields.number("graceMs"), "graceMs"), signal: context.signal };
+    return secretOf(await (await context.client()).keys.rotate(required(fields.text("name"), "name"), options));
   },
   "DELETE /api/keys": async ({ client, query, response, signal }) => {
     await (await client()).keys.delete(query.required("name"), { signal });
@@ -42,7 +42,7 @@ export const keyRoutes: Routes = {
   },
 };
 
-export async function listKeys(client: QuorumFs, { clock, signal }: Exchange): Promise<readonly KeyView[]> {
+export async function listKeys(client: QuorumFs, { clock, signal }: RequestContext): Promise<readonly KeyView[]> {
   const keys = await client.keys.list({ signal });
   return keys.filter(({ isGateway }) => !isGateway).map((key) => keyView(key, clock.wallMs()));
 }
@@ -51,10 +51,10 @@ function secretOf({ name, accessKey, secretKey }: NewAccessKey): KeySecret {
   return { name, accessKey, secretKey };
 }
 
-async function readKeyRequest(exchange: Exchange) {
-  const fields = await readFields(exchange, ["name", "rules", "validMs"]);
+async function readKeyRequest(context: RequestContext) {
+  const fields = await readFields(context, ["name", "rules", "validMs"]);
   const validMs = fields.number("validMs") === 0 ? 0 : fields.whole("validMs", Number.MAX_SAFE_INTEGER);
-  const expiresAt = validMs ? wallDate(exchange.clock.wallMs() + validMs) : ("never" as const);
+  const expiresAt = validMs ? wallDate(context.clock.wallMs() + validMs) : ("never" as const);
   return {
     name: required(fields.text("name"), "name"),
     allow: fields.list("rules", rulesMax).map(ruleText),
@@ -65,11 +65,11 @@ async function readKeyRequest(exchange: Exchange) {
 /** Only builds the text of the rule; the cluster validates it. */
 function ruleText(item: unknown): string {
   const rule = new Fields(item, ["rights", "bucket", "prefix"]);
-  const words = rule.list("rights", allRights.length);
-  const given = allRights.filter((right) => words.includes(right));
-  if (given.length === 0 || given.length < words.length) {
+  const requestedRights = rule.list("rights", allRights.length);
+  const validRights = allRights.filter((right) => requestedRights.includes(right));
+  if (validRights.length === 0 || validRights.length < requestedRights.length) {
     throw invalidArgument(`each rule needs one or more of the rights ${allRights.join(", ")}`);
   }
   const bucket = required(rule.text("bucket"), "bucket");
-  return formatAccessRule({ rights: given, bucket, prefix: rule.text("prefix") ?? "" });
+  return formatAccessRule({ rights: validRights, bucket, prefix: rule.text("prefix") ?? "" });
 }

@@ -4,7 +4,7 @@ import { describePlan, examine, gatherFacts, summaryOf, summaryText } from "@quo
 import { Fields, readJson } from "@quorumfs/service/http";
 import type { DoctorReport, JoinView, PlanView } from "../api/index.js";
 import { nodeRoles } from "../api/values.js";
-import type { Exchange, Routes } from "./route.js";
+import type { RequestContext, Routes } from "./route.js";
 
 /** More DataNodes than any machine runs. */
 const nodesMax = 1024;
@@ -18,18 +18,18 @@ export function maintenanceRoutes(options: {
 }): Routes {
   const { endpoints, version } = options;
   return {
-    "POST /api/layout/plan": async (exchange): Promise<PlanView> => {
-      const { signal } = exchange;
-      const { changes } = await readLayoutRequest(exchange);
-      const cluster = await exchange.client();
+    "POST /api/layout/plan": async (context): Promise<PlanView> => {
+      const { signal } = context;
+      const { changes } = await readLayoutRequest(context);
+      const cluster = await context.client();
       const [plan, nodes] = await Promise.all([cluster.layout.plan(changes, { signal }), cluster.nodes({ signal })]);
       return { baseLayout: plan.baseLayout, ...describePlan(plan, nodes) };
     },
-    "POST /api/layout/change": async (exchange) => {
-      const { changes, baseLayout } = await readLayoutRequest(exchange);
+    "POST /api/layout/change": async (context) => {
+      const { changes, baseLayout } = await readLayoutRequest(context);
       if (baseLayout === undefined) throw invalidArgument("baseLayout is missing; ask for the plan first");
-      await (await exchange.client()).layout.apply(changes, { baseLayout, signal: exchange.signal });
-      exchange.response.statusCode = 204;
+      await (await context.client()).layout.apply(changes, { baseLayout, signal: context.signal });
+      context.response.statusCode = 204;
     },
     "DELETE /api/layout/change": async ({ client, response, signal }) => {
       await (await client()).layout.stop({ signal });
@@ -55,7 +55,7 @@ export function maintenanceRoutes(options: {
   };
 }
 
-async function readLayoutRequest({ request, clock }: Exchange) {
+async function readLayoutRequest({ request, clock }: RequestContext) {
   const fields = new Fields(await readJson(request, clock), ["nodes", "role", "baseLayout"]);
   const role = fields.oneOf("role", nodeRoles);
   const changes = fields.list("nodes", nodesMax).map((node): NodeChange => {

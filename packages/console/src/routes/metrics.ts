@@ -1,6 +1,6 @@
 import { type Metrics, metricsText } from "@quorumfs/service/metrics";
 import type { Connection } from "../connection.js";
-import type { Exchange } from "./route.js";
+import type { RequestContext } from "./route.js";
 
 /** One group of targets of Prometheus. @see https://prometheus.io/docs/prometheus/latest/http_sd/ */
 interface TargetGroup {
@@ -17,22 +17,22 @@ export interface MetricsHandlersOptions {
 /** Routes for Prometheus. As on the other processes, they need no token. */
 export function metricsHandlers({ registries, connection }: MetricsHandlersOptions) {
   return {
-    metrics: async ({ response }: Exchange): Promise<void> => {
+    metrics: async ({ response }: RequestContext): Promise<void> => {
       const text = await metricsText(registries());
       response.setHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
       response.end(text);
     },
     /** Every process of the cluster that serves metrics. */
-    targets: async ({ request, signal }: Exchange): Promise<readonly TargetGroup[]> => {
+    targets: async ({ request, signal }: RequestContext): Promise<readonly TargetGroup[]> => {
       const nodes = await (await connection.client()).nodes({ signal });
-      const ofNodes = nodes
+      const nodeTargets = nodes
         .filter(({ metricsAddress }) => metricsAddress !== undefined)
         .map(({ id, zone, metricsAddress = "" }) => ({
           targets: [metricsAddress],
           labels: { process: "datanode", node: String(id), zone },
         }));
       // Use the host name by which Prometheus reached us.
-      return [{ targets: [request.headers.host ?? ""], labels: { process: "supernode" } }, ...ofNodes];
+      return [{ targets: [request.headers.host ?? ""], labels: { process: "supernode" } }, ...nodeTargets];
     },
   };
 }

@@ -5,7 +5,7 @@ import type { Query } from "@quorumfs/service/http";
 import type { Viewer } from "../viewer.js";
 
 /** One API request, with everything that its handler needs. */
-export interface Exchange {
+export interface RequestContext {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly query: Query;
@@ -24,7 +24,7 @@ export interface Exchange {
  * @returns the JSON body, which is sent with the response's current status; undefined if the handler has already
  *   responded or there is no content
  */
-export type Route = (exchange: Exchange) => Promise<unknown>;
+export type Route = (context: RequestContext) => Promise<unknown>;
 
 /** By method and path: `GET /api/about`. */
 export type Routes = Readonly<Record<string, Route>>;

@@ -9,9 +9,9 @@ import type { ArchiveRequest, ArchiveTicket, BulkReport, DeleteReport } from "..
 import { archiveFilesMax, checkArchive, openArchive } from "../files/archive.js";
 import { deleteFiles, moveFiles, restoreFiles } from "../files/bulk.js";
 import type { Viewer } from "../viewer.js";
-import { attachment, transfers } from "./content.js";
+import { attachmentHeader, transferLimit } from "./content.js";
 import { readFields, required } from "./fields.js";
-import type { Exchange, Routes } from "./route.js";
+import type { RequestContext, Routes } from "./route.js";
 
 const changesMax = 1000;
 const archivesMax = 4;
@@ -24,69 +24,73 @@ interface Ticket extends ArchiveTicket {
 }
 
 export function selectionRoutes(random: Random): Routes {
-  const archives = transfers(archivesMax);
+  const archives = transferLimit(archivesMax);
   let tickets: readonly Ticket[] = [];
   return {
     "POST /api/files/delete": deleteSelection,
     "POST /api/files/restore": restoreSelection,
     "POST /api/files/move": moveSelection,
-    "POST /api/files/archive": (exchange) =>
+    "POST /api/files/archive": (context) =>
       archives.run(async (): Promise<ArchiveTicket> => {
-        const selection = await readArchiveRequest(exchange);
-        await checkArchive(await exchange.client(), selection, exchange.signal);
+        const selection = await readArchiveRequest(context);
+        await checkArchive(await context.client(), selection, context.signal);
         const id = Buffer.from(random.bytes(16)).toString("base64url");
-        tickets = [...tickets, { id, viewer: exchange.viewer(), selection }].slice(-ticketsMax);
-        exchange.response.statusCode = 201;
+        tickets = [...tickets, { id, viewer: context.viewer(), selection }].slice(-ticketsMax);
+        context.response.statusCode = 201;
         return { id };
       }),
-    "GET /api/files/archive": (exchange) =>
+    "GET /api/files/archive": (context) =>
       archives.run(async () => {
-        const { request, response, query, signal } = exchange;
-        const ticket = tickets.find(({ id, viewer }) => id === query.text("id") && viewer === exchange.viewer());
+        const { request, response, query, signal } = context;
+        const ticket = tickets.find(({ id, viewer }) => id === query.text("id") && viewer === context.viewer());
         if (!ticket) throw new Refusal(404, "not_found", "this download has expired; select the files again");
         response.setHeader("Content-Type", "application/zip");
-        response.setHeader("Content-Disposition", attachment(archiveName(ticket.selection)));
+        response.setHeader("Content-Disposition", attachmentHeader(archiveName(ticket.selection)));
         if (request.method === "HEAD") return void response.end();
         tickets = tickets.filter((other) => other !== ticket);
-        await pipeline(await openArchive(await exchange.client(), ticket.selection, signal), response);
+        await pipeline(await openArchive(await context.client(), ticket.selection, signal), response);
       }),
   };
 }
 
-async function deleteSelection(exchange: Exchange): Promise<DeleteReport> {
-  const request = await readSelection(exchange, ["path", "version"], (file) => ({
+async function deleteSelection(context: RequestContext): Promise<DeleteReport> {
+  const request = await readSelection(context, ["path", "version"], (file) => ({
     version: required(file.whole("version", Number.MAX_SAFE_INTEGER), "version"),
   }));
-  const { failures } = await deleteFiles(await exchange.client(), request, exchange.signal);
+  const { failures } = await deleteFiles(await context.client(), request, context.signal);
   return { deleted: request.files.length - failures.length, failures };
 }
 
-async function restoreSelection(exchange: Exchange): Promise<BulkReport> {
-  const request = await readSelection(exchange, ["path", "versionId", "currentVersion"], (file) => ({
+async function restoreSelection(context: RequestContext): Promise<BulkReport> {
+  const request = await readSelection(context, ["path", "versionId", "currentVersion"], (file) => ({
     versionId: required(file.text("versionId"), "versionId"),
     currentVersion: required(file.number("currentVersion"), "currentVersion"),
   }));
-  return restoreFiles(await exchange.client(), request, exchange.signal);
+  return restoreFiles(await context.client(), request, context.signal);
 }
 
-async function moveSelection(exchange: Exchange): Promise<BulkReport> {
-  const request = await readSelection(exchange, ["path", "to"], (file) => ({ to: required(file.text("to"), "to") }));
+async function moveSelection(context: RequestContext): Promise<BulkReport> {
+  const request = await readSelection(context, ["path", "to"], (file) => ({ to: required(file.text("to"), "to") }));
   // The connection is silent while a large file is copied. The SDK ends a copy that makes no progress.
-  exchange.response.setTimeout(0);
-  return moveFiles(await exchange.client(), request, exchange.signal);
+  context.response.setTimeout(0);
+  return moveFiles(await context.client(), request, context.signal);
 }
 
-async function readSelection<Rest>(exchange: Exchange, known: readonly string[], restOf: (file: Fields) => Rest) {
-  const fields = await readFields(exchange, ["bucket", "files"]);
+async function readSelection<Rest>(
+  context: RequestContext,
+  allowedNames: readonly string[],
+  readOtherFields: (file: Fields) => Rest,
+) {
+  const fields = await readFields(context, ["bucket", "files"]);
   const files = fields.list("files", changesMax).map((item) => {
-    const file = new Fields(item, known);
-    return { path: required(file.text("path"), "path"), ...restOf(file) };
+    const file = new Fields(item, allowedNames);
+    return { path: required(file.text("path"), "path"), ...readOtherFields(file) };
   });
   return { bucket: required(fields.text("bucket"), "bucket"), files };
 }
 
-async function readArchiveRequest(exchange: Exchange): Promise<ArchiveRequest> {
-  const fields = await readFields(exchange, ["bucket", "prefix", "names"]);
+async function readArchiveRequest(context: RequestContext): Promise<ArchiveRequest> {
+  const fields = await readFields(context, ["bucket", "prefix", "names"]);
   const names = fields.list("names", archiveFilesMax);
   if (names.length === 0 || !names.every((name) => typeof name === "string")) {
     throw invalidArgument("names must be a list of files and folders");

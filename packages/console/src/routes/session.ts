@@ -1,6 +1,6 @@
 import type { About } from "../api/index.js";
 import type { Authentication } from "../server/authentication.js";
-import { noCookie } from "../server/cookie.js";
+import { expiredCookie } from "../server/cookie.js";
 import { Fields, readJson } from "@quorumfs/service/http";
 import { ownKeyView } from "../views/key-view.js";
 import type { Routes } from "./route.js";
@@ -16,31 +16,37 @@ export function sessionRoutes(options: {
 }): Routes {
   const { authentication, version } = options;
   const { needs } = authentication;
-  const needed = { tokenNeeded: needs === "token", ...(needs === "key" && { keyNeeded: true }) };
-  const fieldsKnown = needs === "key" ? ["accessKey", "secretKey"] : ["token"];
+  const loginRequirements = { tokenNeeded: needs === "token", ...(needs === "key" && { keyNeeded: true }) };
+  const loginFields = needs === "key" ? ["accessKey", "secretKey"] : ["token"];
   return {
     "GET /api/about": async ({ request, client }): Promise<About> => {
       const session = authentication.sessionOf(request);
-      if (!session) return { version: null, clusterId: null, ...needed, authorised: false };
+      if (!session) return { version: null, clusterId: null, ...loginRequirements, authorised: false };
       const status = await client()
         .then((connected) => connected.status())
         .catch(() => undefined);
       // The page calls this when its stream has ended, which may be because the access key was revoked.
       if (!status && !(await session.recheck())) {
-        return { version: null, clusterId: null, ...needed, authorised: false };
+        return { version: null, clusterId: null, ...loginRequirements, authorised: false };
       }
       const key = status && ownKeyView(status);
-      return { version, clusterId: status?.clusterId ?? null, ...needed, authorised: true, ...(key && { key }) };
+      return {
+        version,
+        clusterId: status?.clusterId ?? null,
+        ...loginRequirements,
+        authorised: true,
+        ...(key && { key }),
+      };
     },
     "POST /api/login": async ({ request, response, clock }) => {
-      const fields = new Fields(await readJson(request, clock), fieldsKnown);
+      const fields = new Fields(await readJson(request, clock), loginFields);
       const cookie = await authentication.logIn(request, fields);
       if (cookie !== undefined) response.setHeader("Set-Cookie", cookie);
       response.statusCode = 204;
     },
     "POST /api/logout": async ({ request, response }) => {
       authentication.logOut(request);
-      response.setHeader("Set-Cookie", noCookie(request));
+      response.setHeader("Set-Cookie", expiredCookie(request));
       response.statusCode = 204;
     },
   };

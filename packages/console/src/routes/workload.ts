@@ -9,9 +9,9 @@ export const workloadRoutes: Routes = {
     return viewer().workload.view;
   },
   "POST /api/workload": async ({ request, response, clock, viewer }): Promise<WorkloadRun> => {
-    const wanted = workloadRequest(await readJson(request, clock));
+    const workload = workloadRequest(await readJson(request, clock));
     await viewer().workload.refresh();
-    const run = viewer().workload.start(wanted);
+    const run = viewer().workload.start(workload);
     if (!run)
       throw new Refusal(409, "precondition_failed", "a workload is already running; stop it or wait until it ends");
     response.statusCode = 202;

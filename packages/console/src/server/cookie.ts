@@ -15,7 +15,7 @@ export function newCookie(request: IncomingMessage, value: string, seconds: numb
 }
 
 /** The Set-Cookie value for a logout. */
-export function noCookie(request: IncomingMessage): string {
+export function expiredCookie(request: IncomingMessage): string {
   return newCookie(request, "", 0);
 }
 

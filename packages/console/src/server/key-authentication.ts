@@ -29,18 +29,18 @@ export interface KeyAuthenticationOptions {
 }
 
 /** An access key that is logged in, or is logging in. */
-interface KnownKey {
+interface ActiveKey {
   readonly viewer: Viewer;
   readonly sessions: Set<KeySession>;
-  readonly endAll: () => void;
+  readonly endAllSessions: () => void;
   /** Logins that are being checked. */
-  attempts: number;
+  pendingLogins: number;
 }
 
 export class KeyAuthentication implements Authentication {
   readonly needs = "key";
   readonly #options: KeyAuthenticationOptions;
-  readonly #keys = new Map<string, KnownKey>();
+  readonly #keys = new Map<string, ActiveKey>();
   readonly #sessions = new Map<string, KeySession>();
 
   constructor(options: KeyAuthenticationOptions) {
@@ -56,8 +56,8 @@ export class KeyAuthentication implements Authentication {
     const textOf = (name: string): string => (fields.text(name) ?? "").trim();
     const pair = checkKeyPair({ accessKey: textOf("accessKey"), secretKey: textOf("secretKey") });
     const id = idOf(pair);
-    const key = this.#keys.get(id) ?? this.#add(id, pair);
-    key.attempts += 1;
+    const key = this.#keys.get(id) ?? this.#addKey(id, pair);
+    key.pendingLogins += 1;
     try {
       if (!(await key.viewer.isAccepted())) {
         throw new Refusal(
@@ -66,12 +66,12 @@ export class KeyAuthentication implements Authentication {
           "the access key or its secret is wrong, or the key was disabled, revoked or has expired",
         );
       }
-      const cookie = this.#open(id, key);
+      const cookie = this.#openSession(id, key);
       this.#options.log.info("console.login", { accessKey: pair.accessKey });
       return newCookie(request, cookie, sessionMs / 1000);
     } finally {
-      key.attempts -= 1;
-      this.#forgetUnused(id, key);
+      key.pendingLogins -= 1;
+      this.#removeIfUnused(id, key);
     }
   }
 
@@ -85,22 +85,27 @@ export class KeyAuthentication implements Authentication {
     await Promise.all(viewers.map((viewer) => viewer.close()));
   }
 
-  #add(id: string, pair: KeyPair): KnownKey {
+  #addKey(id: string, pair: KeyPair): ActiveKey {
     if (this.#keys.size >= keysMax) {
       const message = `${keysMax} access keys are already logged in to this console; try again later`;
       throw new Refusal(429, "resource_exhausted", message);
     }
     const sessions = new Set<KeySession>();
-    const endAll = (): void => {
+    const endAllSessions = (): void => {
       for (const session of [...sessions]) session.end();
     };
-    const key: KnownKey = { viewer: this.#options.viewerFor(pair, endAll), sessions, endAll, attempts: 0 };
+    const key: ActiveKey = {
+      viewer: this.#options.viewerFor(pair, endAllSessions),
+      sessions,
+      endAllSessions,
+      pendingLogins: 0,
+    };
     this.#keys.set(id, key);
     return key;
   }
 
   /** Opens a session. @returns the value of its cookie */
-  #open(id: string, key: KnownKey): string {
+  #openSession(id: string, key: ActiveKey): string {
     const { clock, random } = this.#options;
     const [oldest] = key.sessions;
     if (key.sessions.size >= sessionsPerKeyMax) oldest?.end();
@@ -108,27 +113,27 @@ export class KeyAuthentication implements Authentication {
     const session: KeySession = new KeySession(key, clock, () => {
       this.#sessions.delete(cookie);
       key.sessions.delete(session);
-      this.#forgetUnused(id, key);
+      this.#removeIfUnused(id, key);
     });
     key.sessions.add(session);
     this.#sessions.set(cookie, session);
     return cookie;
   }
 
-  #forgetUnused(id: string, { viewer, sessions, attempts }: KnownKey): void {
-    if (sessions.size > 0 || attempts > 0 || !this.#keys.delete(id)) return;
+  #removeIfUnused(id: string, { viewer, sessions, pendingLogins }: ActiveKey): void {
+    if (sessions.size > 0 || pendingLogins > 0 || !this.#keys.delete(id)) return;
     void viewer.close();
   }
 }
 
 class KeySession implements Session {
-  readonly #key: KnownKey;
+  readonly #key: ActiveKey;
   readonly #listeners = new Set<() => void>();
   readonly #cancelExpiry: CancelTimer;
   readonly #onEnded: () => void;
   #hasEnded = false;
 
-  constructor(key: KnownKey, clock: Clock, onEnded: () => void) {
+  constructor(key: ActiveKey, clock: Clock, onEnded: () => void) {
     this.#key = key;
     this.#onEnded = onEnded;
     this.#cancelExpiry = clock.after(sessionMs, () => this.end());
@@ -140,7 +145,7 @@ class KeySession implements Session {
 
   async recheck(): Promise<boolean> {
     // If the cluster does not answer, keep the session.
-    if (!this.#hasEnded && !(await this.viewer.isAccepted().catch(() => true))) this.#key.endAll();
+    if (!this.#hasEnded && !(await this.viewer.isAccepted().catch(() => true))) this.#key.endAllSessions();
     return !this.#hasEnded;
   }
 

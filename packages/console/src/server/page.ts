@@ -3,7 +3,7 @@ import { type PageFile, readPageFiles } from "../adapters/page-files.js";
 import { accepts } from "./replies.js";
 import { Refusal } from "@quorumfs/service/http";
 
-const missing = `The console's page has not been built.
+const notBuiltMessage = `The console's page has not been built.
 
 In a clone of the repository: npm run build
 The API works without it: /api/about, /api/cluster, /metrics
@@ -26,12 +26,12 @@ export class Page {
     const files = await (this.#files ??= readPageFiles(this.#directory));
     const file = files.get(path === "/" ? "/index.html" : path);
     if (file) return send(request, response, file);
-    // Look again next time, since the page may be built while we are running.
+    // Read the directory again next time, since the page may be built while we are running.
     if (files.size === 0) this.#files = undefined;
     if (path !== "/") throw new Refusal(404, "not_found", "no such page");
     response.statusCode = 503;
     response.setHeader("Content-Type", "text/plain; charset=utf-8");
-    response.end(missing);
+    response.end(notBuiltMessage);
   }
 }
 

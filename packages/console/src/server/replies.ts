@@ -55,8 +55,8 @@ export async function sendCompressed(
 
 /** Whether Accept-Encoding lists an encoding with a weight above zero. */
 export function accepts({ headers }: IncomingMessage, encoding: "gzip" | "br"): boolean {
-  const named = String(headers["accept-encoding"] ?? "").split(",");
-  return named.some((part) => {
+  const encodings = String(headers["accept-encoding"] ?? "").split(",");
+  return encodings.some((part) => {
     const [name = "", weight = ""] = part.trim().split(/\s*;\s*/, 2);
     return name.toLowerCase() === encoding && !/^q=0(\.0*)?$/.test(weight);
   });

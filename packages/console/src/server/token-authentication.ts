@@ -1,6 +1,6 @@
 /**
  * For clusters without TLS, which authenticate nobody. On loopback without a token, every local user has access;
- * `serveHttp` (Host, Origin) and `front.ts` stop other sites from sending requests through a user's browser.
+ * `serveHttp` (Host, Origin) and `request-handler.ts` stop other sites from sending requests through a user's browser.
  *
  * The token is exchanged for a cookie, since a browser's event streams and downloads cannot carry custom headers. The
  * cookie is derived from the token, so it survives a server restart and becomes invalid when the token changes.
@@ -70,8 +70,8 @@ export class TokenAuthentication implements Authentication {
     return cookie !== undefined && cookie === this.#cookie;
   }
 
-  #isToken(given: string): boolean {
-    return this.#token === undefined || timingSafeEqual(digest(given), this.#token);
+  #isToken(candidate: string): boolean {
+    return this.#token === undefined || timingSafeEqual(digest(candidate), this.#token);
   }
 }
 

@@ -52,10 +52,10 @@ export function grantViews(bucket: string, settings: BucketSettings, keys: reado
     merged.set(id, { ...view, rights: [...new Set([...(merged.get(id)?.rights ?? []), ...view.rights])] });
   }
   const anonymous = keysOfBucket(keys, bucket).find(({ name, state }) => name === anonymousName && state === "active");
-  const ofKey = (anonymous?.rules ?? []).map(({ rights, prefix }): GrantView => {
+  const anonymousGrants = (anonymous?.rules ?? []).map(({ rights, prefix }): GrantView => {
     return { to: "everybody", isPublic: true, rights, paths: [`${prefix}*`], source: "key anonymous" };
   });
-  return [...merged.values(), ...ofKey];
+  return [...merged.values(), ...anonymousGrants];
 }
 
 function grantView(grant: Grant): GrantView {

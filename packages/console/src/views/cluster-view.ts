@@ -42,7 +42,7 @@ function codingView(coding: CodingInfo): CodingView {
   return { shardBytes, waitingBytes, convertingBytes, degraded, bytesPerSecond, repairMs, obstacle };
 }
 
-const neverSeen: Omit<ClusterView, "atMs" | "conditions" | "headline"> = {
+const emptyView: Omit<ClusterView, "atMs" | "conditions" | "headline"> = {
   connected: false,
   clusterId: null,
   version: null,
@@ -64,5 +64,5 @@ export function unreachableView(last: ClusterView | undefined, error: QuorumErro
     `The SuperNode does not answer, so this page shows older data. Files can still be read and written. ` +
     `(${error.message})`;
   const headline: Condition = { level: "error", text: "The SuperNode does not answer." };
-  return { ...(last ?? neverSeen), atMs: nowMs, connected: false, headline, conditions: [{ level: "error", text }] };
+  return { ...(last ?? emptyView), atMs: nowMs, connected: false, headline, conditions: [{ level: "error", text }] };
 }

@@ -1,13 +1,13 @@
-import { type Explanation as Explained, type Json, toJson } from "@quorumfs/client";
+import { type Explanation as SdkExplanation, type Json, toJson } from "@quorumfs/client";
 import type { Explanation, ReplicaVoteView } from "../api/index.js";
 
 /** The SDK's explanation, with flags for whether each voter is a current or a future replica. */
-export function explanationView(explained: Explained): Explanation {
-  const { votes, ...rest } = toJson(explained);
+export function explanationView(explanation: SdkExplanation): Explanation {
+  const { votes, ...rest } = toJson(explanation);
   return { ...rest, votes: votes.map(voteView) };
 }
 
-function voteView({ group, copy, ...vote }: Json<Explained["votes"][number]>): ReplicaVoteView {
+function voteView({ group, copy, ...vote }: Json<SdkExplanation["votes"][number]>): ReplicaVoteView {
   return {
     ...vote,
     copy: copy && { ...copy, version: copy.version ?? 0 },

@@ -23,16 +23,16 @@ export function liveSample({ at, total, nodes, buckets, hotFiles }: ActivitySamp
     nodes: nodes.map(nodeSample),
     buckets: buckets.slice(0, bucketsShown).map((bucket) => ({
       bucket: bucket.bucket,
-      readsPerSecond: short(bucket.readsPerSecond),
-      writesPerSecond: short(bucket.writesPerSecond),
-      listsPerSecond: short(bucket.listsPerSecond),
-      errorsPerSecond: short(bucket.errorsPerSecond),
+      readsPerSecond: roundFigure(bucket.readsPerSecond),
+      writesPerSecond: roundFigure(bucket.writesPerSecond),
+      listsPerSecond: roundFigure(bucket.listsPerSecond),
+      errorsPerSecond: roundFigure(bucket.errorsPerSecond),
     })),
     hotFiles: hotFiles.slice(0, hotFilesShown).map(({ bucket, path, readsPerSecond, writesPerSecond }) => ({
       bucket,
       path,
-      readsPerSecond: short(readsPerSecond),
-      writesPerSecond: short(writesPerSecond),
+      readsPerSecond: roundFigure(readsPerSecond),
+      writesPerSecond: roundFigure(writesPerSecond),
     })),
   };
 }
@@ -44,25 +44,25 @@ function nodeSample(activity: NodeActivity): NodeSample {
 
 function traffic(figures: Figures): Traffic {
   const { operationsPerSecond, errorsPerSecond, refusalsPerSecond, latencyCounts } = figures;
-  const at = (share: number): number | null => {
+  const percentileMs = (share: number): number | null => {
     const ms = latencyPercentile(latencyCounts, share);
-    return ms === undefined ? null : short(ms);
+    return ms === undefined ? null : roundFigure(ms);
   };
   return {
-    answeredPerSecond: short(Math.max(0, operationsPerSecond - errorsPerSecond - refusalsPerSecond)),
-    errorsPerSecond: short(errorsPerSecond),
-    refusedPerSecond: short(refusalsPerSecond),
-    p50Ms: at(0.5),
-    p95Ms: at(0.95),
-    p99Ms: at(0.99),
+    answeredPerSecond: roundFigure(Math.max(0, operationsPerSecond - errorsPerSecond - refusalsPerSecond)),
+    errorsPerSecond: roundFigure(errorsPerSecond),
+    refusedPerSecond: roundFigure(refusalsPerSecond),
+    p50Ms: percentileMs(0.5),
+    p95Ms: percentileMs(0.95),
+    p99Ms: percentileMs(0.99),
   };
 }
 
 export function sampledLoad(load: NonNullable<NodeActivity["load"]>): SampledLoad {
   return {
-    eventLoopDelayMs: short(load.eventLoopDelayMs),
+    eventLoopDelayMs: roundFigure(load.eventLoopDelayMs),
     inFlight: load.inFlight,
-    cpuFraction: short(load.cpuFraction),
+    cpuFraction: roundFigure(load.cpuFraction),
     residentBytes: load.residentBytes,
     diskUsedBytes: load.diskUsedBytes,
     diskFreeBytes: load.diskFreeBytes,
@@ -70,6 +70,6 @@ export function sampledLoad(load: NonNullable<NodeActivity["load"]>): SampledLoa
 }
 
 /** Four significant digits are more than a chart shows, and take a third of the space of a full double. */
-function short(value: number): number {
+function roundFigure(value: number): number {
   return Math.abs(value) >= 1000 ? Math.round(value) : Number(value.toPrecision(4));
 }

@@ -31,11 +31,11 @@ function nodeLoad(load: Load, capacityBytes: number): NodeLoad {
     records,
     chunks,
     chunkBytes,
-    damaged: damagedOf(damage),
+    damaged: unrepairedCount(damage),
   };
 }
 
 /** Counts the damage that was found and is not known to be repaired. */
-function damagedOf({ recordsDamaged, recordsRepaired, chunksDamaged, chunksRepaired }: Load["damage"]): number {
+function unrepairedCount({ recordsDamaged, recordsRepaired, chunksDamaged, chunksRepaired }: Load["damage"]): number {
   return Math.max(0, recordsDamaged - recordsRepaired) + Math.max(0, chunksDamaged - chunksRepaired);
 }

@@ -8,13 +8,13 @@ import type { Durability, QuorumChoice, QuorumMeaning } from "../api/index.js";
 /** Every valid choice: the default first, then those that tolerate the most failures. */
 export function quorumChoices(replicas: number): readonly QuorumChoice[] {
   if (replicas < 1) return [];
-  const usual = completeQuorum({ replicas });
+  const defaults = completeQuorum({ replicas });
   const choices: QuorumChoice[] = [];
   for (const durability of ["fsync", "memory"] as const) {
     for (let write = 1; write <= replicas; write += 1) {
       for (let read = Math.max(1, replicas - write + 1); read <= replicas; read += 1) {
         const quorum = checkQuorum({ replicas, read, write });
-        const isDefault = durability === "fsync" && read === usual.read && write === usual.write;
+        const isDefault = durability === "fsync" && read === defaults.read && write === defaults.write;
         choices.push({
           readQuorum: read,
           writeQuorum: write,
@@ -25,22 +25,22 @@ export function quorumChoices(replicas: number): readonly QuorumChoice[] {
       }
     }
   }
-  const worth = ({ isDefault, readQuorum, writeQuorum, durability }: QuorumChoice): number =>
+  const sortKey = ({ isDefault, readQuorum, writeQuorum, durability }: QuorumChoice): number =>
     (isDefault ? -1e6 : 0) + (durability === "memory" ? 1e3 : 0) + Math.max(readQuorum, writeQuorum) * 10 + readQuorum;
-  return choices.sort((a, b) => worth(a) - worth(b));
+  return choices.sort((a, b) => sortKey(a) - sortKey(b));
 }
 
 export function quorumMeaning(quorum: QuorumSettings, durability: Durability): QuorumMeaning {
   const { replicas, read, write } = quorum;
   // A contended write, or one that another coordinator has begun, first needs promises from R replicas and a majority.
-  const promise = Math.max(read, Math.floor(replicas / 2) + 1);
+  const promiseQuorum = Math.max(read, Math.floor(replicas / 2) + 1);
   const readsTolerate = replicas - read;
-  const writesTolerate = replicas - Math.max(write, promise);
+  const writesTolerate = replicas - Math.max(write, promiseQuorum);
   return {
     readsTolerate,
     writesTolerate,
     summary: summaryOf({ replicas, readsTolerate, writesTolerate }),
-    tolerates: tolerance({ ...quorum, readsTolerate, writesTolerate, durability }),
+    tolerates: toleranceText({ ...quorum, readsTolerate, writesTolerate, durability }),
     costs: costsOf(quorum, durability),
     warning: warningOf(quorum, durability),
   };
@@ -58,23 +58,23 @@ function summaryOf({ replicas, readsTolerate, writesTolerate }: Tolerance): stri
       ? `Reads and writes need ${allOf(replicas)} that hold${replicas === 1 ? "s" : ""} a file.`
       : `Reads and writes work with ${readsTolerate} of ${replicas} replicas down.`;
   }
-  return `Reads work with ${count(readsTolerate)} of ${replicas} replicas down, writes with ${count(writesTolerate)}.`;
+  return `Reads work with ${countOrNone(readsTolerate)} of ${replicas} replicas down, writes with ${countOrNone(writesTolerate)}.`;
 }
 
-function tolerance(options: QuorumSettings & Tolerance & { readonly durability: Durability }): string {
+function toleranceText(options: QuorumSettings & Tolerance & { readonly durability: Durability }): string {
   const { write, durability, replicas } = options;
-  const kept = durability === "fsync" ? keptOnDisk(write) : keptInMemory(write);
-  const later = write < replicas ? `; soon afterwards, all ${replicas} replicas have it` : "";
-  return `${summaryOf(options)} ${kept}${later}.`;
+  const durabilityText = durability === "fsync" ? diskDurabilityText(write) : memoryDurabilityText(write);
+  const spreadText = write < replicas ? `; soon afterwards, all ${replicas} replicas have it` : "";
+  return `${summaryOf(options)} ${durabilityText}${spreadText}.`;
 }
 
-function keptOnDisk(write: number): string {
+function diskDurabilityText(write: number): string {
   return write === 1
     ? "An acknowledged write is on one disk: it survives a power failure of all nodes, but not the loss of that disk"
     : `An acknowledged write is on ${write} disks: it survives a power failure of all nodes, and the loss of ${allButOne(write)}`;
 }
 
-function keptInMemory(write: number): string {
+function memoryDurabilityText(write: number): string {
   return write === 1
     ? "An acknowledged write is in the memory of one DataNode: until the disk has it, moments later, a crash of that node loses it"
     : `An acknowledged write is in the memory of ${write} DataNodes: until the disks have it, moments later, it survives a crash of ${allButOne(write)}, but not a power failure of all nodes`;
@@ -98,8 +98,9 @@ function warningOf({ replicas, read, write }: QuorumSettings, durability: Durabi
     return "A write is acknowledged with a single copy, and is lost if that disk fails before other nodes have it.";
   if (write === replicas) return "A single DataNode that is down stops all writes to the files that it holds.";
   if (read === replicas) return "A single DataNode that is down stops all reads of the files that it holds.";
-  const least = completeQuorum({ replicas, write }).read;
-  if (read > least) return `R is higher than necessary: with W=${write}, R=${least} is enough to see every write.`;
+  const minimumRead = completeQuorum({ replicas, write }).read;
+  if (read > minimumRead)
+    return `R is higher than necessary: with W=${write}, R=${minimumRead} is enough to see every write.`;
   return null;
 }
 
@@ -107,7 +108,7 @@ function allOf(replicas: number): string {
   return replicas === 1 ? "the one DataNode" : `all ${replicas} DataNodes`;
 }
 
-function count(tolerated: number): string {
+function countOrNone(tolerated: number): string {
   return tolerated === 0 ? "none" : String(tolerated);
 }
 

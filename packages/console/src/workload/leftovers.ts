@@ -3,7 +3,7 @@ import { QuorumError } from "@quorumfs/core";
 import type { Connection } from "../connection.js";
 import { deleteFiles } from "../files/bulk.js";
 
-const batchFiles = 256;
+const filesPerBatch = 256;
 
 /**
  * Deletes the files of a run that was stopped. The generator leaves them, because it has to exit soon after a signal.
@@ -16,7 +16,7 @@ export async function deleteLeftovers(
   signal: AbortSignal,
 ): Promise<string | null> {
   const prefix = `workload/${runId}/`;
-  const endUse = connection.use();
+  const release = connection.acquire();
   try {
     const client = await connection.client();
     const batch: FileInfo[] = [];
@@ -26,13 +26,13 @@ export async function deleteLeftovers(
     };
     for await (const entry of client.list(bucket, { prefix, signal })) {
       if (entry.kind === "file") batch.push(entry);
-      if (batch.length === batchFiles) await flush();
+      if (batch.length === filesPerBatch) await flush();
     }
     await flush();
     return null;
   } catch (thrown) {
     return `some files are left in ${bucket}/${prefix}: ${QuorumError.from(thrown).message}`;
   } finally {
-    endUse();
+    release();
   }
 }

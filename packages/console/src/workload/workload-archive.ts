@@ -17,14 +17,14 @@ export class WorkloadArchive {
   }
 
   async save(run: WorkloadRun): Promise<void> {
-    const endUse = this.#connection.use();
+    const release = this.#connection.acquire();
     try {
       const client = await this.#connection.client();
       await client.workloadReports.save(JSON.stringify({ format, run }), { timeoutMs });
     } catch (thrown) {
       this.#log.warn("console.workload-not-saved", { run: run.id, reason: QuorumError.from(thrown).message });
     } finally {
-      endUse();
+      release();
     }
   }
 

@@ -11,20 +11,20 @@ export interface Progress {
 
 /** @returns undefined if the line is not a progress line */
 export function readProgress(line: string): Progress | undefined {
-  const value = objectIn(line);
+  const value = parseObject(line);
   if (!value || (value["phase"] !== "preparing" && value["phase"] !== "running")) return undefined;
   return {
     phase: value["phase"],
-    done: numberIn(value["done"]),
-    failed: numberIn(value["failed"]),
-    perSecond: numberIn(value["perSecond"]),
-    elapsedMs: numberIn(value["elapsedMs"]),
+    done: numberOrZero(value["done"]),
+    failed: numberOrZero(value["failed"]),
+    perSecond: numberOrZero(value["perSecond"]),
+    elapsedMs: numberOrZero(value["elapsedMs"]),
   };
 }
 
 /** The id in the paths of the run's files. */
 export function readRunId(line: string): string | undefined {
-  const runId = objectIn(line)?.["runId"];
+  const runId = parseObject(line)?.["runId"];
   return typeof runId === "string" && /^[0-9a-f]+$/.test(runId) ? runId : undefined;
 }
 
@@ -34,50 +34,50 @@ const filesDefault = 1_000;
 export function progressView(request: WorkloadRequest, progress: Progress): WorkloadProgress {
   const { phase, done, failed, perSecond, elapsedMs } = progress;
   const { operations, durationSeconds, files = filesDefault } = request;
-  const untilOver = operations ?? (durationSeconds === undefined ? operationsDefault : undefined);
-  const total = phase === "preparing" ? files : (untilOver ?? null);
-  const parts = [
+  const operationsLimit = operations ?? (durationSeconds === undefined ? operationsDefault : undefined);
+  const total = phase === "preparing" ? files : (operationsLimit ?? null);
+  const fractions = [
     ...(total === null ? [] : [done / total]),
     ...(phase === "running" && durationSeconds !== undefined ? [elapsedMs / (durationSeconds * 1000)] : []),
   ];
-  const fraction = parts.length === 0 ? null : Math.min(1, Math.max(...parts));
+  const fraction = fractions.length === 0 ? null : Math.min(1, Math.max(...fractions));
   return { done, total, failed, perSecond: Math.round(perSecond), fraction };
 }
 
 /** @returns undefined if the output is not a result */
 export function readResult(output: string): WorkloadResult | undefined {
-  const report = objectIn(output);
+  const report = parseObject(output);
   if (!report || !Array.isArray(report["groups"])) return undefined;
   const verification = asObject(report["verification"]);
   const errors = Object.entries(asObject(report["errors"]) ?? {});
   return {
-    elapsedMs: numberIn(report["elapsedMs"]),
+    elapsedMs: numberOrZero(report["elapsedMs"]),
     complete: report["complete"] === true,
-    bytesPerSecond: numberIn(report["bytesPerSecond"]),
-    groups: report["groups"].map(groupIn),
-    errors: Object.fromEntries(errors.map(([code, failures]) => [code, numberIn(asObject(failures)?.["count"])])),
+    bytesPerSecond: numberOrZero(report["bytesPerSecond"]),
+    groups: report["groups"].map(parseGroup),
+    errors: Object.fromEntries(errors.map(([code, failures]) => [code, numberOrZero(asObject(failures)?.["count"])])),
     linearizable: verification ? verification["linearizable"] === true : null,
   };
 }
 
-function groupIn(value: unknown): WorkloadGroup {
+function parseGroup(value: unknown): WorkloadGroup {
   const group = asObject(value) ?? {};
   const latency = asObject(group["latency"]) ?? {};
   return {
     name: typeof group["name"] === "string" ? group["name"] : "",
-    operationsPerSecond: numberIn(group["operationsPerSecond"]),
-    count: numberIn(latency["count"]),
-    failed: numberIn(group["failed"]),
-    p50Ms: numberIn(latency["p50Ms"]),
-    p95Ms: numberIn(latency["p95Ms"]),
-    p99Ms: numberIn(latency["p99Ms"]),
-    maxMs: numberIn(latency["maxMs"]),
+    operationsPerSecond: numberOrZero(group["operationsPerSecond"]),
+    count: numberOrZero(latency["count"]),
+    failed: numberOrZero(group["failed"]),
+    p50Ms: numberOrZero(latency["p50Ms"]),
+    p95Ms: numberOrZero(latency["p95Ms"]),
+    p99Ms: numberOrZero(latency["p99Ms"]),
+    maxMs: numberOrZero(latency["maxMs"]),
   };
 }
 
-type Unknowns = Readonly<Record<string, unknown>>;
+type JsonObject = Readonly<Record<string, unknown>>;
 
-function objectIn(text: string): Unknowns | undefined {
+function parseObject(text: string): JsonObject | undefined {
   try {
     return asObject(JSON.parse(text));
   } catch {
@@ -85,10 +85,10 @@ function objectIn(text: string): Unknowns | undefined {
   }
 }
 
-function asObject(value: unknown): Unknowns | undefined {
+function asObject(value: unknown): JsonObject | undefined {
   return typeof value === "object" && value !== null ? Object.fromEntries(Object.entries(value)) : undefined;
 }
 
-function numberIn(value: unknown): number {
+function numberOrZero(value: unknown): number {
   return typeof value === "number" && Number.isFinite(value) ? value : 0;
 }

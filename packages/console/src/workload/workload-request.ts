@@ -3,7 +3,7 @@ import type { WorkloadRequest } from "../api/index.js";
 import { distributions, workloadModes } from "../api/values.js";
 import { Fields } from "@quorumfs/service/http";
 
-const known = [
+const fieldNames = [
   "mode",
   "operations",
   "durationSeconds",
@@ -25,7 +25,7 @@ const filesMax = 1_000_000;
 
 /** @throws QuorumError `invalid_argument` */
 export function workloadRequest(body: unknown): WorkloadRequest {
-  const fields = new Fields(body, known);
+  const fields = new Fields(body, fieldNames);
   const mode = fields.oneOf("mode", workloadModes);
   if (mode === undefined) throw invalidArgument(`mode must be one of ${workloadModes.join(", ")}`);
   const ratePerSecond = fields.number("ratePerSecond");
@@ -39,7 +39,7 @@ export function workloadRequest(body: unknown): WorkloadRequest {
   const bucket = fields.text("bucket");
   if (bucket !== undefined && !/^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$/.test(bucket))
     throw invalidArgument("bucket must be the name of a bucket");
-  return withoutMissing({
+  return withoutUndefined({
     mode,
     operations: fields.whole("operations", operationsMax),
     durationSeconds: fields.whole("durationSeconds", durationSecondsMax),
@@ -55,7 +55,7 @@ export function workloadRequest(body: unknown): WorkloadRequest {
 
 type Sparse<T> = { readonly [Key in keyof T]: T[Key] | undefined };
 
-function withoutMissing(
+function withoutUndefined(
   request: Sparse<Required<WorkloadRequest>> & { readonly mode: WorkloadRequest["mode"] },
 ): WorkloadRequest {
   const { mode, operations, durationSeconds, ratePerSecond, concurrency, files, size, distribution, bucket, verify } =

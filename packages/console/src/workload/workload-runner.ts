@@ -1,7 +1,7 @@
 import type { Login } from "@quorumfs/client";
 import type { CancelTimer, Clock, Log, Random } from "@quorumfs/core";
 import type { WorkloadProgress, WorkloadRequest, WorkloadRun, WorkloadState, WorkloadView } from "../api/index.js";
-import { startWorkloadProcess, type WorkloadEnd, type WorkloadProcess } from "../adapters/workload-process.js";
+import { startWorkloadProcess, type WorkloadExit, type WorkloadProcess } from "../adapters/workload-process.js";
 import type { Connection } from "../connection.js";
 import { deleteLeftovers } from "./leftovers.js";
 import { progressView, readProgress, readResult, readRunId } from "./workload-output.js";
@@ -14,7 +14,7 @@ const stopGraceMs = 15_000;
 /** At shutdown, nobody is waiting for results. */
 const closeGraceMs = 2_000;
 
-const notBegun: WorkloadProgress = { done: 0, total: null, failed: 0, perSecond: 0, fraction: null };
+const initialProgress: WorkloadProgress = { done: 0, total: null, failed: 0, perSecond: 0, fraction: null };
 
 /** Shared by all users, so that only one workload runs at a time. More would load this machine, not the cluster. */
 export interface WorkloadSlot {
@@ -34,7 +34,7 @@ export interface WorkloadRunnerOptions {
   readonly onChange: (view: WorkloadView) => void;
 }
 
-interface Current {
+interface ActiveRun {
   run: WorkloadRun;
   readonly process: WorkloadProcess;
   cancelKill: CancelTimer | undefined;
@@ -45,13 +45,13 @@ interface Current {
 /** Runs the workload generator, one run at a time, and keeps the latest results. */
 export class WorkloadRunner {
   readonly #options: WorkloadRunnerOptions;
-  #current: Current | undefined;
+  #current: ActiveRun | undefined;
   #finished: readonly WorkloadRun[] = [];
-  #count = 0;
+  #lastRunId = 0;
   #closed = false;
   /** Resolves when the last run has ended and its files are deleted. */
   #settled = Promise.resolve();
-  readonly #cleanUp = new AbortController();
+  readonly #cleanupAbort = new AbortController();
 
   constructor(options: WorkloadRunnerOptions) {
     this.#options = options;
@@ -65,11 +65,13 @@ export class WorkloadRunner {
   async refresh(): Promise<void> {
     const stored = await this.#options.archive.load();
     const isKnown = (run: WorkloadRun) => this.#finished.some(({ startedAtMs }) => startedAtMs === run.startedAtMs);
-    const others = stored.slice(0, finishedMax).filter((run) => !isKnown(run));
-    if (others.length === 0) return;
-    this.#count = Math.max(this.#count, ...stored.map(({ id }) => id));
-    this.#finished = [...this.#finished, ...others].sort((a, b) => b.startedAtMs - a.startedAtMs).slice(0, finishedMax);
-    this.#tell();
+    const newRuns = stored.slice(0, finishedMax).filter((run) => !isKnown(run));
+    if (newRuns.length === 0) return;
+    this.#lastRunId = Math.max(this.#lastRunId, ...stored.map(({ id }) => id));
+    this.#finished = [...this.#finished, ...newRuns]
+      .sort((a, b) => b.startedAtMs - a.startedAtMs)
+      .slice(0, finishedMax);
+    this.#notifyChange();
   }
 
   /** @returns undefined if a run is already active */
@@ -77,24 +79,24 @@ export class WorkloadRunner {
     const { clock, endpoints, login, slot, log } = this.#options;
     if (slot.isTaken || this.#closed) return undefined;
     slot.isTaken = true;
-    this.#count += 1;
+    this.#lastRunId += 1;
     const run: WorkloadRun = {
-      id: this.#count,
+      id: this.#lastRunId,
       state: "starting",
       request,
       startedAtMs: clock.wallMs(),
       endedAtMs: null,
-      progress: notBegun,
+      progress: initialProgress,
       result: null,
       error: null,
     };
     const args = workloadArguments(request, endpoints);
     const process = startWorkloadProcess({ args, login, onProgress: (line) => this.#onProgress(line) });
-    const current: Current = { run, process, cancelKill: undefined };
+    const current: ActiveRun = { run, process, cancelKill: undefined };
     this.#current = current;
     log.info("console.workload-started", { run: run.id, mode: request.mode });
     this.#settled = process.ended.then((end) => this.#onEnd(current, end));
-    this.#tell();
+    this.#notifyChange();
     return run;
   }
 
@@ -102,12 +104,12 @@ export class WorkloadRunner {
   stop(): WorkloadRun | undefined {
     const current = this.#current;
     if (!current) return undefined;
-    this.#endWithin(current, stopGraceMs);
+    this.#stopWithin(current, stopGraceMs);
     this.#update(current, { state: "stopping" });
     return current.run;
   }
 
-  #endWithin(current: Current, graceMs: number): void {
+  #stopWithin(current: ActiveRun, graceMs: number): void {
     current.process.stop();
     current.cancelKill?.();
     current.cancelKill = this.#options.clock.after(graceMs, () => current.process.kill());
@@ -119,47 +121,48 @@ export class WorkloadRunner {
     const progress = readProgress(line);
     if (!current || !progress || current.run.state === "stopping") return;
     const view = progressView(current.run.request, progress);
-    const isOver = progress.phase === "running" && view.total !== null && view.done >= view.total;
-    this.#update(current, { state: isOver ? "checking" : progress.phase, progress: view });
+    const hasRunAllOperations = progress.phase === "running" && view.total !== null && view.done >= view.total;
+    this.#update(current, { state: hasRunAllOperations ? "checking" : progress.phase, progress: view });
   }
 
-  async #onEnd(current: Current, end: WorkloadEnd): Promise<void> {
+  async #onEnd(current: ActiveRun, end: WorkloadExit): Promise<void> {
     const { clock, log } = this.#options;
     const result = readResult(end.output) ?? null;
-    const state = stateAt(current.run.state, end, result !== null);
+    const state = finalState(current.run.state, end, result !== null);
     // After a violation, the files are evidence.
-    const leftovers = state === "stopped" && result?.linearizable !== false ? await this.#deleteFiles(current) : null;
+    const cleanupError =
+      state === "stopped" && result?.linearizable !== false ? await this.#deleteFiles(current) : null;
     current.cancelKill?.();
     const error =
       state === "failed"
         ? (end.lastLine ?? `the workload generator exited with code ${end.code ?? "none"}`)
-        : leftovers;
+        : cleanupError;
     const run: WorkloadRun = {
       ...current.run,
       state,
       endedAtMs: clock.wallMs(),
       result,
-      error: error && withoutName(error),
+      error: error && withoutProgramName(error),
     };
     this.#current = undefined;
     this.#options.slot.isTaken = false;
     void this.#options.archive.save(run);
     this.#finished = [run, ...this.#finished].slice(0, finishedMax);
     log.info("console.workload-ended", { run: run.id, state, error });
-    this.#tell();
+    this.#notifyChange();
   }
 
-  async #deleteFiles({ run, runId }: Current): Promise<string | null> {
+  async #deleteFiles({ run, runId }: ActiveRun): Promise<string | null> {
     if (runId === undefined) return null;
-    return deleteLeftovers(this.#options.connection, { ...run.request, runId }, this.#cleanUp.signal);
+    return deleteLeftovers(this.#options.connection, { ...run.request, runId }, this.#cleanupAbort.signal);
   }
 
-  #update(current: Current, change: Partial<WorkloadRun>): void {
+  #update(current: ActiveRun, change: Partial<WorkloadRun>): void {
     current.run = { ...current.run, ...change };
-    this.#tell();
+    this.#notifyChange();
   }
 
-  #tell(): void {
+  #notifyChange(): void {
     if (!this.#closed) this.#options.onChange(this.view);
   }
 
@@ -168,20 +171,20 @@ export class WorkloadRunner {
     this.#closed = true;
     const current = this.#current;
     if (!current) return;
-    this.#endWithin(current, closeGraceMs);
+    this.#stopWithin(current, closeGraceMs);
     this.#update(current, { state: "stopping" });
-    const cancel = this.#options.clock.after(closeGraceMs, () => this.#cleanUp.abort());
+    const cancel = this.#options.clock.after(closeGraceMs, () => this.#cleanupAbort.abort());
     await this.#settled;
     cancel();
   }
 }
 
-function stateAt(before: WorkloadState, { code }: WorkloadEnd, hasResult: boolean): WorkloadState {
-  if (before === "stopping") return "stopped";
+function finalState(previousState: WorkloadState, { code }: WorkloadExit, hasResult: boolean): WorkloadState {
+  if (previousState === "stopping") return "stopped";
   return code === 0 && hasResult ? "done" : "failed";
 }
 
 /** The generator begins its last line with its own name. */
-function withoutName(line: string): string {
+function withoutProgramName(line: string): string {
   return line.replace(/^quorumfs-workload: /, "");
 }

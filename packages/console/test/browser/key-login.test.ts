@@ -26,7 +26,7 @@ async function logIn(page: Page, { accessKey, secretKey }: KeyPair): Promise<voi
   await page.getByRole("button", { name: "Log in" }).click();
 }
 
-test("over TLS, a key sees only what it may, is told what is hidden, and leaves no secret in the browser", async () => {
+test("over TLS, the page shows only what a key may see, explains what is hidden, and keeps no secret in the browser", async () => {
   await cluster.admin.buckets.create("builds");
   await cluster.admin.buckets.create("secrets");
   const ci = await cluster.keyFor("ci", "read,list:builds");
@@ -65,7 +65,7 @@ test("over TLS, a key sees only what it may, is told what is hidden, and leaves 
   await page.close();
 });
 
-test("a view-only key is not offered to delete, download or change the cluster", async () => {
+test("a view-only key gets no controls for deleting, downloading or changing the cluster", async () => {
   await cluster.admin.put("builds/logs/one", "1");
   const { page } = await openPage(browser);
   await page.goto(`${cluster.url}/#/files/builds/`);

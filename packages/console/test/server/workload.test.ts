@@ -45,7 +45,7 @@ describe("workload", () => {
     expect([...states]).toEqual(expect.arrayContaining(["starting"]));
   });
 
-  test("can be stopped", async () => {
+  test("stops a run on request", async () => {
     await start({ mode: "read-heavy", durationSeconds: 600, files: 10 });
     await until("it runs", async () => (await view()).current?.state === "running");
     const stopping = await ask(url, "/api/workload", { method: "DELETE" });
@@ -58,7 +58,7 @@ describe("workload", () => {
     expect((await ask(url, "/api/workload", { method: "DELETE" })).status).toBe(404);
   });
 
-  test("says why it failed", async () => {
+  test("reports why a run failed", async () => {
     await start({ mode: "balanced", operations: 10, bucket: "nowhere" });
     await until("it has ended", async () => (await view()).current === null);
     const [run] = (await view()).finished;
@@ -77,7 +77,7 @@ describe("workload", () => {
     expect((await ask(page.url, "/api/workload")).json).toEqual({ current: null, finished });
   });
 
-  test("ends when the console closes", async () => {
+  test("ends a run when the console closes", async () => {
     const page = await consoleFor(cluster);
     await askJson(page.url, "/api/workload", "POST", { mode: "balanced", durationSeconds: 600 });
     await page.close();

@@ -142,7 +142,7 @@ describe("sample history", () => {
     expect([history.first, history.end]).toEqual([10, historySeconds + 10]);
     let seen = 0;
     for (let from = history.first; from < history.end;) {
-      const { json, to } = history.piece(from, 4096);
+      const { json, to } = history.readPiece(from, 4096);
       const samples = JSON.parse(json) as LiveSample[];
       expect(json.length).toBeLessThan(5000);
       expect(samples[0]?.atMs).toBe((from + 1) * 1000);
@@ -151,7 +151,7 @@ describe("sample history", () => {
       from = to;
     }
     expect(seen).toBe(historySeconds);
-    expect(history.piece(history.first, 1).to).toBe(history.first + 1);
-    expect(history.piece(history.end, 1)).toEqual({ json: "[]", to: history.end });
+    expect(history.readPiece(history.first, 1).to).toBe(history.first + 1);
+    expect(history.readPiece(history.end, 1)).toEqual({ json: "[]", to: history.end });
   });
 });

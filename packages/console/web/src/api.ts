@@ -53,8 +53,8 @@ import type {
 /** True while the server requires a token or an access key; the login form is shown meanwhile. */
 export const loginNeeded = signal(false);
 
-/** Forms and foreign pages cannot send this header. */
-const ownHeader = { "X-QuorumFS-Console": "1" };
+/** Guards against cross-site request forgery: forms and other sites' pages cannot send this header. */
+const consoleHeader = { "X-QuorumFS-Console": "1" };
 
 /** A request failed; the message is for people. */
 export class RequestError extends Error {
@@ -140,9 +140,9 @@ export const api = {
   createFolder: (folder: FileName) => send<StoredFile>("PUT", "files/content", folder),
   contentUrl: (file: FileName & { readonly versionId?: string | undefined }) => apiUrl("files/content", file),
   /** Fetches the first bytes of a non-empty file. */
-  head: async (file: FileName, bytes: number, signal: AbortSignal) =>
+  readFirstBytes: async (file: FileName, bytes: number, signal: AbortSignal) =>
     (
-      await respond(apiUrl("files/content", file), { headers: { Range: `bytes=0-${bytes - 1}` }, signal })
+      await fetchOrThrow(apiUrl("files/content", file), { headers: { Range: `bytes=0-${bytes - 1}` }, signal })
     ).arrayBuffer(),
   deleteFiles: (request: DeleteRequest) => send<DeleteReport>("POST", "files/delete", {}, request),
   restoreFiles: (request: RestoreRequest) => send<BulkReport>("POST", "files/restore", {}, request),
@@ -176,27 +176,27 @@ function send<T>(
   const json = body === undefined ? {} : { "Content-Type": "application/json" };
   return request<T>(apiUrl(path, query), {
     method,
-    headers: { ...ownHeader, ...json },
+    headers: { ...consoleHeader, ...json },
     ...(signal && { signal }),
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
 }
 
 async function request<T>(url: string, init: RequestInit): Promise<T> {
-  return parse<T>(await (await respond(url, init)).text());
+  return parse<T>(await (await fetchOrThrow(url, init)).text());
 }
 
-async function respond(url: string, init: RequestInit): Promise<Response> {
+async function fetchOrThrow(url: string, init: RequestInit): Promise<Response> {
   const response = await fetch(url, { ...init, cache: "no-store" }).catch((error: unknown) => {
     if (error instanceof DOMException && error.name === "AbortError") throw error;
     throw new RequestError(0, undefined);
   });
-  if (!response.ok) throw failure(response.status, await response.text());
+  if (!response.ok) throw toRequestError(response.status, await response.text());
   return response;
 }
 
 /** Also sets `loginNeeded` if the server asks for a login. */
-function failure(status: number, text: string): RequestError {
+function toRequestError(status: number, text: string): RequestError {
   if (status === 401) loginNeeded(true);
   return new RequestError(status, parse<ApiError | undefined>(text));
 }
@@ -225,19 +225,19 @@ export function uploadFile(options: {
   options.signal.throwIfAborted();
   const transfer = new XMLHttpRequest();
   transfer.open("PUT", api.contentUrl(options.file));
-  for (const [name, value] of Object.entries(ownHeader)) transfer.setRequestHeader(name, value);
+  for (const [name, value] of Object.entries(consoleHeader)) transfer.setRequestHeader(name, value);
   transfer.setRequestHeader("Content-Type", "application/octet-stream");
   if (options.ifAbsent) transfer.setRequestHeader("If-None-Match", "*");
   transfer.upload.addEventListener("progress", (event) => options.onProgress(event.loaded));
-  const stored = new Promise<StoredFile>((resolve, reject) => {
+  const result = new Promise<StoredFile>((resolve, reject) => {
     transfer.addEventListener("load", () => {
       if (transfer.status < 300) resolve(parse<StoredFile>(transfer.responseText));
-      else reject(failure(transfer.status, transfer.responseText));
+      else reject(toRequestError(transfer.status, transfer.responseText));
     });
     transfer.addEventListener("error", () => reject(new RequestError(0, undefined)));
     transfer.addEventListener("abort", () => reject(new DOMException("cancelled", "AbortError")));
   });
   transfer.send(options.content);
   options.signal.addEventListener("abort", () => transfer.abort());
-  return stored;
+  return result;
 }

@@ -15,11 +15,11 @@ import { loginForm } from "./views/login.js";
 async function start(): Promise<void> {
   startTheme();
   // If the server does not answer yet, the stream retries.
-  const answer = await api.about().catch(() => undefined);
-  about(answer);
-  ownKey(answer?.key);
-  loginNeeded(answer?.authorised === false);
-  if (location.hash === "" && answer?.key) history.replaceState(null, "", homePage());
+  const serverInfo = await api.about().catch(() => undefined);
+  about(serverInfo);
+  ownKey(serverInfo?.key);
+  loginNeeded(serverInfo?.authorised === false);
+  if (location.hash === "" && serverInfo?.key) history.replaceState(null, "", homePage());
   startRouter();
   effect(() => {
     if (loginNeeded()) stopStream();

@@ -20,10 +20,10 @@ export function may(rights: Right | readonly Right[], place: { bucket: string; p
 
 /** Also true if the key may write only some names in the folder, such as those that begin with `ci-`. */
 export function mayWriteIn({ bucket, prefix }: { bucket: string; prefix: string }): boolean {
-  const inFolder = (ownKey()?.rules ?? [])
+  const rulePrefixes = (ownKey()?.rules ?? [])
     .map((rule) => rule.prefix)
     .filter((path) => path.replace(/[^/]*$/, "") === prefix);
-  return [prefix, ...inFolder].some((path) => may("write", { bucket, path }));
+  return [prefix, ...rulePrefixes].some((path) => may("write", { bucket, path }));
 }
 
 export function mayInCluster(right: "observe" | "operate"): boolean {
@@ -45,6 +45,6 @@ export function homeFolder(bucket: string): string {
 /** The first page after logging in: the overview, or for a key that has only rights to files, those files. */
 export function homePage(): string {
   if (mayInCluster("observe")) return linkTo("overview");
-  const [only = "*", ...others] = new Set(ownKey()?.rules.map(({ bucket }) => bucket));
-  return only === "*" || others.length > 0 ? linkTo("files") : homeFolder(only);
+  const [firstBucket = "*", ...otherBuckets] = new Set(ownKey()?.rules.map(({ bucket }) => bucket));
+  return firstBucket === "*" || otherBuckets.length > 0 ? linkTo("files") : homeFolder(firstBucket);
 }

@@ -27,11 +27,11 @@ export function startRouter(): void {
 
 export function parseRoute(hash: string): Route {
   // Question marks in names are encoded.
-  const [, address = hash, mark, atMs] = /^(.*)\?(file|deleted|at=(\d+))$/.exec(hash) ?? [];
-  const past = mark === "deleted" ? mark : Number(atMs) || undefined;
+  const [, address = hash, query, atMs] = /^(.*)\?(file|deleted|at=(\d+))$/.exec(hash) ?? [];
+  const past = query === "deleted" ? query : Number(atMs) || undefined;
   const [name = "", ...segments] = address.replace(/^#?\/?/, "").split("/");
-  const view = viewNames.find((known) => known === name) ?? "overview";
-  return { view, segments: segments.map(decode), isFile: mark === "file", past };
+  const view = viewNames.find((candidate) => candidate === name) ?? "overview";
+  return { view, segments: segments.map(decode), isFile: query === "file", past };
 }
 
 export function linkTo(view: ViewName, ...segments: readonly string[]): string {
@@ -44,8 +44,8 @@ export function linkToFile({ bucket, path }: { readonly bucket: string; readonly
 
 export function linkToFolder(folder: { bucket: string; prefix: string; past?: PastView | undefined }): string {
   const { bucket, prefix, past } = folder;
-  const mark = typeof past === "number" ? `?at=${past}` : past ? `?${past}` : "";
-  return linkTo("files", bucket, ...prefix.split("/")) + mark;
+  const query = typeof past === "number" ? `?at=${past}` : past ? `?${past}` : "";
+  return linkTo("files", bucket, ...prefix.split("/")) + query;
 }
 
 // Tolerates bad escapes, since the URL may have been typed by hand.

@@ -26,18 +26,18 @@ export const about = signal<About | undefined>(undefined);
 export const ownKey = signal<OwnKey | undefined>(undefined);
 export const connection = signal<Connection>("connecting");
 /** When the last stream message arrived, by this machine's clock; undefined before the first. */
-export const heardAtMs = signal<number | undefined>(undefined);
+export const lastMessageAtMs = signal<number | undefined>(undefined);
 export const cluster = signal<ClusterView | undefined>(undefined);
 export const layout = signal<LayoutView | undefined>(undefined);
 export const workload = signal<WorkloadView | undefined>(undefined);
 /** What the access key may not see. */
-export const hidden = signal<readonly HiddenPart[]>([]);
-/** Newest first. */
+export const hiddenParts = signal<readonly HiddenPart[]>([]);
+/** The cluster's recent events, newest first. */
 export const events = signal<readonly EventView[]>([]);
 /** One sample per second, oldest first, at most {@link historySeconds}. */
 export const samples = signal<readonly LiveSample[]>([]);
-/** The last one, with its buckets and hot files. */
-export const latest = signal<LiveSample | undefined>(undefined);
+/** The newest sample, with its buckets and hot files. */
+export const latestSample = signal<LiveSample | undefined>(undefined);
 
 /** Keeps the samples that the page already has, because a restarted SuperNode may have fewer. */
 export function addHistory(added: readonly LiveSample[]): void {
@@ -48,12 +48,12 @@ export function addHistory(added: readonly LiveSample[]): void {
 /** Drops any later samples, which are from before the clock was set back. */
 export function addSample(sample: LiveSample): void {
   samples([...untracked(samples).filter(({ atMs }) => atMs < sample.atMs), sample].slice(-historySeconds));
-  latest(sample);
+  latestSample(sample);
 }
 
 export function addEvents(added: readonly EventView[]): void {
-  const known = untracked(events);
-  const newestId = known[0]?.id ?? 0;
-  const fresh = added.filter(({ id }) => id > newestId);
-  if (fresh.length > 0) events([...fresh, ...known].slice(0, eventsMax));
+  const existing = untracked(events);
+  const newestId = existing[0]?.id ?? 0;
+  const newEvents = added.filter(({ id }) => id > newestId);
+  if (newEvents.length > 0) events([...newEvents, ...existing].slice(0, eventsMax));
 }

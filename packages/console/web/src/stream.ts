@@ -14,8 +14,8 @@ import {
   addSample,
   cluster,
   connection,
-  heardAtMs,
-  hidden,
+  lastMessageAtMs,
+  hiddenParts,
   layout,
   ownKey,
   workload,
@@ -23,7 +23,7 @@ import {
 import { batch } from "./ui/scope.js";
 
 /** A message arrives about once a second; after three are missed, the view is marked as stale. */
-const silenceMs = 4_000;
+const silenceTimeoutMs = 4_000;
 const retryFirstMs = 500;
 /** A server that has come back is noticed within this time. */
 const retryMaxMs = 3_000;
@@ -39,7 +39,7 @@ const handlers: Handlers = {
   nodes: (view) => cluster(view),
   layout: (view) => layout(view),
   workload: (view) => workload(view),
-  hidden: (parts) => hidden(parts),
+  hidden: (parts) => hiddenParts(parts),
   key: (key) => {
     // The stream resends the key after each reconnect. Skip an unchanged one, since it would rebuild much of the page.
     if (JSON.stringify(key) !== JSON.stringify(ownKey())) ownKey(key);
@@ -51,53 +51,53 @@ let retryTimer: number | undefined;
 let silenceTimer: number | undefined;
 let pollTimer: number | undefined;
 let retryMs = retryFirstMs;
-let isWanted = false;
+let shouldStream = false;
 
 /** Connects, and stays connected. */
 export function startStream(): void {
   stopStream();
-  isWanted = true;
+  shouldStream = true;
   connect();
 }
 
 /** Closes the stream and polls instead. */
 export function startPolling(): void {
   stopStream();
-  const look = (): void => {
+  const poll = (): void => {
     api.cluster().then(
       (view) => {
         // If the stream has restarted meanwhile, its data is newer.
-        if (!isWanted) cluster(view);
+        if (!shouldStream) cluster(view);
       },
       // Ignore the failure: the stream updates the page.
       () => undefined,
     );
   };
-  look();
-  pollTimer = setInterval(look, pollEveryMs);
+  poll();
+  pollTimer = setInterval(poll, pollEveryMs);
 }
 
 export function stopStream(): void {
-  isWanted = false;
+  shouldStream = false;
   clearInterval(pollTimer);
   disconnect();
 }
 
 function connect(): void {
   disconnect();
-  const opened = new EventSource("api/stream");
-  source = opened;
-  listen(opened, "history");
-  listen(opened, "sample");
-  listen(opened, "events");
-  listen(opened, "nodes");
-  listen(opened, "layout");
-  listen(opened, "workload");
-  listen(opened, "hidden");
-  listen(opened, "key");
-  opened.addEventListener("error", () => {
+  const eventSource = new EventSource("api/stream");
+  source = eventSource;
+  listen(eventSource, "history");
+  listen(eventSource, "sample");
+  listen(eventSource, "events");
+  listen(eventSource, "nodes");
+  listen(eventSource, "layout");
+  listen(eventSource, "workload");
+  listen(eventSource, "hidden");
+  listen(eventSource, "key");
+  eventSource.addEventListener("error", () => {
     connection("lost");
-    if (opened.readyState === EventSource.CLOSED) retryLater();
+    if (eventSource.readyState === EventSource.CLOSED) retryLater();
   });
 }
 
@@ -108,26 +108,26 @@ function disconnect(): void {
   source = undefined;
 }
 
-function listen<K extends keyof StreamEvents>(from: EventSource, name: K): void {
-  from.addEventListener(name, (event: MessageEvent<string>) => {
+function listen<K extends keyof StreamEvents>(eventSource: EventSource, name: K): void {
+  eventSource.addEventListener(name, (event: MessageEvent<string>) => {
     const data = JSON.parse(event.data) as StreamEvents[K];
     batch(() => {
       handlers[name](data);
-      heardAtMs(Date.now());
+      lastMessageAtMs(Date.now());
       connection("live");
     });
     retryMs = retryFirstMs;
-    watchSilence();
+    restartSilenceTimer();
   });
 }
 
 /** Treats a connection that is open but silent as lost. */
-function watchSilence(): void {
+function restartSilenceTimer(): void {
   clearTimeout(silenceTimer);
   silenceTimer = setTimeout(() => {
     connection("lost");
     retryLater();
-  }, silenceMs);
+  }, silenceTimeoutMs);
 }
 
 function retryLater(): void {
@@ -141,12 +141,12 @@ function retryLater(): void {
 /** EventSource does not report why it failed, so ask separately whether a login is needed. */
 async function reconnect(): Promise<void> {
   try {
-    const answer = await api.about();
-    if (!isWanted) return;
-    about(answer);
-    if (answer.authorised) connect();
+    const serverInfo = await api.about();
+    if (!shouldStream) return;
+    about(serverInfo);
+    if (serverInfo.authorised) connect();
     else loginNeeded(true);
   } catch {
-    if (isWanted) retryLater();
+    if (shouldStream) retryLater();
   }
 }

@@ -1,17 +1,17 @@
 import { describe, expect, test } from "@jest/globals";
 import { byteSteps, decades, isDecade, roundUp, roundUpBytes } from "../../../web/src/charts/scale.js";
 import {
-  enumerate,
+  formatList,
   formatBytes,
   formatDuration,
   formatMs,
   formatPercent,
   formatShort,
-  noFigure,
+  noValue,
   plural,
 } from "../../../web/src/ui/format.js";
 
-describe("figures", () => {
+describe("number formatting", () => {
   test.each([
     [0, "0"],
     [0.05, "0.05"],
@@ -35,7 +35,7 @@ describe("figures", () => {
   ])("formats %p bytes as %p", (value, text) => expect(formatBytes(value)).toBe(text));
 
   test.each([
-    [undefined, noFigure],
+    [undefined, noValue],
     [0.25, "250 µs"],
     [1.5, "1.5 ms"],
     [2500, "2.5 s"],
@@ -57,7 +57,7 @@ describe("figures", () => {
       "2,000 nodes",
       "2 copies",
     ]);
-    expect([enumerate([]), enumerate([1]), enumerate([1, 2]), enumerate([1, 2, 3])]).toEqual([
+    expect([formatList([]), formatList([1]), formatList([1, 2]), formatList([1, 2, 3])]).toEqual([
       "",
       "1",
       "1 and 2",

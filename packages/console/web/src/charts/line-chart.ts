@@ -4,9 +4,9 @@
  */
 import { effect, signal } from "alien-signals";
 import uPlot from "uplot";
-import { formatClock, formatTime, noFigure } from "../ui/format.js";
+import { formatClock, formatTime, noValue } from "../ui/format.js";
 import { h, svg } from "../ui/h.js";
-import { onEnd, type Signal, untracked } from "../ui/scope.js";
+import { onCleanup, type Signal, untracked } from "../ui/scope.js";
 import { themeChanges } from "../ui/theme.js";
 import { hourMs } from "../ui/time.js";
 import { isVisible } from "../ui/visibility.js";
@@ -46,10 +46,10 @@ export interface ChartOptions {
   readonly scale?: "linear" | "decades" | "bytes";
   /** The minimum height of the axis, so that one small event does not look like a huge spike. */
   readonly maxAtLeast: number;
-  readonly data: () => Plotted;
+  readonly data: () => ChartData;
 }
 
-export interface Plotted {
+export interface ChartData {
   /** The times in seconds, and a column for each line. */
   readonly columns: uPlot.AlignedData;
   readonly beginMs: number;
@@ -58,38 +58,41 @@ export interface Plotted {
 
 export function lineChart(options: ChartOptions): HTMLElement {
   const { title, lines, format } = options;
-  const pointed = signal<number | undefined>(undefined);
+  const cursorIndex = signal<number | undefined>(undefined);
   const data = signal<uPlot.AlignedData>([[], ...lines.map(() => [])]);
-  const row = (): number => pointed() ?? data()[0].length - 1;
-  const figure = (line: number): string => {
-    const value = data()[line + 1]?.[row()];
-    return value === null || value === undefined ? noFigure : format(value);
+  const shownIndex = (): number => cursorIndex() ?? data()[0].length - 1;
+  const valueText = (line: number): string => {
+    const value = data()[line + 1]?.[shownIndex()];
+    return value === null || value === undefined ? noValue : format(value);
   };
-  const pointedAt = (): string => {
-    const at = pointed() === undefined ? undefined : data()[0][row()];
-    if (at === undefined) return "";
-    return Date.now() - at * 1000 < hourMs ? formatClock(at * 1000) : formatTime(at * 1000);
+  const cursorTimeText = (): string => {
+    const seconds = cursorIndex() === undefined ? undefined : data()[0][shownIndex()];
+    if (seconds === undefined) return "";
+    return Date.now() - seconds * 1000 < hourMs ? formatClock(seconds * 1000) : formatTime(seconds * 1000);
   };
 
-  const stage: HTMLDivElement = h("div", {
+  const plotArea: HTMLDivElement = h("div", {
     class: "chart-stage live",
     role: "img",
     tabindex: 0,
-    "aria-label": () => `${title}: ${lines.map(({ label }, line) => `${label} ${figure(line)}`).join(", ")}`,
+    "aria-label": () => `${title}: ${lines.map(({ label }, line) => `${label} ${valueText(line)}`).join(", ")}`,
     onkeydown: (event) => {
       const step = { ArrowLeft: -1, ArrowRight: 1, PageUp: -30, PageDown: 30, Home: -Infinity, End: Infinity }[
         event.key
       ];
       if (step === undefined) return;
       event.preventDefault();
-      pointAt(
-        Math.max(0, Math.min(untracked(data)[0].length - 1, (untracked(pointed) ?? untracked(data)[0].length) + step)),
+      moveCursorTo(
+        Math.max(
+          0,
+          Math.min(untracked(data)[0].length - 1, (untracked(cursorIndex) ?? untracked(data)[0].length) + step),
+        ),
       );
     },
-    onblur: () => pointAll(undefined),
+    onblur: () => moveAllCursors(undefined),
   });
-  const plot: uPlot = new uPlot(plotOptions(options, pointed), untracked(data), stage);
-  const pointAt = (index: number): void => pointAll(untracked(data)[0][index]);
+  const plot: uPlot = new uPlot(plotOptions(options, cursorIndex), untracked(data), plotArea);
+  const moveCursorTo = (index: number): void => moveAllCursors(untracked(data)[0][index]);
 
   effect(() => {
     if (!isVisible()) return;
@@ -105,10 +108,10 @@ export function lineChart(options: ChartOptions): HTMLElement {
     plot.redraw(false);
   });
   const resize = new ResizeObserver(() => {
-    if (stage.clientWidth > 0) plot.setSize({ width: stage.clientWidth, height: heightPx });
+    if (plotArea.clientWidth > 0) plot.setSize({ width: plotArea.clientWidth, height: heightPx });
   });
-  resize.observe(stage);
-  onEnd(() => {
+  resize.observe(plotArea);
+  onCleanup(() => {
     resize.disconnect();
     plot.destroy();
   });
@@ -116,7 +119,12 @@ export function lineChart(options: ChartOptions): HTMLElement {
   return h(
     "figure",
     { class: "chart" },
-    h("figcaption", { class: "panel-head" }, h("h2", {}, title), h("span", { class: "end muted small" }, pointedAt)),
+    h(
+      "figcaption",
+      { class: "panel-head" },
+      h("h2", {}, title),
+      h("span", { class: "end muted small" }, cursorTimeText),
+    ),
     h(
       "ul",
       { class: "legend" },
@@ -124,25 +132,27 @@ export function lineChart(options: ChartOptions): HTMLElement {
         h(
           "li",
           {},
-          stroke(line),
+          legendStroke(line),
           h("span", {}, line.label),
-          h("output", { "aria-live": "off" }, () => figure(index)),
+          h("output", { "aria-live": "off" }, () => valueText(index)),
         ),
       ),
     ),
-    stage,
+    plotArea,
   );
 }
 
 /** Moves the cursor of all charts to a time; undefined hides it. */
-function pointAll(at: number | undefined): void {
+function moveAllCursors(seconds: number | undefined): void {
   for (const plot of uPlot.sync(cursorSync).plots) {
-    plot.setCursor(at === undefined ? { left: -10, top: -10 } : { left: plot.valToPos(at, "x"), top: heightPx / 2 });
+    plot.setCursor(
+      seconds === undefined ? { left: -10, top: -10 } : { left: plot.valToPos(seconds, "x"), top: heightPx / 2 },
+    );
   }
 }
 
 /** The line sample in the legend. */
-function stroke({ colour: name, dash }: ChartLine): SVGSVGElement {
+function legendStroke({ colour: name, dash }: ChartLine): SVGSVGElement {
   return svg(
     "svg",
     { class: `stroke ${name.slice(2)}`, viewBox: "0 0 22 8", width: 22, height: 8, "aria-hidden": "true" },
@@ -151,19 +161,19 @@ function stroke({ colour: name, dash }: ChartLine): SVGSVGElement {
 }
 
 /** Points with a gap on both sides, which a line would not show. */
-function lonePoints(plot: uPlot, line: number): number[] {
+function isolatedPoints(plot: uPlot, line: number): number[] {
   const values = plot.data[line] ?? [];
-  const isKnown = (index: number): boolean => typeof values[index] === "number";
-  return [...values.keys()].filter((index) => isKnown(index) && !isKnown(index - 1) && !isKnown(index + 1));
+  const hasValue = (index: number): boolean => typeof values[index] === "number";
+  return [...values.keys()].filter((index) => hasValue(index) && !hasValue(index - 1) && !hasValue(index + 1));
 }
 
 function onlyDecades(_: uPlot, splits: readonly number[]): (number | null)[] {
   return splits.map((split) => (isDecade(split) ? split : null));
 }
 
-function plotOptions(options: ChartOptions, pointed: Signal<number | undefined>): uPlot.Options {
+function plotOptions(options: ChartOptions, cursorIndex: Signal<number | undefined>): uPlot.Options {
   const { lines, format, scale = "linear", maxAtLeast } = options;
-  const end = scale === "bytes" ? roundUpBytes : roundUp;
+  const roundAxisMax = scale === "bytes" ? roundUpBytes : roundUp;
   const font = `11px ${getComputedStyle(document.body).fontFamily}`;
   const axis: uPlot.Axis = {
     font,
@@ -189,7 +199,7 @@ function plotOptions(options: ChartOptions, pointed: Signal<number | undefined>)
       y:
         scale === "decades"
           ? { distr: 3, range: (_, min, max) => (min > 0 && max > 0 ? decades(min, max) : [0.1, 10]) }
-          : { range: (_, _min, max) => [0, end(Math.max(max, maxAtLeast))] },
+          : { range: (_, _min, max) => [0, roundAxisMax(Math.max(max, maxAtLeast))] },
     },
     axes: [
       { ...axis, grid: { show: false }, size: 26, space: 70, values: timeLabels },
@@ -209,12 +219,12 @@ function plotOptions(options: ChartOptions, pointed: Signal<number | undefined>)
         stroke: () => colour(line.colour),
         width: 1.6,
         dash: [...line.dash],
-        points: { show: () => false, filter: lonePoints, size: 4 },
+        points: { show: () => false, filter: isolatedPoints, size: 4 },
         ...(line.area ? { fill: () => faded(line.colour, 0.12) } : {}),
       })),
     ],
     hooks: {
-      setCursor: [({ cursor }) => pointed(cursor.idx ?? undefined)],
+      setCursor: [({ cursor }) => cursorIndex(cursor.idx ?? undefined)],
     },
   };
 }

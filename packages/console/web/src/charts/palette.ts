@@ -27,20 +27,20 @@ export type Colour =
   | "--warning"
   | "--error";
 
-const known = new Map<Colour, string>();
-let knownOf = -1;
+const cache = new Map<Colour, string>();
+let cachedTheme = -1;
 
 /** @returns the colour in a form that a canvas accepts */
 export function colour(name: Colour): string {
   const theme = untracked(() => themeChanges());
-  if (theme !== knownOf) {
-    known.clear();
-    knownOf = theme;
+  if (theme !== cachedTheme) {
+    cache.clear();
+    cachedTheme = theme;
   }
-  let value = known.get(name);
+  let value = cache.get(name);
   if (value === undefined) {
     value = resolve(name);
-    known.set(name, value);
+    cache.set(name, value);
   }
   return value;
 }

@@ -6,17 +6,17 @@
 import { effect } from "alien-signals";
 import type { LayoutView, PartitionView } from "../../../src/api/index.js";
 import { h } from "../ui/h.js";
-import { onEnd, type Signal, untracked } from "../ui/scope.js";
+import { onCleanup, type Signal, untracked } from "../ui/scope.js";
 import { themeChanges } from "../ui/theme.js";
 import { isVisible } from "../ui/visibility.js";
 import { type Colour, colour } from "./palette.js";
-import { fitted } from "./sparkline.js";
+import { prepareCanvas } from "./sparkline.js";
 
-const perRow = 32;
+const cellsPerRow = 32;
 /** Smaller cells have no room for a number. */
-const labelledPx = 17;
+const labelledCellPxMin = 17;
 
-export interface CellLook {
+export interface CellStyle {
   readonly colour: Colour;
   readonly label: string;
   /** The cell does not match the current filter. */
@@ -28,11 +28,11 @@ export interface CellLook {
 
 export function partitionMap(options: {
   layout: () => LayoutView | undefined;
-  look: (partition: PartitionView) => CellLook;
-  chosen: Signal<number | undefined>;
+  style: (partition: PartitionView) => CellStyle;
+  selected: Signal<number | undefined>;
   describe: (partition: number | undefined) => string;
 }): HTMLElement {
-  const { layout, look, chosen, describe } = options;
+  const { layout, style, selected, describe } = options;
   const count = (): number => layout()?.partitions.length ?? 0;
   const canvas = h("canvas", {
     class: "partition-map live",
@@ -42,45 +42,45 @@ export function partitionMap(options: {
     "aria-label": () => `${count()} partitions; select one with the arrow keys`,
     "aria-describedby": "partition-told",
     onkeydown: (event) => {
-      const next = cellAfterKey(event.key, untracked(chosen) ?? 0, count());
+      const next = cellAfterKey(event.key, untracked(selected) ?? 0, count());
       if (next === undefined) return;
       event.preventDefault();
-      chosen(next);
+      selected(next);
     },
     onfocus: () => {
-      if (untracked(chosen) === undefined && count() > 0) chosen(0);
+      if (untracked(selected) === undefined && count() > 0) selected(0);
     },
-    onpointermove: (event) => chosen(cellAt(canvas, event.offsetX, event.offsetY, count())),
-    onpointerdown: (event) => chosen(cellAt(canvas, event.offsetX, event.offsetY, count())),
+    onpointermove: (event) => selected(cellAt(canvas, event.offsetX, event.offsetY, count())),
+    onpointerdown: (event) => selected(cellAt(canvas, event.offsetX, event.offsetY, count())),
   });
   const draw = (): void => {
     if (!isVisible()) return;
     themeChanges();
     const partitions = layout()?.partitions ?? [];
-    const at = chosen();
-    canvas.style.aspectRatio = `${perRow} / ${Math.max(1, Math.ceil(partitions.length / perRow))}`;
-    const context = fitted(canvas);
+    const selectedIndex = selected();
+    canvas.style.aspectRatio = `${cellsPerRow} / ${Math.max(1, Math.ceil(partitions.length / cellsPerRow))}`;
+    const context = prepareCanvas(canvas);
     if (!context) return;
-    const size = canvas.clientWidth / perRow;
-    for (const [index, partition] of partitions.entries()) drawCell(context, index, size, look(partition));
-    if (at !== undefined && at < partitions.length) drawChosen(context, at, size);
+    const size = canvas.clientWidth / cellsPerRow;
+    for (const [index, partition] of partitions.entries()) drawCell(context, index, size, style(partition));
+    if (selectedIndex !== undefined && selectedIndex < partitions.length) drawSelection(context, selectedIndex, size);
   };
   effect(draw);
   const resize = new ResizeObserver(draw);
   resize.observe(canvas);
-  onEnd(() => resize.disconnect());
+  onCleanup(() => resize.disconnect());
   return h(
     "div",
     { class: "map-frame" },
     canvas,
-    h("p", { class: "visually-hidden", id: "partition-told", "aria-live": "polite" }, () => describe(chosen())),
+    h("p", { class: "visually-hidden", id: "partition-told", "aria-live": "polite" }, () => describe(selected())),
   );
 }
 
 function cellAt(canvas: HTMLCanvasElement, x: number, y: number, count: number): number | undefined {
-  const size = canvas.clientWidth / perRow;
-  const column = Math.min(perRow - 1, Math.max(0, Math.floor(x / size)));
-  const cell = Math.max(0, Math.floor(y / size)) * perRow + column;
+  const size = canvas.clientWidth / cellsPerRow;
+  const column = Math.min(cellsPerRow - 1, Math.max(0, Math.floor(x / size)));
+  const cell = Math.max(0, Math.floor(y / size)) * cellsPerRow + column;
   return cell < count ? cell : undefined;
 }
 
@@ -88,8 +88,8 @@ function cellAfterKey(key: string, cell: number, count: number): number | undefi
   const steps: Readonly<Record<string, number>> = {
     ArrowLeft: -1,
     ArrowRight: 1,
-    ArrowUp: -perRow,
-    ArrowDown: perRow,
+    ArrowUp: -cellsPerRow,
+    ArrowDown: cellsPerRow,
     Home: -count,
     End: count,
   };
@@ -100,23 +100,23 @@ function cellAfterKey(key: string, cell: number, count: number): number | undefi
 }
 
 function corner(index: number, size: number): { x: number; y: number } {
-  return { x: (index % perRow) * size, y: Math.floor(index / perRow) * size };
+  return { x: (index % cellsPerRow) * size, y: Math.floor(index / cellsPerRow) * size };
 }
 
-function drawCell(context: CanvasRenderingContext2D, index: number, size: number, look: CellLook): void {
+function drawCell(context: CanvasRenderingContext2D, index: number, size: number, style: CellStyle): void {
   const { x, y } = corner(index, size);
-  const inner = size - (size > 8 ? 1.5 : 1);
-  context.globalAlpha = look.dim ? 0.16 : 1;
-  context.fillStyle = colour(look.colour);
-  context.fillRect(x, y, inner, inner);
-  if (look.moving) drawStripes(context, { x, y, size: inner });
-  if (look.impaired) drawCross(context, { x, y, size: inner });
-  else if (size >= labelledPx && !look.moving) {
+  const innerSize = size - (size > 8 ? 1.5 : 1);
+  context.globalAlpha = style.dim ? 0.16 : 1;
+  context.fillStyle = colour(style.colour);
+  context.fillRect(x, y, innerSize, innerSize);
+  if (style.moving) drawStripes(context, { x, y, size: innerSize });
+  if (style.impaired) drawCross(context, { x, y, size: innerSize });
+  else if (size >= labelledCellPxMin && !style.moving) {
     context.fillStyle = colour("--surface");
     context.font = `600 ${Math.min(11, size * 0.55)}px ${getComputedStyle(document.body).fontFamily}`;
     context.textAlign = "center";
     context.textBaseline = "middle";
-    context.fillText(look.label, x + inner / 2, y + inner / 2 + 0.5, inner - 2);
+    context.fillText(style.label, x + innerSize / 2, y + innerSize / 2 + 0.5, innerSize - 2);
   }
   context.globalAlpha = 1;
 }
@@ -157,7 +157,7 @@ function drawCross(context: CanvasRenderingContext2D, { x, y, size }: Square): v
   context.stroke();
 }
 
-function drawChosen(context: CanvasRenderingContext2D, index: number, size: number): void {
+function drawSelection(context: CanvasRenderingContext2D, index: number, size: number): void {
   const { x, y } = corner(index, size);
   context.strokeStyle = colour("--surface");
   context.lineWidth = 4;

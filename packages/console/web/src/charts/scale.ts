@@ -2,7 +2,7 @@
 
 const steps = [1, 1.5, 2, 3, 4, 5, 6, 8, 10];
 
-/** The next round figure at or above. */
+/** Returns the smallest round number that is at least `value`. */
 export function roundUp(value: number): number {
   if (!(value > 0)) return 1;
   const decade = 10 ** Math.floor(Math.log10(value));

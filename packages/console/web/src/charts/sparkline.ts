@@ -2,7 +2,7 @@
 import { effect } from "alien-signals";
 import type { LiveSample } from "../../../src/api/index.js";
 import { h } from "../ui/h.js";
-import { onEnd, type Signal } from "../ui/scope.js";
+import { onCleanup, type Signal } from "../ui/scope.js";
 import { themeChanges } from "../ui/theme.js";
 import { isVisible } from "../ui/visibility.js";
 import { type Colour, colour, faded } from "./palette.js";
@@ -21,15 +21,15 @@ export function sparkline(options: {
   const canvas = h("canvas", { class: "sparkline live", "aria-hidden": "true" });
   const draw = (): void => {
     if (!isVisible()) return;
-    const all = options.samples();
-    const endMs = all.at(-1)?.atMs ?? 0;
+    const samples = options.samples();
+    const endMs = samples.at(-1)?.atMs ?? 0;
     const spanMs = options.seconds() * 1000;
     const max = options.max();
     themeChanges();
-    const context = fitted(canvas);
+    const context = prepareCanvas(canvas);
     if (!context) return;
     const { clientWidth: width, clientHeight: height } = canvas;
-    const points = all.map((sample) => {
+    const points = samples.map((sample) => {
       const value = options.value(sample);
       return {
         x: width * (1 - (endMs - sample.atMs) / spanMs),
@@ -40,12 +40,12 @@ export function sparkline(options: {
     context.fillStyle = faded(options.colour, 0.14);
     context.lineWidth = lineWidth;
     context.lineJoin = "round";
-    for (const run of runs(points)) drawRun(context, run, height);
+    for (const run of splitAtGaps(points)) drawRun(context, run, height);
   };
   effect(draw);
   const resize = new ResizeObserver(draw);
   resize.observe(canvas);
-  onEnd(() => resize.disconnect());
+  onCleanup(() => resize.disconnect());
   return canvas;
 }
 
@@ -55,15 +55,15 @@ interface Point {
 }
 
 /** Splits the points into runs without gaps. */
-function runs(points: readonly { x: number; y: number | undefined }[]): readonly (readonly Point[])[] {
-  const found: Point[][] = [];
-  let open: Point[] | undefined;
+function splitAtGaps(points: readonly { x: number; y: number | undefined }[]): readonly (readonly Point[])[] {
+  const runs: Point[][] = [];
+  let currentRun: Point[] | undefined;
   for (const { x, y } of points) {
-    if (y === undefined) open = undefined;
-    else if (open) open.push({ x, y });
-    else found.push((open = [{ x, y }]));
+    if (y === undefined) currentRun = undefined;
+    else if (currentRun) currentRun.push({ x, y });
+    else runs.push((currentRun = [{ x, y }]));
   }
-  return found;
+  return runs;
 }
 
 function drawRun(context: CanvasRenderingContext2D, run: readonly Point[], height: number): void {
@@ -81,7 +81,7 @@ function drawRun(context: CanvasRenderingContext2D, run: readonly Point[], heigh
 }
 
 /** The canvas's context, cleared and scaled so that CSS pixels map to device pixels. */
-export function fitted(canvas: HTMLCanvasElement): CanvasRenderingContext2D | undefined {
+export function prepareCanvas(canvas: HTMLCanvasElement): CanvasRenderingContext2D | undefined {
   const { clientWidth, clientHeight } = canvas;
   const ratio = devicePixelRatio;
   const width = Math.round(clientWidth * ratio);

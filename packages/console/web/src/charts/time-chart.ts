@@ -2,7 +2,7 @@
 import type { LiveSample } from "../../../src/api/index.js";
 import { samples } from "../store.js";
 import { toColumns } from "./columns.js";
-import { type ChartLine, type ChartOptions, lineChart, type Plotted } from "./line-chart.js";
+import { type ChartLine, type ChartOptions, lineChart, type ChartData } from "./line-chart.js";
 
 export interface LiveLine extends ChartLine {
   /** Null if this second has no value. */
@@ -15,7 +15,7 @@ export function timeChart(
     readonly seconds: () => number;
   },
 ): HTMLElement {
-  const data = (): Plotted => {
+  const data = (): ChartData => {
     const endMs = samples().at(-1)?.atMs ?? Date.now();
     const beginMs = endMs - options.seconds() * 1000;
     const shown = samples().filter(({ atMs }) => atMs >= beginMs);

@@ -6,7 +6,7 @@
 import type { BallotView, ExplainedVersionView, ReplicaVoteView } from "../../../src/api/index.js";
 import { h, svg } from "../ui/h.js";
 
-/** Three replicas fit a phone. */
+/** Narrow enough for three replicas to fit on a phone. */
 const columnPx = 88;
 const marginPx = 62;
 const headPx = 62;
@@ -41,14 +41,14 @@ export function votePicture(options: {
       role: "img",
       "aria-label": `${title}: ${summary}`,
     },
-    votes.map((vote, column) => columnGround(vote, marginPx + column * columnPx, height)),
+    votes.map((vote, column) => columnBackground(vote, marginPx + column * columnPx, height)),
     ballots.map((ballot, row) => [
       svg("path", { class: "vote-row", d: `M${marginPx} ${y(row)}H${width - 12}` }),
       svg("text", { class: "vote-ballot", x: marginPx - 10, y: y(row) + 4, "text-anchor": "end" }, ballotText(ballot)),
     ]),
     chosenRow >= 0 && chosenBand(marginPx, y(chosenRow), width - 12),
     svg("text", { class: "vote-axis", x: marginPx - 10, y: headPx - 14, "text-anchor": "end" }, "ballot"),
-    votes.map((vote, column) => [head(vote, x(column)), ...marks(vote, ballots, x(column), y, height)]),
+    votes.map((vote, column) => [columnHeader(vote, x(column)), ...marks(vote, ballots, x(column), y, height)]),
     svg("path", { class: "vote-quorum", d: `M${lineX} 6V${height - 20}` }),
     svg(
       "text",
@@ -65,12 +65,14 @@ function rank({ counted, copy }: ReplicaVoteView): number {
 }
 
 function knownBallots(votes: readonly ReplicaVoteView[]): readonly BallotView[] {
-  const all = new Map<string, BallotView>();
+  const ballots = new Map<string, BallotView>();
   for (const { copy } of votes) {
     for (const ballot of [copy?.promised, copy?.accepted, copy?.committed])
-      if (ballot) all.set(ballotText(ballot), ballot);
+      if (ballot) ballots.set(ballotText(ballot), ballot);
   }
-  return [...all.values()].sort((a, b) => b.counter - a.counter || b.node - a.node || b.incarnation - a.incarnation);
+  return [...ballots.values()].sort(
+    (a, b) => b.counter - a.counter || b.node - a.node || b.incarnation - a.incarnation,
+  );
 }
 
 function isSame(a: BallotView | null, b: BallotView | null): boolean {
@@ -82,7 +84,7 @@ export function ballotText({ counter, node, incarnation }: BallotView): string {
   return `${counter}.${node}.${incarnation}`;
 }
 
-function columnGround(vote: ReplicaVoteView, left: number, height: number): SVGElement {
+function columnBackground(vote: ReplicaVoteView, left: number, height: number): SVGElement {
   const kind = vote.counted ? "counted" : vote.copy ? "answered" : "silent";
   return svg("rect", {
     class: `vote-column ${kind}`,
@@ -98,8 +100,8 @@ function chosenBand(left: number, y: number, right: number): SVGElement {
   return svg("rect", { class: "vote-chosen", x: left, y: y - 15, width: right - left, height: 30, rx: 15 });
 }
 
-function head({ node, zone, counted, copy }: ReplicaVoteView, x: number): SVGElement {
-  const word = counted ? "counted" : copy ? (copy.state === "good" ? "not counted" : copy.state) : "no answer";
+function columnHeader({ node, zone, counted, copy }: ReplicaVoteView, x: number): SVGElement {
+  const status = counted ? "counted" : copy ? (copy.state === "good" ? "not counted" : copy.state) : "no answer";
   return svg(
     "g",
     { "text-anchor": "middle" },
@@ -108,7 +110,7 @@ function head({ node, zone, counted, copy }: ReplicaVoteView, x: number): SVGEle
     svg(
       "text",
       { class: `vote-word${counted ? " counted" : ""}`, x, y: 53 },
-      counted ? `✓ ${word}` : copy ? word : `✕ ${word}`,
+      counted ? `✓ ${status}` : copy ? status : `✕ ${status}`,
     ),
   );
 }
@@ -126,20 +128,21 @@ function marks(
     return [svg("text", { class: "vote-note", x, y: height - 36, "text-anchor": "middle" }, "no record")];
   }
   return ballots.flatMap((ballot, row) => {
-    const made: SVGElement[] = [];
-    if (isSame(copy.promised, ballot)) made.push(svg("path", { class: "vote-promised", d: rhombus(x, y(row)) }));
+    const elements: SVGElement[] = [];
+    if (isSame(copy.promised, ballot))
+      elements.push(svg("path", { class: "vote-promised", d: diamondPath(x, y(row)) }));
     if (isSame(copy.committed, ballot))
-      made.push(svg("circle", { class: "vote-committed", cx: x, cy: y(row), r: 10.5 }));
+      elements.push(svg("circle", { class: "vote-committed", cx: x, cy: y(row), r: 10.5 }));
     if (isSame(copy.accepted, ballot)) {
-      made.push(svg("circle", { class: "vote-accepted", cx: x, cy: y(row), r: 6.5 }));
-      made.push(
+      elements.push(svg("circle", { class: "vote-accepted", cx: x, cy: y(row), r: 6.5 }));
+      elements.push(
         svg("text", { class: "vote-version", x: x + 15, y: y(row) + 4 }, copy.deleted ? "✝" : `v${copy.version}`),
       );
     }
-    return made;
+    return elements;
   });
 }
 
-function rhombus(x: number, y: number): string {
+function diamondPath(x: number, y: number): string {
   return `M${x} ${y - 9}l9 9-9 9-9-9z`;
 }

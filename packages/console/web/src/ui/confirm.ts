@@ -1,4 +1,4 @@
-/** Asks before an action. */
+/** A dialog that asks the user to confirm an action. */
 import { dialogButtons, openDialog } from "./dialog.js";
 import { type Child, h } from "./h.js";
 

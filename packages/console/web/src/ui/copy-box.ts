@@ -2,7 +2,7 @@ import { signal } from "alien-signals";
 import { button } from "./button.js";
 import { h } from "./h.js";
 
-const confirmedMs = 2_000;
+const outcomeShownMs = 2_000;
 
 /** A text with a Copy button. Browsers allow copying only over HTTPS or loopback, so a click also selects the text. */
 export function copyBox(name: string, text: string): HTMLElement {
@@ -14,7 +14,7 @@ export function copyBox(name: string, text: string): HTMLElement {
         () => "Could not copy",
       ),
     );
-    setTimeout(() => outcome(""), confirmedMs);
+    setTimeout(() => outcome(""), outcomeShownMs);
   };
   return h(
     "div",
@@ -25,6 +25,6 @@ export function copyBox(name: string, text: string): HTMLElement {
 }
 
 /** Quotes a word for a POSIX shell, if it needs that. */
-export function shellWord(word: string): string {
+export function shellQuote(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }

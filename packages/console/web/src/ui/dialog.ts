@@ -2,7 +2,7 @@ import { type Child, h } from "./h.js";
 import { scope } from "./scope.js";
 
 /**
- * Shows a modal dialog. Whatever `build` starts ends when the dialog closes.
+ * Shows a modal dialog. Effects that `build` creates are disposed when the dialog closes.
  *
  * @returns the value of the submit button that closed it; empty after Escape or `close`
  */
@@ -20,7 +20,7 @@ export function openDialog(options: {
     event.preventDefault();
     options.onSubmit(close);
   };
-  const end = scope(() =>
+  const dispose = scope(() =>
     dialog.append(
       h("form", { method: "dialog", onsubmit }, h("h2", { class: "break" }, options.title), options.build(close)),
     ),
@@ -29,7 +29,7 @@ export function openDialog(options: {
   dialog.showModal();
   return new Promise((resolve) => {
     dialog.addEventListener("close", () => {
-      end();
+      dispose();
       dialog.remove();
       resolve(dialog.returnValue);
     });

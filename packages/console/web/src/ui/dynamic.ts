@@ -1,6 +1,6 @@
 /** Conditional content and keyed lists. */
 import { computed, effect, signal } from "alien-signals";
-import { onEnd, type Signal, scope, untracked } from "./scope.js";
+import { onCleanup, type Signal, scope, untracked } from "./scope.js";
 
 /**
  * Renders `build`, and rebuilds it whenever a signal that it read changes. For parts that change rarely. The focus
@@ -10,15 +10,17 @@ export function slot(build: () => Element | undefined): DocumentFragment {
   const marker = document.createComment("");
   const fragment = document.createDocumentFragment();
   fragment.append(marker);
-  let shown: Element | undefined;
+  let currentElement: Element | undefined;
   effect(() => {
     const next = build();
-    const focused = shown?.contains(document.activeElement) ? controlsIn(shown).findIndex(hasFocus) : -1;
-    shown?.remove();
-    shown = next;
+    const focusedIndex = currentElement?.contains(document.activeElement)
+      ? controlsIn(currentElement).findIndex(hasFocus)
+      : -1;
+    currentElement?.remove();
+    currentElement = next;
     if (!next) return;
     marker.before(next);
-    if (focused >= 0) untracked(() => controlsIn(next)[focused]?.focus({ preventScroll: true }));
+    if (focusedIndex >= 0) untracked(() => controlsIn(next)[focusedIndex]?.focus({ preventScroll: true }));
   });
   return fragment;
 }
@@ -30,9 +32,9 @@ const hasFocus = (control: Element): boolean => control === document.activeEleme
 export function keyed<T>(value: () => T, build: (value: T) => Element | undefined): DocumentFragment {
   const current = computed(() => value());
   return slot(() => {
-    const known = current();
+    const currentValue = current();
     let element: Element | undefined;
-    onEnd(scope(() => void (element = build(known))));
+    onCleanup(scope(() => void (element = build(currentValue))));
     return element;
   });
 }
@@ -40,7 +42,7 @@ export function keyed<T>(value: () => T, build: (value: T) => Element | undefine
 interface Row<T> {
   readonly item: Signal<T>;
   readonly element: Element;
-  readonly end: () => void;
+  readonly dispose: () => void;
 }
 
 /**
@@ -61,34 +63,34 @@ export function each<T, P extends Element>(options: {
     const list = items();
     untracked(() => {
       dropRows(rows, new Set(list.map(key)));
-      let place = parent.firstElementChild;
+      let nextElement = parent.firstElementChild;
       for (const item of list) {
         const row = rows.get(key(item)) ?? newRow(item, build);
         rows.set(key(item), row);
         row.item(item);
-        if (place === row.element) place = place.nextElementSibling;
-        else parent.insertBefore(row.element, place);
+        if (nextElement === row.element) nextElement = nextElement.nextElementSibling;
+        else parent.insertBefore(row.element, nextElement);
       }
     });
   });
-  onEnd(() => dropRows(rows, new Set()));
+  onCleanup(() => dropRows(rows, new Set()));
   return parent;
 }
 
 // A row has its own scope, because it lives as long as its key, not just for one run of the effect that created it.
 function newRow<T>(first: T, build: (item: Signal<T>) => Element): Row<T> {
   const item = signal(first);
-  const made: Element[] = [];
-  const end = scope(() => made.push(build(item)));
-  const [element] = made;
+  const elements: Element[] = [];
+  const dispose = scope(() => elements.push(build(item)));
+  const [element] = elements;
   if (!element) throw new Error("a row without an element");
-  return { item, element, end };
+  return { item, element, dispose };
 }
 
-function dropRows<T>(rows: Map<string | number, Row<T>>, wanted: ReadonlySet<string | number>): void {
+function dropRows<T>(rows: Map<string | number, Row<T>>, keptKeys: ReadonlySet<string | number>): void {
   for (const [id, row] of rows) {
-    if (wanted.has(id)) continue;
-    row.end();
+    if (keptKeys.has(id)) continue;
+    row.dispose();
     row.element.remove();
     rows.delete(id);
   }

@@ -1,8 +1,8 @@
-import { onEnd } from "./scope.js";
+import { onCleanup } from "./scope.js";
 import { isVisible } from "./visibility.js";
 
 /** Repeats an action while the page is visible, until the surrounding scope ends. */
 export function every(intervalMs: number, action: () => void): void {
   const timer = setInterval(() => isVisible() && action(), intervalMs);
-  onEnd(() => clearInterval(timer));
+  onCleanup(() => clearInterval(timer));
 }

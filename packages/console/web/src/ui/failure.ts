@@ -4,8 +4,8 @@ import { describeError, isTransient } from "../api.js";
 import { connection } from "../store.js";
 import { slot } from "./dynamic.js";
 import { h } from "./h.js";
-import { onEnd } from "./scope.js";
-import { shape } from "./state.js";
+import { onCleanup } from "./scope.js";
+import { toneIcon } from "./state.js";
 import { isVisible } from "./visibility.js";
 
 const retryMs = 1_500;
@@ -13,30 +13,30 @@ const retryMs = 1_500;
 export interface Failure {
   /** Empty if there is no error. */
   readonly text: () => string;
-  /** Undefined clears it. */
+  /** Sets the error; undefined clears it. */
   set(error: unknown): void;
 }
 
-export function retriedFailure(retry: () => void): Failure {
+export function retryingFailure(retry: () => void): Failure {
   const error = signal<unknown>(undefined);
   const text = computed(() => (error() === undefined ? "" : describeError(error())));
   effect(() => {
     if (!isTransient(error()) || connection() !== "live" || !isVisible()) return;
     const timer = setTimeout(retry, retryMs);
-    onEnd(() => clearTimeout(timer));
+    onCleanup(() => clearTimeout(timer));
   });
   return { text: () => text(), set: (next) => error(next) };
 }
 
-/** Shows nothing while the text is empty. */
-export function faultNote(text: () => string, retry?: () => void): DocumentFragment {
+/** An error message, with a "Try again" button if `retry` is given. Shows nothing while the text is empty. */
+export function errorNote(text: () => string, retry?: () => void): DocumentFragment {
   return slot(() =>
     text() === ""
       ? undefined
       : h(
           "div",
           { class: "note tone-error", role: "alert" },
-          shape("error"),
+          toneIcon("error"),
           h("span", {}, text()),
           retry && h("button", { type: "button", class: "button", onclick: retry }, "Try again"),
         ),

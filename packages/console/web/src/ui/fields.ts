@@ -2,7 +2,7 @@
 import { type Attributes, type Child, h } from "./h.js";
 import { type Signal, untracked } from "./scope.js";
 
-let ids = 0;
+let lastFieldId = 0;
 
 interface FieldOptions<T> {
   readonly label: string;
@@ -26,7 +26,7 @@ export function textField(options: FieldOptions<string> & { readonly input?: Att
   return labelled(input, options);
 }
 
-/** For whole numbers from 1. The value is empty while the input is. */
+/** A field for positive whole numbers. Its value is an empty string while the input is empty. */
 export function countField(options: FieldOptions<string> & { readonly input?: Attributes }): HTMLElement {
   return textField({ ...options, input: { type: "number", min: 1, step: 1, ...options.input } });
 }
@@ -42,7 +42,7 @@ export function selectField<T extends string | number>(
   const select: HTMLSelectElement = h(
     "select",
     { onchange: choose },
-    choices.map(([one, label]) => h("option", { selected: one === untracked(value) }, label)),
+    choices.map(([choice, label]) => h("option", { selected: choice === untracked(value) }, label)),
   );
   return labelled(select, options);
 }
@@ -53,7 +53,7 @@ export function checkboxes<T extends string>(
 ): HTMLElement {
   const { label, value, choices } = options;
   const toggle = (toggled: T): void =>
-    value(choices.map(([one]) => one).filter((one) => value().includes(one) !== (one === toggled)));
+    value(choices.map(([choice]) => choice).filter((choice) => value().includes(choice) !== (choice === toggled)));
   return h(
     "fieldset",
     { class: "field" },
@@ -61,11 +61,11 @@ export function checkboxes<T extends string>(
     h(
       "div",
       { class: "checks" },
-      choices.map(([one, text]) =>
+      choices.map(([choice, text]) =>
         h(
           "label",
           { class: "check" },
-          h("input", { type: "checkbox", checked: () => value().includes(one), onchange: () => toggle(one) }),
+          h("input", { type: "checkbox", checked: () => value().includes(choice), onchange: () => toggle(choice) }),
           text,
         ),
       ),
@@ -82,8 +82,8 @@ function labelled(
   control: HTMLElement,
   { label, hint, isLabelHidden }: Omit<FieldOptions<never>, "value">,
 ): HTMLElement {
-  ids += 1;
-  control.id = `field-${ids}`;
+  lastFieldId += 1;
+  control.id = `field-${lastFieldId}`;
   if (hint) control.setAttribute("aria-describedby", `${control.id}-hint`);
   return h(
     "div",

@@ -2,7 +2,7 @@ import { signal } from "alien-signals";
 import { describeError } from "../api.js";
 import { button } from "./button.js";
 import { openDialog } from "./dialog.js";
-import { faultNote } from "./failure.js";
+import { errorNote } from "./failure.js";
 import { capitalized } from "./format.js";
 import { type Child, h } from "./h.js";
 
@@ -19,18 +19,18 @@ export async function formDialog<T>(options: {
   build: () => Child;
   submit: () => Promise<T>;
 }): Promise<T | undefined> {
-  const fault = signal("");
+  const errorText = signal("");
   const isBusy = signal(false);
   let result: T | undefined;
-  let submitted: Promise<void> | undefined;
+  let submission: Promise<void> | undefined;
   const submit = async (close: () => void): Promise<void> => {
     isBusy(true);
-    fault("");
+    errorText("");
     try {
       result = await options.submit();
       close();
     } catch (error) {
-      fault(capitalized(describeError(error)));
+      errorText(capitalized(describeError(error)));
     } finally {
       isBusy(false);
     }
@@ -38,11 +38,11 @@ export async function formDialog<T>(options: {
   await openDialog({
     ...options,
     onSubmit: (close) => {
-      if (!isBusy()) submitted = submit(close);
+      if (!isBusy()) submission = submit(close);
     },
     build: (close) => [
       options.build(),
-      faultNote(() => fault()),
+      errorNote(() => errorText()),
       h(
         "div",
         { class: "row" },
@@ -56,6 +56,6 @@ export async function formDialog<T>(options: {
     ],
   });
   // Closing the dialog does not cancel the request, and its answer may be a secret that is shown only once.
-  await submitted;
+  await submission;
   return result;
 }

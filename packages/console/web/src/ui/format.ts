@@ -1,6 +1,6 @@
 /** Formats figures for people. Widths stay similar between updates, so that the layout does not jump. */
 
-const grouped = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
+const integerFormat = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const clockTime = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-digit", second: "2-digit" });
 const fullTime = new Intl.DateTimeFormat("en-GB", {
   year: "numeric",
@@ -11,28 +11,28 @@ const fullTime = new Intl.DateTimeFormat("en-GB", {
   second: "2-digit",
 });
 
-/** Shown where there is no figure. */
-export const noFigure = "–";
+/** The placeholder for a missing value. */
+export const noValue = "–";
 
 export function formatCount(value: number): string {
-  return grouped.format(value);
+  return integerFormat.format(value);
 }
 
 /** Three significant digits: 0.05, 1.25, 12.5, 125, 1,250, 12.5 k. */
 export function formatShort(value: number): string {
-  const size = Math.abs(value);
-  if (size >= 1e9) return `${digits(value / 1e9)} G`;
-  if (size >= 1e6) return `${digits(value / 1e6)} M`;
-  if (size >= 1e4) return `${digits(value / 1e3)} k`;
-  if (size >= 1e3) return grouped.format(value);
-  return digits(value);
+  const magnitude = Math.abs(value);
+  if (magnitude >= 1e9) return `${threeDigits(value / 1e9)} G`;
+  if (magnitude >= 1e6) return `${threeDigits(value / 1e6)} M`;
+  if (magnitude >= 1e4) return `${threeDigits(value / 1e3)} k`;
+  if (magnitude >= 1e3) return integerFormat.format(value);
+  return threeDigits(value);
 }
 
-function digits(value: number): string {
-  const size = Math.abs(value);
+function threeDigits(value: number): string {
+  const magnitude = Math.abs(value);
   if (value === 0) return "0";
-  if (size >= 99.95) return value.toFixed(0);
-  if (size >= 9.995) return trimZeroes(value.toFixed(1));
+  if (magnitude >= 99.95) return value.toFixed(0);
+  if (magnitude >= 9.995) return trimZeroes(value.toFixed(1));
   return trimZeroes(value.toFixed(2));
 }
 
@@ -53,20 +53,20 @@ export function formatBytes(bytes: number): string {
     value /= 1024;
     unit += 1;
   }
-  return `${digits(value)} ${byteUnits[unit] ?? "B"}`;
+  return `${threeDigits(value)} ${byteUnits[unit] ?? "B"}`;
 }
 
 export function formatMs(ms: number | undefined): string {
-  if (ms === undefined) return noFigure;
-  if (ms < 1) return `${grouped.format(ms * 1000)} µs`;
-  if (ms < 1000) return `${digits(ms)} ms`;
+  if (ms === undefined) return noValue;
+  if (ms < 1) return `${integerFormat.format(ms * 1000)} µs`;
+  if (ms < 1000) return `${threeDigits(ms)} ms`;
   return formatDuration(ms);
 }
 
 /** A duration: 850 ms, 4.2 s, 3 min 20 s, 2 h 5 min, 4 d 3 h. */
 export function formatDuration(ms: number): string {
-  if (ms < 1000) return `${grouped.format(ms)} ms`;
-  if (ms < 60_000) return `${digits(ms / 1000)} s`;
+  if (ms < 1000) return `${integerFormat.format(ms)} ms`;
+  if (ms < 60_000) return `${threeDigits(ms / 1000)} s`;
   const seconds = Math.floor(ms / 1000);
   const parts: readonly [number, string, number, string] =
     seconds < 3600
@@ -89,18 +89,18 @@ export function formatTime(ms: number): string {
   return fullTime.format(ms);
 }
 
-/** `1 node`, `3 nodes`. */
+/** Formats a count with its noun: `1 node`, `3 nodes`. */
 export function plural(count: number, one: string, many = `${one}s`): string {
   return `${formatCount(count)} ${count === 1 ? one : many}`;
 }
 
-/** `a`, `a and b`, `a, b and c`. */
-export function enumerate(items: readonly (string | number)[]): string {
+/** Joins items as in a sentence: `a`, `a and b`, `a, b and c`. */
+export function formatList(items: readonly (string | number)[]): string {
   if (items.length <= 1) return items.join("");
   return `${items.slice(0, -1).join(", ")} and ${String(items.at(-1))}`;
 }
 
-/** For estimates, which do not deserve more digits: 40 minutes, 5 hours, 12 days, 7 months. */
+/** Formats an estimated duration in a single unit: 40 minutes, 5 hours, 12 days, 7 months. */
 export function formatRoughly(ms: number): string {
   const units = [
     ["month", 30 * 86_400_000],

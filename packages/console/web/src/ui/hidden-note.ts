@@ -2,11 +2,11 @@
 import { computed } from "alien-signals";
 import type { HiddenPart } from "../../../src/api/index.js";
 import { mayInCluster } from "../rights.js";
-import { hidden } from "../store.js";
+import { hiddenParts } from "../store.js";
 import { keyed, slot } from "./dynamic.js";
 import { note } from "./state.js";
 
-const names: Readonly<Record<HiddenPart, string>> = {
+const descriptions: Readonly<Record<HiddenPart, string>> = {
   activity: "how busy the cluster is, or what happens to it",
   events: "what happens to the cluster",
   layout: "which DataNodes hold which partitions",
@@ -34,13 +34,13 @@ export function onlyForOperators(what: string, build: () => HTMLElement): Docume
 function showOrReplace(
   part: HiddenPart,
   build: () => HTMLElement,
-  instead: () => HTMLElement | undefined,
+  fallback: () => HTMLElement | undefined,
 ): DocumentFragment {
-  const isHidden = computed(() => hidden().includes(part));
-  return slot(() => (isHidden() ? instead() : build()));
+  const isHidden = computed(() => hiddenParts().includes(part));
+  return slot(() => (isHidden() ? fallback() : build()));
 }
 
 function hiddenNote(part: HiddenPart): HTMLElement {
-  const text = `Your access key may not see ${names[part]}. That takes a key with the right observe:*.`;
+  const text = `Your access key may not see ${descriptions[part]}. That takes a key with the right observe:*.`;
   return note("info", text);
 }

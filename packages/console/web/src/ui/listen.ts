@@ -1,7 +1,7 @@
-import { onEnd } from "./scope.js";
+import { onCleanup } from "./scope.js";
 
 /** Listens on the window until the surrounding scope ends. */
 export function listen<K extends keyof WindowEventMap>(name: K, listener: (event: WindowEventMap[K]) => void): void {
   addEventListener(name, listener);
-  onEnd(() => removeEventListener(name, listener));
+  onCleanup(() => removeEventListener(name, listener));
 }

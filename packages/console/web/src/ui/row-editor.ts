@@ -7,7 +7,7 @@ import { untracked } from "./scope.js";
 
 export interface RowEditor<Row> {
   readonly rows: () => readonly Row[];
-  /** Call it while a dialog or a view is built. */
+  /** Builds the editor. Call it while a dialog or a view is being built, so that its effects end with that scope. */
   readonly element: () => HTMLElement;
 }
 
@@ -21,9 +21,9 @@ export function rowEditor<Row>(options: {
   build: (row: Row) => Child;
 }): RowEditor<Row> {
   const { label, noun, newRow, build } = options;
-  let count = 0;
-  const numbered = (row: Row) => ({ id: (count += 1), row });
-  const items = signal(options.rows.map(numbered));
+  let lastId = 0;
+  const withId = (row: Row) => ({ id: (lastId += 1), row });
+  const items = signal(options.rows.map(withId));
   const element = (): HTMLElement => {
     const list: HTMLElement = each({
       parent: h("ul", { class: "edited-rows" }),
@@ -33,7 +33,7 @@ export function rowEditor<Row>(options: {
         const { id, row } = untracked(item);
         const remove = (): void => {
           items(items().filter((other) => other.id !== id));
-          adder.focus();
+          addButton.focus();
         };
         return h(
           "li",
@@ -44,11 +44,11 @@ export function rowEditor<Row>(options: {
       },
     });
     const add = (): void => {
-      items([...items(), numbered(newRow())]);
+      items([...items(), withId(newRow())]);
       list.lastElementChild?.querySelector<HTMLElement>("input, select")?.focus();
     };
-    const adder = button([icon("plus"), `Add ${noun}`], add, { class: "button plain add-row" });
-    return h("fieldset", { class: "field" }, h("legend", {}, label), list, adder);
+    const addButton = button([icon("plus"), `Add ${noun}`], add, { class: "button plain add-row" });
+    return h("fieldset", { class: "field" }, h("legend", {}, label), list, addButton);
   };
   return { rows: () => items().map(({ row }) => row), element };
 }

@@ -33,12 +33,16 @@ export function batch(change: () => void): void {
   }
 }
 
-/** Runs `body` apart from the surrounding effect. @returns a function that ends all effects that `body` created */
+/**
+ * Runs `body` in a new scope, detached from the surrounding effect.
+ *
+ * @returns a function that ends all effects that `body` created
+ */
 export function scope(body: () => void): () => void {
   return untracked(() => effectScope(body));
 }
 
-/** Runs `end` when the surrounding scope, or the current run of an effect, ends. */
-export function onEnd(end: () => void): void {
-  effect(() => end);
+/** Runs `cleanup` when the surrounding scope, or the current run of an effect, ends. */
+export function onCleanup(cleanup: () => void): void {
+  effect(() => cleanup);
 }

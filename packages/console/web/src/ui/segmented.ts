@@ -9,7 +9,7 @@ export interface Choice<T extends string | number> {
   readonly title?: string;
 }
 
-let groups = 0;
+let groupCount = 0;
 
 export function segmented<T extends string | number>(options: {
   label: string;
@@ -19,8 +19,8 @@ export function segmented<T extends string | number>(options: {
   labelled?: boolean;
   hint?: Child;
 }): HTMLFieldSetElement {
-  groups += 1;
-  const name = `choice-${groups}`;
+  groupCount += 1;
+  const name = `choice-${groupCount}`;
   const { label, choices, value, labelled } = options;
   return h(
     "fieldset",

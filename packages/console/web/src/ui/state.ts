@@ -4,23 +4,23 @@ import { type Child, h, svg } from "./h.js";
 
 export type Tone = "good" | "info" | "warning" | "error";
 
-export interface StateLook {
+export interface StateStyle {
   readonly tone: Tone;
   readonly word: string;
 }
 
-const nodeLooks: Readonly<Record<NodeState, StateLook>> = {
+const nodeStateStyles: Readonly<Record<NodeState, StateStyle>> = {
   up: { tone: "good", word: "up" },
   suspect: { tone: "warning", word: "suspect" },
   down: { tone: "error", word: "down" },
 };
 
-export function nodeLook(state: NodeState): StateLook {
-  return nodeLooks[state];
+export function nodeStateStyle(state: NodeState): StateStyle {
+  return nodeStateStyles[state];
 }
 
 /** A disc for good, a ring for information, a triangle for a warning, a cross for an error. */
-export function shape(tone: Tone): SVGSVGElement {
+export function toneIcon(tone: Tone): SVGSVGElement {
   const box = svg("svg", { viewBox: "0 0 12 12", width: 12, height: 12, "aria-hidden": "true", class: `tone-${tone}` });
   box.append(shapeOf(tone));
   return box;
@@ -39,12 +39,12 @@ function shapeOf(tone: Tone): SVGElement {
   }
 }
 
-export function stateBadge(look: StateLook): HTMLSpanElement {
-  return h("span", { class: `state tone-${look.tone}` }, shape(look.tone), look.word);
+export function stateBadge(style: StateStyle): HTMLSpanElement {
+  return h("span", { class: `state tone-${style.tone}` }, toneIcon(style.tone), style.word);
 }
 
 export function note(tone: Tone, ...text: readonly Child[]): HTMLElement {
-  return h("p", { class: `note tone-${tone}` }, shape(tone), h("span", {}, text));
+  return h("p", { class: `note tone-${tone}` }, toneIcon(tone), h("span", {}, text));
 }
 
 const severityTones: Readonly<Record<Severity, Tone>> = { info: "info", warning: "warning", error: "error" };

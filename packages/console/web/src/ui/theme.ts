@@ -14,7 +14,7 @@ const themes: readonly { theme: Theme; icon: IconName; label: string }[] = [
 
 const storageKey = "quorumfs-theme";
 
-const chosen: Signal<Theme> = signal(remembered());
+const selectedTheme: Signal<Theme> = signal(loadTheme());
 const systemIsDark = matchMedia("(prefers-color-scheme: dark)");
 
 /** Changes whenever the colours do, so that canvas charts can redraw. */
@@ -22,10 +22,10 @@ export const themeChanges = signal(0);
 
 export function startTheme(): void {
   effect(() => {
-    const theme = chosen();
+    const theme = selectedTheme();
     if (theme === "auto") delete document.documentElement.dataset["theme"];
     else document.documentElement.dataset["theme"] = theme;
-    remember(theme);
+    saveTheme(theme);
     themeChanges(untracked(themeChanges) + 1);
   });
   systemIsDark.addEventListener("change", () => themeChanges(untracked(themeChanges) + 1));
@@ -45,8 +45,8 @@ export function themeToggle(): HTMLFieldSetElement {
           name: "theme",
           value: theme,
           "aria-label": label,
-          checked: () => chosen() === theme,
-          onchange: () => chosen(theme),
+          checked: () => selectedTheme() === theme,
+          onchange: () => selectedTheme(theme),
         }),
         icon(name),
       ),
@@ -55,7 +55,7 @@ export function themeToggle(): HTMLFieldSetElement {
 }
 
 // The browser may block storage; then the default applies.
-function remembered(): Theme {
+function loadTheme(): Theme {
   try {
     const theme = localStorage.getItem(storageKey);
     return theme === "light" || theme === "dark" ? theme : "auto";
@@ -64,7 +64,7 @@ function remembered(): Theme {
   }
 }
 
-function remember(theme: Theme): void {
+function saveTheme(theme: Theme): void {
   try {
     if (theme === "auto") localStorage.removeItem(storageKey);
     else localStorage.setItem(storageKey, theme);

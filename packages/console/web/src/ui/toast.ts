@@ -1,7 +1,7 @@
 /** Short messages about the user's last action. Screen readers announce them too. */
 import { h } from "./h.js";
 import { icon } from "./icons.js";
-import { shape, type Tone } from "./state.js";
+import { toneIcon, type Tone } from "./state.js";
 
 /** Successes disappear after this long; warnings and errors stay until they are dismissed. */
 const shownMs = 5_000;
@@ -20,7 +20,7 @@ export function toast(tone: Tone, message: string): void {
   const element: HTMLDivElement = h(
     "div",
     { class: "toast" },
-    shape(tone),
+    toneIcon(tone),
     h("p", {}, message),
     h(
       "button",

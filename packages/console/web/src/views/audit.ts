@@ -5,24 +5,24 @@ import { api } from "../api.js";
 import { linkTo, route } from "../router.js";
 import { button } from "../ui/button.js";
 import { keyed, slot } from "../ui/dynamic.js";
-import { faultNote } from "../ui/failure.js";
+import { errorNote } from "../ui/failure.js";
 import { fieldRow, selectField, textField } from "../ui/fields.js";
 import { capitalized, formatBytes, formatCount, formatTime } from "../ui/format.js";
 import { type Child, h } from "../ui/h.js";
 import { onlyForOperators } from "../ui/hidden-note.js";
-import { loaded } from "../ui/loaded.js";
+import { loadable } from "../ui/loadable.js";
 import { panel } from "../ui/panel.js";
-import { onEnd, untracked } from "../ui/scope.js";
-import { shownName } from "../ui/shown-name.js";
+import { onCleanup, untracked } from "../ui/scope.js";
+import { displayName } from "../ui/display-name.js";
 import { note, stateBadge } from "../ui/state.js";
 import { cardTable, type Column } from "../ui/table.js";
 import { dayMs, hourMs } from "../ui/time.js";
 
-const pageEntries = 100;
+const entriesPerPage = 100;
 /** More would make the page slow; `quorumfs audit show` prints them all. */
 const entriesMax = 2_000;
 /** Each query reads the logs of all DataNodes, so wait for a pause in the typing. */
-const typingMs = 300;
+const debounceMs = 300;
 
 const outcomes = [
   ["", "any"],
@@ -50,13 +50,13 @@ export function auditView(): HTMLElement {
     "div",
     { class: "view" },
     onlyForOperators("the audit log", () => {
-      const list = loaded((abort) => api.buckets(abort));
+      const list = loadable((abort) => api.buckets(abort));
       list.load();
       return h(
         "div",
         { class: "stack" },
-        faultNote(list.fault),
-        keyed(list.value, (known) => known && logPanel(known.buckets)),
+        errorNote(list.errorText),
+        keyed(list.value, (bucketList) => bucketList && logPanel(bucketList.buckets)),
       );
     }),
   );
@@ -65,20 +65,20 @@ export function auditView(): HTMLElement {
 function logPanel(buckets: readonly BucketView[]): HTMLElement {
   const [bucket, prefix, key, outcome] = [signal(route().segments[0] ?? ""), signal(""), signal(""), signal("")];
   const periodMs = signal<number>(dayMs);
-  const limit = signal(pageEntries);
+  const limit = signal(entriesPerPage);
   const filter = () => ({ bucket: bucket(), prefix: prefix(), key: key().trim(), outcome: outcome() });
-  const page = loaded((abort) => {
+  const page = loadable((abort) => {
     const since = periodMs() === 0 ? undefined : Date.now() - periodMs();
     return api.audit({ ...filter(), since, limit: limit() }, abort);
   });
   effect(() => {
     filter();
     periodMs();
-    limit(pageEntries);
-    const timer = setTimeout(page.load, untracked(page.value) ? typingMs : 0);
-    onEnd(() => clearTimeout(timer));
+    limit(entriesPerPage);
+    const timer = setTimeout(page.load, untracked(page.value) ? debounceMs : 0);
+    onCleanup(() => clearTimeout(timer));
   });
-  const more = (): void => {
+  const loadMore = (): void => {
     limit(Math.min(entriesMax, limit() * 2));
     page.load();
   };
@@ -96,20 +96,20 @@ function logPanel(buckets: readonly BucketView[]): HTMLElement {
         selectField({ label: "Period", value: periodMs, choices: periods }),
       ),
     ),
-    faultNote(page.fault),
+    errorNote(page.errorText),
     keyed(
       () => page.value()?.warning,
       (warning) => (warning ? note("warning", capitalized(warning)) : undefined),
     ),
     slot(() => {
       const entries = page.value()?.entries;
-      if (!entries) return page.fault() === "" ? h("p", { class: "empty" }, "Reading the logs …") : undefined;
+      if (!entries) return page.errorText() === "" ? h("p", { class: "empty" }, "Reading the logs …") : undefined;
       return entries.length === 0 ? emptyNote(buckets) : cardTable("Audit", columns, entries);
     }),
     h(
       "p",
       { class: "row more after-table", hidden: () => !page.value()?.more },
-      button("Load older", more, { hidden: () => limit() === entriesMax }),
+      button("Load older", loadMore, { hidden: () => limit() === entriesMax }),
       h("span", { class: "muted small" }, () => `The newest ${formatCount(page.value()?.entries.length ?? 0)}.`),
     ),
   );
@@ -123,14 +123,14 @@ function emptyNote(buckets: readonly BucketView[]): HTMLElement {
 
 function whoCell({ key, by, address, note: text, node }: AuditEntryView): Child {
   if (text !== null) return h("span", { class: "muted" }, `DataNode ${node}`);
-  const from = [address && `from ${address.replace(/:\d+$/, "")}`, by && `via ${by}`].filter(Boolean).join(" ");
-  return [key ?? "no key", h("span", { class: "muted small" }, ` ${from}`)];
+  const origin = [address && `from ${address.replace(/:\d+$/, "")}`, by && `via ${by}`].filter(Boolean).join(" ");
+  return [key ?? "no key", h("span", { class: "muted small" }, ` ${origin}`)];
 }
 
 function subjectCell({ bucket, path, note: text, version, size }: AuditEntryView): Child {
-  if (text !== null) return h("span", { class: "second" }, shownName(text));
+  if (text !== null) return h("span", { class: "second" }, displayName(text));
   const facts = [version && `version ${version}`, size !== null && formatBytes(size)].filter(Boolean).join(", ");
-  return [shownName(`${bucket ?? ""}/${path ?? ""} `), h("span", { class: "muted small nowrap" }, facts)];
+  return [displayName(`${bucket ?? ""}/${path ?? ""} `), h("span", { class: "muted small nowrap" }, facts)];
 }
 
 function outcomeCell({ outcome, reason }: AuditEntryView): Child {

@@ -4,15 +4,15 @@ import type { EventPage, EventView, Severity } from "../../../src/api/index.js";
 import { api, describeError } from "../api.js";
 import { connection, events } from "../store.js";
 import { each, slot } from "../ui/dynamic.js";
-import { faultNote } from "../ui/failure.js";
+import { errorNote } from "../ui/failure.js";
 import { formatCount, formatTime } from "../ui/format.js";
 import { h } from "../ui/h.js";
 import { unlessHidden } from "../ui/hidden-note.js";
-import { shownName } from "../ui/shown-name.js";
+import { displayName } from "../ui/display-name.js";
 import { untracked } from "../ui/scope.js";
-import { loaded } from "../ui/loaded.js";
+import { loadable } from "../ui/loadable.js";
 import { segmented } from "../ui/segmented.js";
-import { severityTone, shape } from "../ui/state.js";
+import { severityTone, toneIcon } from "../ui/state.js";
 import { toast } from "../ui/toast.js";
 
 const pageLimit = 100;
@@ -33,27 +33,27 @@ export function eventsView(): HTMLElement {
 
 function eventPanel(): HTMLElement {
   const isLive = computed(() => connection() === "live");
-  const page = loaded<EventPage>((abort) => api.events(query(), abort));
+  const page = loadable<EventPage>((abort) => api.events(query(), abort));
   // Reload when the filter changes, and after a disconnect, since the stream may not replay everything that was missed.
   effect(() => {
     severity();
     kind();
     if (isLive() || page.value() === undefined) untracked(page.load);
   });
-  const shown = (): readonly EventView[] => {
-    const base = page.value();
-    if (!base) return [];
-    const newestId = base.events[0]?.id ?? 0;
-    const fresh = events().filter((event) => event.id > newestId && matchesFilter(event));
-    return [...fresh, ...base.events].slice(0, shownMax);
+  const visibleEvents = (): readonly EventView[] => {
+    const loadedPage = page.value();
+    if (!loadedPage) return [];
+    const newestId = loadedPage.events[0]?.id ?? 0;
+    const newEvents = events().filter((event) => event.id > newestId && matchesFilter(event));
+    return [...newEvents, ...loadedPage.events].slice(0, shownMax);
   };
-  const more = async (): Promise<void> => {
-    const known = page.value();
-    const last = known?.events.at(-1);
-    if (!known || !last) return;
+  const loadMore = async (): Promise<void> => {
+    const current = page.value();
+    const last = current?.events.at(-1);
+    if (!current || !last) return;
     try {
       const older = await api.events({ ...query(), before: last.id });
-      page.set({ events: [...known.events, ...older.events], more: older.more });
+      page.set({ events: [...current.events, ...older.events], more: older.more });
     } catch (error) {
       toast("error", describeError(error));
     }
@@ -82,22 +82,24 @@ function eventPanel(): HTMLElement {
       h("label", { class: "check small", for: "event-kind" }, "About"),
       select,
     ),
-    faultNote(page.fault),
-    h("div", { class: "visually-hidden", role: "log", "aria-live": "polite" }, () => announcement(shown()[0])),
+    errorNote(page.errorText),
+    h("div", { class: "visually-hidden", role: "log", "aria-live": "polite" }, () => announcement(visibleEvents()[0])),
     each({
       parent: h("ol", { class: "events" }),
-      items: shown,
+      items: visibleEvents,
       key: ({ id }) => id,
       build: (event) => eventRow(untracked(event)),
     }),
-    slot(() => (page.value() && shown().length === 0 ? h("p", { class: "empty" }, "No matching events.") : undefined)),
     slot(() =>
-      page.value()?.more && shown().length < shownMax
+      page.value() && visibleEvents().length === 0 ? h("p", { class: "empty" }, "No matching events.") : undefined,
+    ),
+    slot(() =>
+      page.value()?.more && visibleEvents().length < shownMax
         ? h(
             "p",
             { class: "row more" },
-            h("button", { type: "button", class: "button", onclick: () => void more() }, "Load older"),
-            h("span", { class: "muted small" }, () => `${formatCount(shown().length)} shown`),
+            h("button", { type: "button", class: "button", onclick: () => void loadMore() }, "Load older"),
+            h("span", { class: "muted small" }, () => `${formatCount(visibleEvents().length)} shown`),
           )
         : undefined,
     ),
@@ -113,8 +115,8 @@ function query(): { severity?: Severity; kinds?: string; limit: number } {
 }
 
 function matchesFilter(event: EventView): boolean {
-  const isBadEnough = severities.indexOf(event.severity) >= severities.indexOf(severity());
-  return isBadEnough && (kind() === "" || event.kind.startsWith(`${kind()}.`));
+  const isSevereEnough = severities.indexOf(event.severity) >= severities.indexOf(severity());
+  return isSevereEnough && (kind() === "" || event.kind.startsWith(`${kind()}.`));
 }
 
 function announcement(event: EventView | undefined): string {
@@ -127,7 +129,7 @@ function eventRow({ atMs, kind: name, severity: level, node, message, fields }: 
     "li",
     { class: "event" },
     h("time", { class: "muted nowrap", datetime: new Date(atMs).toISOString() }, formatTime(atMs)),
-    h("span", { class: `state tone-${severityTone(level)}` }, shape(severityTone(level)), level),
+    h("span", { class: `state tone-${severityTone(level)}` }, toneIcon(severityTone(level)), level),
     h("code", { class: "kind second" }, name),
     h(
       "div",
@@ -135,7 +137,7 @@ function eventRow({ atMs, kind: name, severity: level, node, message, fields }: 
       h(
         "p",
         { class: "break" },
-        shownName(message),
+        displayName(message),
         node !== null && h("span", { class: "tag event-node" }, `node ${node}`),
       ),
       details.length > 0 &&

@@ -2,12 +2,12 @@
 import { computed, effect } from "alien-signals";
 import type { ConditionLevel } from "../../../src/api/index.js";
 import { route, type ViewName } from "../router.js";
-import { cluster, connection, heardAtMs } from "../store.js";
+import { cluster, connection, lastMessageAtMs } from "../store.js";
 import { keyed, slot } from "../ui/dynamic.js";
 import { formatClock } from "../ui/format.js";
 import { type Child, h } from "../ui/h.js";
-import { onEnd } from "../ui/scope.js";
-import { levelTone, shape } from "../ui/state.js";
+import { onCleanup } from "../ui/scope.js";
+import { levelTone, toneIcon } from "../ui/state.js";
 import { auditView } from "./audit.js";
 import { bucketsView } from "./buckets.js";
 import { eventsView } from "./events.js";
@@ -21,7 +21,7 @@ import { uploadTray } from "./uploads/tray.js";
 import { workloadView } from "./workload.js";
 
 /** Title prefixes, which show problems even in a background tab. */
-const titleSigns: Readonly<Record<ConditionLevel, string>> = { good: "", info: "", warning: "▲ ", error: "✕ " };
+const titlePrefixes: Readonly<Record<ConditionLevel, string>> = { good: "", info: "", warning: "▲ ", error: "✕ " };
 
 const builders: Readonly<Record<ViewName, () => HTMLElement>> = {
   overview: overviewView,
@@ -37,27 +37,27 @@ const builders: Readonly<Record<ViewName, () => HTMLElement>> = {
 
 export function appFrame(): HTMLElement {
   const view = computed(() => route().view);
-  const isLost = computed(() => connection() === "lost" || cluster()?.connected === false);
+  const isDisconnected = computed(() => connection() === "lost" || cluster()?.connected === false);
   const main = h("main", { class: "main", id: "main", tabindex: -1 });
   main.append(keyed(view, (name) => builders[name]()));
   const level = computed(() => cluster()?.headline.level);
   effect(() => {
-    document.title = `${titleSigns[level() ?? "good"]}${titles[view()]} · QuorumFS`;
+    document.title = `${titlePrefixes[level() ?? "good"]}${titles[view()]} · QuorumFS`;
   });
-  const toTheTop = (): void => {
+  const scrollToTop = (): void => {
     main.focus({ preventScroll: true });
     scrollTo(0, 0);
   };
-  let first = true;
+  let isFirstLoad = true;
   effect(() => {
     route();
     // Scroll to the top on navigation. On the first load, leave the focus where the browser put it.
-    if (!first) queueMicrotask(toTheTop);
-    first = false;
+    if (!isFirstLoad) queueMicrotask(scrollToTop);
+    isFirstLoad = false;
   });
   return h(
     "div",
-    { class: "app", "data-stale": () => isLost() },
+    { class: "app", "data-stale": () => isDisconnected() },
     h(
       "a",
       {
@@ -79,9 +79,9 @@ export function appFrame(): HTMLElement {
           "header",
           { class: "top" },
           h("h1", {}, () => titles[view()]),
-          h("p", { class: "status", role: "status" }, healthLine(), connectionWord()),
+          h("p", { class: "status", role: "status" }, healthLine(), connectionTag()),
         ),
-        slot(() => (isLost() ? lostBanner() : undefined)),
+        slot(() => (isDisconnected() ? disconnectedBanner() : undefined)),
       ),
       main,
       uploadTray(),
@@ -94,7 +94,7 @@ function stickyHead(...children: readonly Child[]): HTMLElement {
   const head = h("div", { class: "head" }, children);
   const resize = new ResizeObserver(() => document.body.style.setProperty("--head-height", `${head.offsetHeight}px`));
   resize.observe(head);
-  onEnd(() => resize.disconnect());
+  onCleanup(() => resize.disconnect());
   return head;
 }
 
@@ -103,19 +103,19 @@ function healthLine(): DocumentFragment {
   const level = computed(() => cluster()?.headline.level);
   const text = computed(() => cluster()?.headline.text ?? "");
   return slot(() => {
-    const known = level();
-    if (!known) return undefined;
-    const tone = levelTone(known);
+    const currentLevel = level();
+    if (!currentLevel) return undefined;
+    const tone = levelTone(currentLevel);
     return h(
       "span",
       { class: `state tone-${tone} health live` },
-      shape(tone),
+      toneIcon(tone),
       h("span", { class: "health-text" }, () => text()),
     );
   });
 }
 
-function connectionWord(): HTMLElement {
+function connectionTag(): HTMLElement {
   return h("span", { class: "tag" }, () => {
     switch (connection()) {
       case "connecting":
@@ -128,11 +128,17 @@ function connectionWord(): HTMLElement {
   });
 }
 
-function lostBanner(): HTMLElement {
-  const since = (): string => {
-    const at = heardAtMs();
+function disconnectedBanner(): HTMLElement {
+  const dataAgeText = (): string => {
+    const at = lastMessageAtMs();
     return at === undefined ? "There is no data yet." : `The data shown is from ${formatClock(at)}.`;
   };
-  const who = connection() === "lost" ? "The console server does not answer" : "The console cannot reach the SuperNode";
-  return h("div", { class: "banner", role: "alert" }, shape("warning"), h("span", {}, `${who}; retrying. `, since));
+  const problem =
+    connection() === "lost" ? "The console server does not answer" : "The console cannot reach the SuperNode";
+  return h(
+    "div",
+    { class: "banner", role: "alert" },
+    toneIcon("warning"),
+    h("span", {}, `${problem}; retrying. `, dataAgeText),
+  );
 }

@@ -2,15 +2,15 @@
 import type { KeyView } from "../../../src/api/index.js";
 import { api } from "../api.js";
 import { ownKey } from "../store.js";
-import { attempt } from "../ui/attempt.js";
+import { reportOutcome } from "../ui/report-outcome.js";
 import { button, iconButton } from "../ui/button.js";
 import { confirm } from "../ui/confirm.js";
 import { slot } from "../ui/dynamic.js";
-import { faultNote } from "../ui/failure.js";
+import { errorNote } from "../ui/failure.js";
 import { type Child, h } from "../ui/h.js";
 import { onlyForOperators } from "../ui/hidden-note.js";
 import { icon } from "../ui/icons.js";
-import { loaded } from "../ui/loaded.js";
+import { loadable } from "../ui/loadable.js";
 import { panel } from "../ui/panel.js";
 import { stateBadge, type Tone } from "../ui/state.js";
 import { cardTable, type Column } from "../ui/table.js";
@@ -25,19 +25,19 @@ const tones: Readonly<Record<KeyView["state"], Tone>> = {
   revoked: "error",
 };
 
-const lockedOut = "You are logged in with this key. Only another key with the right operate can let you in again.";
+const lockOutWarning = "You are logged in with this key. Only another key with the right operate can let you in again.";
 
 export function keysView(): HTMLElement {
   return h("div", { class: "view" }, onlyForOperators("access keys", keyPanel));
 }
 
 function keyPanel(): HTMLElement {
-  const list = loaded((abort) => api.keys(abort));
+  const list = loadable((abort) => api.keys(abort));
   list.load();
   const create = (): Promise<void> => editKey(undefined, list.load);
   return panel(
     { title: "Keys", actions: button([icon("plus"), "Create a key"], create, { class: "button primary" }) },
-    faultNote(list.fault),
+    errorNote(list.errorText),
     slot(() => {
       const keys = list.value()?.keys;
       if (keys?.length !== 0) return keys && cardTable("Keys", columns(list.load), keys);
@@ -75,12 +75,12 @@ function nameCell({ name, pairs }: KeyView): Child {
 
 function actions(key: KeyView, reload: () => void): Child {
   const { name, state } = key;
-  const plain = (label: string, action: () => unknown): Child =>
+  const plainButton = (label: string, action: () => unknown): Child =>
     button(label, action, { class: "button plain", "aria-label": `${label} ${name}` });
   return [
-    name !== "anonymous" && plain("Rotate", () => rotateKey(key, reload)),
-    plain("Edit", () => editKey(key, reload)),
-    plain(state === "disabled" ? "Enable" : "Disable", () => toggle(key, reload)),
+    name !== "anonymous" && plainButton("Rotate", () => rotateKey(key, reload)),
+    plainButton("Edit", () => editKey(key, reload)),
+    plainButton(state === "disabled" ? "Enable" : "Disable", () => toggle(key, reload)),
     iconButton("trash", `Delete ${name}`, () => remove(key, reload)),
   ];
 }
@@ -88,20 +88,20 @@ function actions(key: KeyView, reload: () => void): Child {
 async function toggle({ name, state }: KeyView, reload: () => void): Promise<void> {
   const enabled = state === "disabled";
   const isOwn = name === ownKey()?.name;
-  if (isOwn && !(await confirm({ title: `Disable ${name}?`, text: lockedOut, action: "Disable" }))) return;
-  const words = enabled
+  if (isOwn && !(await confirm({ title: `Disable ${name}?`, text: lockOutWarning, action: "Disable" }))) return;
+  const messages = enabled
     ? { what: `enable ${name}`, done: `Enabled ${name}` }
     : { what: `disable ${name}`, done: `Disabled ${name}` };
-  await attempt(api.enableKey(name, enabled), words);
+  await reportOutcome(api.enableKey(name, enabled), messages);
   reload();
 }
 
 async function remove({ name }: KeyView, reload: () => void): Promise<void> {
   const text =
     name === ownKey()?.name
-      ? lockedOut
+      ? lockOutWarning
       : "Everything that uses it stops working, including its share links. This cannot be undone.";
   if (!(await confirm({ title: `Delete the key ${name}?`, text, action: "Delete" }))) return;
-  await attempt(api.deleteKey(name), { what: `delete ${name}`, done: `Deleted ${name}` });
+  await reportOutcome(api.deleteKey(name), { what: `delete ${name}`, done: `Deleted ${name}` });
   reload();
 }

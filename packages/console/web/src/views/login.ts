@@ -5,17 +5,17 @@ import { about } from "../store.js";
 import { h } from "../ui/h.js";
 import { untracked } from "../ui/scope.js";
 
-interface LoginWords {
+interface LoginTexts {
   readonly hint: string;
   readonly refusal: string;
 }
 
-const tokenWords: LoginWords = {
+const tokenTexts: LoginTexts = {
   hint: "The token that the SuperNode was started with (--console-token-file).",
   refusal: "Wrong token.",
 };
 
-const keyWords: LoginWords = {
+const keyTexts: LoginTexts = {
   hint:
     "The pair that “quorumfs key create” has printed. A cluster's first one is in admin-login.json, in the data directory of " +
     "the SuperNode.",
@@ -28,7 +28,7 @@ export function loginForm(): HTMLElement {
 
 function tokenForm(): HTMLElement {
   const token = field({ name: "token", label: "Token", type: "password", autocomplete: "current-password" });
-  return form(tokenWords, [token], async () => {
+  return form(tokenTexts, [token], async () => {
     await api.login({ token: token.input.value });
     about(await api.about());
     loginNeeded(false);
@@ -43,7 +43,7 @@ function keyForm(): HTMLElement {
     type: "password",
     autocomplete: "current-password",
   });
-  return form(keyWords, [accessKey, secretKey], async () => {
+  return form(keyTexts, [accessKey, secretKey], async () => {
     await api.login({ accessKey: accessKey.input.value, secretKey: secretKey.input.value });
     // Reload, because the page may still hold data that was fetched for a previous key.
     location.reload();
@@ -70,14 +70,14 @@ function field(options: { name: string; label: string; type: "text" | "password"
   return { element: h("div", { class: "field" }, h("label", { for: name }, label), input), input };
 }
 
-function form(words: LoginWords, fields: readonly [Field, ...Field[]], logIn: () => Promise<void>): HTMLElement {
-  const fault = signal("");
+function form(texts: LoginTexts, fields: readonly [Field, ...Field[]], logIn: () => Promise<void>): HTMLElement {
+  const errorText = signal("");
   const submit = async (): Promise<void> => {
     try {
       await logIn();
     } catch (error) {
       const refused = error instanceof RequestError && (error.status === 401 || error.status === 403);
-      fault(refused ? words.refusal : describeError(error));
+      errorText(refused ? texts.refusal : describeError(error));
       fields.at(-1)?.input.select();
     }
   };
@@ -98,8 +98,8 @@ function form(words: LoginWords, fields: readonly [Field, ...Field[]], logIn: ()
       h(
         "div",
         { class: "field" },
-        h("p", { class: "hint", id: "login-hint" }, words.hint),
-        h("p", { class: "fault", id: "login-fault", role: "alert" }, () => fault()),
+        h("p", { class: "hint", id: "login-hint" }, texts.hint),
+        h("p", { class: "fault", id: "login-fault", role: "alert" }, () => errorText()),
       ),
       h("button", { class: "button primary", type: "submit" }, "Log in"),
     ),

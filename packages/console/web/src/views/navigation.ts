@@ -22,7 +22,7 @@ export const titles: Readonly<Record<ViewName, string>> = {
   workload: "Workload",
 };
 
-const firstViews = ["overview", "files", "buckets", "nodes"] as const;
+const primaryViews = ["overview", "files", "buckets", "nodes"] as const;
 /** Each view, and the right that it needs. */
 const otherViews = [
   ["keys", "operate"],
@@ -41,28 +41,28 @@ export function navigation(): HTMLElement {
       {},
       otherViews.map(([view, right]) => h("li", { hidden: () => !mayInCluster(right) }, link(view))),
     ),
-    h("div", { class: "side-foot" }, account(), h("p", {}, buildLine), themeToggle()),
+    h("div", { class: "side-foot" }, account(), h("p", {}, versionLine), themeToggle()),
   );
   effect(() => {
     route();
     if (more.matches(":popover-open")) more.hidePopover();
   });
-  const isElsewhere = (): boolean => !firstViews.some((view) => view === route().view);
+  const isSecondaryView = (): boolean => !primaryViews.some((view) => view === route().view);
   return h(
     "aside",
     { class: "side", "aria-label": "Console" },
-    h("a", { class: "brand", href: homePage }, mark(), "QuorumFS"),
+    h("a", { class: "brand", href: homePage }, logo(), "QuorumFS"),
     h(
       "nav",
       { class: "nav", "aria-label": "Views" },
       h(
         "ul",
         { class: "first-views" },
-        firstViews.map((view) => h("li", {}, link(view))),
+        primaryViews.map((view) => h("li", {}, link(view))),
         h(
           "li",
           { class: "narrow-only" },
-          h("button", { type: "button", popovertarget: "more", "data-current": isElsewhere }, icon("more"), "More"),
+          h("button", { type: "button", popovertarget: "more", "data-current": isSecondaryView }, icon("more"), "More"),
         ),
       ),
       more,
@@ -75,7 +75,7 @@ function link(view: ViewName): HTMLElement {
   return h("a", { href: linkTo(view), "aria-current": current }, icon(view), titles[view]);
 }
 
-function mark(): SVGSVGElement {
+function logo(): SVGSVGElement {
   return svg(
     "svg",
     { viewBox: "0 0 32 32", "aria-hidden": "true" },
@@ -86,15 +86,15 @@ function mark(): SVGSVGElement {
   );
 }
 
-function buildLine(): string {
+function versionLine(): string {
   const { clusterId, version } = cluster() ?? {};
   return [version, clusterId && `cluster ${clusterId.slice(0, 8)}`].filter(Boolean).join(" · ");
 }
 
 /** Shown only if the console needs a login. */
 function account(): DocumentFragment {
-  const needs = (): string => (about()?.keyNeeded ? "key" : about()?.tokenNeeded ? "token" : "");
-  return keyed(needs, (login) => {
+  const loginKind = (): string => (about()?.keyNeeded ? "key" : about()?.tokenNeeded ? "token" : "");
+  return keyed(loginKind, (login) => {
     if (login === "") return undefined;
     const logOut = async (): Promise<void> => {
       await api.logout().catch(() => undefined);

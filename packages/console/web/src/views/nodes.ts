@@ -7,7 +7,7 @@ import { slot } from "../ui/dynamic.js";
 import { h } from "../ui/h.js";
 import { onlyIfAllowed } from "../ui/hidden-note.js";
 import { icon } from "../ui/icons.js";
-import { changeUnderWay } from "./layout/change.js";
+import { activeChangePanel } from "./layout/change.js";
 import { addNode } from "./nodes/add-node.js";
 import { capacityPanel } from "./nodes/capacity.js";
 import { doctorPanel } from "./nodes/doctor.js";
@@ -45,7 +45,7 @@ function allNodes(): HTMLElement {
     "div",
     { class: "stack page" },
     conditionList(),
-    changeUnderWay(),
+    activeChangePanel(),
     capacityPanel(),
     nodeTable(seconds, actions),
     servicePanels(),

@@ -8,7 +8,7 @@ import { nodeTable } from "./nodes/table.js";
 import { activityCharts } from "./overview/charts.js";
 import { conditionList } from "./overview/conditions.js";
 import { figures } from "./overview/figures.js";
-import { busiest } from "./overview/busiest.js";
+import { busiestPanel } from "./overview/busiest.js";
 import { newestEvents } from "./overview/newest-events.js";
 
 /** Kept when the user leaves the view and returns. */
@@ -23,7 +23,7 @@ export function overviewView(): HTMLElement {
     unlessHidden("activity", activity),
     capacityPanel(),
     nodeTable(seconds),
-    h("div", { class: "columns" }, onlyIfAllowed("activity", busiest), onlyIfAllowed("events", newestEvents)),
+    h("div", { class: "columns" }, onlyIfAllowed("activity", busiestPanel), onlyIfAllowed("events", newestEvents)),
   );
 }
 

@@ -10,7 +10,7 @@ import { capitalized } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { itemList, listItem, panel } from "../../ui/panel.js";
 import { segmented } from "../../ui/segmented.js";
-import { shownName } from "../../ui/shown-name.js";
+import { displayName } from "../../ui/display-name.js";
 import { note } from "../../ui/state.js";
 import { rightsText } from "../keys/rules.js";
 import { type EditedBucket, settingsDialog } from "./edited-bucket.js";
@@ -52,7 +52,7 @@ function accessList({ grants, keys }: BucketDetails): HTMLElement {
 }
 
 function grantItem({ to, isPublic, rights, paths, source }: GrantView): HTMLElement {
-  const where = paths.includes("*") ? "" : ` in ${shownName(paths.join(", "))}`;
+  const where = paths.includes("*") ? "" : ` in ${displayName(paths.join(", "))}`;
   const name = [h("strong", {}, isPublic ? capitalized(to) : to), h("span", { class: "muted small" }, ` by ${source}`)];
   return listItem(name, undefined, h("span", { class: "break" }, rights.join(", "), where));
 }
@@ -60,7 +60,7 @@ function grantItem({ to, isPublic, rights, paths, source }: GrantView): HTMLElem
 function keyItem({ name, rules, state }: KeyView): readonly HTMLElement[] {
   const texts = rules.flatMap(({ rights, prefix }) => {
     const text = rightsText(rights);
-    return text === "" ? [] : `${text}${prefix && ` in ${shownName(prefix)}*`}`;
+    return text === "" ? [] : `${text}${prefix && ` in ${displayName(prefix)}*`}`;
   });
   if (texts.length === 0) return [];
   const title = [h("strong", {}, name), " ", state !== "active" && h("span", { class: "tag" }, state)];
@@ -68,11 +68,11 @@ function keyItem({ name, rules, state }: KeyView): readonly HTMLElement[] {
 }
 
 function changePublicAccess(bucket: EditedBucket): Promise<void> {
-  const open = bucket.details().grants.filter(({ isPublic }) => isPublic);
-  const stated = open.filter(({ source }) => source !== "key anonymous");
-  const rights = stated.flatMap((grant) => grant.rights);
+  const publicGrants = bucket.details().grants.filter(({ isPublic }) => isPublic);
+  const policyGrants = publicGrants.filter(({ source }) => source !== "key anonymous");
+  const rights = policyGrants.flatMap((grant) => grant.rights);
   const access = signal<PublicAccess>((["list", "read"] as const).find((right) => rights.includes(right)) ?? "none");
-  const prefix = signal(stated[0]?.paths[0]?.replace(/\*$/, "") ?? "");
+  const prefix = signal(policyGrants[0]?.paths[0]?.replace(/\*$/, "") ?? "");
   const prefixField = (): HTMLElement =>
     textField({ label: "Only below this prefix", value: prefix, input: { placeholder: "the whole bucket" } });
   return settingsDialog(bucket, {
@@ -90,9 +90,9 @@ function changePublicAccess(bucket: EditedBucket): Promise<void> {
         ],
       }),
       slot(() => (access() === "none" ? undefined : prefixField())),
-      stated.length > 0 &&
+      policyGrants.length > 0 &&
         h("p", { class: "muted" }, "This replaces all that the policy and the ACL allow to everybody."),
-      open.length > stated.length &&
+      publicGrants.length > policyGrants.length &&
         note("warning", "The key anonymous opens this bucket too. Change it under Access keys."),
     ],
     request: () => ({ publicAccess: access(), prefix: prefix() }),

@@ -6,7 +6,7 @@ import { h } from "../../ui/h.js";
 import type { EditedBucket } from "./edited-bucket.js";
 import { type RuleForm, rulePanel } from "./rule-panel.js";
 
-const usual: CorsRule = { origins: [], methods: ["GET", "HEAD"], headers: ["*"], exposeHeaders: ["ETag"] };
+const defaultRule: CorsRule = { origins: [], methods: ["GET", "HEAD"], headers: ["*"], exposeHeaders: ["ETag"] };
 
 export function corsPanel(bucket: EditedBucket): HTMLElement {
   return rulePanel({
@@ -17,15 +17,19 @@ export function corsPanel(bucket: EditedBucket): HTMLElement {
     needs: ["admin"],
     empty: ["No rules. Each gateway's ", h("code", { class: "nowrap" }, "--cors-origin"), " applies."],
     describe: ({ origins, methods }) => [origins.includes("*") ? "Any origin" : origins.join(", "), methods.join(", ")],
-    form: (rule) => ruleForm(rule ?? usual),
+    form: (rule) => ruleForm(rule ?? defaultRule),
   });
 }
 
-function ruleForm(before: CorsRule): RuleForm<CorsRule> {
-  const text = (list: readonly string[] = []) => signal(list.join(", "));
-  const list = (words: string): string[] => words.split(/[\s,]+/).filter((word) => word !== "");
-  const [origins, headers, exposed] = [text(before.origins), text(before.headers), text(before.exposeHeaders)];
-  const methods = signal(before.methods);
+function ruleForm(original: CorsRule): RuleForm<CorsRule> {
+  const listSignal = (items: readonly string[] = []) => signal(items.join(", "));
+  const splitList = (text: string): string[] => text.split(/[\s,]+/).filter((word) => word !== "");
+  const [origins, headers, exposed] = [
+    listSignal(original.origins),
+    listSignal(original.headers),
+    listSignal(original.exposeHeaders),
+  ];
+  const methods = signal(original.methods);
   return {
     build: () => [
       textField({
@@ -45,12 +49,12 @@ function ruleForm(before: CorsRule): RuleForm<CorsRule> {
       ),
     ],
     rule: () => ({
-      ...before,
+      ...original,
       // Browsers send origins without a trailing slash, so an origin with one would never match.
-      origins: list(origins()).map((origin) => origin.replace(/\/$/, "")),
+      origins: splitList(origins()).map((origin) => origin.replace(/\/$/, "")),
       methods: methods(),
-      headers: list(headers()),
-      exposeHeaders: list(exposed()),
+      headers: splitList(headers()),
+      exposeHeaders: splitList(exposed()),
     }),
   };
 }

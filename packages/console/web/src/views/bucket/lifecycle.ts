@@ -6,18 +6,18 @@ import { bucketRights } from "../../rights.js";
 import { checkbox } from "../../ui/checkbox.js";
 import { keyed, slot } from "../../ui/dynamic.js";
 import { countField, fieldRow, textField } from "../../ui/fields.js";
-import { capitalized, enumerate, formatBytes, formatTime, plural } from "../../ui/format.js";
+import { capitalized, formatList, formatBytes, formatTime, plural } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
-import { loaded } from "../../ui/loaded.js";
-import { onEnd } from "../../ui/scope.js";
-import { shownName } from "../../ui/shown-name.js";
+import { loadable } from "../../ui/loadable.js";
+import { onCleanup } from "../../ui/scope.js";
+import { displayName } from "../../ui/display-name.js";
 import { note } from "../../ui/state.js";
 import { relativeTime } from "../../ui/time.js";
 import type { EditedBucket } from "./edited-bucket.js";
 import { type RuleForm, rulePanel, withoutBlanks } from "./rule-panel.js";
 
 /** A preview lists the bucket, so wait for a pause in the typing. */
-const typingMs = 400;
+const debounceMs = 400;
 
 export function lifecyclePanel(bucket: EditedBucket): HTMLElement {
   return rulePanel({
@@ -28,8 +28,8 @@ export function lifecyclePanel(bucket: EditedBucket): HTMLElement {
     needs: bucketRights,
     empty: "No rules. Files and versions stay until somebody deletes them.",
     describe: (rule) => [
-      [capitalized(enumerate(actionsOf(rule))), " ", rule.disabled && h("span", { class: "tag" }, "paused")],
-      shownName(filtersOf(rule).join(", ") || "the whole bucket"),
+      [capitalized(formatList(actionsOf(rule))), " ", rule.disabled && h("span", { class: "tag" }, "paused")],
+      displayName(filtersOf(rule).join(", ") || "the whole bucket"),
     ],
     form: (rule, id) => ruleForm(bucket, rule ?? { id }),
     footer: slot(() => lastPassLine(bucket.details())),
@@ -38,12 +38,12 @@ export function lifecyclePanel(bucket: EditedBucket): HTMLElement {
 
 function actionsOf(rule: LifecycleRule): readonly string[] {
   const { expireDays, expireAtMs, expireMarkers, expireOlderDays, keepOlder, abortUploadsDays } = rule;
-  const but = keepOlder ? ` except the newest ${keepOlder}` : "";
+  const exception = keepOlder ? ` except the newest ${keepOlder}` : "";
   return [
     expireDays && `delete files after ${plural(expireDays, "day")}`,
     expireAtMs && `delete files from ${formatTime(expireAtMs)}`,
     (expireOlderDays ?? keepOlder) &&
-      `remove older versions${expireOlderDays ? ` after ${plural(expireOlderDays, "day")}` : ""}${but}`,
+      `remove older versions${expireOlderDays ? ` after ${plural(expireOlderDays, "day")}` : ""}${exception}`,
     expireMarkers && "remove lone delete markers",
     abortUploadsDays && `abort unfinished uploads after ${plural(abortUploadsDays, "day")}`,
   ].filter((text) => typeof text === "string");
@@ -61,25 +61,25 @@ function filtersOf({ prefix, tags = {}, largerThan, smallerThan }: LifecycleRule
 function countsText({ files, versions, markers, uploads, bytes }: LifecycleCounts): string {
   const counts = Object.entries({ file: files, "older version": versions, "delete marker": markers, upload: uploads });
   const texts = counts.flatMap(([noun, count]) => (count === 0 ? [] : plural(count, noun)));
-  return texts.length === 0 ? "nothing" : `${enumerate(texts)} (${formatBytes(bytes)})`;
+  return texts.length === 0 ? "nothing" : `${formatList(texts)} (${formatBytes(bytes)})`;
 }
 
 function lastPassLine({ lastLifecyclePass: pass, settings }: BucketDetails): HTMLElement | undefined {
   if (!settings.lifecycle) return undefined;
   if (pass?.error) return note("warning", "The last pass failed ", relativeTime(pass.atMs), `: ${pass.error}`);
-  const last: Child = pass && [" The last pass, ", relativeTime(pass.atMs), `, removed ${countsText(pass)}.`];
-  return h("p", { class: "muted small more" }, "Rules are applied about once an hour.", last);
+  const lastPassText: Child = pass && [" The last pass, ", relativeTime(pass.atMs), `, removed ${countsText(pass)}.`];
+  return h("p", { class: "muted small more" }, "Rules are applied about once an hour.", lastPassText);
 }
 
-function ruleForm(bucket: EditedBucket, before: LifecycleRule): RuleForm<LifecycleRule> {
-  const count = (value: number | undefined) => signal(value === undefined ? "" : String(value));
-  const [days, olderDays] = [count(before.expireDays), count(before.expireOlderDays)];
-  const [keep, uploadDays] = [count(before.keepOlder), count(before.abortUploadsDays)];
-  const prefix = signal(before.prefix ?? "");
-  const isPaused = signal(before.disabled ?? false);
+function ruleForm(bucket: EditedBucket, original: LifecycleRule): RuleForm<LifecycleRule> {
+  const countSignal = (value: number | undefined) => signal(value === undefined ? "" : String(value));
+  const [days, olderDays] = [countSignal(original.expireDays), countSignal(original.expireOlderDays)];
+  const [keep, uploadDays] = [countSignal(original.keepOlder), countSignal(original.abortUploadsDays)];
+  const prefix = signal(original.prefix ?? "");
+  const isPaused = signal(original.disabled ?? false);
   const rule = (): LifecycleRule =>
     withoutBlanks<LifecycleRule>({
-      ...before,
+      ...original,
       prefix: prefix(),
       disabled: isPaused() || undefined,
       expireDays: Number(days()) || undefined,
@@ -87,13 +87,13 @@ function ruleForm(bucket: EditedBucket, before: LifecycleRule): RuleForm<Lifecyc
       keepOlder: Number(keep()) || undefined,
       abortUploadsDays: Number(uploadDays()) || undefined,
     });
-  const others = filtersOf({ ...before, prefix: "" });
+  const otherFilters = filtersOf({ ...original, prefix: "" });
   const input = { placeholder: "never" };
   const build = (): Child => [
     textField({
       label: "Prefix",
       value: prefix,
-      hint: others.length > 0 && `Only files ${enumerate(others)}.`,
+      hint: otherFilters.length > 0 && `Only files ${formatList(otherFilters)}.`,
       input: { placeholder: "the whole bucket" },
     }),
     fieldRow(
@@ -109,7 +109,7 @@ function ruleForm(bucket: EditedBucket, before: LifecycleRule): RuleForm<Lifecyc
     h(
       "div",
       { role: "status" },
-      keyed(rule, (known) => preview(bucket.name, known)),
+      keyed(rule, (currentRule) => preview(bucket.name, currentRule)),
     ),
   ];
   return { build, rule };
@@ -117,19 +117,19 @@ function ruleForm(bucket: EditedBucket, before: LifecycleRule): RuleForm<Lifecyc
 
 function preview(bucket: string, rule: LifecycleRule): HTMLElement {
   if (actionsOf(rule).length === 0) return note("info", "Fill in a field to see what the rule would remove.");
-  const result = loaded((abort) => api.previewLifecycle(bucket, [{ ...rule, disabled: false }], abort));
-  const timer = setTimeout(result.load, typingMs);
-  onEnd(() => clearTimeout(timer));
-  const shown = (): HTMLElement => {
-    if (result.fault() !== "") return note("warning", capitalized(result.fault()));
+  const result = loadable((abort) => api.previewLifecycle(bucket, [{ ...rule, disabled: false }], abort));
+  const timer = setTimeout(result.load, debounceMs);
+  onCleanup(() => clearTimeout(timer));
+  const previewNote = (): HTMLElement => {
+    if (result.errorText() !== "") return note("warning", capitalized(result.errorText()));
     const due = result.value();
     if (!due) return note("info", "Looking for what is due …");
     return note(
       due.paths.length > 0 ? "warning" : "info",
       `Applied now, it would remove ${countsText(due)}.`,
       due.locked > 0 && ` Locks protect ${due.locked} more.`,
-      due.paths.map((path) => h("code", { class: "line" }, shownName(path))),
+      due.paths.map((path) => h("code", { class: "line" }, displayName(path))),
     );
   };
-  return h("div", {}, slot(shown));
+  return h("div", {}, slot(previewNote));
 }

@@ -3,13 +3,13 @@ import { signal } from "alien-signals";
 import type { NotificationRule } from "../../../../src/api/index.js";
 import { bucketRights } from "../../rights.js";
 import { checkboxes, fieldRow, selectField, textField } from "../../ui/fields.js";
-import { capitalized, enumerate } from "../../ui/format.js";
+import { capitalized, formatList } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
-import { shownName } from "../../ui/shown-name.js";
+import { displayName } from "../../ui/display-name.js";
 import type { EditedBucket } from "./edited-bucket.js";
 import { type RuleForm, rulePanel, withoutBlanks } from "./rule-panel.js";
 
-const changes = [
+const eventChoices = [
   ["s3:ObjectCreated:*", "writes"],
   ["s3:ObjectRemoved:*", "deletes"],
 ] as const;
@@ -28,26 +28,30 @@ export function notificationPanel(bucket: EditedBucket): HTMLElement {
         ? "No rules. Changes are not sent anywhere."
         : ["There is no webhook to send changes to. ", h("code", {}, "quorumfs notify serve"), " registers one."],
     describe: (rule) => [
-      [capitalized(enumerate(changesOf(rule).map(([, word]) => word))), " go to ", h("strong", {}, rule.target)],
-      rule.prefix || rule.suffix ? shownName(`in ${rule.prefix ?? ""}*${rule.suffix ?? ""}`) : "the whole bucket",
+      [capitalized(formatList(eventChoicesOf(rule).map(([, word]) => word))), " go to ", h("strong", {}, rule.target)],
+      rule.prefix || rule.suffix ? displayName(`in ${rule.prefix ?? ""}*${rule.suffix ?? ""}`) : "the whole bucket",
     ],
     form: (rule, id) =>
-      ruleForm(rule ?? { id, target: targets()[0] ?? "", events: changes.map(([event]) => event) }, targets()),
+      ruleForm(rule ?? { id, target: targets()[0] ?? "", events: eventChoices.map(([event]) => event) }, targets()),
   });
 }
 
 /** `s3:ObjectCreated:Put` means the same as `s3:ObjectCreated:*`, and so on. */
-function changesOf({ events }: NotificationRule) {
-  return changes.filter(([all]) => events.some((event) => event.startsWith(all.slice(0, -1))));
+function eventChoicesOf({ events }: NotificationRule) {
+  return eventChoices.filter(([pattern]) => events.some((event) => event.startsWith(pattern.slice(0, -1))));
 }
 
-function ruleForm(before: NotificationRule, targets: readonly string[]): RuleForm<NotificationRule> {
-  const [target, prefix, suffix] = [signal(before.target), signal(before.prefix ?? ""), signal(before.suffix ?? "")];
-  const events = signal<NotificationRule["events"]>(changesOf(before).map(([event]) => event));
+function ruleForm(original: NotificationRule, targets: readonly string[]): RuleForm<NotificationRule> {
+  const [target, prefix, suffix] = [
+    signal(original.target),
+    signal(original.prefix ?? ""),
+    signal(original.suffix ?? ""),
+  ];
+  const events = signal<NotificationRule["events"]>(eventChoicesOf(original).map(([event]) => event));
   return {
     build: () => [
       selectField({ label: "Target", value: target, choices: targets.map((name) => [name, name]) }),
-      checkboxes({ label: "Send", value: events, choices: changes }),
+      checkboxes({ label: "Send", value: events, choices: eventChoices }),
       fieldRow(
         textField({ label: "Path begins with", value: prefix, input: { placeholder: "anything" } }),
         textField({ label: "Path ends with", value: suffix, input: { placeholder: "anything" } }),
@@ -55,7 +59,7 @@ function ruleForm(before: NotificationRule, targets: readonly string[]): RuleFor
     ],
     rule: () =>
       withoutBlanks<NotificationRule>({
-        ...before,
+        ...original,
         target: target(),
         events: events(),
         prefix: prefix(),

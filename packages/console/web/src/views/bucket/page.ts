@@ -2,14 +2,14 @@
 import { api } from "../../api.js";
 import { homeFolder, may } from "../../rights.js";
 import { linkTo } from "../../router.js";
-import { attempt } from "../../ui/attempt.js";
+import { reportOutcome } from "../../ui/report-outcome.js";
 import { button } from "../../ui/button.js";
 import { confirm } from "../../ui/confirm.js";
 import { keyed } from "../../ui/dynamic.js";
-import { faultNote } from "../../ui/failure.js";
+import { errorNote } from "../../ui/failure.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
-import { loaded } from "../../ui/loaded.js";
+import { loadable } from "../../ui/loadable.js";
 import { protectionTags } from "../buckets/list.js";
 import { outageNote } from "../buckets/outage.js";
 import { accessPanel } from "./access.js";
@@ -22,9 +22,9 @@ import { settingsPanel } from "./settings.js";
 import { folderPanel, usagePanels } from "./usage.js";
 
 export function bucketPage(name: string): HTMLElement {
-  const details = loaded((abort) => api.bucket(name, abort));
+  const details = loadable((abort) => api.bucket(name, abort));
   details.load();
-  const isKnown = (): boolean => details.value() !== undefined;
+  const isLoaded = (): boolean => details.value() !== undefined;
   return h(
     "div",
     { class: "stack page" },
@@ -39,23 +39,23 @@ export function bucketPage(name: string): HTMLElement {
       ),
       keyed(
         details.value,
-        (known) => known && protectionTags(known.bucket, () => known.grants.some(({ isPublic }) => isPublic)),
+        (current) => current && protectionTags(current.bucket, () => current.grants.some(({ isPublic }) => isPublic)),
       ),
       h(
         "div",
         { class: "row end" },
         button("Delete", () => deleteBucket(name), {
           class: "button danger",
-          hidden: () => !isKnown() || !may("admin", { bucket: name }),
+          hidden: () => !isLoaded() || !may("admin", { bucket: name }),
         }),
         h("a", { class: "button primary", href: homeFolder(name) }, icon("folder"), "Browse files"),
       ),
     ),
-    faultNote(details.fault),
+    errorNote(details.errorText),
     outageNote(name),
-    keyed(isKnown, () => {
-      const first = details.value();
-      return first && panels({ name, details: () => details.value() ?? first, reload: details.reload });
+    keyed(isLoaded, () => {
+      const initial = details.value();
+      return initial && panels({ name, details: () => details.value() ?? initial, reload: details.reload });
     }),
   );
 }
@@ -84,6 +84,6 @@ function panels(bucket: EditedBucket): HTMLElement {
 async function deleteBucket(name: string): Promise<void> {
   const text = [h("code", {}, name), " must be empty, and every DataNode must be up."];
   if (!(await confirm({ title: "Delete this bucket?", text, action: "Delete" }))) return;
-  const words = { what: `delete bucket ${name}`, done: `Deleted bucket ${name}` };
-  if (await attempt(api.deleteBucket(name), words)) location.hash = linkTo("buckets");
+  const messages = { what: `delete bucket ${name}`, done: `Deleted bucket ${name}` };
+  if (await reportOutcome(api.deleteBucket(name), messages)) location.hash = linkTo("buckets");
 }

@@ -1,4 +1,4 @@
-/** Copies or erasure coding, with what a choice costs and survives. */
+/** The dialog for choosing between copies and erasure coding. It shows the cost and the tolerated failures of each. */
 import { effect, signal } from "alien-signals";
 import type { BucketView, ProtectionView, StorePlanView } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
@@ -6,7 +6,7 @@ import { slot } from "../../ui/dynamic.js";
 import { countField, fieldRow, selectField } from "../../ui/fields.js";
 import { capitalized, formatBytes, formatRoughly, formatShort, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
-import { loaded } from "../../ui/loaded.js";
+import { loadable } from "../../ui/loadable.js";
 import { untracked } from "../../ui/scope.js";
 import { segmented } from "../../ui/segmented.js";
 import { note } from "../../ui/state.js";
@@ -24,8 +24,8 @@ export function redundancySentence({ store, replicas }: BucketView): string {
 }
 
 function delayText(afterMs: number): string {
-  const named = { [hourMs]: "an hour", [dayMs]: "a day" }[afterMs];
-  return afterMs === 0 ? "at once" : `after ${named ?? formatRoughly(afterMs)}`;
+  const delayName = { [hourMs]: "an hour", [dayMs]: "a day" }[afterMs];
+  return afterMs === 0 ? "at once" : `after ${delayName ?? formatRoughly(afterMs)}`;
 }
 
 export function changeRedundancy(bucket: EditedBucket): Promise<void> {
@@ -36,8 +36,8 @@ export function changeRedundancy(bucket: EditedBucket): Promise<void> {
   const [data, parity] = [signal((second && first) || "2"), signal(second ?? "1")];
   const afterMs = signal(store?.afterMs ?? hourMs);
   const request = () => {
-    const plain = Number(copies()) === replicas ? "default" : `${copies()}x`;
-    return { scheme: kind() === "coded" ? `${data()}+${parity()}` : plain, afterMs: afterMs() };
+    const copiesScheme = Number(copies()) === replicas ? "default" : `${copies()}x`;
+    return { scheme: kind() === "coded" ? `${data()}+${parity()}` : copiesScheme, afterMs: afterMs() };
   };
   const input = { required: true };
   const fields = (): HTMLElement =>
@@ -58,7 +58,7 @@ export function changeRedundancy(bucket: EditedBucket): Promise<void> {
     title: "Redundancy of large files",
     isWide: true,
     build: () => {
-      const plan = loaded((abort) => api.planStore(bucket.name, request(), abort));
+      const plan = loadable((abort) => api.planStore(bucket.name, request(), abort));
       effect(plan.load);
       return [
         segmented({
@@ -74,7 +74,9 @@ export function changeRedundancy(bucket: EditedBucket): Promise<void> {
         h(
           "div",
           { role: "status" },
-          slot(() => (plan.fault() === "" ? comparison(plan.value()) : note("warning", capitalized(plan.fault())))),
+          slot(() =>
+            plan.errorText() === "" ? comparison(plan.value()) : note("warning", capitalized(plan.errorText())),
+          ),
         ),
       ];
     },
@@ -89,7 +91,7 @@ function comparison(plan: StorePlanView | undefined): HTMLElement | undefined {
       "tr",
       {},
       h("th", { scope: "row" }, title),
-      [plan.before, plan.after].map((one) => h("td", { class: "number" }, text(one))),
+      [plan.before, plan.after].map((protection) => h("td", { class: "number" }, text(protection))),
     );
   const headings = ["Now", "Afterwards"].map((title) => h("th", { scope: "col", class: "number" }, title));
   return h(

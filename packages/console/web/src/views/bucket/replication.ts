@@ -5,8 +5,8 @@ import { every } from "../../ui/every.js";
 import { formatDuration, formatRoughly, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { itemList, listItem, panel } from "../../ui/panel.js";
-import { shownName } from "../../ui/shown-name.js";
-import { stateBadge, type StateLook } from "../../ui/state.js";
+import { displayName } from "../../ui/display-name.js";
+import { stateBadge, type StateStyle } from "../../ui/state.js";
 import type { EditedBucket } from "./edited-bucket.js";
 
 const reportEveryMs = 5_000;
@@ -15,27 +15,31 @@ const missedReportsMax = 6;
 const lagWarningMs = 60_000;
 
 export function replicationPanel({ details, reload }: EditedBucket): HTMLElement {
-  const none = ["None is running. ", h("code", {}, "quorumfs replicate"), " keeps a copy in another cluster or in S3."];
+  const emptyText = [
+    "None is running. ",
+    h("code", {}, "quorumfs replicate"),
+    " keeps a copy in another cluster or in S3.",
+  ];
   every(reportEveryMs, () => {
     if (details().replications.length > 0) void reload();
   });
   return panel(
     { title: "Replication" },
-    slot(() => itemList(details().replications.map(item), none)),
+    slot(() => itemList(details().replications.map(item), emptyText)),
   );
 }
 
 function item(replication: ReplicationView): HTMLElement {
   const { prefix, target, pending, failing } = replication;
   const facts = [
-    prefix === "" ? "the whole bucket" : `${shownName(prefix)}*`,
+    prefix === "" ? "the whole bucket" : `${displayName(prefix)}*`,
     pending > 0 && `${plural(pending, "file")} waiting`,
     failing > 0 && `${failing} failing`,
   ];
-  return listItem(shownName(target), facts.filter(Boolean).join(" · "), stateBadge(lookOf(replication)));
+  return listItem(displayName(target), facts.filter(Boolean).join(" · "), stateBadge(styleOf(replication)));
 }
 
-function lookOf({ lagMs, failing, silentMs }: ReplicationView): StateLook {
+function styleOf({ lagMs, failing, silentMs }: ReplicationView): StateStyle {
   if (silentMs > missedReportsMax * reportEveryMs) {
     return { tone: "error", word: `silent for ${formatRoughly(silentMs)}` };
   }

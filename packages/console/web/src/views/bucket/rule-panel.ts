@@ -9,7 +9,7 @@ import { itemList, listItem, panel } from "../../ui/panel.js";
 import { type EditedBucket, settingsDialog } from "./edited-bucket.js";
 
 type Kind = "lifecycle" | "cors" | "notifications";
-type RuleOf<Of extends Kind> = NonNullable<BucketDetails["settings"][Of]>[number];
+type RuleOf<RuleKind extends Kind> = NonNullable<BucketDetails["settings"][RuleKind]>[number];
 
 export interface RuleForm<Rule> {
   readonly build: () => Child;
@@ -17,9 +17,9 @@ export interface RuleForm<Rule> {
   readonly rule: () => Rule;
 }
 
-export function rulePanel<Of extends Kind>(options: {
+export function rulePanel<RuleKind extends Kind>(options: {
   bucket: EditedBucket;
-  kind: Of;
+  kind: RuleKind;
   title: string;
   /** What buttons and titles call a rule, such as `lifecycle rule`. */
   noun: string;
@@ -27,32 +27,32 @@ export function rulePanel<Of extends Kind>(options: {
   empty: Child;
   footer?: Child;
   canAdd?: () => boolean;
-  describe: (rule: RuleOf<Of>) => readonly [title: Child, details: Child];
+  describe: (rule: RuleOf<RuleKind>) => readonly [title: Child, details: Child];
   /** @param rule undefined for a new rule, which then gets `id` */
-  form: (rule: RuleOf<Of> | undefined, id: string) => RuleForm<RuleOf<Of>>;
+  form: (rule: RuleOf<RuleKind> | undefined, id: string) => RuleForm<RuleOf<RuleKind>>;
 }): HTMLElement {
   const { bucket, kind, noun, describe, canAdd = () => true } = options;
-  const rules = (): readonly RuleOf<Of>[] => bucket.details().settings[kind] ?? [];
+  const rules = (): readonly RuleOf<RuleKind>[] => bucket.details().settings[kind] ?? [];
   const isReadOnly = (): boolean => !may(options.needs, { bucket: bucket.name });
-  const requestFor = (all: readonly RuleOf<Of>[]) => ({ change: { [kind]: all.length > 0 ? all : null } });
+  const requestFor = (list: readonly RuleOf<RuleKind>[]) => ({ change: { [kind]: list.length > 0 ? list : null } });
   const edit = (index: number): Promise<void> => {
-    const all = rules();
-    const { build, rule } = options.form(all[index], unusedId(all));
-    const title = `${all[index] ? "Edit the" : "Add a"} ${noun}`;
-    const request = () => requestFor(all.toSpliced(index, 1, rule()));
+    const list = rules();
+    const { build, rule } = options.form(list[index], unusedId(list));
+    const title = `${list[index] ? "Edit the" : "Add a"} ${noun}`;
+    const request = () => requestFor(list.toSpliced(index, 1, rule()));
     return settingsDialog(bucket, { title, isWide: true, build, request });
   };
-  const remove = (rule: RuleOf<Of>, index: number): Promise<void> => {
-    const rest = rules().toSpliced(index, 1);
+  const remove = (rule: RuleOf<RuleKind>, index: number): Promise<void> => {
+    const remainingRules = rules().toSpliced(index, 1);
     return settingsDialog(bucket, {
       title: `Remove this ${noun}?`,
       action: "Remove",
       isDanger: true,
       build: () => h("ul", { class: "items" }, listItem(...describe(rule))),
-      request: () => requestFor(rest),
+      request: () => requestFor(remainingRules),
     });
   };
-  const item = (rule: RuleOf<Of>, index: number): HTMLElement =>
+  const item = (rule: RuleOf<RuleKind>, index: number): HTMLElement =>
     listItem(...describe(rule), [
       iconButton("edit", `Edit ${noun} ${index + 1}`, () => edit(index), { hidden: isReadOnly }),
       iconButton("trash", `Remove ${noun} ${index + 1}`, () => remove(rule, index), { hidden: isReadOnly }),

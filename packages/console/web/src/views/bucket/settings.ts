@@ -99,10 +99,10 @@ function changeVersioning(bucket: EditedBucket): Promise<void> {
 
 function changeLock(bucket: EditedBucket): Promise<void> {
   const { objectLock } = bucket.details().settings;
-  const before = objectLock?.defaultRetention;
-  const mode = signal<"none" | "governance" | "compliance">(before?.mode ?? "none");
-  const count = signal(String(before?.days ?? before?.years ?? 30));
-  const unit = signal<"days" | "years">(before?.years ? "years" : "days");
+  const retention = objectLock?.defaultRetention;
+  const mode = signal<"none" | "governance" | "compliance">(retention?.mode ?? "none");
+  const count = signal(String(retention?.days ?? retention?.years ?? 30));
+  const unit = signal<"days" | "years">(retention?.years ? "years" : "days");
   const hints = {
     none: "Versions are locked only on request.",
     governance: "A key with the right bypass can still remove a version early.",
@@ -111,7 +111,7 @@ function changeLock(bucket: EditedBucket): Promise<void> {
   const period = (): HTMLElement =>
     fieldRow(
       countField({ label: "Retain for", value: count, input: { required: true } }),
-      selectField({ label: "Unit", value: unit, choices: (["days", "years"] as const).map((one) => [one, one]) }),
+      selectField({ label: "Unit", value: unit, choices: (["days", "years"] as const).map((name) => [name, name]) }),
     );
   return settingsDialog(bucket, {
     title: "Object Lock",
@@ -129,8 +129,9 @@ function changeLock(bucket: EditedBucket): Promise<void> {
       !objectLock && checkbox({ label: "I understand that this is permanent", value: signal(false), isRequired: true }),
     ],
     request: () => {
-      const chosen = mode();
-      const lock = chosen === "none" ? {} : { defaultRetention: { mode: chosen, [unit()]: Number(count()) } };
+      const selectedMode = mode();
+      const lock =
+        selectedMode === "none" ? {} : { defaultRetention: { mode: selectedMode, [unit()]: Number(count()) } };
       return { change: { versioning: "enabled", objectLock: lock } };
     },
   });
@@ -142,10 +143,10 @@ function changeQuota(bucket: EditedBucket): Promise<void> {
     [2 ** 30, "GiB"],
     [2 ** 40, "TiB"],
   ] as const;
-  const before = bucket.details().bucket.quotaBytes;
-  const [fitting] = before === null ? units[1] : (units.findLast(([size]) => size <= before) ?? units[0]);
-  const unit = signal(fitting);
-  const amount = signal(before === null ? "" : String(before / fitting));
+  const quotaBytes = bucket.details().bucket.quotaBytes;
+  const [initialUnit] = quotaBytes === null ? units[1] : (units.findLast(([size]) => size <= quotaBytes) ?? units[0]);
+  const unit = signal(initialUnit);
+  const amount = signal(quotaBytes === null ? "" : String(quotaBytes / initialUnit));
   return settingsDialog(bucket, {
     title: "Quota",
     build: () => [

@@ -22,12 +22,12 @@ interface Quorums {
 
 /** @returns whether a bucket was created */
 export async function createBucket(list: BucketList): Promise<boolean> {
-  const usual = list.choices.find(({ isDefault }) => isDefault);
+  const defaultChoice = list.choices.find(({ isDefault }) => isDefault);
   const name = signal("");
   const versioned = signal(false);
   const quorums: Quorums = {
-    read: signal(usual?.readQuorum ?? 1),
-    write: signal(usual?.writeQuorum ?? 1),
+    read: signal(defaultChoice?.readQuorum ?? 1),
+    write: signal(defaultChoice?.writeQuorum ?? 1),
     durability: signal<Durability>("fsync"),
   };
   const created = await formDialog({
@@ -60,11 +60,12 @@ export async function createBucket(list: BucketList): Promise<boolean> {
 function quorumChooser({ replicas, choices }: BucketList, { read, write, durability }: Quorums): HTMLElement {
   const numbers = Array.from({ length: replicas }, (_, index) => ({ value: index + 1, label: index + 1 }));
   const meaning = (): HTMLElement => {
-    if (read() + write() <= replicas) return noOverlap(replicas, read(), write());
-    const found = choices.find(
-      (one) => one.readQuorum === read() && one.writeQuorum === write() && one.durability === durability(),
+    if (read() + write() <= replicas) return noOverlapNote(replicas, read(), write());
+    const choice = choices.find(
+      (candidate) =>
+        candidate.readQuorum === read() && candidate.writeQuorum === write() && candidate.durability === durability(),
     );
-    return choiceMeaning({ replicas, read: read(), write: write(), found });
+    return choiceMeaning({ replicas, read: read(), write: write(), choice });
   };
   return h(
     "div",
@@ -92,7 +93,7 @@ function quorumChooser({ replicas, choices }: BucketList, { read, write, durabil
   );
 }
 
-function noOverlap(replicas: number, read: number, write: number): HTMLElement {
+function noOverlapNote(replicas: number, read: number, write: number): HTMLElement {
   return note(
     "error",
     `R + W must be greater than N: with R ${read} and W ${write} of ${replicas}, a read could miss the newest write, `,

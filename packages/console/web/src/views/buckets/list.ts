@@ -5,27 +5,27 @@ import { homeFolder, may, mayCreateBuckets } from "../../rights.js";
 import { linkTo } from "../../router.js";
 import { button } from "../../ui/button.js";
 import { slot } from "../../ui/dynamic.js";
-import { faultNote } from "../../ui/failure.js";
-import { formatBytes, formatCount, noFigure, plural } from "../../ui/format.js";
+import { errorNote } from "../../ui/failure.js";
+import { formatBytes, formatCount, noValue, plural } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
-import { loaded } from "../../ui/loaded.js";
+import { loadable } from "../../ui/loadable.js";
 import { panel } from "../../ui/panel.js";
 import { cardTable, type Column } from "../../ui/table.js";
 import { createBucket } from "./create.js";
 import { outageNote } from "./outage.js";
 
 export function bucketList(): HTMLElement {
-  const list = loaded((abort) => api.buckets(abort));
-  const summaries = loaded((abort) => api.bucketSummaries(abort));
+  const list = loadable((abort) => api.buckets(abort));
+  const summaries = loadable((abort) => api.bucketSummaries(abort));
   const load = (): void => {
     list.load();
     summaries.load();
   };
   load();
   const create = async (): Promise<void> => {
-    const known = list.value();
-    if (known && (await createBucket(known))) load();
+    const current = list.value();
+    if (current && (await createBucket(current))) load();
   };
   const summaryOf = ({ name }: BucketView) => summaries.value()?.find((summary) => summary.name === name);
   return panel(
@@ -37,7 +37,7 @@ export function bucketList(): HTMLElement {
         disabled: () => !list.value(),
       }),
     },
-    faultNote(() => list.fault() || summaries.fault()),
+    errorNote(() => list.errorText() || summaries.errorText()),
     slot(() => {
       const buckets = list.value()?.buckets;
       if (buckets?.length === 0) return h("p", { class: "empty" }, "There are no buckets yet.");
@@ -49,7 +49,7 @@ export function bucketList(): HTMLElement {
 function columns(summaryOf: (bucket: BucketView) => BucketSummary | undefined): readonly Column<BucketView>[] {
   const figure = (bucket: BucketView, field: "bytes" | "files", format: (value: number) => string) => (): string => {
     const usage = summaryOf(bucket)?.usage;
-    return usage ? format(usage[field]) : noFigure;
+    return usage ? format(usage[field]) : noValue;
   };
   return [
     { title: "Name", cell: ({ name }) => h("a", { href: pageOf(name) }, name) },
@@ -81,7 +81,7 @@ function columns(summaryOf: (bucket: BucketView) => BucketSummary | undefined): 
   ];
 }
 
-/** A key for a part of a bucket may not see its settings, so it is taken to its files. */
+/** The link for a bucket's name. A key that is limited to a prefix may not see the settings, so it gets the files. */
 function pageOf(bucket: string): string {
   return may("list", { bucket }) || may("admin", { bucket }) ? linkTo("buckets", bucket) : homeFolder(bucket);
 }
@@ -95,12 +95,12 @@ function redundancyText({ store, replicas }: BucketView): string {
 export function protectionTags(bucket: BucketView, isPublic: () => boolean): HTMLElement {
   const { replicas, readQuorum, writeQuorum, meaning } = bucket;
   const tag = (text: string, tone = "", title?: string): Child => h("span", { class: `tag ${tone}`, title }, text);
-  const isUsual = writeQuorum === Math.floor(replicas / 2) + 1 && readQuorum <= writeQuorum;
+  const hasDefaultQuorums = writeQuorum === Math.floor(replicas / 2) + 1 && readQuorum <= writeQuorum;
   return h(
     "div",
     { class: "tags" },
     tag(redundancyText(bucket), replicas === 1 ? "tone-warning" : "", meaning.summary),
-    !isUsual && tag(`R ${readQuorum}, W ${writeQuorum}`, "", meaning.summary),
+    !hasDefaultQuorums && tag(`R ${readQuorum}, W ${writeQuorum}`, "", meaning.summary),
     bucket.durability === "memory" && tag("in memory", "tone-warning", meaning.warning ?? ""),
     bucket.versioning && tag(bucket.versioning === "enabled" ? "versioned" : "versioning suspended"),
     bucket.hasLock && tag("Object Lock"),

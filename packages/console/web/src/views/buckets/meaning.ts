@@ -3,20 +3,20 @@ import type { QuorumChoice } from "../../../../src/api/index.js";
 import { figure } from "../../ui/figure.js";
 import { plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
-import { shape } from "../../ui/state.js";
+import { toneIcon } from "../../ui/state.js";
 
 export function choiceMeaning(options: {
   replicas: number;
   read: number;
   write: number;
   /** The server's description; undefined if it does not offer this choice. */
-  found: QuorumChoice | undefined;
+  choice: QuorumChoice | undefined;
 }): HTMLElement {
-  const { replicas, read, write, found } = options;
-  if (!found) {
-    return h("p", { class: "note tone-error" }, shape("error"), "The cluster does not support this choice.");
+  const { replicas, read, write, choice } = options;
+  if (!choice) {
+    return h("p", { class: "note tone-error" }, toneIcon("error"), "The cluster does not support this choice.");
   }
-  const { readsTolerate, writesTolerate, tolerates, costs, warning } = found.meaning;
+  const { readsTolerate, writesTolerate, tolerates, costs, warning } = choice.meaning;
   return h(
     "div",
     { class: "stack" },
@@ -29,6 +29,6 @@ export function choiceMeaning(options: {
     ),
     h("p", {}, tolerates),
     h("p", { class: "second" }, costs),
-    warning !== null && h("p", { class: "note tone-warning" }, shape("warning"), h("span", {}, warning)),
+    warning !== null && h("p", { class: "note tone-warning" }, toneIcon("warning"), h("span", {}, warning)),
   );
 }

@@ -9,19 +9,19 @@ export function quorumPicture(options: { replicas: number; read: number; write: 
   const overlap = Math.max(0, read + write - replicas);
   const width = leftPx * 2 + (replicas - 1) * stepPx;
   const x = (index: number) => leftPx + index * stepPx;
-  const told =
+  const description =
     overlap > 0
       ? `Of ${replicas} replicas, a read needs ${read} and a write needs ${write}: they share at least ${overlap}.`
       : `Of ${replicas} replicas, a read needs ${read} and a write needs ${write}: they may share none.`;
   return svg(
     "svg",
-    { class: "quorum-picture", viewBox: `0 0 ${width} 96`, width, height: 96, role: "img", "aria-label": told },
+    { class: "quorum-picture", viewBox: `0 0 ${width} 96`, width, height: 96, role: "img", "aria-label": description },
     bracket({ from: x(0), to: x(write - 1), y: 22, up: true, text: `W ${write}` }),
     Array.from({ length: replicas }, (_, index) => {
-      const isBoth = index < write && index >= replicas - read;
+      const isInBothQuorums = index < write && index >= replicas - read;
       return [
-        svg("circle", { class: `quorum-node${isBoth ? " both" : ""}`, cx: x(index), cy: 48, r: 11 }),
-        isBoth && svg("path", { class: "quorum-tick", d: `M${x(index) - 4.5} 48l3 3.5 6-7` }),
+        svg("circle", { class: `quorum-node${isInBothQuorums ? " both" : ""}`, cx: x(index), cy: 48, r: 11 }),
+        isInBothQuorums && svg("path", { class: "quorum-tick", d: `M${x(index) - 4.5} 48l3 3.5 6-7` }),
       ];
     }),
     bracket({ from: x(replicas - read), to: x(replicas - 1), y: 74, up: false, text: `R ${read}` }),

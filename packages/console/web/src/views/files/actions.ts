@@ -16,8 +16,8 @@ function subjectOf(entries: readonly FileEntry[]): string {
   return entries[0]?.kind === "file" ? "this file" : "this folder";
 }
 
-/** @param isKept whether the bucket keeps older versions @returns as {@link bulkDialog} */
-export function deleteEntries(folder: Folder, entries: readonly FileEntry[], isKept: () => boolean) {
+/** @param keepsVersions whether the bucket keeps older versions @returns as {@link bulkDialog} */
+export function deleteEntries(folder: Folder, entries: readonly FileEntry[], keepsVersions: () => boolean) {
   return bulkDialog({
     folder,
     entries,
@@ -25,7 +25,7 @@ export function deleteEntries(folder: Folder, entries: readonly FileEntry[], isK
     words: { verb: "Delete", done: "Deleted", command: "rm -r" },
     isDanger: true,
     consequence: (files) =>
-      `This deletes ${files} for everyone${isKept() ? ". Deleted files can be restored." : ", and cannot be undone."}`,
+      `This deletes ${files} for everyone${keepsVersions() ? ". Deleted files can be restored." : ", and cannot be undone."}`,
     keptBecause: changedMeanwhile,
     perform: (files) =>
       api.deleteFiles({ bucket: folder.bucket, files: files.map(({ path, version }) => ({ path, version })) }),
@@ -57,14 +57,15 @@ export function restoreEntries(folder: Folder, entries: readonly FileEntry[]) {
 /** @returns the outcome of {@link bulkDialog}, and the new path */
 export async function renameEntry({ bucket }: Pick<Folder, "bucket">, entry: FileEntry) {
   const isFolder = entry.kind === "directory";
-  const typed = signal(isFolder ? entry.path.slice(0, -1) : entry.path);
-  const to = (): string => {
-    if (isFolder) return typed().endsWith("/") ? typed() : `${typed()}/`;
+  const typedPath = signal(isFolder ? entry.path.slice(0, -1) : entry.path);
+  const newPath = (): string => {
+    if (isFolder) return typedPath().endsWith("/") ? typedPath() : `${typedPath()}/`;
     // As with mv, a path that ends with a slash is the folder to move the file into.
-    return typed().endsWith("/") ? typed() + entry.path.replace(/^.*\//s, "") : typed();
+    return typedPath().endsWith("/") ? typedPath() + entry.path.replace(/^.*\//s, "") : typedPath();
   };
   const selectName = ({ target }: Event): void => {
-    if (target instanceof HTMLInputElement) target.setSelectionRange(typed().lastIndexOf("/") + 1, typed().length);
+    if (target instanceof HTMLInputElement)
+      target.setSelectionRange(typedPath().lastIndexOf("/") + 1, typedPath().length);
   };
   const outcome = await bulkDialog({
     folder: { bucket, prefix: "" },
@@ -72,13 +73,16 @@ export async function renameEntry({ bucket }: Pick<Folder, "bucket">, entry: Fil
     title: `Rename or move ${subjectOf([entry])}`,
     words: { verb: "Rename", done: "Renamed", command: "mv -r" },
     fields: () =>
-      textField({ label: `New path in ${bucket}`, value: typed, input: { required: true, onfocus: selectName } }),
+      textField({ label: `New path in ${bucket}`, value: typedPath, input: { required: true, onfocus: selectName } }),
     consequence: (files) => `This moves ${files}. Nothing is overwritten, and older versions stay under the old name.`,
     keptBecause: "whose new name is taken, or that changed in the meantime",
     perform: (files) =>
-      api.moveFiles({ bucket, files: files.map(({ path }) => ({ path, to: to() + path.slice(entry.path.length) })) }),
+      api.moveFiles({
+        bucket,
+        files: files.map(({ path }) => ({ path, to: newPath() + path.slice(entry.path.length) })),
+      }),
   });
-  return { outcome, path: to() };
+  return { outcome, path: newPath() };
 }
 
 /** A folder without files exists only as an empty file with the folder's name, as in S3. */

@@ -7,25 +7,27 @@ export interface Order {
 }
 
 /** @param entries in the cluster's order, which is by name */
-export function arrange(
+export function filterAndSort(
   entries: readonly FileEntry[],
   options: { readonly prefix: string; readonly filter: string; readonly order: Order },
 ): readonly FileEntry[] {
   const { by, isDescending } = options.order;
-  const filter = folded(options.filter);
-  const found =
-    filter === "" ? entries : entries.filter(({ path }) => folded(path.slice(options.prefix.length)).includes(filter));
-  if (by === "name") return isDescending ? found.toReversed() : found;
+  const filter = foldForSearch(options.filter);
+  const matches =
+    filter === ""
+      ? entries
+      : entries.filter(({ path }) => foldForSearch(path.slice(options.prefix.length)).includes(filter));
+  if (by === "name") return isDescending ? matches.toReversed() : matches;
   // Folders have neither a size nor a time, so they come last.
-  const files = found
+  const files = matches
     .filter((entry) => entry.kind === "file")
     .sort((a, b) => (isDescending ? b[by] - a[by] : a[by] - b[by]));
-  return [...files, ...found.filter(({ kind }) => kind === "directory")];
+  return [...files, ...matches.filter(({ kind }) => kind === "directory")];
 }
 
 /**
  * Normalizes Unicode, because macOS stores accents as combining characters, while keyboards produce composed ones.
  */
-function folded(text: string): string {
+function foldForSearch(text: string): string {
   return text.normalize().toLowerCase();
 }

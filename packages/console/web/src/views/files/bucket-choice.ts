@@ -3,17 +3,17 @@ import { api } from "../../api.js";
 import { homeFolder } from "../../rights.js";
 import { linkTo } from "../../router.js";
 import { slot } from "../../ui/dynamic.js";
-import { faultNote } from "../../ui/failure.js";
+import { errorNote } from "../../ui/failure.js";
 import { formatBytes, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
-import { loaded } from "../../ui/loaded.js";
+import { loadable } from "../../ui/loadable.js";
 import { panel } from "../../ui/panel.js";
 import { outageNote } from "../buckets/outage.js";
 
 export function bucketChoice(): HTMLElement {
-  const list = loaded((abort) => api.buckets(abort));
-  const summaries = loaded((abort) => api.bucketSummaries(abort));
+  const list = loadable((abort) => api.buckets(abort));
+  const summaries = loadable((abort) => api.bucketSummaries(abort));
   list.load();
   summaries.load();
   const sizeOf = (bucket: string): string => {
@@ -31,7 +31,7 @@ export function bucketChoice(): HTMLElement {
     );
   return panel(
     { title: "Choose a bucket" },
-    faultNote(list.fault),
+    errorNote(list.errorText),
     slot(() => {
       const buckets = list.value()?.buckets;
       if (buckets?.length !== 0) return buckets && h("ul", { class: "folders" }, buckets.map(item));

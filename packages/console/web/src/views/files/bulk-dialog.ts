@@ -4,16 +4,16 @@ import type { BulkReport, FileEntry, FilePage } from "../../../../src/api/index.
 import { api, describeError } from "../../api.js";
 import { button } from "../../ui/button.js";
 import { openDialog } from "../../ui/dialog.js";
-import { faultNote } from "../../ui/failure.js";
+import { errorNote } from "../../ui/failure.js";
 import { formatBytes, formatCount, plural } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
-import { loaded } from "../../ui/loaded.js";
-import { shownName } from "../../ui/shown-name.js";
+import { loadable } from "../../ui/loadable.js";
+import { displayName } from "../../ui/display-name.js";
 import { toast } from "../../ui/toast.js";
 import { entriesMax, type Folder, pageEntries } from "./listing.js";
 
 /** Small enough for the bar to move, and for Stop to take effect soon. */
-const batchFiles = 250;
+const filesPerBatch = 250;
 const namesShown = 5;
 
 type ListedFile = Extract<FileEntry, { kind: "file" }>;
@@ -37,48 +37,51 @@ export interface BulkAction {
 /** @returns undefined if the user cancelled; otherwise whether all files were changed */
 export async function bulkDialog(action: BulkAction): Promise<boolean | undefined> {
   /** Undefined until the work starts. */
-  const done = signal<number | undefined>(undefined);
+  const doneCount = signal<number | undefined>(undefined);
   const closed = new AbortController();
-  let counted: () => readonly ListedFile[] | undefined;
+  let countedFiles: () => readonly ListedFile[] | undefined;
   let outcome: Promise<boolean> | undefined;
   await openDialog({
     title: action.title,
     onSubmit: (close) => {
-      const files = counted();
+      const files = countedFiles();
       if (!files?.length || outcome) return;
-      done(0);
-      outcome = inBatches(action, files, { stop: closed.signal, onProgress: (count) => done(count) }).finally(close);
+      doneCount(0);
+      outcome = performInBatches(action, files, {
+        stop: closed.signal,
+        onProgress: (count) => doneCount(count),
+      }).finally(close);
     },
     build: (close) => {
-      const files = loaded((abort) => filesIn(action, abort));
+      const files = loadable((abort) => filesIn(action, abort));
       files.load();
-      counted = files.value;
+      countedFiles = files.value;
       const consequence = (): string => {
-        const known = files.value();
-        if (!known) return files.fault() === "" ? "Counting the files …" : "";
-        if (known.length === 0) return `There is nothing to ${action.words.verb.toLowerCase()}.`;
-        const bytes = known.reduce((sum, { size }) => sum + size, 0);
-        return action.consequence(`${plural(known.length, "file")} (${formatBytes(bytes)})`);
+        const listedFiles = files.value();
+        if (!listedFiles) return files.errorText() === "" ? "Counting the files …" : "";
+        if (listedFiles.length === 0) return `There is nothing to ${action.words.verb.toLowerCase()}.`;
+        const bytes = listedFiles.reduce((sum, { size }) => sum + size, 0);
+        return action.consequence(`${plural(listedFiles.length, "file")} (${formatBytes(bytes)})`);
       };
       return [
-        action.fields?.() ?? names(action),
+        action.fields?.() ?? nameList(action),
         h("p", { role: "status" }, consequence),
-        faultNote(files.fault),
+        errorNote(files.errorText),
         h("progress", {
           "aria-label": `${action.words.done} files`,
           max: () => files.value()?.length,
-          value: () => done(),
-          hidden: () => done() === undefined,
+          value: () => doneCount(),
+          hidden: () => doneCount() === undefined,
         }),
         h(
           "div",
           { class: "row" },
-          button(() => (done() === undefined ? "Cancel" : "Stop"), close, { class: "button end" }),
+          button(() => (doneCount() === undefined ? "Cancel" : "Stop"), close, { class: "button end" }),
           h(
             "button",
             {
               class: `button ${action.isDanger ? "danger" : "primary"}`,
-              disabled: () => !files.value()?.length || done() !== undefined,
+              disabled: () => !files.value()?.length || doneCount() !== undefined,
             },
             action.words.verb,
           ),
@@ -90,23 +93,24 @@ export async function bulkDialog(action: BulkAction): Promise<boolean | undefine
   return outcome;
 }
 
-function names({ folder, entries }: BulkAction): HTMLElement {
+function nameList({ folder, entries }: BulkAction): HTMLElement {
   return h(
     "ul",
     { class: "break" },
-    entries.slice(0, namesShown).map(({ path }) => h("li", {}, h("code", {}, `${folder.bucket}/${shownName(path)}`))),
+    entries.slice(0, namesShown).map(({ path }) => h("li", {}, h("code", {}, `${folder.bucket}/${displayName(path)}`))),
     entries.length > namesShown && h("li", { class: "muted" }, `and ${formatCount(entries.length - namesShown)} more`),
   );
 }
 
 /** In a view of the past, leaves out the files that have not changed since. */
 async function filesIn({ folder, entries, words }: BulkAction, abort: AbortSignal): Promise<readonly ListedFile[]> {
-  const isWanted = (entry: FileEntry): entry is ListedFile => entry.kind === "file" && entry.past?.changedAtMs !== null;
-  const files = entries.filter(isWanted);
+  const isAffected = (entry: FileEntry): entry is ListedFile =>
+    entry.kind === "file" && entry.past?.changedAtMs !== null;
+  const files = entries.filter(isAffected);
   for (const { path: prefix } of entries.filter(({ kind }) => kind === "directory")) {
     for (let after: string | null = ""; after !== null;) {
       const page: FilePage = await api.files({ ...folder, prefix, after, delimiter: "", limit: pageEntries }, abort);
-      files.push(...page.entries.filter(isWanted));
+      files.push(...page.entries.filter(isAffected));
       if (files.length > entriesMax) {
         throw new Error(`For more than ${formatCount(entriesMax)} files, use quorumfs ${words.command}.`);
       }
@@ -116,35 +120,36 @@ async function filesIn({ folder, entries, words }: BulkAction, abort: AbortSigna
   return files;
 }
 
-async function inBatches(
+async function performInBatches(
   { words, perform, keptBecause }: BulkAction,
   files: readonly ListedFile[],
   { stop, onProgress }: { stop: AbortSignal; onProgress: (count: number) => void },
 ): Promise<boolean> {
   const failures: BulkReport["failures"][number][] = [];
-  let tried = 0;
-  const tally = (): string =>
-    `${words.done} ${formatCount(tried - failures.length)} of ${plural(files.length, "file")}.`;
+  let attemptedCount = 0;
+  const progressText = (): string =>
+    `${words.done} ${formatCount(attemptedCount - failures.length)} of ${plural(files.length, "file")}.`;
   try {
-    while (tried < files.length && !stop.aborted) {
-      const batch = files.slice(tried, tried + batchFiles);
+    while (attemptedCount < files.length && !stop.aborted) {
+      const batch = files.slice(attemptedCount, attemptedCount + filesPerBatch);
       const report = await perform(batch);
       failures.push(...report.failures);
-      tried += batch.length;
-      onProgress(tried);
+      attemptedCount += batch.length;
+      onProgress(attemptedCount);
       // Without permission or a quorum, the rest would fail in the same way.
-      if (report.failures.length === batch.length && !report.failures.some(isKept)) break;
+      if (report.failures.length === batch.length && !report.failures.some(isConflict)) break;
     }
   } catch (error) {
-    toast("error", `${tally()} Some more may have been changed before this error: ${describeError(error)}`);
+    toast("error", `${progressText()} Some more may have been changed before this error: ${describeError(error)}`);
     return false;
   }
-  const fault = failures.find((failure) => !isKept(failure));
-  if (fault) toast("error", shownName(`${tally()} ${fault.path}: ${fault.message}`));
-  else if (failures.length > 0) toast("warning", `${tally()} Kept ${plural(failures.length, "file")} ${keptBecause}.`);
-  else if (tried < files.length) toast("warning", `Stopped. ${tally()}`);
-  else toast("good", `${words.done} ${plural(tried, "file")}`);
-  return tried === files.length && failures.length === 0;
+  const firstError = failures.find((failure) => !isConflict(failure));
+  if (firstError) toast("error", displayName(`${progressText()} ${firstError.path}: ${firstError.message}`));
+  else if (failures.length > 0)
+    toast("warning", `${progressText()} Kept ${plural(failures.length, "file")} ${keptBecause}.`);
+  else if (attemptedCount < files.length) toast("warning", `Stopped. ${progressText()}`);
+  else toast("good", `${words.done} ${plural(attemptedCount, "file")}`);
+  return attemptedCount === files.length && failures.length === 0;
 }
 
-const isKept = ({ code }: BulkReport["failures"][number]): boolean => code === "precondition_failed";
+const isConflict = ({ code }: BulkReport["failures"][number]): boolean => code === "precondition_failed";

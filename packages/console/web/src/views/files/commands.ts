@@ -39,7 +39,7 @@ export function commandsOf(state: FolderState): readonly Command[] {
     icon: "restore",
     isOffered: (entries) =>
       allows(["read", "write"], entries) &&
-      entries.some((one) => one.kind !== "file" || one.past?.changedAtMs !== null),
+      entries.some((entry) => entry.kind !== "file" || entry.past?.changedAtMs !== null),
     run: (entries) => restoreEntries(folder, entries).then(refresh),
   };
   if (folder.past !== undefined) return [restore, download];

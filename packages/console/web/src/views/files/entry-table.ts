@@ -7,14 +7,14 @@ import { each } from "../../ui/dynamic.js";
 import { formatBytes, formatTime } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
-import { type Computed, onEnd, untracked } from "../../ui/scope.js";
-import { shownName } from "../../ui/shown-name.js";
+import { type Computed, onCleanup, untracked } from "../../ui/scope.js";
+import { displayName } from "../../ui/display-name.js";
 import { relativeTime } from "../../ui/time.js";
 import type { Order } from "./arrange.js";
 import type { Command } from "./commands.js";
 import type { FolderState } from "./folder-state.js";
 
-const steps: Readonly<Record<string, number>> = {
+const rowStepsByKey: Readonly<Record<string, number>> = {
   ArrowDown: 1,
   ArrowUp: -1,
   PageDown: 15,
@@ -28,8 +28,8 @@ export function entryTable(state: FolderState, commands: readonly Command[]): HT
   let index = 0;
   // If the current row is deleted, the one that moves up takes its place.
   const tabStop = computed(() => {
-    const found = shown().findIndex(({ path }) => path === current());
-    if (found >= 0 || current() === undefined) index = Math.max(0, found);
+    const currentIndex = shown().findIndex(({ path }) => path === current());
+    if (currentIndex >= 0 || current() === undefined) index = Math.max(0, currentIndex);
     return (shown()[index] ?? shown().at(-1))?.path;
   });
   return h(
@@ -96,7 +96,7 @@ function entryRow(
   const { path } = entry;
   const file = entry.kind === "file" && entry;
   // Object stores mark a folder with a file that has the folder's own name.
-  const name = shownName(path.slice(prefix.length)) || "(the folder itself)";
+  const name = displayName(path.slice(prefix.length)) || "(the folder itself)";
   const href = file ? linkToFile({ bucket, path }) : linkToFolder({ ...state.folder, prefix: path });
   const isTabStop = computed(() => tabStop() === path);
   const tabindex = (): number => (isTabStop() ? 0 : -1);
@@ -129,12 +129,12 @@ function entryRow(
       { class: "number actions wide-only" },
       commands
         .filter(({ isOffered }) => isOffered([entry]))
-        .map(({ icon: picture, label, run }) =>
-          iconButton(picture, `${label} ${shownName(path)}`, () => run([entry]), { tabindex, title: label }),
+        .map(({ icon: iconName, label, run }) =>
+          iconButton(iconName, `${label} ${displayName(path)}`, () => run([entry]), { tabindex, title: label }),
         ),
     ),
   );
-  onEnd(() => {
+  onCleanup(() => {
     const hadFocus =
       row.contains(document.activeElement) || (untracked(isTabStop) && document.activeElement === document.body);
     if (hadFocus) queueMicrotask(focusCurrentRow);
@@ -153,7 +153,7 @@ function moveByKey(
   row: HTMLTableRowElement,
   { key, shiftKey }: KeyboardEvent,
 ): boolean {
-  const step = steps[key];
+  const step = rowStepsByKey[key];
   if (step === undefined) return false;
   const entries = untracked(shown);
   const index = Math.max(0, Math.min(entries.length - 1, row.sectionRowIndex + step));
@@ -174,12 +174,12 @@ function actByKey(
   { entry, commands }: { entry: FileEntry; commands: readonly Command[] },
   { key, target, ctrlKey, metaKey }: KeyboardEvent,
 ): boolean {
-  const subjects = state.selected().length > 0 ? state.selected() : [entry];
-  const command = commands.find((one) => one.key === key && one.isOffered(subjects));
+  const targets = state.selected().length > 0 ? state.selected() : [entry];
+  const command = commands.find((candidate) => candidate.key === key && candidate.isOffered(targets));
   if (key === " " && target instanceof HTMLAnchorElement) state.select(entry, { isSelected: !state.isSelected(entry) });
   else if (key === "a" && (ctrlKey || metaKey)) state.selectAll();
   else if (key === "Escape") state.selectNone();
-  else if (command) command.run(subjects);
+  else if (command) command.run(targets);
   else return false;
   return true;
 }

@@ -4,18 +4,18 @@ import type { Explanation, ReplicaVoteView, Verdict } from "../../../../src/api/
 import { api, type FileName } from "../../api.js";
 import { ballotText, votePicture } from "../../charts/vote-picture.js";
 import { slot } from "../../ui/dynamic.js";
-import { faultNote } from "../../ui/failure.js";
-import { formatBytes, formatCount, formatMs, noFigure, plural } from "../../ui/format.js";
+import { errorNote } from "../../ui/failure.js";
+import { formatBytes, formatCount, formatMs, noValue, plural } from "../../ui/format.js";
 import { checkbox } from "../../ui/checkbox.js";
 import { type Child, h } from "../../ui/h.js";
-import { loaded } from "../../ui/loaded.js";
-import { onEnd, type Signal, untracked } from "../../ui/scope.js";
-import { stateBadge, type StateLook } from "../../ui/state.js";
+import { loadable } from "../../ui/loadable.js";
+import { onCleanup, type Signal, untracked } from "../../ui/scope.js";
+import { stateBadge, type StateStyle } from "../../ui/state.js";
 
 /** The auto-refresh interval. Each refresh queries all replicas. */
 const refreshEveryMs = 2_000;
 
-const verdicts: Readonly<Record<Verdict, StateLook>> = {
+const verdictStyles: Readonly<Record<Verdict, StateStyle>> = {
   found: { tone: "good", word: "found" },
   absent: { tone: "info", word: "no such file" },
   unsettled: { tone: "warning", word: "unsettled" },
@@ -23,21 +23,21 @@ const verdicts: Readonly<Record<Verdict, StateLook>> = {
 };
 
 export function explainPanel(file: FileName): HTMLElement {
-  const explanation = loaded((abort) => api.explain(file, abort));
-  const repeat = signal(false);
+  const explanation = loadable((abort) => api.explain(file, abort));
+  const autoRefresh = signal(false);
   // State that survives a refresh: whether the figures are expanded, and the verdict, which is announced only if it
   // changes.
   const areFiguresOpen = signal(false);
   const verdict = computed(() => explanation.value()?.verdict);
-  const told = (): string => {
-    const known = explanation.value();
-    return known ? verdictText(known) : "";
+  const verdictSummary = (): string => {
+    const current = explanation.value();
+    return current ? verdictText(current) : "";
   };
   explanation.load();
   effect(() => {
-    if (!repeat()) return;
+    if (!autoRefresh()) return;
     const timer = setInterval(explanation.load, refreshEveryMs);
-    onEnd(() => clearInterval(timer));
+    onCleanup(() => clearInterval(timer));
   });
   return h(
     "section",
@@ -49,23 +49,28 @@ export function explainPanel(file: FileName): HTMLElement {
       h(
         "div",
         { class: "row end" },
-        checkbox({ label: "Refresh automatically", value: repeat }),
+        checkbox({ label: "Refresh automatically", value: autoRefresh }),
         h("button", { type: "button", class: "button", onclick: explanation.load }, "Refresh"),
       ),
     ),
-    faultNote(explanation.fault),
+    errorNote(explanation.errorText),
     slot(() => {
-      const known = verdict();
-      const look = known && verdicts[known];
+      const current = verdict();
+      const style = current && verdictStyles[current];
       return (
-        look &&
-        h("p", { class: `note tone-${look.tone} verdict`, role: "status" }, stateBadge(look), h("span", {}, told))
+        style &&
+        h(
+          "p",
+          { class: `note tone-${style.tone} verdict`, role: "status" },
+          stateBadge(style),
+          h("span", {}, verdictSummary),
+        )
       );
     }),
     slot(() => {
-      const known = explanation.value();
-      if (known) return body(known, areFiguresOpen);
-      return explanation.fault() === ""
+      const current = explanation.value();
+      if (current) return body(current, areFiguresOpen);
+      return explanation.errorText() === ""
         ? h("p", { class: "muted", role: "status" }, "Asking all replicas …")
         : undefined;
     }),
@@ -93,7 +98,7 @@ function body(explanation: Explanation, areFiguresOpen: Signal<boolean>): HTMLEl
           ),
         ]
       : picture("Replicas and their ballots", votes),
-    key(),
+    legend(),
     h(
       "div",
       { class: "columns" },
@@ -124,18 +129,18 @@ function body(explanation: Explanation, areFiguresOpen: Signal<boolean>): HTMLEl
 
 function verdictText({ verdict, version, votes }: Explanation): string {
   const answered = votes.filter(({ copy }) => copy !== null).length;
-  const asked = `${answered} of ${plural(votes.length, "replica")} answered`;
+  const answeredText = `${answered} of ${plural(votes.length, "replica")} answered`;
   switch (verdict) {
     case "found":
       return version
-        ? `A read returns version ${version.version}, ${formatBytes(version.size)}. ${asked}.`
-        : `${asked}.`;
+        ? `A read returns version ${version.version}, ${formatBytes(version.size)}. ${answeredText}.`
+        : `${answeredText}.`;
     case "absent":
-      return `A read finds no such file. ${asked}.`;
+      return `A read finds no such file. ${answeredText}.`;
     case "unsettled":
-      return `The newest version may not have been chosen yet: a read would settle that first. ${asked}.`;
+      return `The newest version may not have been chosen yet: a read would settle that first. ${answeredText}.`;
     case "no_quorum":
-      return `Too few replicas can answer: the file can be neither read nor written. ${asked}.`;
+      return `Too few replicas can answer: the file can be neither read nor written. ${answeredText}.`;
   }
 }
 
@@ -157,7 +162,7 @@ function quorumText({
   );
 }
 
-function key(): HTMLElement {
+function legend(): HTMLElement {
   return h(
     "ul",
     { class: "vote-key small second" },
@@ -211,24 +216,24 @@ function figuresTable(votes: readonly ReplicaVoteView[], isOpen: Signal<boolean>
 function figuresRow(vote: ReplicaVoteView): HTMLElement {
   const { node, address, copy, failure, counted, latencyMs } = vote;
   const ballot = (value: Parameters<typeof ballotText>[0] | null | undefined): Child =>
-    value ? h("code", {}, ballotText(value)) : noFigure;
+    value ? h("code", {}, ballotText(value)) : noValue;
   return h(
     "tr",
     {},
     h("th", { scope: "row" }, `Node ${node}`, h("div", { class: "muted small" }, address)),
     h("td", { class: copy ? undefined : "tone-error break" }, copy ? copy.state : (failure ?? "no answer")),
     h("td", {}, counted ? "yes" : "no"),
-    h("td", {}, copy ? versionText(copy.version, copy.deleted) : noFigure),
+    h("td", {}, copy ? versionText(copy.version, copy.deleted) : noValue),
     h("td", {}, ballot(copy?.accepted)),
     h("td", {}, ballot(copy?.committed)),
     h("td", {}, ballot(copy?.promised)),
-    h("td", {}, copy && copy.version > 0 ? formatBytes(copy.size) : noFigure),
+    h("td", {}, copy && copy.version > 0 ? formatBytes(copy.size) : noValue),
     h(
       "td",
       {},
-      copy && copy.chunksWanted > 0 ? `${formatCount(copy.chunksHeld)} of ${formatCount(copy.chunksWanted)}` : noFigure,
+      copy && copy.chunksWanted > 0 ? `${formatCount(copy.chunksHeld)} of ${formatCount(copy.chunksWanted)}` : noValue,
     ),
-    h("td", { class: "nowrap" }, copy ? (latencyMs === 0 ? "itself" : formatMs(latencyMs)) : noFigure),
+    h("td", { class: "nowrap" }, copy ? (latencyMs === 0 ? "itself" : formatMs(latencyMs)) : noValue),
   );
 }
 

@@ -6,11 +6,11 @@ import { may } from "../../rights.js";
 import { linkToFile, linkToFolder } from "../../router.js";
 import { button } from "../../ui/button.js";
 import { keyed } from "../../ui/dynamic.js";
-import { faultNote } from "../../ui/failure.js";
-import { enumerate, formatBytes, formatCount, formatTime } from "../../ui/format.js";
+import { errorNote } from "../../ui/failure.js";
+import { formatList, formatBytes, formatCount, formatTime } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
-import { loaded } from "../../ui/loaded.js";
+import { loadable } from "../../ui/loadable.js";
 import { panel } from "../../ui/panel.js";
 import { note } from "../../ui/state.js";
 import { deleteEntries, renameEntry } from "./actions.js";
@@ -20,20 +20,20 @@ import { metadataPanel } from "./metadata.js";
 import { versioningOf } from "./past.js";
 import { previewPanel } from "./preview.js";
 import { shareFile } from "./share.js";
-import { trail } from "./trail.js";
+import { breadcrumbs } from "./breadcrumbs.js";
 
 /** The etag of a multipart upload is not a SHA-256. */
 const isMultipartEtag = (etag: string): boolean => etag.startsWith("0".repeat(16));
 
 export function filePage(file: FileName): HTMLElement {
   const versioning = versioningOf(file.bucket);
-  const changes = signal(0);
-  const reload = (): void => changes(changes() + 1);
+  const reloadCount = signal(0);
+  const reload = (): void => reloadCount(reloadCount() + 1);
   return h(
     "div",
     {},
     keyed(
-      () => changes(),
+      () => reloadCount(),
       () => panels(file, versioning, reload),
     ),
   );
@@ -41,27 +41,27 @@ export function filePage(file: FileName): HTMLElement {
 
 function panels(file: FileName, versioning: ReturnType<typeof versioningOf>, reload: () => void): HTMLElement {
   /** Null if there is no such file. */
-  const stat = loaded((abort) =>
+  const stat = loadable((abort) =>
     api.stat(file, abort).catch((error: unknown) => {
       if (error instanceof RequestError && error.error?.code === "not_found") return null;
       throw error;
     }),
   );
   stat.load();
-  const ifFound = (build: (known: FileStat) => HTMLElement) =>
-    keyed(stat.value, (known) => (known ? build(known) : undefined));
+  const ifExists = (build: (known: FileStat) => HTMLElement) =>
+    keyed(stat.value, (fileStat) => (fileStat ? build(fileStat) : undefined));
   return h(
     "div",
     { class: "stack page" },
     h(
       "header",
       { class: "page-head" },
-      trail(file),
-      ifFound((known) => actions(known, () => versioning() === "enabled")),
+      breadcrumbs(file),
+      ifExists((fileStat) => actions(fileStat, () => versioning() === "enabled")),
     ),
-    faultNote(stat.fault),
-    keyed(stat.value, (known) =>
-      known === null ? note("info", "This file does not exist, or has been deleted.") : undefined,
+    errorNote(stat.errorText),
+    keyed(stat.value, (fileStat) =>
+      fileStat === null ? note("info", "This file does not exist, or has been deleted.") : undefined,
     ),
     h(
       "div",
@@ -69,7 +69,7 @@ function panels(file: FileName, versioning: ReturnType<typeof versioningOf>, rel
       h(
         "div",
         { class: "stack page" },
-        ifFound(previewPanel),
+        ifExists(previewPanel),
         keyed(
           () => versioning() !== null && may("list", file),
           (hasHistory) => (hasHistory ? historyPanel(file, reload) : undefined),
@@ -78,20 +78,20 @@ function panels(file: FileName, versioning: ReturnType<typeof versioningOf>, rel
       h(
         "div",
         { class: "stack page" },
-        ifFound(facts),
-        ifFound((known) => metadataPanel(known, reload)),
+        ifExists(facts),
+        ifExists((fileStat) => metadataPanel(fileStat, reload)),
       ),
     ),
     may("read", file) && explainPanel(file),
   );
 }
 
-function actions({ bucket, file }: FileStat, isKept: () => boolean): HTMLElement {
+function actions({ bucket, file }: FileStat, keepsVersions: () => boolean): HTMLElement {
   const name = { bucket, path: file.path };
   const entry = { kind: "file", ...file } as const;
   const folder = { bucket, prefix: file.path.slice(0, file.path.lastIndexOf("/") + 1) };
   const remove = async (): Promise<void> => {
-    if (await deleteEntries(folder, [entry], isKept)) location.hash = linkToFolder(folder);
+    if (await deleteEntries(folder, [entry], keepsVersions)) location.hash = linkToFolder(folder);
   };
   const rename = async (): Promise<void> => {
     const { outcome, path } = await renameEntry(folder, entry);
@@ -110,7 +110,7 @@ function actions({ bucket, file }: FileStat, isKept: () => boolean): HTMLElement
 function facts({ file, vote, retention, legalHold }: FileStat): HTMLElement {
   const fact = (name: string, value: Child): Child => [h("dt", {}, name), h("dd", {}, value)];
   const nodes = (ids: readonly number[]): string =>
-    `${ids.length === 1 ? "node" : "nodes"} ${enumerate(ids.toSorted((a, b) => a - b))}`;
+    `${ids.length === 1 ? "node" : "nodes"} ${formatList(ids.toSorted((a, b) => a - b))}`;
   const isOnAll = vote.replicas.every((id) => vote.acknowledged.includes(id));
   const holders = isOnAll ? nodes(vote.acknowledged) : `${nodes(vote.acknowledged)} of ${nodes(vote.replicas)}`;
   const medium = vote.durability === "fsync" ? "on disk" : "in memory";

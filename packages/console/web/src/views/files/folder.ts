@@ -1,13 +1,13 @@
-/** A folder: find files in it, select them, and add more. */
+/** The page of a folder, on which the user filters, selects and uploads files. */
 import { computed, effect } from "alien-signals";
 import { mayWriteIn } from "../../rights.js";
 import { button, iconButton } from "../../ui/button.js";
-import { faultNote } from "../../ui/failure.js";
+import { errorNote } from "../../ui/failure.js";
 import { formatCount, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { listen } from "../../ui/listen.js";
-import { onEnd, untracked } from "../../ui/scope.js";
+import { onCleanup, untracked } from "../../ui/scope.js";
 import { outageNote } from "../buckets/outage.js";
 import { totals } from "../uploads/queue.js";
 import { dropTarget, uploadButtons } from "../uploads/sources.js";
@@ -17,15 +17,15 @@ import { entryTable, focusCurrentRow } from "./entry-table.js";
 import { type FolderState, folderState } from "./folder-state.js";
 import { entriesMax, type Folder } from "./listing.js";
 import { pastSwitch, timeChooser } from "./past.js";
-import { placeIn, rememberPlace } from "./places.js";
+import { savedViewState, rememberViewState } from "./view-state.js";
 import { requestUpload } from "./share.js";
-import { trail } from "./trail.js";
+import { breadcrumbs } from "./breadcrumbs.js";
 
 /** How often the folder refreshes while uploads complete. */
 const refreshEveryMs = 1_000;
 
 export function folderPage(folder: Folder): HTMLElement {
-  const state = folderState(folder, placeIn(folder));
+  const state = folderState(folder, savedViewState(folder));
   const { listing } = state;
   const commands = commandsOf(state);
   const isWritable = folder.past === undefined && mayWriteIn(folder);
@@ -36,19 +36,19 @@ export function folderPage(folder: Folder): HTMLElement {
     h(
       "header",
       {},
-      trail({ ...folder, path: folder.prefix }),
+      breadcrumbs({ ...folder, path: folder.prefix }),
       isWritable && addButtons(folder),
       typeof folder.past === "number" && timeChooser(folder, folder.past),
     ),
     outageNote(folder.bucket),
     toolbar(state, commands),
-    faultNote(listing.fault, listing.refresh),
+    errorNote(listing.errorText, listing.refresh),
     entryTable(state, commands),
     tableEnd(state, isWritable),
     isWritable && dropTarget(folder),
   );
   // Registered last, so that its cleanup runs first, while the rows still give the page its height.
-  keepPlace(state);
+  keepViewState(state);
   return page;
 }
 
@@ -63,32 +63,32 @@ function addButtons(folder: Folder): HTMLElement {
 }
 
 function refreshAfterUploads({ listing }: FolderState): void {
-  let seen = untracked(totals).stored;
+  let lastStoredCount = untracked(totals).stored;
   const timer = setInterval(() => {
-    if (seen !== untracked(totals).stored) listing.refresh();
-    seen = untracked(totals).stored;
+    if (lastStoredCount !== untracked(totals).stored) listing.refresh();
+    lastStoredCount = untracked(totals).stored;
   }, refreshEveryMs);
-  onEnd(() => clearInterval(timer));
+  onCleanup(() => clearInterval(timer));
 }
 
-function keepPlace({ folder, listing, filter, order, rows, current }: FolderState): void {
-  const earlierY = placeIn(folder)?.scrollY ?? 0;
+function keepViewState({ folder, listing, filter, order, rows, current }: FolderState): void {
+  const savedScrollY = savedViewState(folder)?.scrollY ?? 0;
   let isRestored = false;
   effect(() => {
     if (isRestored || listing.isLoading()) return;
     isRestored = true;
     // Scroll only after the rows have been added.
     queueMicrotask(() => {
-      scrollTo(0, earlierY);
+      scrollTo(0, savedScrollY);
       if (untracked(current) !== undefined || document.activeElement?.id === "main") focusCurrentRow();
     });
   });
-  rememberPlace(folder, () => ({
+  rememberViewState(folder, () => ({
     filter: untracked(filter),
     order: untracked(order),
     rows: untracked(rows),
     current: untracked(current),
-    scrollY: isRestored ? scrollY : earlierY,
+    scrollY: isRestored ? scrollY : savedScrollY,
   }));
 }
 
@@ -133,8 +133,8 @@ function toolbar(state: FolderState, commands: readonly Command[]): HTMLElement 
         hidden: () => selected().length === 0,
       },
       h("strong", { role: "status" }, () => `${formatCount(selected().length)} selected`),
-      commands.map(({ label, icon: picture, isOffered, run }) =>
-        button([icon(picture), h("span", {}, label)], () => run(selected()), {
+      commands.map(({ label, icon: iconName, isOffered, run }) =>
+        button([icon(iconName), h("span", {}, label)], () => run(selected()), {
           class: label === "Delete" ? "button danger" : "button",
           hidden: () => !isOffered(selected()),
         }),
@@ -149,11 +149,11 @@ function isTyping({ target }: KeyboardEvent): boolean {
 }
 
 function countText({ listing, matches, filter }: FolderState): string {
-  if (listing.isLoading()) return listing.fault() === "" ? "Loading …" : "";
+  if (listing.isLoading()) return listing.errorText() === "" ? "Loading …" : "";
   const { length } = listing.entries();
-  const part = length >= entriesMax ? "only the first " : "more than ";
-  const all = `${listing.isComplete() ? "" : part}${plural(length, "item")}`;
-  return filter() === "" ? all : `${formatCount(matches().length)} of ${all}`;
+  const qualifier = length >= entriesMax ? "only the first " : "more than ";
+  const totalText = `${listing.isComplete() ? "" : qualifier}${plural(length, "item")}`;
+  return filter() === "" ? totalText : `${formatCount(matches().length)} of ${totalText}`;
 }
 
 function emptyText({ past }: Folder, isWritable: boolean): string {
@@ -200,7 +200,7 @@ function tableEnd({ folder, listing, matches, shown, showMore }: FolderState, is
       { rootMargin: "800px" },
     );
     observer.observe(end);
-    onEnd(() => observer.disconnect());
+    onCleanup(() => observer.disconnect());
   });
   return end;
 }

@@ -3,27 +3,27 @@ import { signal } from "alien-signals";
 import type { VersionPage, VersionView } from "../../../../src/api/index.js";
 import { api, type FileName } from "../../api.js";
 import { may } from "../../rights.js";
-import { attempt } from "../../ui/attempt.js";
+import { reportOutcome } from "../../ui/report-outcome.js";
 import { button } from "../../ui/button.js";
 import { confirm } from "../../ui/confirm.js";
 import { slot } from "../../ui/dynamic.js";
-import { faultNote } from "../../ui/failure.js";
+import { errorNote } from "../../ui/failure.js";
 import { formatBytes, formatTime } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
-import { loaded } from "../../ui/loaded.js";
+import { loadable } from "../../ui/loadable.js";
 import { itemList, listItem, panel } from "../../ui/panel.js";
 
 export function historyPanel(file: FileName, onRestored: () => void): HTMLElement {
-  const known = signal<VersionPage | undefined>(undefined);
-  const pages = loaded(async (abort) => {
-    const before = known();
-    const page = await api.versions(file, before?.nextAfter ?? undefined, abort);
-    known({ versions: [...(before?.versions ?? []), ...page.versions], nextAfter: page.nextAfter });
+  const history = signal<VersionPage | undefined>(undefined);
+  const pages = loadable(async (abort) => {
+    const earlierPages = history();
+    const page = await api.versions(file, earlierPages?.nextAfter ?? undefined, abort);
+    history({ versions: [...(earlierPages?.versions ?? []), ...page.versions], nextAfter: page.nextAfter });
   });
   pages.load();
   const list = (): HTMLElement | undefined => {
-    const versions = known()?.versions;
+    const versions = history()?.versions;
     const currentVersion = versions?.find(({ isLatest, isDeleteMarker }) => isLatest && !isDeleteMarker)?.version ?? 0;
     const restore = (version: VersionView): Promise<void> => restoreVersion(file, version, currentVersion, onRestored);
     return (
@@ -36,9 +36,9 @@ export function historyPanel(file: FileName, onRestored: () => void): HTMLElemen
   };
   return panel(
     { title: "History" },
-    faultNote(pages.fault),
+    errorNote(pages.errorText),
     slot(list),
-    button("Load older", pages.load, { class: "button more", hidden: () => !known()?.nextAfter }),
+    button("Load older", pages.load, { class: "button more", hidden: () => !history()?.nextAfter }),
   );
 }
 
@@ -73,6 +73,6 @@ async function restoreVersion(
   const restored = api.restoreFiles({ bucket, files: [{ path, versionId, currentVersion }] }).then(({ failures }) => {
     if (failures[0]) throw new Error(failures[0].message);
   });
-  await attempt(restored, { what: "restore it", done: "Restored the version" });
+  await reportOutcome(restored, { what: "restore it", done: "Restored the version" });
   onRestored();
 }

@@ -2,8 +2,8 @@
 import { effect, signal } from "alien-signals";
 import type { FileEntry, PastView } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
-import { retriedFailure } from "../../ui/failure.js";
-import { onEnd, untracked } from "../../ui/scope.js";
+import { retryingFailure } from "../../ui/failure.js";
+import { onCleanup, untracked } from "../../ui/scope.js";
 
 /** The most that the server sends at once. */
 export const pageEntries = 1000;
@@ -20,31 +20,31 @@ export interface Folder {
 
 interface Pages {
   readonly entries: readonly FileEntry[];
-  /** Null: there are no more. */
+  /** Where the next page begins; null after the last page. */
   readonly nextAfter: string | null;
 }
 
 export interface Listing {
   readonly entries: () => readonly FileEntry[];
   readonly isComplete: () => boolean;
-  /** Some of the wanted entries have not arrived yet. */
+  /** Some of the needed entries have not arrived yet. */
   readonly isLoading: () => boolean;
-  readonly fault: () => string;
+  readonly errorText: () => string;
   /** Keeps showing the old entries until the new ones have arrived. */
   readonly refresh: () => void;
 }
 
-const nothingYet: Pages = { entries: [], nextAfter: "" };
+const noPages: Pages = { entries: [], nextAfter: "" };
 
-export function folderListing(folder: Folder, wanted: () => number): Listing {
-  const pages = signal(nothingYet);
+export function folderListing(folder: Folder, neededEntries: () => number): Listing {
+  const pages = signal(noPages);
   const abort = new AbortController();
-  const failure = retriedFailure(refresh);
+  const failure = retryingFailure(refresh);
   let isFetching = false;
   let isStale = false;
 
-  const lacksMore = ({ entries, nextAfter }: Pages): boolean =>
-    nextAfter !== null && entries.length < Math.min(entriesMax, wanted());
+  const needsMore = ({ entries, nextAfter }: Pages): boolean =>
+    nextAfter !== null && entries.length < Math.min(entriesMax, neededEntries());
 
   async function withNextPage({ entries, nextAfter }: Pages): Promise<Pages> {
     const page = await api.files({ ...folder, after: nextAfter ?? "", limit: pageEntries }, abort.signal);
@@ -55,15 +55,15 @@ export function folderListing(folder: Folder, wanted: () => number): Listing {
     return { entries: [...entries, ...added], nextAfter: page.nextAfter };
   }
 
-  async function fetchWanted(): Promise<void> {
+  async function fetchNeededPages(): Promise<void> {
     if (isFetching) return;
     isFetching = true;
     try {
-      while (isStale || lacksMore(untracked(pages))) {
+      while (isStale || needsMore(untracked(pages))) {
         const isRefresh = isStale;
         isStale = false;
-        let next = await withNextPage(isRefresh ? nothingYet : untracked(pages));
-        while (isRefresh && lacksMore(next)) next = await withNextPage(next);
+        let next = await withNextPage(isRefresh ? noPages : untracked(pages));
+        while (isRefresh && needsMore(next)) next = await withNextPage(next);
         failure.set(undefined);
         pages(next);
       }
@@ -76,18 +76,18 @@ export function folderListing(folder: Folder, wanted: () => number): Listing {
 
   function refresh(): void {
     isStale = true;
-    void fetchWanted();
+    void fetchNeededPages();
   }
 
   effect(() => {
-    if (lacksMore(pages())) void fetchWanted();
+    if (needsMore(pages())) void fetchNeededPages();
   });
-  onEnd(() => abort.abort());
+  onCleanup(() => abort.abort());
   return {
     entries: () => pages().entries,
     isComplete: () => pages().nextAfter === null,
-    isLoading: () => lacksMore(pages()),
-    fault: failure.text,
+    isLoading: () => needsMore(pages()),
+    errorText: failure.text,
     refresh,
   };
 }

@@ -9,7 +9,7 @@ import { formDialog } from "../../ui/form-dialog.js";
 import { h } from "../../ui/h.js";
 import { panel } from "../../ui/panel.js";
 import { rowEditor } from "../../ui/row-editor.js";
-import { shownName } from "../../ui/shown-name.js";
+import { displayName } from "../../ui/display-name.js";
 
 export function metadataPanel(stat: FileStat, onSaved: () => void): HTMLElement {
   const { bucket, file, metadata, tags } = stat;
@@ -18,7 +18,7 @@ export function metadataPanel(stat: FileStat, onSaved: () => void): HTMLElement 
     hidden: () => !may("write", { bucket, path: file.path }),
   });
   const tag = ({ name, value }: Pair) =>
-    h("span", { class: "tag" }, shownName(value === "" ? name : `${name}: ${value}`));
+    h("span", { class: "tag" }, displayName(value === "" ? name : `${name}: ${value}`));
   return panel(
     { title: "Metadata and tags", actions: edit },
     metadata.length + tags.length === 0
@@ -26,7 +26,7 @@ export function metadataPanel(stat: FileStat, onSaved: () => void): HTMLElement 
       : h(
           "dl",
           { class: "facts" },
-          metadata.map(({ name, value }) => [h("dt", {}, shownName(name)), h("dd", {}, shownName(value))]),
+          metadata.map(({ name, value }) => [h("dt", {}, displayName(name)), h("dd", {}, displayName(value))]),
           tags.length > 0 && [h("dt", {}, "Tags"), h("dd", { class: "tags" }, tags.map(tag))],
         ),
   );

@@ -5,13 +5,13 @@ import { api } from "../../api.js";
 import { linkToFolder } from "../../router.js";
 import { textField } from "../../ui/fields.js";
 import { h } from "../../ui/h.js";
-import { loaded } from "../../ui/loaded.js";
+import { loadable } from "../../ui/loadable.js";
 import { hourMs, localTimeText } from "../../ui/time.js";
 import type { Folder } from "./listing.js";
 
 /** Null while loading, and if the bucket has never been versioned. */
 export function versioningOf(bucket: string): () => BucketView["versioning"] {
-  const list = loaded((abort) => api.buckets(abort));
+  const list = loadable((abort) => api.buckets(abort));
   list.load();
   return () => list.value()?.buckets.find(({ name }) => name === bucket)?.versioning ?? null;
 }

@@ -2,7 +2,7 @@
 import { signal } from "alien-signals";
 import type { ShareView } from "../../../../src/api/index.js";
 import { api, type FileName } from "../../api.js";
-import { copyBox, shellWord } from "../../ui/copy-box.js";
+import { copyBox, shellQuote } from "../../ui/copy-box.js";
 import { dialogButtons, openDialog } from "../../ui/dialog.js";
 import { textField } from "../../ui/fields.js";
 import { formDialog } from "../../ui/form-dialog.js";
@@ -10,7 +10,7 @@ import { formatTime } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import type { Signal } from "../../ui/scope.js";
 import { segmented } from "../../ui/segmented.js";
-import { shownName } from "../../ui/shown-name.js";
+import { displayName } from "../../ui/display-name.js";
 import { dayMs, hourMs } from "../../ui/time.js";
 import type { Folder } from "./listing.js";
 
@@ -20,8 +20,8 @@ export async function shareFile(file: FileName): Promise<void> {
     title: "Share this file",
     action: "Create link",
     build: () => [
-      h("p", { class: "break" }, "Anybody with the link can download ", h("code", {}, shownName(file.path)), "."),
-      validity(validMs),
+      h("p", { class: "break" }, "Anybody with the link can download ", h("code", {}, displayName(file.path)), "."),
+      validityChooser(validMs),
     ],
     submit: () => api.share(file, { validMs: validMs() }),
   });
@@ -41,14 +41,14 @@ export async function requestUpload({ bucket, prefix }: Folder): Promise<void> {
         hint: "Anybody with the link can write this one file, and overwrite it.",
         input: { required: true },
       }),
-      validity(validMs),
+      validityChooser(validMs),
     ],
     submit: () => api.share({ bucket, path: prefix + name() }, { validMs: validMs(), upload: true }),
   });
-  if (link) await showLink("Upload link", link, copyBox("Command", `curl -T FILE ${shellWord(link.url)}`));
+  if (link) await showLink("Upload link", link, copyBox("Command", `curl -T FILE ${shellQuote(link.url)}`));
 }
 
-function validity(validMs: Signal<number>): HTMLElement {
+function validityChooser(validMs: Signal<number>): HTMLElement {
   return segmented({
     label: "The link ends after",
     labelled: true,
@@ -62,7 +62,7 @@ function validity(validMs: Signal<number>): HTMLElement {
 }
 
 function showLink(title: string, { expiresAtMs, key }: ShareView, box: Child): Promise<string> {
-  const end = [
+  const expiryText = [
     `It works until ${formatTime(expiresAtMs)}. To end it earlier, rotate or disable the key `,
     h("code", {}, key),
     ".",
@@ -70,6 +70,6 @@ function showLink(title: string, { expiresAtMs, key }: ShareView, box: Child): P
   return openDialog({
     title,
     isWide: true,
-    build: () => [box, h("p", { class: "second" }, end), dialogButtons("Done")],
+    build: () => [box, h("p", { class: "second" }, expiryText), dialogButtons("Done")],
   });
 }

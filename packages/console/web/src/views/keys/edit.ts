@@ -13,7 +13,7 @@ import { toast } from "../../ui/toast.js";
 import { ruleEditor } from "./rules.js";
 import { showSecret } from "./secret.js";
 
-const unchanged = -1;
+const keepExpiry = -1;
 const lifetimes = [
   [0, "never"],
   [hourMs, "in an hour"],
@@ -28,8 +28,8 @@ const lifetimes = [
 export async function editKey(key: KeyView | undefined, onSaved: () => void): Promise<void> {
   const buckets = (await api.buckets().catch(() => undefined))?.buckets.map((bucket) => bucket.name) ?? [];
   const name = signal(key?.name ?? "");
-  const present = key?.expiresAtMs ? [[unchanged, formatTime(key.expiresAtMs)] as const] : [];
-  const validMs = signal<number>(present.length > 0 ? unchanged : 0);
+  const currentExpiryChoice = key?.expiresAtMs ? [[keepExpiry, formatTime(key.expiresAtMs)] as const] : [];
+  const validMs = signal<number>(currentExpiryChoice.length > 0 ? keepExpiry : 0);
   const editor = ruleEditor(key?.rules, buckets);
   const secret = await formDialog({
     title: key ? `Edit the key ${key.name}` : "Create an access key",
@@ -41,12 +41,12 @@ export async function editKey(key: KeyView | undefined, onSaved: () => void): Pr
         note("warning", "You are logged in with this key. Rights that you remove here, you lose at once."),
       fieldRow(
         !key && textField({ label: "Name", value: name, input: { required: true, placeholder: "backup-job" } }),
-        selectField({ label: "Expires", value: validMs, choices: [...present, ...lifetimes] }),
+        selectField({ label: "Expires", value: validMs, choices: [...currentExpiryChoice, ...lifetimes] }),
       ),
       editor.element(),
     ],
     submit: async () => {
-      const request = { name: name(), rules: editor.rules(), ...(validMs() !== unchanged && { validMs: validMs() }) };
+      const request = { name: name(), rules: editor.rules(), ...(validMs() !== keepExpiry && { validMs: validMs() }) };
       if (request.rules.length === 0) throw new Error("A key needs at least one rule.");
       const created = key ? await api.changeKey(request) : await api.createKey(request);
       if (!created?.accessKey) toast("good", `Saved ${request.name}`);

@@ -6,7 +6,7 @@ import { checkboxes, fieldRow, selectField, textField } from "../../ui/fields.js
 import { type Child, h } from "../../ui/h.js";
 import { rowEditor } from "../../ui/row-editor.js";
 import { segmented } from "../../ui/segmented.js";
-import { shownName } from "../../ui/shown-name.js";
+import { displayName } from "../../ui/display-name.js";
 
 type ClusterAccess = "none" | "observe" | "operate";
 
@@ -16,13 +16,13 @@ const clusterHints: Readonly<Record<ClusterAccess, string>> = {
   operate: "The key also changes nodes and keys, which amounts to full control.",
 };
 
-const isAboutCluster = (right: Right): boolean => right === "observe" || right === "operate";
+const isClusterRight = (right: Right): boolean => right === "observe" || right === "operate";
 
 /** Lists the rights to buckets and files. The six in `bucketRights` are shortened to `all`. */
 export function rightsText(rights: readonly Right[]): string {
-  const own = rights.filter((right) => !isAboutCluster(right));
-  if (!bucketRights.every((right) => own.includes(right))) return own.join(", ");
-  return own.includes("bypass") ? "all, bypass" : "all";
+  const nonClusterRights = rights.filter((right) => !isClusterRight(right));
+  if (!bucketRights.every((right) => nonClusterRights.includes(right))) return nonClusterRights.join(", ");
+  return nonClusterRights.includes("bypass") ? "all, bypass" : "all";
 }
 
 export function ruleList(rules: readonly AccessRule[]): HTMLElement {
@@ -36,7 +36,7 @@ export function ruleList(rules: readonly AccessRule[]): HTMLElement {
         {},
         rightsText(rights),
         h("span", { class: "muted" }, " in "),
-        bucket === "*" ? "every bucket" : h("code", {}, prefix === "" ? bucket : `${bucket}/${shownName(prefix)}`),
+        bucket === "*" ? "every bucket" : h("code", {}, prefix === "" ? bucket : `${bucket}/${displayName(prefix)}`),
       ),
     ),
     access !== "none" && h("li", {}, access, h("span", { class: "muted" }, " the cluster")),
@@ -50,29 +50,29 @@ function clusterAccessOf(rules: readonly AccessRule[]): ClusterAccess {
 
 function bucketRulesOf(rules: readonly AccessRule[]): readonly AccessRule[] {
   return rules
-    .map((rule) => ({ ...rule, rights: rule.rights.filter((right) => !isAboutCluster(right)) }))
+    .map((rule) => ({ ...rule, rights: rule.rights.filter((right) => !isClusterRight(right)) }))
     .filter(({ rights }) => rights.length > 0);
 }
 
-/** @param given undefined for a new key */
+/** @param existingRules undefined for a new key */
 export function ruleEditor(
-  given: readonly AccessRule[] | undefined,
+  existingRules: readonly AccessRule[] | undefined,
   buckets: readonly string[],
 ): { readonly rules: () => readonly AccessRule[]; readonly element: () => Child } {
-  const usual: AccessRule = { rights: ["read", "list"], bucket: buckets[0] ?? "*", prefix: "" };
+  const defaultRule: AccessRule = { rights: ["read", "list"], bucket: buckets[0] ?? "*", prefix: "" };
   const rowOf = ({ rights, bucket, prefix }: AccessRule) => ({
     rights: signal(rights),
     bucket: signal(bucket),
     prefix: signal(prefix),
   });
   // A rule may name a bucket that does not exist yet.
-  const names = new Set([...buckets, ...(given ?? []).map(({ bucket }) => bucket), "*"]);
-  const access = signal(clusterAccessOf(given ?? []));
+  const names = new Set([...buckets, ...(existingRules ?? []).map(({ bucket }) => bucket), "*"]);
+  const access = signal(clusterAccessOf(existingRules ?? []));
   const editor = rowEditor({
     label: "Rules",
     noun: "rule",
-    rows: bucketRulesOf(given ?? [usual]).map(rowOf),
-    newRow: () => rowOf(usual),
+    rows: bucketRulesOf(existingRules ?? [defaultRule]).map(rowOf),
+    newRow: () => rowOf(defaultRule),
     build: ({ rights, bucket, prefix }) => [
       fieldRow(
         selectField({
@@ -90,7 +90,10 @@ export function ruleEditor(
         label: "Rights",
         isLabelHidden: true,
         value: rights,
-        choices: (["read", "list", "write", "delete", "purge", "admin", "bypass"] as const).map((one) => [one, one]),
+        choices: (["read", "list", "write", "delete", "purge", "admin", "bypass"] as const).map((right) => [
+          right,
+          right,
+        ]),
       }),
     ],
   });
@@ -116,7 +119,7 @@ export function ruleEditor(
 /** Adds the right to the rule for `*` if there is one, because that rule covers internal buckets only with `operate`. */
 function withClusterAccess(rules: readonly AccessRule[], access: ClusterAccess): readonly AccessRule[] {
   if (access === "none") return rules;
-  const general = rules.find(({ bucket }) => bucket === "*");
-  if (!general) return [...rules, { rights: [access], bucket: "*", prefix: "" }];
-  return rules.map((rule) => (rule === general ? { ...rule, rights: [...rule.rights, access] } : rule));
+  const wildcardRule = rules.find(({ bucket }) => bucket === "*");
+  if (!wildcardRule) return [...rules, { rights: [access], bucket: "*", prefix: "" }];
+  return rules.map((rule) => (rule === wildcardRule ? { ...rule, rights: [...rule.rights, access] } : rule));
 }

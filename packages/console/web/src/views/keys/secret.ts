@@ -2,34 +2,34 @@
 import { signal } from "alien-signals";
 import type { KeySecret } from "../../../../src/api/index.js";
 import { cluster } from "../../store.js";
-import { copyBox, shellWord } from "../../ui/copy-box.js";
+import { copyBox, shellQuote } from "../../ui/copy-box.js";
 import { openDialog } from "../../ui/dialog.js";
 import { keyed } from "../../ui/dynamic.js";
 import { h } from "../../ui/h.js";
 import { segmented } from "../../ui/segmented.js";
 import { note } from "../../ui/state.js";
 
-const setups = {
+const setupCommands = {
   aws: ({ accessKey, secretKey }: KeySecret, url: string) =>
-    `export AWS_ACCESS_KEY_ID=${accessKey}\nexport AWS_SECRET_ACCESS_KEY=${shellWord(secretKey)}\n` +
-    `aws --endpoint-url ${shellWord(url)} s3 ls`,
+    `export AWS_ACCESS_KEY_ID=${accessKey}\nexport AWS_SECRET_ACCESS_KEY=${shellQuote(secretKey)}\n` +
+    `aws --endpoint-url ${shellQuote(url)} s3 ls`,
   rclone: ({ accessKey, secretKey }: KeySecret, url: string) =>
-    `rclone config create quorumfs s3 provider=Other \\\n  endpoint=${shellWord(url)} region=us-east-1 \\\n` +
-    `  access_key_id=${accessKey} \\\n  secret_access_key=${shellWord(secretKey)}`,
+    `rclone config create quorumfs s3 provider=Other \\\n  endpoint=${shellQuote(url)} region=us-east-1 \\\n` +
+    `  access_key_id=${accessKey} \\\n  secret_access_key=${shellQuote(secretKey)}`,
 };
 
 export async function showSecret(secret: KeySecret): Promise<void> {
-  const client = signal<keyof typeof setups>("aws");
+  const client = signal<keyof typeof setupCommands>("aws");
   const url = cluster()?.gateways.find(({ state }) => state === "up")?.url;
-  const shown = (label: string, text: string): HTMLElement =>
+  const copyField = (label: string, text: string): HTMLElement =>
     h("div", { class: "field" }, h("span", { class: "label" }, label), copyBox(label, text));
   await openDialog({
     title: `The secret of ${secret.name}`,
     isWide: true,
     build: () => [
       note("warning", "Copy the secret now. It is not shown again."),
-      shown("Access key", secret.accessKey),
-      shown("Secret key", secret.secretKey),
+      copyField("Access key", secret.accessKey),
+      copyField("Secret key", secret.secretKey),
       h(
         "div",
         { class: "field" },
@@ -41,7 +41,7 @@ export async function showSecret(secret: KeySecret): Promise<void> {
         }),
         keyed(
           () => client(),
-          (name) => copyBox("Commands", setups[name](secret, url ?? "GATEWAY_URL")),
+          (name) => copyBox("Commands", setupCommands[name](secret, url ?? "GATEWAY_URL")),
         ),
         h("p", { class: "hint" }, hintFor(url)),
       ),

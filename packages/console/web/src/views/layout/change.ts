@@ -8,10 +8,10 @@ import { confirm } from "../../ui/confirm.js";
 import { slot } from "../../ui/dynamic.js";
 import { formatBytes, formatCount, formatDuration, formatTime, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
-import { shape, stateBadge, type StateLook } from "../../ui/state.js";
+import { toneIcon, stateBadge, type StateStyle } from "../../ui/state.js";
 import { toast } from "../../ui/toast.js";
 
-const looks: Readonly<Record<LayoutChangeState, StateLook>> = {
+const stateStyles: Readonly<Record<LayoutChangeState, StateStyle>> = {
   moving: { tone: "info", word: "moving" },
   stopping: { tone: "warning", word: "stopping" },
   stopped: { tone: "info", word: "stopped" },
@@ -27,13 +27,13 @@ export function changePanel(): HTMLElement {
     h(
       "header",
       {},
-      h("h2", { id: "change" }, () => (isUnderWay(state()) ? "Change in progress" : "Last change")),
+      h("h2", { id: "change" }, () => (isInProgress(state()) ? "Change in progress" : "Last change")),
       h(
         "span",
         { class: "end", role: "status" },
         slot(() => {
-          const known = state();
-          return known && stateBadge(looks[known]);
+          const currentState = state();
+          return currentState && stateBadge(stateStyles[currentState]);
         }),
       ),
       button("Stop", stopChange, { hidden: () => state() !== "moving" }),
@@ -48,8 +48,8 @@ export function changePanel(): HTMLElement {
 }
 
 /** The same panel, shown only while a change is in progress. */
-export function changeUnderWay(): DocumentFragment {
-  const isShown = computed(() => isUnderWay(layout()?.change?.state));
+export function activeChangePanel(): DocumentFragment {
+  const isShown = computed(() => isInProgress(layout()?.change?.state));
   return slot(() => (isShown() ? changePanel() : undefined));
 }
 
@@ -60,7 +60,7 @@ async function stopChange(): Promise<void> {
   await api.stopLayoutChange().catch((error: unknown) => toast("error", describeError(error)));
 }
 
-function isUnderWay(state: LayoutChangeState | undefined): boolean {
+function isInProgress(state: LayoutChangeState | undefined): boolean {
   return state === "moving" || state === "stopping";
 }
 
@@ -71,7 +71,8 @@ function changeBody(change: LayoutChangeView): HTMLElement {
     "div",
     { class: "stack live" },
     h("p", { class: "break" }, reason),
-    isUnderWay(change.state) && h("progress", { max: Math.max(1, movesTotal), value: movesDone, "aria-label": counts }),
+    isInProgress(change.state) &&
+      h("progress", { max: Math.max(1, movesTotal), value: movesDone, "aria-label": counts }),
     h(
       "p",
       { class: "second" },
@@ -79,7 +80,7 @@ function changeBody(change: LayoutChangeView): HTMLElement {
         counts,
         moving > 0 ? `${formatCount(moving)} moving now` : "",
         bytesTotal > 0 ? `about ${formatBytes(bytesTotal)}` : "",
-        remainingMs !== null && isUnderWay(change.state) ? `about ${formatDuration(remainingMs)} left` : "",
+        remainingMs !== null && isInProgress(change.state) ? `about ${formatDuration(remainingMs)} left` : "",
       ]
         .filter((part) => part !== "")
         .join(" · "),
@@ -91,6 +92,6 @@ function changeBody(change: LayoutChangeView): HTMLElement {
         ? `since ${formatTime(startedAtMs)}`
         : `${formatTime(startedAtMs)}, took ${formatDuration(endedAtMs - startedAtMs)}`,
     ),
-    obstacles.map((obstacle) => h("p", { class: "note tone-warning" }, shape("warning"), h("span", {}, obstacle))),
+    obstacles.map((obstacle) => h("p", { class: "note tone-warning" }, toneIcon("warning"), h("span", {}, obstacle))),
   );
 }

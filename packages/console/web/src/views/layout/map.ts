@@ -2,14 +2,14 @@
 import { computed, signal } from "alien-signals";
 import type { PartitionView } from "../../../../src/api/index.js";
 import { nthColour } from "../../charts/palette.js";
-import { type CellLook, partitionMap } from "../../charts/partition-map.js";
+import { type CellStyle, partitionMap } from "../../charts/partition-map.js";
 import { cluster, layout } from "../../store.js";
 import { each, slot } from "../../ui/dynamic.js";
 import { plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { untracked } from "../../ui/scope.js";
 import { segmented } from "../../ui/segmented.js";
-import { nodeLook, shape, stateBadge } from "../../ui/state.js";
+import { nodeStateStyle, toneIcon, stateBadge } from "../../ui/state.js";
 
 type ColouredBy = "node" | "zone";
 
@@ -22,25 +22,25 @@ interface Group {
 export function mapPanel(): HTMLElement {
   const colouredBy = signal<ColouredBy>("node");
   /** The name of the highlighted group; undefined shows all. */
-  const only = signal<string | undefined>(undefined);
-  const chosen = signal<number | undefined>(undefined);
+  const highlighted = signal<string | undefined>(undefined);
+  const selected = signal<number | undefined>(undefined);
   const groups = computed(() => (colouredBy() === "node" ? nodeGroups() : zoneGroups()));
-  const down = computed(
+  const downNodes = computed(
     () => new Set((cluster()?.nodes ?? []).filter(({ state }) => state === "down").map(({ id }) => id)),
   );
 
-  const look = (partition: PartitionView): CellLook => {
+  const style = (partition: PartitionView): CellStyle => {
     const [first = 0] = partition.nodes;
-    const all = groups();
-    const index = all.findIndex(({ nodes }) => nodes.has(first));
-    const wanted = all.find(({ name }) => name === only());
+    const allGroups = groups();
+    const index = allGroups.findIndex(({ nodes }) => nodes.has(first));
+    const highlightedGroup = allGroups.find(({ name }) => name === highlighted());
     const holders = [...partition.nodes, ...partition.joining];
     return {
       colour: nthColour(Math.max(0, index)),
-      label: all[index]?.label ?? "?",
-      dim: wanted !== undefined && !holders.some((node) => wanted.nodes.has(node)),
+      label: allGroups[index]?.label ?? "?",
+      dim: highlightedGroup !== undefined && !holders.some((node) => highlightedGroup.nodes.has(node)),
       moving: partition.joining.length > 0,
-      impaired: partition.nodes.some((node) => down().has(node)),
+      impaired: partition.nodes.some((node) => downNodes().has(node)),
     };
   };
 
@@ -62,7 +62,7 @@ export function mapPanel(): HTMLElement {
       key: ({ name, index }) => `${name} ${index}`,
       build: (item) => {
         const { name, index } = untracked(item);
-        const isOnly = () => only() === name;
+        const isHighlighted = () => highlighted() === name;
         return h(
           "li",
           {},
@@ -71,8 +71,8 @@ export function mapPanel(): HTMLElement {
             {
               type: "button",
               class: "map-key",
-              "aria-pressed": () => String(isOnly()),
-              onclick: () => only(isOnly() ? undefined : name),
+              "aria-pressed": () => String(isHighlighted()),
+              onclick: () => highlighted(isHighlighted() ? undefined : name),
             },
             h("span", { class: `swatch ${nthColour(index).slice(2)}`, "aria-hidden": "true" }, () => item().label),
             name,
@@ -81,14 +81,14 @@ export function mapPanel(): HTMLElement {
         );
       },
     }),
-    partitionMap({ layout: () => layout(), look, chosen, describe: describePartition }),
+    partitionMap({ layout: () => layout(), style, selected, describe: describePartition }),
     h(
       "p",
       { class: "map-signs small second" },
       h("span", {}, h("i", { class: "sign stripes", "aria-hidden": "true" }), "striped: moving"),
       h("span", {}, h("i", { class: "sign crossed", "aria-hidden": "true" }, "✕"), "crossed: a replica is down"),
     ),
-    slot(() => partitionDetail(chosen())),
+    slot(() => partitionDetail(selected())),
   );
 }
 
@@ -116,7 +116,7 @@ function zoneGroups(): readonly Group[] {
 function groupState({ nodes }: Group): HTMLElement | undefined {
   const states = (cluster()?.nodes ?? []).filter(({ id }) => nodes.has(id)).map(({ state }) => state);
   const worst = (["down", "suspect"] as const).find((state) => states.includes(state));
-  return worst && stateBadge(nodeLook(worst));
+  return worst && stateBadge(nodeStateStyle(worst));
 }
 
 function summary(): string {
@@ -127,39 +127,39 @@ function summary(): string {
 }
 
 function describePartition(partition: number | undefined): string {
-  const found = partition === undefined ? undefined : layout()?.partitions[partition];
-  if (!found) return "";
-  const moves = found.joining.length > 0 ? `; moves to nodes ${found.joining.join(", ")}` : "";
-  return `Partition ${partition}: nodes ${found.nodes.map(nodeWords).join(", ")}${moves}`;
+  const placement = partition === undefined ? undefined : layout()?.partitions[partition];
+  if (!placement) return "";
+  const moves = placement.joining.length > 0 ? `; moves to nodes ${placement.joining.join(", ")}` : "";
+  return `Partition ${partition}: nodes ${placement.nodes.map(nodeText).join(", ")}${moves}`;
 }
 
-function nodeWords(id: number): string {
-  const node = cluster()?.nodes.find((known) => known.id === id);
+function nodeText(id: number): string {
+  const node = cluster()?.nodes.find((candidate) => candidate.id === id);
   if (!node) return String(id);
   return `${id}${node.zone === "" ? "" : ` in zone ${node.zone}`}${node.state === "up" ? "" : `, ${node.state}`}`;
 }
 
 function partitionDetail(partition: number | undefined): HTMLElement {
-  const found = partition === undefined ? undefined : layout()?.partitions[partition];
-  if (!found) {
+  const placement = partition === undefined ? undefined : layout()?.partitions[partition];
+  if (!placement) {
     return h("p", { class: "partition-detail muted" }, "Point at a partition, or select one with the arrow keys.");
   }
   return h(
     "div",
     { class: "partition-detail" },
     h("strong", {}, `Partition ${partition}`),
-    found.nodes.map((id, index) => holder(id, index === 0 ? "asked first" : undefined)),
-    found.joining.length > 0 && h("span", { class: "second" }, "moves to"),
-    found.joining.map((id) => holder(id, found.nodes.includes(id) ? "stays" : "new")),
+    placement.nodes.map((id, index) => holderTag(id, index === 0 ? "asked first" : undefined)),
+    placement.joining.length > 0 && h("span", { class: "second" }, "moves to"),
+    placement.joining.map((id) => holderTag(id, placement.nodes.includes(id) ? "stays" : "new")),
   );
 }
 
-function holder(id: number, note: string | undefined): HTMLElement {
-  const node = cluster()?.nodes.find((known) => known.id === id);
+function holderTag(id: number, note: string | undefined): HTMLElement {
+  const node = cluster()?.nodes.find((candidate) => candidate.id === id);
   return h(
     "span",
     { class: "tag" },
-    node && shape(nodeLook(node.state).tone),
+    node && toneIcon(nodeStateStyle(node.state).tone),
     `node ${id}${node && node.zone !== "" ? ` · ${node.zone}` : ""}`,
     node && node.state !== "up" && ` · ${node.state}`,
     note !== undefined && ` · ${note}`,

@@ -6,10 +6,10 @@ import { cluster } from "../../store.js";
 import { copyBox } from "../../ui/copy-box.js";
 import { dialogButtons, openDialog } from "../../ui/dialog.js";
 import { slot } from "../../ui/dynamic.js";
-import { faultNote } from "../../ui/failure.js";
-import { enumerate } from "../../ui/format.js";
+import { errorNote } from "../../ui/failure.js";
+import { formatList } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
-import { loaded } from "../../ui/loaded.js";
+import { loadable } from "../../ui/loadable.js";
 import { untracked } from "../../ui/scope.js";
 import { note } from "../../ui/state.js";
 import { rebalance } from "./plan.js";
@@ -21,10 +21,10 @@ export async function addNode(): Promise<void> {
 }
 
 function steps(): Child {
-  const join = loaded(api.join);
+  const join = loadable(api.join);
   join.load();
-  const joined = computed(() =>
-    enumerate(
+  const joinedNames = computed(() =>
+    formatList(
       (cluster()?.machines ?? [])
         .filter(({ role, state, partitions }) => role === "active" && state !== "down" && partitions === 0)
         .map(({ name }) => name),
@@ -36,30 +36,32 @@ function steps(): Child {
       {},
       "Start a DataNode with an empty data directory. It joins by itself, and gets files once you apply the plan.",
     ),
-    faultNote(join.fault),
+    errorNote(join.errorText),
     slot(() => {
-      const known = join.value();
-      return known && commandBox(known);
+      const joinInfo = join.value();
+      return joinInfo && commandBox(joinInfo);
     }),
     h(
       "div",
       { role: "status" },
-      slot(() => (joined() === "" ? note("info", "Waiting for a new node …") : note("good", `${joined()} joined.`))),
+      slot(() =>
+        joinedNames() === "" ? note("info", "Waiting for a new node …") : note("good", `${joinedNames()} joined.`),
+      ),
     ),
     dialogButtons(
       "Close",
-      h("button", { class: "button primary", value: "plan", disabled: () => joined() === "" }, "Show the plan"),
+      h("button", { class: "button primary", value: "plan", disabled: () => joinedNames() === "" }, "Show the plan"),
     ),
   ];
 }
 
 function commandBox(join: JoinView): HTMLElement {
-  const secret = join.token === null ? "" : " The token is secret, and valid for an hour.";
+  const tokenHint = join.token === null ? "" : " The token is secret, and valid for an hour.";
   return h(
     "div",
     { class: "field" },
     copyBox("Command", joinCommand(join)),
-    h("p", { class: "hint" }, `Fill in the words in capitals.${secret}`),
+    h("p", { class: "hint" }, `Fill in the words in capitals.${tokenHint}`),
   );
 }
 
@@ -68,6 +70,6 @@ function joinCommand({ endpoints: [endpoint = ""], token }: JoinView): string {
   const isLocal =
     untracked(cluster)?.nodes.every(({ address }) => loopback.test(address)) === true && loopback.test(endpoint);
   const address = isLocal ? endpoint : endpoint.replace(loopback, "SUPERNODE_HOST");
-  const way = token === null ? `--supernode ${address}` : `--join ${token}@${address}`;
-  return `quorumfs-datanode ${way} ${isLocal ? "--port PORT" : "--host OWN_ADDRESS"} --data-dir DIRECTORY`;
+  const joinFlag = token === null ? `--supernode ${address}` : `--join ${token}@${address}`;
+  return `quorumfs-datanode ${joinFlag} ${isLocal ? "--port PORT" : "--host OWN_ADDRESS"} --data-dir DIRECTORY`;
 }

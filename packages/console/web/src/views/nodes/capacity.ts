@@ -1,21 +1,21 @@
 /** Disk space used and free, and when it runs out. */
 import { computed } from "alien-signals";
 import type { MachineView } from "../../../../src/api/index.js";
-import { cluster, hidden } from "../../store.js";
+import { cluster, hiddenParts } from "../../store.js";
 import { figure } from "../../ui/figure.js";
-import { formatBytes, formatPercent, formatRoughly, noFigure, plural } from "../../ui/format.js";
+import { formatBytes, formatPercent, formatRoughly, noValue, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 
-/** @param only limits the panel to one machine; by default it covers all machines that accept files */
-export function capacityPanel(only?: () => MachineView): HTMLElement {
-  const machines = () => (only ? [only()] : (cluster()?.machines ?? []).filter(({ role }) => role === "active"));
+/** @param machine limits the panel to one machine; by default it covers all machines that accept files */
+export function capacityPanel(machine?: () => MachineView): HTMLElement {
+  const machines = () => (machine ? [machine()] : (cluster()?.machines ?? []).filter(({ role }) => role === "active"));
   const sum = (field: "diskUsedBytes" | "diskFreeBytes"): number =>
     machines().reduce((total, { load }) => total + (load?.[field] ?? 0), 0);
   const used = () => sum("diskUsedBytes");
   const free = () => sum("diskFreeBytes");
-  const share = () => used() / Math.max(1, used() + free());
-  const end = computed(() => outlook(machines()));
-  const room = (): string => {
+  const usedFraction = () => used() / Math.max(1, used() + free());
+  const forecast = computed(() => outlook(machines()));
+  const usableSpaceText = (): string => {
     const replicas = cluster()?.replicas || 1;
     return `for at most ${formatBytes(free() / replicas)} of files, with ${plural(replicas, "copy", "copies")}`;
   };
@@ -28,20 +28,20 @@ export function capacityPanel(only?: () => MachineView): HTMLElement {
       h("h2", { id: "capacity" }, "Capacity"),
       h("span", { class: "muted" }, "whole disks, including other programs' data"),
     ),
-    h("meter", { class: "live", value: share, high: 0.85, optimum: 0, "aria-label": "Disk space used" }),
+    h("meter", { class: "live", value: usedFraction, high: 0.85, optimum: 0, "aria-label": "Disk space used" }),
     h(
       "dl",
       { class: "figures live" },
       figure(
         "Used",
         () => formatBytes(used()),
-        () => `${formatPercent(share())} of ${formatBytes(used() + free())}`,
+        () => `${formatPercent(usedFraction())} of ${formatBytes(used() + free())}`,
       ),
-      figure("Free", () => formatBytes(free()), only ? undefined : room),
+      figure("Free", () => formatBytes(free()), machine ? undefined : usableSpaceText),
       figure(
         "Runs out",
-        () => end().when,
-        () => end().why,
+        () => forecast().when,
+        () => forecast().why,
       ),
     ),
   );
@@ -51,15 +51,15 @@ export function capacityPanel(only?: () => MachineView): HTMLElement {
 function outlook(machines: readonly MachineView[]): { readonly when: string; readonly why: string } {
   const full = machines.find(({ load }) => load?.full);
   if (full) return { when: "now", why: `${full.name} is full` };
-  if (hidden().includes("activity")) return { when: noFigure, why: "takes a key with the right observe:*" };
-  const [first] = machines
+  if (hiddenParts().includes("activity")) return { when: noValue, why: "takes a key with the right observe:*" };
+  const [firstToFill] = machines
     .flatMap(({ name, forecast }) => (forecast ? [{ name, ...forecast }] : []))
     .sort((a, b) => (a.fullInMs ?? Number.MAX_VALUE) - (b.fullInMs ?? Number.MAX_VALUE));
-  if (!first) return { when: noFigure, why: "still measuring the growth" };
-  const rate = `at the rate of the last ${formatRoughly(first.observedMs)}`;
-  if (first.fullInMs === null) return { when: "not in sight", why: rate };
+  if (!firstToFill) return { when: noValue, why: "still measuring the growth" };
+  const rate = `at the rate of the last ${formatRoughly(firstToFill.observedMs)}`;
+  if (firstToFill.fullInMs === null) return { when: "not in sight", why: rate };
   return {
-    when: `in ${formatRoughly(first.fullInMs)}`,
-    why: machines.length > 1 ? `${first.name} first, ${rate}` : rate,
+    when: `in ${formatRoughly(firstToFill.fullInMs)}`,
+    why: machines.length > 1 ? `${firstToFill.name} first, ${rate}` : rate,
   };
 }

@@ -2,10 +2,10 @@
 import type { MachineView, NodeView } from "../../../../src/api/index.js";
 import { cluster } from "../../store.js";
 import { each, keyed } from "../../ui/dynamic.js";
-import { formatBytes, noFigure } from "../../ui/format.js";
+import { formatBytes, noValue } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { listItem, panel } from "../../ui/panel.js";
-import { nodeLook, stateBadge } from "../../ui/state.js";
+import { nodeStateStyle, stateBadge } from "../../ui/state.js";
 
 export function disksOf({ members }: MachineView): readonly NodeView[] {
   return cluster()?.nodes.filter(({ id, disk }) => disk !== null && members.includes(id)) ?? [];
@@ -25,10 +25,10 @@ export function diskPanel(machine: () => MachineView): HTMLElement {
   const item = (node: () => NodeView): HTMLElement =>
     listItem(
       [h("code", {}, () => node().disk ?? ""), diskMeter(node)],
-      () => `DataNode ${node().id} · ${useText(node())}`,
+      () => `DataNode ${node().id} · ${usageText(node())}`,
       keyed(
         () => node().state,
-        (state) => stateBadge(nodeLook(state)),
+        (state) => stateBadge(nodeStateStyle(state)),
       ),
     );
   return panel(
@@ -42,19 +42,19 @@ export function diskPanel(machine: () => MachineView): HTMLElement {
   );
 }
 
-function useText({ load }: NodeView): string {
-  return load ? `${formatBytes(load.diskUsedBytes)} used, ${formatBytes(load.diskFreeBytes)} free` : noFigure;
+function usageText({ load }: NodeView): string {
+  return load ? `${formatBytes(load.diskUsedBytes)} used, ${formatBytes(load.diskFreeBytes)} free` : noValue;
 }
 
 function diskMeter(node: () => NodeView): HTMLElement {
-  const share = (): number => {
+  const usedFraction = (): number => {
     const { diskUsedBytes: used = 0, diskFreeBytes: free = 0 } = node().load ?? {};
     return used / Math.max(1, used + free);
   };
   const label = (): string =>
-    [node().disk, node().state === "down" ? "down" : useText(node())].filter(Boolean).join(": ");
+    [node().disk, node().state === "down" ? "down" : usageText(node())].filter(Boolean).join(": ");
   return h("meter", {
-    value: share,
+    value: usedFraction,
     high: 0.85,
     optimum: 0,
     class: () => node().state,

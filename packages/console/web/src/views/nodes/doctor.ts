@@ -5,25 +5,25 @@ import { api } from "../../api.js";
 import { button } from "../../ui/button.js";
 import { checkbox } from "../../ui/checkbox.js";
 import { slot } from "../../ui/dynamic.js";
-import { faultNote } from "../../ui/failure.js";
+import { errorNote } from "../../ui/failure.js";
 import { formatClock } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
-import { loaded } from "../../ui/loaded.js";
+import { loadable } from "../../ui/loadable.js";
 import { untracked } from "../../ui/scope.js";
-import { shownName } from "../../ui/shown-name.js";
+import { displayName } from "../../ui/display-name.js";
 import { stateBadge } from "../../ui/state.js";
 
 export function doctorPanel(): HTMLElement {
   const withDisks = signal(true);
   const isRunning = signal(false);
-  const report = loaded(() => {
+  const report = loadable(() => {
     isRunning(true);
     return api.doctor(untracked(withDisks)).finally(() => isRunning(false));
   });
   const status = (): string => {
-    const known = report.value();
+    const result = report.value();
     if (isRunning()) return "checking …";
-    return known ? known.summary : "finds problems, and says what to do about them";
+    return result ? result.summary : "finds problems, and says what to do about them";
   };
   return h(
     "section",
@@ -46,16 +46,18 @@ export function doctorPanel(): HTMLElement {
         }),
       ),
     ),
-    faultNote(report.fault),
+    errorNote(report.errorText),
     slot(() => {
-      const known = report.value();
-      return known && findingList(known);
+      const result = report.value();
+      return result && findingList(result);
     }),
   );
 }
 
 function findingList({ findings }: DoctorReport): HTMLElement {
-  const worstFirst = ["error", "warning", "ok"].flatMap((wanted) => findings.filter(({ level }) => level === wanted));
+  const worstFirst = ["error", "warning", "ok"].flatMap((severity) =>
+    findings.filter(({ level }) => level === severity),
+  );
   return h(
     "div",
     {},
@@ -73,7 +75,7 @@ function findingRow({ level, check, message, advice }: DoctorFinding): HTMLEleme
     h(
       "div",
       { class: "break" },
-      h("p", {}, shownName(message)),
+      h("p", {}, displayName(message)),
       advice !== undefined && h("p", { class: "second" }, `→ ${advice}`),
     ),
   );

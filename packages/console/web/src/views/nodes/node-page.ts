@@ -16,14 +16,14 @@ import {
   formatPercent,
   formatShort,
   formatTime,
-  noFigure,
+  noValue,
 } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { onlyIfAllowed, unlessHidden } from "../../ui/hidden-note.js";
 import { icon } from "../../ui/icons.js";
 import { type Computed, type Signal, untracked } from "../../ui/scope.js";
-import { nodeLook, note, stateBadge } from "../../ui/state.js";
-import { changeUnderWay } from "../layout/change.js";
+import { nodeStateStyle, note, stateBadge } from "../../ui/state.js";
+import { activeChangePanel } from "../layout/change.js";
 import { newestEvents } from "../overview/newest-events.js";
 import { capacityPanel } from "./capacity.js";
 import { diskPanel, disksOf } from "./disks.js";
@@ -32,8 +32,8 @@ import { cpuOf, errorsOf, operationsOf, p50Of, p99Of, type Reading, stallOf } fr
 import { replicationLine } from "./table.js";
 
 export function nodePage(id: string, seconds: Signal<number>): HTMLElement {
-  const found = () => cluster()?.machines.filter(({ members }) => members.includes(Number(id))) ?? [];
-  const isUnknown = computed(() => cluster()?.connected === true && found().length === 0);
+  const matchingMachines = () => cluster()?.machines.filter(({ members }) => members.includes(Number(id))) ?? [];
+  const isUnknown = computed(() => cluster()?.connected === true && matchingMachines().length === 0);
   return h(
     "div",
     {},
@@ -46,7 +46,7 @@ export function nodePage(id: string, seconds: Signal<number>): HTMLElement {
           )
         : undefined,
     ),
-    each({ parent: h("div"), items: found, key: () => id, build: (machine) => panels(machine, seconds) }),
+    each({ parent: h("div"), items: matchingMachines, key: () => id, build: (machine) => panels(machine, seconds) }),
   );
 }
 
@@ -85,7 +85,7 @@ function panels(machine: Computed<MachineView>, seconds: Signal<number>): HTMLEl
         facts(machine),
       ),
     ),
-    changeUnderWay(),
+    activeChangePanel(),
     capacityPanel(() => machine()),
     keyed(
       () => disksOf(machine()).length > 0,
@@ -106,7 +106,7 @@ function actions(machine: Computed<MachineView>): Child {
     action("Activate", "active", ({ role, partitions }) => role !== "active" || partitions === 0),
     action("Drain", "draining", ({ role, partitions }) => role === "active" && partitions > 0),
     action("Remove", "leaving", ({ role }) => role !== "leaving"),
-    action("Remove as lost", "lost", (known) => membersOf(known).every(({ state }) => state === "down")),
+    action("Remove as lost", "lost", (view) => membersOf(view).every(({ state }) => state === "down")),
   ];
 }
 
@@ -117,7 +117,7 @@ function membersOf({ members }: MachineView) {
 function facts(machine: Computed<MachineView>): HTMLElement {
   const fact = (name: string, read: (machine: MachineView) => string | null): Child => [
     h("dt", {}, name),
-    h("dd", {}, () => read(machine()) || noFigure),
+    h("dd", {}, () => read(machine()) || noValue),
   ];
   const processes = each({
     parent: h("ul"),
@@ -129,7 +129,7 @@ function facts(machine: Computed<MachineView>): HTMLElement {
         "li",
         { class: "row" },
         `DataNode ${id} at ${address}`,
-        stateBadge(nodeLook(state)),
+        stateBadge(nodeStateStyle(state)),
         h("span", { class: "muted" }, `since ${formatTime(stateSinceMs)}`),
       );
     },

@@ -6,10 +6,10 @@ import { button } from "../../ui/button.js";
 import { checkbox } from "../../ui/checkbox.js";
 import { dialogButtons, openDialog } from "../../ui/dialog.js";
 import { slot } from "../../ui/dynamic.js";
-import { faultNote } from "../../ui/failure.js";
+import { errorNote } from "../../ui/failure.js";
 import { capitalized } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
-import { loaded } from "../../ui/loaded.js";
+import { loadable } from "../../ui/loadable.js";
 import { note } from "../../ui/state.js";
 import { toast } from "../../ui/toast.js";
 
@@ -47,7 +47,7 @@ export async function changeRole({ name, members }: MachineView, role: NodeRole)
   await openDialog({
     title: `${wording.verb} ${name}?`,
     isWide: true,
-    build: (close) => review({ nodes: members, role }, wording, close),
+    build: (close) => planReview({ nodes: members, role }, wording, close),
   });
 }
 
@@ -57,12 +57,12 @@ export async function rebalance(): Promise<void> {
     command: "layout apply",
     meaning: "New nodes get their share of the files, and the others are evened out.",
   };
-  await openDialog({ title: "Rebalance the cluster?", isWide: true, build: (close) => review({}, wording, close) });
+  await openDialog({ title: "Rebalance the cluster?", isWide: true, build: (close) => planReview({}, wording, close) });
 }
 
-function review(request: LayoutRequest, { verb, meaning, command }: Wording, close: () => void): Child {
+function planReview(request: LayoutRequest, { verb, meaning, command }: Wording, close: () => void): Child {
   const { role } = request;
-  const plan = loaded(() => api.plan(request));
+  const plan = loadable(() => api.plan(request));
   plan.load();
   const isConfirmed = signal(role !== "lost");
   const isApplying = signal(false);
@@ -84,18 +84,18 @@ function review(request: LayoutRequest, { verb, meaning, command }: Wording, clo
   return [
     h("p", {}, meaning),
     slot(() => {
-      const known = plan.value();
-      if (plan.fault() !== "") return undefined;
-      return known ? planBody(known) : h("p", { class: "muted", role: "status" }, "Planning …");
+      const currentPlan = plan.value();
+      if (plan.errorText() !== "") return undefined;
+      return currentPlan ? planBody(currentPlan) : h("p", { class: "muted", role: "status" }, "Planning …");
     }),
-    faultNote(() => plan.fault() || refusal()),
+    errorNote(() => plan.errorText() || refusal()),
     role === "lost" && checkbox({ label: "Neither its process nor its disk will ever come back", value: isConfirmed }),
     h("p", { class: "muted small" }, "In a terminal: ", h("code", {}, `quorumfs ${command}`)),
     dialogButtons(
       "Cancel",
       button(verb, apply, {
         class: `button ${role === "leaving" || role === "lost" ? "danger" : "primary"}`,
-        disabled: () => !hasEffect() || plan.fault() !== "" || !isConfirmed() || isApplying(),
+        disabled: () => !hasEffect() || plan.errorText() !== "" || !isConfirmed() || isApplying(),
       }),
     ),
   ];

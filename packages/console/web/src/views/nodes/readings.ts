@@ -1,16 +1,16 @@
 /** Combines the one-second samples of a machine's DataNodes into figures for the machine. */
 import type { LiveSample, NodeSample } from "../../../../src/api/index.js";
 
-/** Null: none of them reported it. */
+/** Reads one figure of a machine from a sample. Returns null if none of its DataNodes reported the figure. */
 export type Reading = (sample: LiveSample, members: readonly number[]) => number | null;
 
 const indexes = new WeakMap<LiveSample, ReadonlyMap<number, NodeSample>>();
 
 /** Indexes a sample's nodes by id, because every sparkline looks them up once a second. */
 function byNode(sample: LiveSample): ReadonlyMap<number, NodeSample> {
-  const known = indexes.get(sample) ?? new Map(sample.nodes.map((node) => [node.node, node]));
-  indexes.set(sample, known);
-  return known;
+  const index = indexes.get(sample) ?? new Map(sample.nodes.map((node) => [node.node, node]));
+  indexes.set(sample, index);
+  return index;
 }
 
 function reading(

@@ -34,8 +34,8 @@ function copiesItem({ nodes }: ClusterView): HTMLElement {
     syncs.reduce((total, sync) => total + sync[field], 0);
   if (sum("behindRecords") + sum("behindChunks") > 0) {
     const left = timeLeft(Math.max(...syncs.map(({ remainingMs }) => remainingMs ?? 0)));
-    const what = `${plural(sum("behindRecords"), "file")} and ${plural(sum("behindChunks"), "chunk")}`;
-    const text = `${what} to copy (${formatBytes(sum("behindBytes"))})${left}`;
+    const backlog = `${plural(sum("behindRecords"), "file")} and ${plural(sum("behindChunks"), "chunk")}`;
+    const text = `${backlog} to copy (${formatBytes(sum("behindBytes"))})${left}`;
     return listItem(title, text, stateBadge({ tone: "warning", word: "repairing" }));
   }
   if (down.length > 0) {
@@ -65,10 +65,10 @@ function codingItems(coding: CodingView): readonly HTMLElement[] {
     waitingBytes > 0 && `${formatBytes(waitingBytes)} not due yet`,
     obstacle && capitalized(obstacle),
   ];
-  const usual =
+  const normalStyle =
     convertingBytes > 0
       ? ({ tone: "info", word: "converting" } as const)
       : ({ tone: "good", word: "up to date" } as const);
-  const badge = stateBadge(obstacle ? { tone: "warning", word: "held up" } : usual);
+  const badge = stateBadge(obstacle ? { tone: "warning", word: "held up" } : normalStyle);
   return [...rebuilds, listItem(h("strong", {}, "Erasure coding"), facts.filter(Boolean).join(" · "), badge)];
 }

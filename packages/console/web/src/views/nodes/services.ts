@@ -5,7 +5,7 @@ import { keyed } from "../../ui/dynamic.js";
 import { formatClock } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { itemList, listItem, panel } from "../../ui/panel.js";
-import { nodeLook, stateBadge } from "../../ui/state.js";
+import { nodeStateStyle, stateBadge } from "../../ui/state.js";
 
 const roles: Readonly<Record<SuperNodeView["role"], string>> = {
   voter: "follows the leader, and can take over",
@@ -39,7 +39,7 @@ export function servicePanels(): HTMLElement {
 
 function superNodeItem({ address, leader, role, state }: SuperNodeView): HTMLElement {
   const duty = state === "down" ? role : roles[role];
-  return listItem(h("strong", {}, address), leader ? "leads" : duty, stateBadge(nodeLook(state)));
+  return listItem(h("strong", {}, address), leader ? "leads" : duty, stateBadge(nodeStateStyle(state)));
 }
 
 function gatewayItem({ url, address, version, state, lastSeenAtMs }: GatewayView): HTMLElement {
@@ -48,5 +48,5 @@ function gatewayItem({ url, address, version, state, lastSeenAtMs }: GatewayView
     `version ${version}`,
     state === "down" && `last seen at ${formatClock(lastSeenAtMs)}`,
   ];
-  return listItem(h("strong", {}, url), facts.filter(Boolean).join(" · "), stateBadge(nodeLook(state)));
+  return listItem(h("strong", {}, url), facts.filter(Boolean).join(" · "), stateBadge(nodeStateStyle(state)));
 }

@@ -13,12 +13,12 @@ import {
   formatMs,
   formatPercent,
   formatShort,
-  noFigure,
+  noValue,
   plural,
 } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { type Computed, type Signal, untracked } from "../../ui/scope.js";
-import { nodeLook, stateBadge } from "../../ui/state.js";
+import { nodeStateStyle, stateBadge } from "../../ui/state.js";
 import { diskBars } from "./disks.js";
 import { operationsOf, p99Of, type Reading } from "./readings.js";
 
@@ -35,18 +35,18 @@ const headings = [
 ] as const;
 
 export function nodeTable(seconds: Signal<number>, actions?: Child): HTMLElement {
-  const visible = computed(() => {
+  const visibleSamples = computed(() => {
     const all = samples();
     const sinceMs = (all.at(-1)?.atMs ?? 0) - seconds() * 1000;
     return all.filter(({ atMs }) => atMs >= sinceMs);
   });
-  const operationsMax = computed(() => largest(visible(), operationsOf));
-  const latencyMax = computed(() => largest(visible(), p99Of));
+  const operationsMax = computed(() => scaleMax(visibleSamples(), operationsOf));
+  const latencyMax = computed(() => scaleMax(visibleSamples(), p99Of));
   const body = each({
     parent: h("tbody"),
     items: () => byZone(cluster()?.machines ?? []),
     key: ({ id }) => id,
-    build: (node) => nodeRow({ node, visible, seconds, operationsMax, latencyMax }),
+    build: (node) => nodeRow({ node, visible: visibleSamples, seconds, operationsMax, latencyMax }),
   });
   return h(
     "section",
@@ -90,10 +90,10 @@ function zoneSummary(nodes: readonly MachineView[]): string {
   return [...zones].map(([zone, count]) => `${count} in ${zone === "" ? "no zone" : `zone ${zone}`}`).join(" · ");
 }
 
-function largest(visible: readonly LiveSample[], read: Reading): number {
+function scaleMax(visibleSamples: readonly LiveSample[], read: Reading): number {
   let max = 0;
   for (const { members } of cluster()?.machines ?? []) {
-    for (const sample of visible) max = Math.max(max, read(sample, members) ?? 0);
+    for (const sample of visibleSamples) max = Math.max(max, read(sample, members) ?? 0);
   }
   return roundUp(max);
 }
@@ -105,10 +105,10 @@ function nodeRow(options: {
   operationsMax: Computed<number>;
   latencyMax: Computed<number>;
 }): HTMLTableRowElement {
-  const { node, visible, seconds, operationsMax, latencyMax } = options;
+  const { node, visible: visibleSamples, seconds, operationsMax, latencyMax } = options;
   const { id } = untracked(node);
-  const now = (read: Reading): number | undefined => {
-    const last = visible().at(-1);
+  const latestValue = (read: Reading): number | undefined => {
+    const last = visibleSamples().at(-1);
     return (last && read(last, node().members)) ?? undefined;
   };
   const load = () => node().load;
@@ -130,13 +130,13 @@ function nodeRow(options: {
     cell(
       "State",
       machineBadge(node),
-      h("div", { class: "muted small" }, () => since(node())),
+      h("div", { class: "muted small" }, () => stateDurationText(node())),
     ),
     cell(
       "Operations/s",
-      h("span", {}, () => short(now(operationsOf))),
+      h("span", {}, () => shortOrDash(latestValue(operationsOf))),
       sparkline({
-        samples: () => visible(),
+        samples: () => visibleSamples(),
         seconds,
         max: () => operationsMax(),
         colour: "--series-1",
@@ -145,9 +145,9 @@ function nodeRow(options: {
     ),
     cell(
       "p99",
-      h("span", {}, () => formatMs(now(p99Of))),
+      h("span", {}, () => formatMs(latestValue(p99Of))),
       sparkline({
-        samples: () => visible(),
+        samples: () => visibleSamples(),
         seconds,
         max: () => latencyMax(),
         colour: "--series-4",
@@ -156,18 +156,18 @@ function nodeRow(options: {
     ),
     cell(
       "CPU, loop delay",
-      h("div", {}, () => percent(load()?.cpuFraction)),
+      h("div", {}, () => percentOrDash(load()?.cpuFraction)),
       h("div", { class: "muted small" }, () => (load() ? formatMs(load()?.eventLoopDelayMs) : "")),
     ),
     cell(
       "Memory, in flight",
-      h("div", {}, () => bytes(load()?.residentBytes)),
-      h("div", { class: "muted small" }, () => (load() ? `${short(load()?.inFlight)} in flight` : "")),
+      h("div", {}, () => bytesOrDash(load()?.residentBytes)),
+      h("div", { class: "muted small" }, () => (load() ? `${shortOrDash(load()?.inFlight)} in flight` : "")),
     ),
     cell("Disk", disk(node)),
     cell(
       "Files",
-      h("div", {}, () => count(load()?.records)),
+      h("div", {}, () => countOrDash(load()?.records)),
       h("div", { class: "muted small" }, () => chunkLine(node())),
     ),
     cell(
@@ -185,7 +185,7 @@ function cell(column: (typeof headings)[number], ...children: readonly Child[]):
 function machineBadge(machine: Computed<MachineView>): DocumentFragment {
   const state = computed(() => machine().state);
   const isSlow = computed(() => machine().isSlow && state() === "up");
-  return slot(() => stateBadge(isSlow() ? { tone: "warning", word: "slow" } : nodeLook(state())));
+  return slot(() => stateBadge(isSlow() ? { tone: "warning", word: "slow" } : nodeStateStyle(state())));
 }
 
 function nodeLine({ zone, address, members, disk: path }: MachineView): string {
@@ -198,7 +198,7 @@ function roleTag(role: NodeRole): HTMLElement | undefined {
 }
 
 /** How long the machine has been suspect or down. */
-function since({ state, stateSinceMs }: MachineView): string {
+function stateDurationText({ state, stateSinceMs }: MachineView): string {
   const nowMs = cluster()?.atMs;
   if (state === "up" || nowMs === undefined) return "";
   return `for ${formatDuration(Math.max(0, Math.round((nowMs - stateSinceMs) / 1000) * 1000))}`;
@@ -211,7 +211,7 @@ function disk(node: Signal<MachineView>): HTMLElement {
     "div",
     { class: "disk-use" },
     diskBars(node),
-    h("div", { class: "small nowrap" }, () => (node().load ? `${formatBytes(free())} free` : noFigure)),
+    h("div", { class: "small nowrap" }, () => (node().load ? `${formatBytes(free())} free` : noValue)),
     slot(() => (isFull() ? h("span", { class: "tag tone-warning" }, "full") : undefined)),
   );
 }
@@ -223,11 +223,11 @@ function chunkLine({ load }: MachineView): string {
 
 export function replicationLine({ sync, load }: MachineView): string {
   const damaged = load && load.damaged > 0 ? `${formatCount(load.damaged)} damaged; ` : "";
-  if (!sync) return damaged === "" ? noFigure : damaged;
-  return damaged + syncWords(sync);
+  if (!sync) return damaged === "" ? noValue : damaged;
+  return damaged + syncText(sync);
 }
 
-function syncWords(sync: NonNullable<MachineView["sync"]>): string {
+function syncText(sync: NonNullable<MachineView["sync"]>): string {
   const moves = [
     sync.joiningPartitions > 0 ? `taking over ${plural(sync.joiningPartitions, "partition")}` : "",
     sync.leavingPartitions > 0 ? `handing over ${plural(sync.leavingPartitions, "partition")}` : "",
@@ -246,18 +246,18 @@ function syncWords(sync: NonNullable<MachineView["sync"]>): string {
   }
 }
 
-function short(value: number | undefined): string {
-  return value === undefined ? noFigure : formatShort(value);
+function shortOrDash(value: number | undefined): string {
+  return value === undefined ? noValue : formatShort(value);
 }
 
-function percent(value: number | undefined): string {
-  return value === undefined ? noFigure : formatPercent(value);
+function percentOrDash(value: number | undefined): string {
+  return value === undefined ? noValue : formatPercent(value);
 }
 
-function bytes(value: number | undefined): string {
-  return value === undefined ? noFigure : formatBytes(value);
+function bytesOrDash(value: number | undefined): string {
+  return value === undefined ? noValue : formatBytes(value);
 }
 
-function count(value: number | undefined): string {
-  return value === undefined ? noFigure : formatCount(value);
+function countOrDash(value: number | undefined): string {
+  return value === undefined ? noValue : formatCount(value);
 }

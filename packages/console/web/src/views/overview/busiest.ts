@@ -1,17 +1,17 @@
 /** Where the traffic goes: buckets and files, in the last second. */
 import type { BucketTraffic, HotFile } from "../../../../src/api/index.js";
 import { linkTo, linkToFile } from "../../router.js";
-import { latest } from "../../store.js";
+import { latestSample } from "../../store.js";
 import { each, slot } from "../../ui/dynamic.js";
 import { formatShort } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
-import { shownName } from "../../ui/shown-name.js";
+import { displayName } from "../../ui/display-name.js";
 import { untracked } from "../../ui/scope.js";
 
-/** The rest have little traffic. */
+/** Further rows would show little traffic. */
 const rowsMax = 6;
 
-export function busiest(): HTMLElement {
+export function busiestPanel(): HTMLElement {
   return h(
     "section",
     { class: "panel", "aria-labelledby": "busiest" },
@@ -22,7 +22,7 @@ export function busiest(): HTMLElement {
       table({
         name: "Buckets",
         columns: ["Bucket", "reads", "writes", "lists"],
-        rows: () => (latest()?.buckets ?? []).slice(0, rowsMax),
+        rows: () => (latestSample()?.buckets ?? []).slice(0, rowsMax),
         key: ({ bucket }) => bucket,
         cells: ({ bucket, readsPerSecond, writesPerSecond, listsPerSecond }: BucketTraffic) => ({
           link: { href: linkTo("files", bucket, ""), text: bucket },
@@ -32,10 +32,10 @@ export function busiest(): HTMLElement {
       table({
         name: "Files",
         columns: ["File (estimate)", "reads", "writes"],
-        rows: () => (latest()?.hotFiles ?? []).slice(0, rowsMax),
+        rows: () => (latestSample()?.hotFiles ?? []).slice(0, rowsMax),
         key: ({ bucket, path }) => `${bucket}/${path}`,
         cells: ({ bucket, path, readsPerSecond, writesPerSecond }: HotFile) => ({
-          link: { href: linkToFile({ bucket, path }), text: `${bucket}/${shownName(path)}` },
+          link: { href: linkToFile({ bucket, path }), text: `${bucket}/${displayName(path)}` },
           figures: [readsPerSecond, writesPerSecond],
         }),
       }),

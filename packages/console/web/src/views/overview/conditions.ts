@@ -4,13 +4,13 @@ import { linkTo } from "../../router.js";
 import { cluster } from "../../store.js";
 import { each, slot } from "../../ui/dynamic.js";
 import { h } from "../../ui/h.js";
-import { levelTone, shape } from "../../ui/state.js";
+import { levelTone, toneIcon } from "../../ui/state.js";
 import { untracked } from "../../ui/scope.js";
 
 export function conditionList(): HTMLElement {
   const list = each({
     parent: h("ul", { class: "conditions" }),
-    items: notable,
+    items: notableConditions,
     key: ({ level, text }) => `${level} ${text}`,
     build: (condition) => {
       const { level, text, node } = untracked(condition);
@@ -18,7 +18,7 @@ export function conditionList(): HTMLElement {
       return h(
         "li",
         { class: `note tone-${tone}` },
-        shape(tone),
+        toneIcon(tone),
         h("span", {}, text),
         node !== undefined && h("a", { href: linkTo("nodes", String(node)) }, "Details"),
       );
@@ -26,12 +26,16 @@ export function conditionList(): HTMLElement {
   });
   return h(
     "section",
-    { "aria-label": "Health", class: "live", hidden: () => cluster() !== undefined && notable().length === 0 },
+    {
+      "aria-label": "Health",
+      class: "live",
+      hidden: () => cluster() !== undefined && notableConditions().length === 0,
+    },
     slot(() => (cluster() ? undefined : h("p", { class: "note" }, "Connecting to the cluster …"))),
     list,
   );
 }
 
-function notable(): readonly Condition[] {
+function notableConditions(): readonly Condition[] {
   return cluster()?.conditions.filter(({ level }) => level !== "good") ?? [];
 }

@@ -1,15 +1,15 @@
 /** The headline figures of the last second. */
-import { cluster, latest, samples } from "../../store.js";
+import { cluster, latestSample, samples } from "../../store.js";
 import { figure } from "../../ui/figure.js";
-import { formatBytes, formatMs, formatShort, noFigure } from "../../ui/format.js";
+import { formatBytes, formatMs, formatShort, noValue } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 
 export function figures(): HTMLElement {
-  const last = () => latest() ?? samples().at(-1);
-  const ofLast = (read: (sample: NonNullable<ReturnType<typeof last>>) => string): (() => string) => {
+  const lastSample = () => latestSample() ?? samples().at(-1);
+  const fromLastSample = (read: (sample: NonNullable<ReturnType<typeof lastSample>>) => string): (() => string) => {
     return () => {
-      const sample = last();
-      return sample ? read(sample) : noFigure;
+      const sample = lastSample();
+      return sample ? read(sample) : noValue;
     };
   };
   return h(
@@ -17,35 +17,35 @@ export function figures(): HTMLElement {
     { class: "figures live" },
     figure(
       "Operations",
-      ofLast(({ total }) => formatShort(total.answeredPerSecond)),
+      fromLastSample(({ total }) => formatShort(total.answeredPerSecond)),
       "per second",
     ),
     figure(
       "Median latency",
-      ofLast(({ total }) => formatMs(total.p50Ms ?? undefined)),
-      ofLast(({ total }) => `p99 ${formatMs(total.p99Ms ?? undefined)}`),
+      fromLastSample(({ total }) => formatMs(total.p50Ms ?? undefined)),
+      fromLastSample(({ total }) => `p99 ${formatMs(total.p99Ms ?? undefined)}`),
     ),
     figure(
       "Errors",
-      ofLast(({ total }) => formatShort(total.errorsPerSecond)),
-      ofLast(({ total }) => `${formatShort(total.refusedPerSecond)} refused`),
+      fromLastSample(({ total }) => formatShort(total.errorsPerSecond)),
+      fromLastSample(({ total }) => `${formatShort(total.refusedPerSecond)} refused`),
     ),
     figure(
       "Read",
-      ofLast(({ bytesReadPerSecond }) => formatBytes(bytesReadPerSecond)),
+      fromLastSample(({ bytesReadPerSecond }) => formatBytes(bytesReadPerSecond)),
       "per second",
     ),
     figure(
       "Written",
-      ofLast(({ bytesWrittenPerSecond }) => formatBytes(bytesWrittenPerSecond)),
+      fromLastSample(({ bytesWrittenPerSecond }) => formatBytes(bytesWrittenPerSecond)),
       "per second",
     ),
-    figure("DataNodes", nodesUp, () => `up; each file on ${cluster()?.replicas ?? noFigure}`),
+    figure("DataNodes", nodesUp, () => `up; each file on ${cluster()?.replicas ?? noValue}`),
   );
 }
 
 function nodesUp(): string {
   const nodes = cluster()?.nodes;
-  if (!nodes) return noFigure;
+  if (!nodes) return noValue;
   return `${nodes.filter(({ state }) => state === "up").length} of ${nodes.length}`;
 }

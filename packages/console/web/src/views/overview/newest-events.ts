@@ -4,18 +4,18 @@ import { events } from "../../store.js";
 import { each, slot } from "../../ui/dynamic.js";
 import { formatClock, formatTime } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
-import { shownName } from "../../ui/shown-name.js";
-import { severityTone, shape } from "../../ui/state.js";
+import { displayName } from "../../ui/display-name.js";
+import { severityTone, toneIcon } from "../../ui/state.js";
 import { untracked } from "../../ui/scope.js";
 
 const rowsMax = 10;
 
-/** @param nodes only events about these */
+/** @param nodes if given, only the events about these nodes are shown */
 export function newestEvents(nodes?: () => readonly number[]): HTMLElement {
-  const shown = () => events().filter(({ node }) => !nodes || nodes().includes(node ?? 0));
+  const matchingEvents = () => events().filter(({ node }) => !nodes || nodes().includes(node ?? 0));
   const list = each({
     parent: h("ol", { class: "event-lines live" }),
-    items: () => shown().slice(0, rowsMax),
+    items: () => matchingEvents().slice(0, rowsMax),
     key: ({ id }) => id,
     build: (event) => {
       const { atMs, severity, message } = untracked(event);
@@ -27,12 +27,12 @@ export function newestEvents(nodes?: () => readonly number[]): HTMLElement {
           { class: "muted", datetime: new Date(atMs).toISOString(), title: formatTime(atMs) },
           formatClock(atMs),
         ),
-        shape(severityTone(severity)),
+        toneIcon(severityTone(severity)),
         h(
           "span",
           { class: "break" },
           severity === "info" ? "" : h("span", { class: "visually-hidden" }, `${severity}: `),
-          shownName(message),
+          displayName(message),
         ),
       );
     },
@@ -47,6 +47,6 @@ export function newestEvents(nodes?: () => readonly number[]): HTMLElement {
       h("a", { class: "end", href: linkTo("events") }, "All events"),
     ),
     list,
-    slot(() => (shown().length === 0 ? h("p", { class: "muted" }, "No recent events.") : undefined)),
+    slot(() => (matchingEvents().length === 0 ? h("p", { class: "muted" }, "No recent events.") : undefined)),
   );
 }

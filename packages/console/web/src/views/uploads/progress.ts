@@ -1,7 +1,7 @@
 /** Upload progress, rate and time left. */
 import { effect, signal } from "alien-signals";
 import { formatBytes, formatRoughly } from "../../ui/format.js";
-import { onEnd, untracked } from "../../ui/scope.js";
+import { onCleanup, untracked } from "../../ui/scope.js";
 import { totals, type Upload, uploads } from "./queue.js";
 
 /** The fixed cost of each file, expressed in bytes. Without it, estimates for small files would be far off. */
@@ -14,22 +14,22 @@ function workLeft({ state, content, sentBytes }: Upload): number {
   return state === "sending" ? content.size + overheadBytes - sentBytes : 0;
 }
 
-const sum = (all: readonly Upload[], read: (upload: Upload) => number): number =>
-  all.reduce((total, one) => total + read(one), 0);
+const sum = (batch: readonly Upload[], read: (upload: Upload) => number): number =>
+  batch.reduce((total, upload) => total + read(upload), 0);
 
-export function fractionDone(all: readonly Upload[]): number {
+export function fractionDone(batch: readonly Upload[]): number {
   return (
     1 -
-    sum(all, workLeft) /
+    sum(batch, workLeft) /
       Math.max(
         1,
-        sum(all, ({ content }) => content.size + overheadBytes),
+        sum(batch, ({ content }) => content.size + overheadBytes),
       )
   );
 }
 
-/** `12 MiB/s · 3 minutes left`, measured over the last seconds. */
-export function paceText(isRunning: () => boolean): () => string {
+/** Returns a live text such as `12 MiB/s · 3 minutes left`, measured over the last few seconds. */
+export function rateText(isRunning: () => boolean): () => string {
   const text = signal("");
   const read = () => ({ atMs: performance.now(), ...untracked(totals) });
   effect(() => {
@@ -49,7 +49,7 @@ export function paceText(isRunning: () => boolean): () => string {
           : "waiting for the server";
       text(`${formatBytes((bytes * 1000) / elapsedMs)}/s · ${left}`);
     }, measureEveryMs);
-    onEnd(() => clearInterval(timer));
+    onCleanup(() => clearInterval(timer));
   });
   return () => text();
 }

@@ -35,7 +35,7 @@ export const uploads = signal<readonly Upload[]>([]);
 /** Totals since the page was loaded; they only increase. */
 export const totals = signal({ stored: 0, sentBytes: 0 });
 
-let all: readonly Upload[] = [];
+let allUploads: readonly Upload[] = [];
 const waiting = new Set<Upload>();
 const counts = { added: 0, sending: 0, stored: 0, sentBytes: 0 };
 let publishTimer: number | undefined;
@@ -49,12 +49,15 @@ export function addUploads(files: readonly Pick<Upload, "file" | "content">[]): 
     message: "",
   }));
   // Progress starts from zero again, unless earlier uploads are still in progress.
-  all = [...(all.some(isOpen) ? all : all.filter(({ state }) => state === "failed")), ...added];
+  allUploads = [
+    ...(allUploads.some(isUnfinished) ? allUploads : allUploads.filter(({ state }) => state === "failed")),
+    ...added,
+  ];
   enqueue(added);
 }
 
-/** Whether closing the page would lose it. */
-export function isOpen({ state }: Upload): boolean {
+/** Whether closing the page would lose the upload. */
+export function isUnfinished({ state }: Upload): boolean {
   return state === "waiting" || state === "sending" || state === "exists";
 }
 
@@ -62,12 +65,12 @@ export function canRetry({ state }: Upload): boolean {
   return state === "failed" || state === "cancelled";
 }
 
-export function retryUploads(chosen = all): void {
-  enqueue(chosen.filter(canRetry));
+export function retryUploads(selection = allUploads): void {
+  enqueue(selection.filter(canRetry));
 }
 
-export function cancelUploads(chosen = all): void {
-  for (const upload of chosen.filter(isOpen)) {
+export function cancelUploads(selection = allUploads): void {
+  for (const upload of selection.filter(isUnfinished)) {
     waiting.delete(upload);
     if (upload.state === "sending") upload.abort?.abort();
     else upload.state = "cancelled";
@@ -75,17 +78,17 @@ export function cancelUploads(chosen = all): void {
   publish();
 }
 
-/** The decision also applies to those of the `chosen` files whose name conflict is found later. */
-export function decide(decision: Decision, chosen = all): void {
-  for (const upload of chosen.filter(isOpen)) {
+/** Replaces or skips files that already exist. The decision also applies to later conflicts within `selection`. */
+export function resolveConflicts(decision: Decision, selection = allUploads): void {
+  for (const upload of selection.filter(isUnfinished)) {
     upload.decision ??= decision;
     if (upload.state === "exists" && decision === "skip") upload.state = "skipped";
   }
-  enqueue(chosen.filter(({ state }) => state === "exists"));
+  enqueue(selection.filter(({ state }) => state === "exists"));
 }
 
 export function clearEndedUploads(): void {
-  all = all.filter(isOpen);
+  allUploads = allUploads.filter(isUnfinished);
   publish();
 }
 
@@ -118,9 +121,12 @@ async function run(upload: Upload): Promise<void> {
   } catch (error) {
     const { aborted } = abort.signal;
     const wasAnswered = error instanceof RequestError && error.status !== 0;
-    const isUnknown = !wasAnswered && upload.sentBytes >= upload.content.size;
+    const isOutcomeUnknown = !wasAnswered && upload.sentBytes >= upload.content.size;
     upload.state = aborted ? "cancelled" : "failed";
-    upload.message = [!aborted && describeError(error), isUnknown && "it was sent in full and may have been stored"]
+    upload.message = [
+      !aborted && describeError(error),
+      isOutcomeUnknown && "it was sent in full and may have been stored",
+    ]
       .filter(Boolean)
       .join("; ");
   }
@@ -173,5 +179,5 @@ function publish(): void {
   clearTimeout(publishTimer);
   publishTimer = undefined;
   totals({ ...counts });
-  uploads([...all]);
+  uploads([...allUploads]);
 }

@@ -7,7 +7,7 @@ import { type Child, h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { listen } from "../../ui/listen.js";
 import { untracked } from "../../ui/scope.js";
-import { shownName } from "../../ui/shown-name.js";
+import { displayName } from "../../ui/display-name.js";
 import { toast } from "../../ui/toast.js";
 import type { Folder } from "../files/listing.js";
 import { addUploads } from "./queue.js";
@@ -44,15 +44,15 @@ export function uploadButtons(folder: Folder): Child {
 
 /** The whole window accepts drops, because a near miss would make the browser navigate to the file. */
 export function dropTarget(folder: Folder): HTMLElement {
-  const depth = signal(0);
+  const dragDepth = signal(0);
   const hasFiles = ({ dataTransfer }: DragEvent): boolean => dataTransfer?.types.includes("Files") === true;
-  listen("dragenter", (event) => depth(untracked(depth) + Number(hasFiles(event))));
-  listen("dragleave", () => depth(Math.max(0, untracked(depth) - 1)));
+  listen("dragenter", (event) => dragDepth(untracked(dragDepth) + Number(hasFiles(event))));
+  listen("dragleave", () => dragDepth(Math.max(0, untracked(dragDepth) - 1)));
   listen("dragover", (event) => {
     if (hasFiles(event)) event.preventDefault();
   });
   listen("drop", (event) => {
-    depth(0);
+    dragDepth(0);
     if (!hasFiles(event)) return;
     event.preventDefault();
     // The items are only valid until this handler returns.
@@ -63,8 +63,8 @@ export function dropTarget(folder: Folder): HTMLElement {
   });
   return h(
     "div",
-    { class: "drop-target", hidden: () => depth() === 0 },
-    h("p", { class: "break" }, icon("upload"), `Drop to upload into ${folder.bucket}/${shownName(folder.prefix)}`),
+    { class: "drop-target", hidden: () => dragDepth() === 0 },
+    h("p", { class: "break" }, icon("upload"), `Drop to upload into ${folder.bucket}/${displayName(folder.prefix)}`),
   );
 }
 

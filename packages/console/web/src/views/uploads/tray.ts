@@ -7,15 +7,15 @@ import { formatBytes, formatCount, plural } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { listen } from "../../ui/listen.js";
 import { untracked } from "../../ui/scope.js";
-import { shownName } from "../../ui/shown-name.js";
+import { displayName } from "../../ui/display-name.js";
 import { stateBadge, type Tone } from "../../ui/state.js";
-import { fractionDone, paceText } from "./progress.js";
+import { fractionDone, rateText } from "./progress.js";
 import {
   cancelUploads,
   canRetry,
   clearEndedUploads,
-  decide,
-  isOpen,
+  resolveConflicts,
+  isUnfinished,
   retryUploads,
   type Upload,
   uploads,
@@ -24,7 +24,7 @@ import {
 
 const rowsMax = 30;
 /** What needs attention comes first. */
-const order: readonly UploadState[] = ["exists", "failed", "sending", "waiting", "cancelled", "stored", "skipped"];
+const stateOrder: readonly UploadState[] = ["exists", "failed", "sending", "waiting", "cancelled", "stored", "skipped"];
 const tones: Partial<Record<UploadState, Tone>> = {
   exists: "warning",
   failed: "error",
@@ -32,15 +32,15 @@ const tones: Partial<Record<UploadState, Tone>> = {
   stored: "good",
 };
 
-const inState = (wanted: UploadState): readonly Upload[] => uploads().filter(({ state }) => state === wanted);
+const inState = (targetState: UploadState): readonly Upload[] => uploads().filter(({ state }) => state === targetState);
 
 export function uploadTray(): HTMLElement {
   const isExpanded = signal(true);
-  const hasOpen = computed(() => uploads().some(isOpen));
+  const hasUnfinished = computed(() => uploads().some(isUnfinished));
   const isRunning = computed(() => inState("sending").length > 0);
-  const pace = paceText(() => isRunning());
+  const rate = rateText(() => isRunning());
   effect(() => {
-    if (hasOpen()) listen("beforeunload", (event) => event.preventDefault());
+    if (hasUnfinished()) listen("beforeunload", (event) => event.preventDefault());
   });
   const toggle = iconButton("chevron", "Show each file", () => isExpanded(!untracked(isExpanded)), {
     "aria-expanded": () => String(isExpanded()),
@@ -64,9 +64,9 @@ export function uploadTray(): HTMLElement {
         "div",
         { class: "row end" },
         button("Retry all", retryUploads, { hidden: () => !uploads().some(canRetry) }),
-        button("Cancel all", cancelUploads, { hidden: () => !hasOpen() }),
+        button("Cancel all", cancelUploads, { hidden: () => !hasUnfinished() }),
         toggle,
-        iconButton("close", "Clear finished", clearEndedUploads, { hidden: () => hasOpen() }),
+        iconButton("close", "Clear finished", clearEndedUploads, { hidden: () => hasUnfinished() }),
       ),
     ),
     h("progress", {
@@ -79,7 +79,7 @@ export function uploadTray(): HTMLElement {
       "p",
       { class: "row small second" },
       h("span", { role: "status", "aria-busy": () => String(isRunning()) }, summary),
-      h("span", { class: "end" }, pace),
+      h("span", { class: "end" }, rate),
     ),
     replaceQuestion(),
     h(
@@ -87,7 +87,7 @@ export function uploadTray(): HTMLElement {
       { class: "tray-files", hidden: () => !isExpanded() },
       each({
         parent: h("ul"),
-        items: () => order.flatMap((state) => inState(state).slice(0, rowsMax)).slice(0, rowsMax),
+        items: () => stateOrder.flatMap((state) => inState(state).slice(0, rowsMax)).slice(0, rowsMax),
         key: ({ id, state }) => `${id} ${state}`,
         build: (item) => uploadRow(untracked(item)),
       }),
@@ -112,11 +112,11 @@ function summary(): string {
 
 function replaceQuestion(): DocumentFragment {
   const count = computed(() => inState("exists").length);
-  const isAsked = computed(() => count() > 0);
+  const hasConflicts = computed(() => count() > 0);
   const question = (): string =>
     count() === 1 ? "1 file already exists. Replace it?" : `${formatCount(count())} files already exist. Replace them?`;
   return slot(() =>
-    isAsked()
+    hasConflicts()
       ? h(
           "div",
           { class: "note tone-warning row" },
@@ -129,8 +129,8 @@ function replaceQuestion(): DocumentFragment {
           h(
             "div",
             { class: "row end" },
-            button("Skip all", () => decide("skip")),
-            button("Replace all", () => decide("replace")),
+            button("Skip all", () => resolveConflicts("skip")),
+            button("Replace all", () => resolveConflicts("replace")),
           ),
         )
       : undefined,
@@ -139,7 +139,7 @@ function replaceQuestion(): DocumentFragment {
 
 function uploadRow(upload: Upload): HTMLElement {
   const { file, content, state, message } = upload;
-  const name = shownName(file.path);
+  const name = displayName(file.path);
   const sentBytes = (): number => {
     uploads();
     return upload.sentBytes;
@@ -167,7 +167,10 @@ function rowActions(upload: Upload, name: string): Child {
   const action = (verb: string, act: () => void): Child =>
     button(verb, act, { class: "button plain", "aria-label": `${verb} ${name}` });
   if (upload.state === "exists")
-    return [action("Skip", () => decide("skip", [upload])), action("Replace", () => decide("replace", [upload]))];
+    return [
+      action("Skip", () => resolveConflicts("skip", [upload])),
+      action("Replace", () => resolveConflicts("replace", [upload])),
+    ];
   if (canRetry(upload)) return action("Retry", () => retryUploads([upload]));
-  return isOpen(upload) && action("Cancel", () => cancelUploads([upload]));
+  return isUnfinished(upload) && action("Cancel", () => cancelUploads([upload]));
 }

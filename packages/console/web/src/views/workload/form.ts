@@ -7,7 +7,7 @@ import { checkbox } from "../../ui/checkbox.js";
 import { slot } from "../../ui/dynamic.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
-import { loaded } from "../../ui/loaded.js";
+import { loadable } from "../../ui/loadable.js";
 import { untracked } from "../../ui/scope.js";
 import { type Choice, segmented } from "../../ui/segmented.js";
 
@@ -27,13 +27,13 @@ const distributions: readonly Choice<Distribution>[] = [
 /** Remembered while the page is open. */
 const mode = signal<WorkloadMode>("balanced");
 const distribution = signal<Distribution>("uniform");
-const ends = signal<"operations" | "duration">("operations");
+const stopCondition = signal<"operations" | "duration">("operations");
 const verify = signal(false);
 
 export function workloadForm(): HTMLElement {
-  const fault = signal("");
+  const errorText = signal("");
   const isBusy = computed(() => Boolean(workload()?.current));
-  const buckets = loaded((abort) => api.buckets(abort));
+  const buckets = loadable((abort) => api.buckets(abort));
   buckets.load();
   const bucket = h("select", { id: "run-bucket" });
   effect(() => {
@@ -59,7 +59,7 @@ export function workloadForm(): HTMLElement {
     distribution: untracked(distribution),
     bucket: bucket.value,
     size: size.value.trim(),
-    ...(untracked(ends) === "operations"
+    ...(untracked(stopCondition) === "operations"
       ? { operations: operations.valueAsNumber }
       : { durationSeconds: duration.valueAsNumber }),
     ...(rate.value.trim() === "" ? {} : { ratePerSecond: rate.valueAsNumber }),
@@ -68,11 +68,11 @@ export function workloadForm(): HTMLElement {
     ...(untracked(verify) && untracked(mode) !== "state-query" ? { verify: true } : {}),
   });
   const run = async (): Promise<void> => {
-    fault("");
+    errorText("");
     try {
       await api.startWorkload(request());
     } catch (error) {
-      fault(describeError(error));
+      errorText(describeError(error));
     }
   };
 
@@ -91,7 +91,7 @@ export function workloadForm(): HTMLElement {
     segmented({
       label: "Stop after",
       labelled: true,
-      value: ends,
+      value: stopCondition,
       choices: [
         { value: "operations", label: "a number of operations" },
         { value: "duration", label: "a duration" },
@@ -100,7 +100,7 @@ export function workloadForm(): HTMLElement {
     h(
       "div",
       { class: "fields" },
-      slot(() => (ends() === "operations" ? field("Operations", operations) : field("Seconds", duration))),
+      slot(() => (stopCondition() === "operations" ? field("Operations", operations) : field("Seconds", duration))),
       field("Rate per second", rate, "empty: as fast as possible"),
       field("Concurrency", concurrency),
       field("Files", files),
@@ -109,7 +109,7 @@ export function workloadForm(): HTMLElement {
     ),
     segmented({ label: "Which files are used", labelled: true, value: distribution, choices: distributions }),
     checkbox({ label: "Check the results for linearizability", value: verify }),
-    h("p", { class: "fault tone-error", role: "alert" }, () => fault()),
+    h("p", { class: "fault tone-error", role: "alert" }, () => errorText()),
     h(
       "div",
       { class: "row" },

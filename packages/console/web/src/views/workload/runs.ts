@@ -12,15 +12,15 @@ import {
   formatMs,
   formatRate,
   formatTime,
-  noFigure,
+  noValue,
 } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { type Signal, untracked } from "../../ui/scope.js";
-import { shape, stateBadge, type StateLook } from "../../ui/state.js";
+import { toneIcon, stateBadge, type StateStyle } from "../../ui/state.js";
 import { toast } from "../../ui/toast.js";
 
-const looks: Readonly<Record<WorkloadState, StateLook>> = {
+const stateStyles: Readonly<Record<WorkloadState, StateStyle>> = {
   starting: { tone: "info", word: "starting" },
   preparing: { tone: "info", word: "creating its files" },
   running: { tone: "good", word: "running" },
@@ -49,14 +49,14 @@ export function currentRun(): HTMLElement {
       parent: h("div", { class: "live" }),
       items: () => [workload()?.current ?? []].flat(),
       key: ({ id }) => id,
-      build: runningNow,
+      build: activeRunCard,
     }),
   );
 }
 
 const isRunning = (): boolean => Boolean(workload()?.current);
 
-function runningNow(run: Signal<WorkloadRun>): HTMLElement {
+function activeRunCard(run: Signal<WorkloadRun>): HTMLElement {
   const state = computed(() => run().state);
   const progress = () => run().progress;
   const stop = async (): Promise<void> => {
@@ -75,7 +75,7 @@ function runningNow(run: Signal<WorkloadRun>): HTMLElement {
       h(
         "span",
         { role: "status" },
-        slot(() => stateBadge(looks[state()])),
+        slot(() => stateBadge(stateStyles[state()])),
       ),
       h("span", { class: "second" }, title(untracked(run))),
       h(
@@ -144,11 +144,11 @@ function finishedRun(run: WorkloadRun): HTMLElement {
     h(
       "div",
       { class: "row" },
-      stateBadge(looks[state]),
+      stateBadge(stateStyles[state]),
       h("span", { class: "second break" }, title(run)),
       h("span", { class: "muted small end" }, formatTime(startedAtMs)),
     ),
-    error !== null && h("p", { class: "note tone-error" }, shape("error"), h("span", {}, error)),
+    error !== null && h("p", { class: "note tone-error" }, toneIcon("error"), h("span", {}, error)),
     result && groupTable(result.groups),
     result &&
       h(
@@ -159,7 +159,7 @@ function finishedRun(run: WorkloadRun): HTMLElement {
           h(
             "span",
             { class: `tag tone-${result.linearizable ? "good" : "error"} linearizable` },
-            shape(result.linearizable ? "good" : "error"),
+            toneIcon(result.linearizable ? "good" : "error"),
             result.linearizable ? "linearizable" : "not linearizable",
           ),
         errors.length > 0 && ` Failed: ${errors.map(([code, count]) => `${formatCount(count)} ${code}`).join(", ")}`,
@@ -197,7 +197,7 @@ function groupTable(groups: readonly WorkloadGroup[]): HTMLElement {
             [
               formatCount(operationsPerSecond),
               formatCount(count),
-              failed === 0 ? noFigure : formatCount(failed),
+              failed === 0 ? noValue : formatCount(failed),
               ...[p50Ms, p95Ms, p99Ms, maxMs].map(formatMs),
             ].map((text) => h("td", { class: "number" }, text)),
           ),

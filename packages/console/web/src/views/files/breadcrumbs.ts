@@ -3,7 +3,7 @@ import type { FileName } from "../../api.js";
 import { linkTo, linkToFolder } from "../../router.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
-import { shownName } from "../../ui/shown-name.js";
+import { displayName } from "../../ui/display-name.js";
 import type { Folder } from "./listing.js";
 
 /**
@@ -14,14 +14,14 @@ function partsOf(path: string): readonly string[] {
   return path.match(/[^/]*\/|[^/]+$/gu) ?? [];
 }
 
-export function trail({ bucket, path, past }: FileName & Pick<Folder, "past">): HTMLElement {
+export function breadcrumbs({ bucket, path, past }: FileName & Pick<Folder, "past">): HTMLElement {
   const parts = partsOf(path);
   const steps = [
     { text: "Files", href: linkTo("files") },
     { text: bucket, href: linkToFolder({ bucket, prefix: "", past }) },
     ...parts.map((part, index) => {
       const folder = parts.slice(0, index + 1).join("");
-      const text = part === "/" ? part : shownName(part.replace(/\/$/, ""));
+      const text = part === "/" ? part : displayName(part.replace(/\/$/, ""));
       return { text, href: linkToFolder({ bucket, prefix: folder, past }) };
     }),
   ];

@@ -1,10 +1,10 @@
 /** The view state of each visited folder, so that Back and reload restore it. */
 import { listen } from "../../ui/listen.js";
-import { onEnd } from "../../ui/scope.js";
+import { onCleanup } from "../../ui/scope.js";
 import type { Order } from "./arrange.js";
 import type { Folder } from "./listing.js";
 
-export interface Place {
+export interface ViewState {
   readonly filter: string;
   readonly order: Order;
   readonly rows: number;
@@ -13,33 +13,33 @@ export interface Place {
   readonly scrollY: number;
 }
 
-const placesMax = 100;
+const statesMax = 100;
 const storageKey = "quorumfs-place";
 
-const places = new Map(takeStored());
+const states = new Map(takeStored());
 const keyOf = ({ bucket, prefix, past }: Folder): string => `${past ?? ""}/${bucket}/${prefix}`;
 
-export function placeIn(folder: Folder): Place | undefined {
-  return places.get(keyOf(folder));
+export function savedViewState(folder: Folder): ViewState | undefined {
+  return states.get(keyOf(folder));
 }
 
 /** Saves the state when the surrounding scope ends or the page unloads. */
-export function rememberPlace(folder: Folder, read: () => Place): void {
+export function rememberViewState(folder: Folder, read: () => ViewState): void {
   const key = keyOf(folder);
-  onEnd(() => {
-    places.delete(key);
-    places.set(key, read());
-    for (const old of [...places.keys()].slice(0, -placesMax)) places.delete(old);
+  onCleanup(() => {
+    states.delete(key);
+    states.set(key, read());
+    for (const oldKey of [...states.keys()].slice(0, -statesMax)) states.delete(oldKey);
   });
   listen("pagehide", () => sessionStorage.setItem(storageKey, JSON.stringify([[key, read()]])));
 }
 
 /** The state contains file names, so it is stored only across a reload. Browsers may block even that. */
-function takeStored(): readonly (readonly [string, Place])[] {
+function takeStored(): readonly (readonly [string, ViewState])[] {
   try {
     const text = sessionStorage.getItem(storageKey);
     sessionStorage.removeItem(storageKey);
-    return JSON.parse(text ?? "[]") as [string, Place][];
+    return JSON.parse(text ?? "[]") as [string, ViewState][];
   } catch {
     return [];
   }

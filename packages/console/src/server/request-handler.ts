@@ -5,7 +5,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, type Log, QuorumError } from "@quorumfs/core";
 import { type HttpHandler, Query, Refusal, sendError } from "@quorumfs/service/http";
-import type { Exchange, Route, Routes } from "../routes/route.js";
+import type { RequestContext, Route, Routes } from "../routes/route.js";
 import type { Viewer } from "../viewer.js";
 import type { Authentication, Session } from "./authentication.js";
 import type { Page } from "./page.js";
@@ -19,7 +19,7 @@ const lingerMs = 5_000;
 /** Required on requests that change something. */
 const changeHeader = "x-quorumfs-console";
 
-export interface FrontOptions {
+export interface RequestHandlerOptions {
   readonly authentication: Authentication;
   readonly page: Page;
   /** Below `/api/`. */
@@ -32,58 +32,58 @@ export interface FrontOptions {
   readonly log: Log;
 }
 
-export function front(options: FrontOptions): HttpHandler {
-  let underWay = 0;
+export function requestHandler(options: RequestHandlerOptions): HttpHandler {
+  let inFlight = 0;
   return async (request, response, url) => {
     setSecurityHeaders(response);
-    underWay += 1;
-    const gone = new AbortController();
+    inFlight += 1;
+    const disconnected = new AbortController();
     response.once("close", () => {
-      underWay -= 1;
-      gone.abort();
+      inFlight -= 1;
+      disconnected.abort();
     });
     try {
-      if (underWay > requestsMax) {
+      if (inFlight > requestsMax) {
         throw new Refusal(429, "resource_exhausted", "too many requests at once; try again in a moment");
       }
-      await answer({ ...options, request, response, url, signal: gone.signal });
+      await dispatch({ ...options, request, response, url, signal: disconnected.signal });
     } catch (thrown) {
-      fail(options, request, response, QuorumError.from(thrown));
+      sendFailure(options, request, response, QuorumError.from(thrown));
     } finally {
-      discardRest(request, response, options.clock);
+      discardRemainingBody(request, response, options.clock);
     }
   };
 }
 
-interface Asked extends FrontOptions {
+interface IncomingRequest extends RequestHandlerOptions {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly url: URL;
   readonly signal: AbortSignal;
 }
 
-async function answer(asked: Asked): Promise<void> {
-  const { authentication, page, clock, request, response, url, signal } = asked;
+async function dispatch(incoming: IncomingRequest): Promise<void> {
+  const { authentication, page, clock, request, response, url, signal } = incoming;
   const method = request.method ?? "";
   const { pathname } = url;
   const isApi = pathname.startsWith("/api/");
-  const found = routeOf(isApi ? asked.routes : asked.publicRoutes, method, pathname);
-  if (!found && !isApi) return page.serve(request, response, decoded(pathname));
-  if (isApi) requireOwnPage(method, request.headers);
+  const match = routeOf(isApi ? incoming.routes : incoming.publicRoutes, method, pathname);
+  if (!match && !isApi) return page.serve(request, response, decodePath(pathname));
+  if (isApi) requireSameOrigin(method, request.headers);
   // Public routes never get a session, so they cannot reveal anything that needs a login.
   const session = isApi ? authentication.sessionOf(request) : undefined;
-  const isOpen = !isApi || (found !== undefined && asked.openRoutes.has(found.key));
-  if (!isOpen && !session) throw loginNeeded(authentication);
-  if (!found) throw noRoute(asked.routes, pathname);
+  const isOpen = !isApi || (match !== undefined && incoming.openRoutes.has(match.key));
+  if (!isOpen && !session) throw loginRequiredError(authentication);
+  if (!match) throw noRouteError(incoming.routes, pathname);
   const viewer = (): Viewer => {
     if (session) return session.viewer;
-    throw loginNeeded(authentication);
+    throw loginRequiredError(authentication);
   };
   const client = async () => viewer().connection.client();
-  const exchange: Exchange = { request, response, query: new Query(url), clock, signal, viewer, client };
+  const context: RequestContext = { request, response, query: new Query(url), clock, signal, viewer, client };
   const body = await (session
-    ? withinSession(session, { isOpen, response }, () => found.route(exchange))
-    : found.route(exchange));
+    ? withinSession(session, { isOpen, response }, () => match.route(context))
+    : match.route(context));
   if (body !== undefined) await sendCompressed(request, response, body);
   else if (response.statusCode === 204) response.end();
 }
@@ -92,27 +92,27 @@ async function answer(asked: Asked): Promise<void> {
 async function withinSession(
   session: Session,
   { isOpen, response }: { readonly isOpen: boolean; readonly response: ServerResponse },
-  answered: () => Promise<unknown>,
+  runRoute: () => Promise<unknown>,
 ): Promise<unknown> {
-  const endUse = session.viewer.connection.use();
+  const releaseConnection = session.viewer.connection.acquire();
   // A logout must still get its response.
-  const forget = isOpen ? () => undefined : session.onEnd(() => response.destroy());
+  const removeEndListener = isOpen ? () => undefined : session.onEnd(() => response.destroy());
   response.once("close", () => {
-    forget();
-    endUse();
+    removeEndListener();
+    releaseConnection();
   });
   try {
-    return await answered();
+    return await runRoute();
   } catch (thrown) {
     if (QuorumError.from(thrown).code !== "permission_denied") throw thrown;
     // Either the access key lacks this right, or it is no longer valid at all.
-    forget();
+    removeEndListener();
     if (await session.recheck()) throw thrown;
     throw new Refusal(401, "permission_denied", "the access key was disabled, revoked or replaced; log in again");
   }
 }
 
-function loginNeeded({ needs }: Authentication): Refusal {
+function loginRequiredError({ needs }: Authentication): Refusal {
   const message =
     needs === "key"
       ? "this console requires an access key: log in first"
@@ -126,15 +126,15 @@ function routeOf(routes: Routes, method: string, path: string): { key: string; r
   return route && { key, route };
 }
 
-function noRoute(routes: Routes, path: string): Refusal {
-  const others = Object.keys(routes).filter((key) => key.endsWith(` ${path}`));
-  if (others.length === 0) return new Refusal(404, "not_found", "the API has no such path");
-  const methods = others.map((key) => key.slice(0, key.indexOf(" "))).join(", ");
+function noRouteError(routes: Routes, path: string): Refusal {
+  const routesForPath = Object.keys(routes).filter((key) => key.endsWith(` ${path}`));
+  if (routesForPath.length === 0) return new Refusal(404, "not_found", "the API has no such path");
+  const methods = routesForPath.map((key) => key.slice(0, key.indexOf(" "))).join(", ");
   return new Refusal(405, "invalid_argument", `${path} accepts only ${methods}`);
 }
 
 /** Returns a malformed path unchanged; it then matches no file. */
-function decoded(path: string): string {
+function decodePath(path: string): string {
   try {
     return decodeURIComponent(path);
   } catch {
@@ -142,7 +142,12 @@ function decoded(path: string): string {
   }
 }
 
-function fail(options: FrontOptions, request: IncomingMessage, response: ServerResponse, error: QuorumError): void {
+function sendFailure(
+  options: RequestHandlerOptions,
+  request: IncomingMessage,
+  response: ServerResponse,
+  error: QuorumError,
+): void {
   // The client has disconnected: it needs no answer, and errors that this caused are not faults.
   if (response.destroyed) return;
   const { method, url } = request;
@@ -163,7 +168,7 @@ function fail(options: FrontOptions, request: IncomingMessage, response: ServerR
  * Discards the rest of an upload that was answered early. Closing the connection immediately could make the client lose
  * the response, so keep reading for a moment.
  */
-function discardRest(request: IncomingMessage, response: ServerResponse, clock: Clock): void {
+function discardRemainingBody(request: IncomingMessage, response: ServerResponse, clock: Clock): void {
   if (request.complete || request.destroyed || !response.writableEnded) return;
   request.resume();
   const cancel = clock.after(lingerMs, () => request.destroy());
@@ -176,10 +181,10 @@ function discardRest(request: IncomingMessage, response: ServerResponse, clock: 
  *
  * @throws Refusal 403
  */
-function requireOwnPage(method: string, headers: IncomingHttpHeaders): void {
+function requireSameOrigin(method: string, headers: IncomingHttpHeaders): void {
   // Browsers treat another port on this machine as the same site, so require the same origin.
-  const from = headers["sec-fetch-site"];
-  if (from !== undefined && from !== "same-origin" && from !== "none") {
+  const fetchSite = headers["sec-fetch-site"];
+  if (fetchSite !== undefined && fetchSite !== "same-origin" && fetchSite !== "none") {
     throw new Refusal(403, "permission_denied", "the request comes from a page on another site");
   }
   if (method === "GET" || method === "HEAD" || headers[changeHeader] !== undefined) return;

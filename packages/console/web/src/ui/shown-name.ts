@@ -1,7 +1,0 @@
-// Control characters, which a page would not show, and invisible marks that reorder or hide adjacent text.
-const misleading = /[\u0000-\u001f\u007f-\u009f\u00ad\u200b-\u200f\u202a-\u202e\u2060-\u2069\ufeff]/gu;
-
-/** Escapes invisible characters in a file name, since names can contain anything. */
-export function shownName(name: string): string {
-  return name.replace(misleading, (mark) => `\\u${mark.charCodeAt(0).toString(16).padStart(4, "0")}`);
-}
