@@ -23,11 +23,11 @@ interface Progress {
   readonly scanAfter: string | null;
 }
 
-const rangeFiles = 2000;
+const filesPerRange = 2000;
 // How long the scan or the feed runs before the other gets its turn.
 const turnMs = 2000;
 // After this long, an outage of the cluster shows up in `progress.error`.
-const outageMs = 30_000;
+const outageTimeoutMs = 30_000;
 
 export class BucketSync {
   readonly #options: BucketSyncOptions;
@@ -45,7 +45,7 @@ export class BucketSync {
     const { bucket, config, database, signal, clock, log } = this.#options;
     while (!signal.aborted) {
       try {
-        if ((await this.#turn()) && config.once) return;
+        if ((await this.#runTurn()) && config.once) return;
       } catch (thrown) {
         if (config.once) throw thrown;
         if (signal.aborted) return;
@@ -59,10 +59,10 @@ export class BucketSync {
     }
   }
 
-  /** @returns whether the bucket is up to date */
-  async #turn(): Promise<boolean> {
+  /** Gives the scan one turn, if a scan is due, and then the feed. @returns whether the bucket is up to date */
+  async #runTurn(): Promise<boolean> {
     const { bucket, scans, signal, log } = this.#options;
-    const { cursor, scanAfter } = await this.#progress();
+    const { cursor, scanAfter } = await this.#loadProgress();
     if (cursor !== null) {
       try {
         const isScanned = scanAfter === null || (await scans.run(() => this.#scan(scanAfter), signal));
@@ -72,11 +72,11 @@ export class BucketSync {
         log.warn("catalog.cursor-expired", { bucket: bucket.name, reason: QuorumError.from(error).message });
       }
     }
-    await this.#startOver();
+    await this.#startFullScan();
     return false;
   }
 
-  async #progress(): Promise<Progress> {
+  async #loadProgress(): Promise<Progress> {
     const { bucket, config, database, scans } = this.#options;
     // A routine scan is skipped while another bucket is being scanned, because waiting would stall this bucket's feed
     // too.
@@ -91,7 +91,7 @@ export class BucketSync {
     return progress ?? { cursor: null, scanAfter: null };
   }
 
-  async #startOver(): Promise<void> {
+  async #startFullScan(): Promise<void> {
     const { bucket, fs, database, signal } = this.#options;
     await database.query(
       `INSERT INTO progress (bucket_id, cursor, scan_after) VALUES ($1, $2, '')
@@ -106,9 +106,9 @@ export class BucketSync {
     const endMs = clock.nowMs() + turnMs;
     let after = start;
     let files: FileInfo[] = [];
-    for await (const entry of fs.list(bucket.name, { after, pageSize: rangeFiles, signal })) {
+    for await (const entry of fs.list(bucket.name, { after, pageSize: filesPerRange, signal })) {
       if (entry.kind === "file") files.push(entry);
-      if (files.length < rangeFiles) continue;
+      if (files.length < filesPerRange) continue;
       await this.#storeRange({ after, through: entry.path, files });
       if (clock.nowMs() >= endMs) return false;
       [after, files] = [entry.path, []];
@@ -132,7 +132,12 @@ export class BucketSync {
   /** Applies changes from the feed until a scan is due. @returns whether the feed had caught up by then */
   async #follow(since: string, { isScanned }: { readonly isScanned: boolean }): Promise<boolean> {
     const { bucket, config, fs, database, signal, clock } = this.#options;
-    const watch = fs.watch(bucket.name, { since, follow: isScanned && !config.once, timeoutMs: outageMs, signal });
+    const watch = fs.watch(bucket.name, {
+      since,
+      follow: isScanned && !config.once,
+      timeoutMs: outageTimeoutMs,
+      signal,
+    });
     let endMs = clock.nowMs() + turnMs;
     for await (const { changes, cursor, caughtUp } of watch.batches()) {
       await database.transaction(async (query) => {
@@ -146,7 +151,7 @@ export class BucketSync {
       });
       this.#backOff.reset();
       if (clock.nowMs() < endMs) continue;
-      if ((await this.#progress()).scanAfter !== null) return caughtUp;
+      if ((await this.#loadProgress()).scanAfter !== null) return caughtUp;
       endMs = clock.nowMs() + turnMs;
     }
     return true;

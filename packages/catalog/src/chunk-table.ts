@@ -16,7 +16,7 @@ interface PendingFile {
 const filesAtOnce = 64;
 const chunksPerInsert = 5000;
 
-/** One pass over the files whose chunks are missing. @throws the first failure, once the other files are done */
+/** Makes one pass over the files whose chunks are missing. @throws the first failure, once the other files are done */
 export async function fillChunks({ fs, database, signal }: Session): Promise<void> {
   let failure: QuorumError | undefined;
   for (let after = { bucketId: 0, path: "" }; !signal.aborted;) {
@@ -25,9 +25,9 @@ export async function fillChunks({ fs, database, signal }: Session): Promise<voi
        WHERE chunks IS NULL AND (bucket_id, path) > ($1, $2) ORDER BY bucket_id, path LIMIT $3`,
       [after.bucketId, after.path, filesAtOnce],
     );
-    const last = pending.at(-1);
-    if (!last) break;
-    after = last;
+    const lastFile = pending.at(-1);
+    if (!lastFile) break;
+    after = lastFile;
     const reads = pending.map(async ({ bucketId, bucket, path }) => {
       try {
         return [{ bucketId, ...(await fs.chunks(`${bucket}/${path}`, { signal })) }];
@@ -36,14 +36,14 @@ export async function fillChunks({ fs, database, signal }: Session): Promise<voi
         // A file that is not found was deleted, and its row will be removed soon.
         if (error.code !== "not_found") failure ??= error;
         // Skip the rest of a bucket that we have no permission to read.
-        if (error.code === "permission_denied" && bucketId === last.bucketId)
+        if (error.code === "permission_denied" && bucketId === lastFile.bucketId)
           after = { bucketId: bucketId + 1, path: "" };
         return [];
       }
     });
-    const found = (await Promise.all(reads)).flat();
+    const chunkedFiles = (await Promise.all(reads)).flat();
     await database.transaction(async (query) => {
-      for (const file of found) await storeChunks(query, file);
+      for (const file of chunkedFiles) await storeChunks(query, file);
     });
   }
   if (failure) throw failure;

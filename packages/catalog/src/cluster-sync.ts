@@ -11,10 +11,10 @@ const refreshMs = 1000;
 export class ClusterSync {
   readonly #session: Session;
   readonly #scans = new Semaphore({ unitsMax: 1 });
-  /** By bucket id. */
-  readonly #running = new Map<number, { readonly stop: AbortController; readonly ended: Promise<void> }>();
-  #layout: number | undefined;
-  #partitions = 0;
+  /** The sync of each bucket, by bucket id. */
+  readonly #runningSyncs = new Map<number, { readonly stop: AbortController; readonly ended: Promise<void> }>();
+  #layoutNumber: number | undefined;
+  #partitionCount = 0;
 
   constructor(session: Session) {
     this.#session = session;
@@ -25,7 +25,7 @@ export class ClusterSync {
     const { config, database, signal } = this.#session;
     const buckets = await this.#refresh();
     for (const bucket of buckets) {
-      await this.#sync(bucket, signal);
+      await this.#syncBucket(bucket, signal);
       await storeUsage(database.query);
     }
     if (config.chunks) await fillChunks(this.#session);
@@ -35,50 +35,56 @@ export class ClusterSync {
   async follow(): Promise<void> {
     const { config, database } = this.#session;
     await Promise.all([
-      this.#repeat("cluster", async () => this.#startNew(await this.#refresh())),
+      this.#repeat("cluster", async () => this.#startNewSyncs(await this.#refresh())),
       this.#repeat("usage", () => storeUsage(database.query)),
       ...(config.chunks ? [this.#repeat("chunks", () => fillChunks(this.#session))] : []),
     ]);
-    await this.#stopAllBut([]);
+    await this.#stopSyncsExcept([]);
   }
 
   async #refresh(): Promise<readonly BucketInfo[]> {
     const { config, fs, database, signal } = this.#session;
     const { nodes, layout } = await fs.status({ signal });
-    const partitions = layout === this.#layout ? undefined : await fs.layout.partitions({ signal });
-    const isLimited = config.buckets.length > 0;
-    const listed = layout === undefined ? [] : await fs.buckets.list({ internal: isLimited, signal });
-    const buckets = listed.filter(({ name }) => !isLimited || config.buckets.includes(name));
-    await this.#stopAllBut(buckets);
+    const partitions = layout === this.#layoutNumber ? undefined : await fs.layout.partitions({ signal });
+    const hasBucketFilter = config.buckets.length > 0;
+    const allBuckets = layout === undefined ? [] : await fs.buckets.list({ internal: hasBucketFilter, signal });
+    const buckets = allBuckets.filter(({ name }) => !hasBucketFilter || config.buckets.includes(name));
+    await this.#stopSyncsExcept(buckets);
     await database.transaction(async (query) => {
       await storeNodes(query, nodes);
       if (partitions) await storePartitions(query, partitions);
       if (layout !== undefined) await storeBuckets(query, buckets);
     });
-    this.#layout = layout;
-    this.#partitions = partitions?.length ?? this.#partitions;
+    this.#layoutNumber = layout;
+    this.#partitionCount = partitions?.length ?? this.#partitionCount;
     return buckets;
   }
 
-  #startNew(buckets: readonly BucketInfo[]): void {
-    for (const bucket of buckets.filter(({ id }) => !this.#running.has(id))) {
+  #startNewSyncs(buckets: readonly BucketInfo[]): void {
+    for (const bucket of buckets.filter(({ id }) => !this.#runningSyncs.has(id))) {
       const stop = new AbortController();
-      this.#running.set(bucket.id, { stop, ended: this.#sync(bucket, stop.signal) });
+      this.#runningSyncs.set(bucket.id, { stop, ended: this.#syncBucket(bucket, stop.signal) });
     }
   }
 
-  async #stopAllBut(buckets: readonly BucketInfo[]): Promise<void> {
-    const kept = new Set(buckets.map(({ id }) => id));
-    const stopping = [...this.#running].filter(([id]) => !kept.has(id));
+  async #stopSyncsExcept(buckets: readonly BucketInfo[]): Promise<void> {
+    const keptIds = new Set(buckets.map(({ id }) => id));
+    const stopping = [...this.#runningSyncs].filter(([id]) => !keptIds.has(id));
     for (const [id, { stop }] of stopping) {
       stop.abort();
-      this.#running.delete(id);
+      this.#runningSyncs.delete(id);
     }
     await Promise.all(stopping.map(([, { ended }]) => ended));
   }
 
-  #sync(bucket: BucketInfo, signal: AbortSignal): Promise<void> {
-    return new BucketSync({ ...this.#session, signal, bucket, partitions: this.#partitions, scans: this.#scans }).run();
+  #syncBucket(bucket: BucketInfo, signal: AbortSignal): Promise<void> {
+    return new BucketSync({
+      ...this.#session,
+      signal,
+      bucket,
+      partitions: this.#partitionCount,
+      scans: this.#scans,
+    }).run();
   }
 
   async #repeat(task: string, work: () => Promise<void>): Promise<void> {

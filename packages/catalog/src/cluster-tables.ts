@@ -43,7 +43,7 @@ export async function storeBuckets(query: Query, buckets: readonly BucketInfo[])
      ON CONFLICT DO NOTHING`,
     [JSON.stringify(buckets)],
   );
-  const current = buckets.map((bucket) => ({
+  const redundancySettings = buckets.map((bucket) => ({
     id: bucket.id,
     n: bucket.replicas,
     r: bucket.readQuorum,
@@ -55,7 +55,7 @@ export async function storeBuckets(query: Query, buckets: readonly BucketInfo[])
     `UPDATE bucket SET (replicas, read_quorum, write_quorum, scheme, cost) = (n, r, w, s, c)
      FROM json_to_recordset($1) AS wanted (id integer, n integer, r integer, w integer, s text, c double precision)
      WHERE bucket.id = wanted.id AND (replicas, read_quorum, write_quorum, scheme, cost) IS DISTINCT FROM (n, r, w, s, c)`,
-    [JSON.stringify(current)],
+    [JSON.stringify(redundancySettings)],
   );
   await query("INSERT INTO progress (bucket_id) SELECT id FROM bucket ON CONFLICT DO NOTHING");
 }

@@ -5,7 +5,7 @@ import type { Query } from "./database.js";
 const schemaVersion = 1;
 
 // `file` has no foreign key to `bucket`: PostgreSQL would check it row by row during a load.
-const tables = `
+const createTablesSql = `
   CREATE TABLE catalog (
     cluster_id     text PRIMARY KEY,
     schema_version integer NOT NULL
@@ -83,7 +83,7 @@ const tables = `
  * Columns that were added after the first release. Existing catalogs get them too. Older releases can still write to
  * such a catalog.
  */
-const laterColumns = `
+const addLaterColumnsSql = `
   ALTER TABLE bucket ADD COLUMN scheme text NOT NULL DEFAULT 'default', ADD COLUMN cost double precision;
   ALTER TABLE node ADD COLUMN shard_bytes bigint`;
 
@@ -107,24 +107,29 @@ export async function openSchema(
   { schema, clusterId }: { readonly schema: string; readonly clusterId: string },
 ): Promise<void> {
   await query(`SET search_path = "${schema}"`);
-  const [found] = await query<{ encoding: string; schema: string | null; catalog: string | null }>(
+  const [environment] = await query<{ encoding: string; schema: string | null; catalog: string | null }>(
     "SELECT current_setting('server_encoding') AS encoding, current_schema() AS schema, to_regclass('catalog') AS catalog",
   );
-  if (found?.encoding !== "UTF8") throw unusable(`the database must have the encoding UTF8, not ${found?.encoding}`);
-  if (found.schema === null) await query(`CREATE SCHEMA "${schema}"`);
-  if (found.catalog === null) {
-    await query(tables);
+  if (environment?.encoding !== "UTF8")
+    throw unusableSchemaError(`the database must have the encoding UTF8, not ${environment?.encoding}`);
+  if (environment.schema === null) await query(`CREATE SCHEMA "${schema}"`);
+  if (environment.catalog === null) {
+    await query(createTablesSql);
     await query("INSERT INTO catalog VALUES ($1, $2)", [clusterId, schemaVersion]);
   }
   const [catalog] = await query<{ cluster_id?: string; schema_version?: number }>("SELECT * FROM catalog LIMIT 1");
   if (catalog?.cluster_id !== clusterId)
-    throw unusable(`schema ${schema} holds the catalog of another cluster; choose another one with --schema`);
+    throw unusableSchemaError(
+      `schema ${schema} holds the catalog of another cluster; choose another one with --schema`,
+    );
   if (catalog.schema_version !== schemaVersion)
-    throw unusable(`schema ${schema} was written by a newer release; upgrade quorumfs-catalog`);
-  const known = await query("SELECT 1 FROM pg_attribute WHERE attrelid = 'bucket'::regclass AND attname = 'scheme'");
-  if (known.length === 0) await query(laterColumns);
+    throw unusableSchemaError(`schema ${schema} was written by a newer release; upgrade quorumfs-catalog`);
+  const schemeColumns = await query(
+    "SELECT 1 FROM pg_attribute WHERE attrelid = 'bucket'::regclass AND attname = 'scheme'",
+  );
+  if (schemeColumns.length === 0) await query(addLaterColumnsSql);
 }
 
-function unusable(message: string): QuorumError {
+function unusableSchemaError(message: string): QuorumError {
   return new QuorumError({ code: "precondition_failed", message });
 }

@@ -23,11 +23,11 @@ export function describePlan(plan: LayoutPlan, nodes: readonly NodeInfo[]): Plan
     ...(shardMoves === 0 ? [] : ["shards may still be moving when the change is done; see quorumfs wait --in-sync"]),
   ];
   const rows = transfers.map(({ node, partitionsBefore, partitionsAfter, bytesIn, bytesOut }) => {
-    const known = nodes.find(({ id }) => id === node);
+    const member = nodes.find(({ id }) => id === node);
     return [
       node,
-      known?.zone || "-",
-      known?.state ?? "-",
+      member?.zone || "-",
+      member?.state ?? "-",
       partitionsBefore,
       partitionsAfter,
       bytesIn === 0 ? "-" : formatBytes(bytesIn),
@@ -41,7 +41,7 @@ export function evennessText(unevenness: number): string {
   return `every node within ${percentText(unevenness)} of its share`;
 }
 
-/** `1.2 %` */
+/** Formats a fraction as a percentage, such as `1.2 %`. */
 export function percentText(fraction: number): string {
   return `${(fraction * 100).toFixed(1)} %`;
 }

@@ -19,7 +19,7 @@ export function costText(cost: number): string {
   return `${Number(cost.toFixed(2))}x`;
 }
 
-/** `4+2: 1.5x the size on disk; survives losing 1 disk or 1 machine` */
+/** Describes a scheme, such as `4+2: 1.5x the size on disk; survives losing 1 disk or 1 machine`. */
 export function describeProtection(protection: Protection): string {
   const { cost, survives } = protection;
   const loss = survives.disks === 0 ? "does not work with any disk down" : `survives losing ${failuresText(survives)}`;
@@ -38,17 +38,17 @@ export function recordsLimitText({ scheme, content, survives }: Protection): str
 
 /** Describes a change of a bucket's scheme, as lines of text. */
 export function describeStorePlan({ store, before, after, classes, warnings }: StorePlan): readonly string[] {
-  const all = [after, ...Object.values(classes)];
+  const protections = [after, ...Object.values(classes)];
   const isWeaker = (["disks", "machines", "zones"] as const).some(
     (unit) => after.survives[unit] < before.survives[unit],
   );
-  const notes = new Set(all.flatMap((protection) => recordsLimitText(protection) ?? []));
+  const notes = new Set(protections.flatMap((protection) => recordsLimitText(protection) ?? []));
   return [
     `store ${describeProtection(after)}`,
     ...(before.scheme === after.scheme ? [] : [`instead of ${describeProtection(before)}`]),
     ...Object.entries(classes).map(([name, protection]) => `class ${name} as ${describeProtection(protection)}`),
     `the cluster would hold ${formatBytes(after.usableBytes)} of such files`,
-    ...(all.some(({ scheme }) => scheme !== "default")
+    ...(protections.some(({ scheme }) => scheme !== "default")
       ? [`${afterText(store.afterMs)}; files below 256 KiB remain N copies`]
       : []),
     ...[...notes].map((note) => `note: ${note}`),
@@ -57,7 +57,7 @@ export function describeStorePlan({ store, before, after, classes, warnings }: S
   ];
 }
 
-/** `new files are converted after 1 h` */
+/** Describes the delay before coding, such as `new files are converted after 1 h`. */
 export function afterText(afterMs: number): string {
   const after = durationText(afterMs / 1000).replace(/ 0 \w+$/, "");
   return `new files are converted ${afterMs === 0 ? "at once" : `after ${after}`}`;
@@ -80,7 +80,7 @@ export function describeCoding(coding: CodingInfo): readonly string[] {
 }
 
 export function degradedText({ spare, chunks, bytes }: DegradedChunks): string {
-  const what = `${countText(chunks, "chunk")} (${formatBytes(bytes)})`;
-  if (spare < 0) return `${what} cannot be read: too few shards are left`;
-  return `${what} ${chunks === 1 ? "is" : "are"} missing shards, and can lose ${spare === 0 ? "no" : spare} more`;
+  const subject = `${countText(chunks, "chunk")} (${formatBytes(bytes)})`;
+  if (spare < 0) return `${subject} cannot be read: too few shards are left`;
+  return `${subject} ${chunks === 1 ? "is" : "are"} missing shards, and can lose ${spare === 0 ? "no" : spare} more`;
 }

@@ -23,7 +23,7 @@ export async function goneNodes(
   return down.filter(({ id }) => shares.find(({ node }) => node === id)?.partitions === 0);
 }
 
-/** Undefined if the node is up and in sync. */
+/** Returns the reason to keep waiting for a node, or undefined if it is up and in sync. */
 export function obstacleOf({ id, state, load }: NodeInfo): Obstacle | undefined {
   if (state === "down") return { what: `DataNode ${id} is down` };
   if (state === "suspect") return { what: `DataNode ${id} is missing heartbeats` };

@@ -1,7 +1,7 @@
 import { type ErrorCode, QuorumError } from "@quorumfs/core";
 import pg from "pg";
 
-/** Our error codes by SQLSTATE. Any other error may be temporary, so it counts as `unavailable`. */
+/** Maps SQLSTATE codes to our error codes. Any other error may be temporary, so it counts as `unavailable`. */
 const errorCodes: Readonly<Record<string, ErrorCode>> = {
   "28000": "permission_denied",
   "28P01": "permission_denied",
@@ -14,11 +14,11 @@ const errorCodes: Readonly<Record<string, ErrorCode>> = {
  * Errors that mean that the server has become read-only, the role has lost its rights, or the tables are gone. Retrying
  * on the same connection cannot help.
  */
-const endsSession = new Set(["25006", "42501", "42P01"]);
+const sessionEndingStates = new Set(["25006", "42501", "42P01"]);
 
 /** Whether the connection is still usable. After an error that did not come from the server, assume that it is not. */
 export function leavesSessionUsable(thrown: unknown): boolean {
-  return thrown instanceof pg.DatabaseError && !endsSession.has(thrown.code ?? "");
+  return thrown instanceof pg.DatabaseError && !sessionEndingStates.has(thrown.code ?? "");
 }
 
 export function postgresError(cause: unknown): QuorumError {

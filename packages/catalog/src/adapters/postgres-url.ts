@@ -20,9 +20,9 @@ export interface PostgresServer {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 /** Looks a parameter up in the URL, then in its environment variable. */
-type Setting = (name: string) => string | undefined;
+type SettingLookup = (name: string) => string | undefined;
 
-const connectTimeoutSeconds = "10";
+const defaultConnectTimeoutSeconds = "10";
 
 /**
  * Also reads the certificates that the URL names.
@@ -33,28 +33,30 @@ const connectTimeoutSeconds = "10";
 export function serversOf(url: string, environment: Environment): readonly PostgresServer[] {
   const [, scheme, user = "", authority = "", database = "", query] =
     /^(\w+:\/\/)([^/?#]*@)?([^/?#]*)([^?#]*)(?:\?([^#]*))?/.exec(url) ?? [];
-  const given = new URLSearchParams(query);
-  const setting: Setting = (name) => given.get(name) || environment[`PG${name.toUpperCase()}`] || undefined;
-  if (!["any", "read-write", "primary"].includes(given.get("target_session_attrs") ?? "any"))
+  const parameters = new URLSearchParams(query);
+  const setting: SettingLookup = (name) => parameters.get(name) || environment[`PG${name.toUpperCase()}`] || undefined;
+  if (!["any", "read-write", "primary"].includes(parameters.get("target_session_attrs") ?? "any"))
     throw invalidArgument("the catalog writes, so target_session_attrs must be read-write, primary or any");
-  const seconds = Number(setting("connect_timeout") ?? connectTimeoutSeconds);
+  const seconds = Number(setting("connect_timeout") ?? defaultConnectTimeoutSeconds);
   if (!Number.isInteger(seconds)) throw invalidArgument("connect_timeout must be a whole number of seconds");
   const connectTimeoutMs = seconds > 0 ? seconds * 1000 : Infinity;
 
   const addresses = authority.split(",").map((address) => /^\[?(.*?)\]?(?::(\d*))?$/.exec(address) ?? []);
-  const listOf = (name: string, inAuthority: string): string[] =>
-    (given.get(name) || (/[^,]/.test(inAuthority) ? inAuthority : setting(name)) || "").split(",");
-  const hosts = listOf("host", addresses.map(([, host = ""]) => host.replace(/%2F/gi, "/")).join());
-  const ports = listOf("port", addresses.map(([, , port = ""]) => port).join());
+  const listSetting = (name: string, inAuthority: string): string[] =>
+    (parameters.get(name) || (/[^,]/.test(inAuthority) ? inAuthority : setting(name)) || "").split(",");
+  const hosts = listSetting("host", addresses.map(([, host = ""]) => host.replace(/%2F/gi, "/")).join());
+  const ports = listSetting("port", addresses.map(([, , port = ""]) => port).join());
   if (ports.length !== 1 && ports.length !== hosts.length)
     throw invalidArgument(`--postgres names ${hosts.length} hosts but ${ports.length} ports`);
 
-  const transports = transportsOf(sslModeOf(given, setting), setting, environment["HOME"]);
-  const others = [...given].filter(([name]) => !/^(host|port|ssl|ssl(mode|rootcert|cert|key))$/.test(name));
-  return hosts.map((named, index) => {
-    const [host, port] = [named || "localhost", (ports[index] ?? ports[0]) || "5432"];
+  const transports = transportsOf(sslModeOf(parameters, setting), setting, environment["HOME"]);
+  const otherParameters = [...parameters].filter(
+    ([name]) => !/^(host|port|ssl|ssl(mode|rootcert|cert|key))$/.test(name),
+  );
+  return hosts.map((listedHost, index) => {
+    const [host, port] = [listedHost || "localhost", (ports[index] ?? ports[0]) || "5432"];
     // Leave `/` and `:` unescaped: `pg` escapes the whole URL again if the password has a space or a bare percent sign.
-    const search = new URLSearchParams([...others, ["host", host], ["port", port]])
+    const search = new URLSearchParams([...otherParameters, ["host", host], ["port", port]])
       .toString()
       .replace(/%2F|%3A/g, decodeURIComponent);
     return {
@@ -69,21 +71,21 @@ export function serversOf(url: string, environment: Environment): readonly Postg
 /**
  * URLs that ask for TLS without naming a mode keep the meaning that `pg` gives them, which is stricter than libpq's.
  */
-function sslModeOf(given: URLSearchParams, setting: Setting): string {
-  const ssl = given.get("ssl");
-  const implied = ssl === null ? undefined : ssl === "0" ? "disable" : ssl === "no-verify" ? ssl : "verify-full";
+function sslModeOf(parameters: URLSearchParams, setting: SettingLookup): string {
+  const ssl = parameters.get("ssl");
+  const impliedMode = ssl === null ? undefined : ssl === "0" ? "disable" : ssl === "no-verify" ? ssl : "verify-full";
   const asksForTls =
-    ["sslrootcert", "sslcert", "sslkey"].some((name) => given.has(name)) ||
+    ["sslrootcert", "sslcert", "sslkey"].some((name) => parameters.has(name)) ||
     setting("sslrootcert") === "system" ||
     setting("sslnegotiation") === "direct";
-  return given.get("sslmode") ?? implied ?? setting("sslmode") ?? (asksForTls ? "verify-full" : "prefer");
+  return parameters.get("sslmode") ?? impliedMode ?? setting("sslmode") ?? (asksForTls ? "verify-full" : "prefer");
 }
 
-function transportsOf(mode: string, setting: Setting, home: string | undefined): PostgresServer["transports"] {
+function transportsOf(mode: string, setting: SettingLookup, home: string | undefined): PostgresServer["transports"] {
   if (mode === "disable") return [false];
-  const fileOf = (name: string, usualName: string): Buffer | undefined => {
-    const usual = home && join(home, ".postgresql", usualName);
-    const path = setting(name) ?? (usual && existsSync(usual) ? usual : undefined);
+  const readFileSetting = (name: string, defaultName: string): Buffer | undefined => {
+    const defaultPath = home && join(home, ".postgresql", defaultName);
+    const path = setting(name) ?? (defaultPath && existsSync(defaultPath) ? defaultPath : undefined);
     try {
       return path === undefined ? undefined : readSmallFileSync(path);
     } catch (error) {
@@ -92,27 +94,27 @@ function transportsOf(mode: string, setting: Setting, home: string | undefined):
   };
   const trustsSystem = setting("sslrootcert") === "system";
   if (trustsSystem && mode !== "verify-full") throw invalidArgument("sslrootcert=system needs sslmode=verify-full");
-  const ca = trustsSystem ? undefined : fileOf("sslrootcert", "root.crt");
+  const ca = trustsSystem ? undefined : readFileSetting("sslrootcert", "root.crt");
   const verified = {
     ca,
-    crl: fileOf("sslcrl", "root.crl"),
-    cert: fileOf("sslcert", "postgresql.crt"),
-    key: fileOf("sslkey", "postgresql.key"),
+    crl: readFileSetting("sslcrl", "root.crl"),
+    cert: readFileSetting("sslcert", "postgresql.crt"),
+    key: readFileSetting("sslkey", "postgresql.key"),
     passphrase: setting("sslpassword"),
   };
   const unverified = { ...verified, rejectUnauthorized: false };
   // libpq checks the issuer in every mode, if it has a root certificate.
-  const anyName = ca ? { ...verified, checkServerIdentity: () => undefined } : unverified;
+  const anyHostName = ca ? { ...verified, checkServerIdentity: () => undefined } : unverified;
   switch (mode) {
     case "allow":
-      return [false, anyName];
+      return [false, anyHostName];
     case "prefer":
-      return [anyName, false];
+      return [anyHostName, false];
     case "require":
-      return [anyName];
+      return [anyHostName];
     case "verify-ca":
       // A public CA issues certificates to anyone, so without a private root the host name must be checked too.
-      return [ca ? anyName : verified];
+      return [ca ? anyHostName : verified];
     case "verify-full":
       return [verified];
     case "no-verify":

@@ -8,7 +8,7 @@ import { type PostgresServer, serversOf } from "./postgres-url.js";
 
 // A statement that runs longer than this triggers a failover check. Nearly all finish sooner.
 const failoverCheckMs = 5000;
-const sessionId = "pid || ' ' || extract(epoch FROM backend_start)";
+const sessionIdSql = "pid || ' ' || extract(epoch FROM backend_start)";
 
 // Keepalives release the lock if the catalog's machine disappears. The planner is steered to indexes, because a table
 // can grow faster than its statistics are updated.
@@ -29,9 +29,9 @@ export async function connectPostgres(url: string): Promise<Database> {
   client.on("error", (error) => ended.abort(postgresError(error)));
   client.setTypeParser(pg.types.builtins.INT8, Number);
 
-  let session: string | undefined;
+  let sessionId: string | undefined;
   const closeAfterFailover = async (): Promise<void> => {
-    if (session === undefined || !(await hasFailedOver(servers, session))) return;
+    if (sessionId === undefined || !(await hasFailedOver(servers, sessionId))) return;
     ended.abort(postgresError(new Error("the server does not answer, and another one has become the primary")));
     await client.end();
   };
@@ -64,9 +64,9 @@ export async function connectPostgres(url: string): Promise<Database> {
 
   try {
     await client.query(sessionSettings);
-    const own = `SELECT ${sessionId} AS id FROM pg_stat_activity WHERE pid = pg_backend_pid()`;
+    const ownSessionQuery = `SELECT ${sessionIdSql} AS id FROM pg_stat_activity WHERE pid = pg_backend_pid()`;
     // A server may hide this view from ordinary roles. Then only the statement timeout detects a failover.
-    session = (await client.query<{ id: string }>(own).catch(() => undefined))?.rows[0]?.id;
+    sessionId = (await client.query<{ id: string }>(ownSessionQuery).catch(() => undefined))?.rows[0]?.id;
   } catch (thrown) {
     await close();
     throw postgresError(thrown);
@@ -84,11 +84,11 @@ export async function connectPostgres(url: string): Promise<Database> {
  * Detects a failover. A server that loses power or its network does not close its connections, so a statement sent to
  * it just looks slow. This opens a second connection and checks whether the primary still has our session.
  */
-async function hasFailedOver(servers: readonly PostgresServer[], session: string): Promise<boolean> {
+async function hasFailedOver(servers: readonly PostgresServer[], sessionId: string): Promise<boolean> {
   let client: pg.Client | undefined;
   try {
     client = await connectToPrimary(servers);
-    return (await client.query(`SELECT FROM pg_stat_activity WHERE ${sessionId} = $1`, [session])).rowCount === 0;
+    return (await client.query(`SELECT FROM pg_stat_activity WHERE ${sessionIdSql} = $1`, [sessionId])).rowCount === 0;
   } catch {
     // No other server is reachable.
     return false;

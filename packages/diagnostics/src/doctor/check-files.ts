@@ -12,9 +12,9 @@ import {
   repairedCount,
 } from "@quorumfs/core";
 import { activeNodes, type Facts, shortName } from "./facts.js";
-import { error, type Judgement, faultsOrOk, warning } from "./finding.js";
+import { error, type CheckResult, faultsOrOk, warning } from "./finding.js";
 
-export function checkQuorums(facts: Facts): readonly Judgement[] {
+export function checkQuorums(facts: Facts): readonly CheckResult[] {
   const buckets = facts.status.buckets.filter(({ name }) => !isInternalBucket(name));
   const zones = new Set(activeNodes(facts).map(({ zone }) => zone)).size;
   return faultsOrOk(
@@ -24,14 +24,14 @@ export function checkQuorums(facts: Facts): readonly Judgement[] {
 }
 
 /** Finds quorums that are valid but may be unintended. Creating a bucket already checks that R + W > N. */
-function quorumFaults(bucket: BucketInfo, zones: number): readonly Judgement[] {
+function quorumFaults(bucket: BucketInfo, zones: number): readonly CheckResult[] {
   const { name, replicas, readQuorum, writeQuorum, durability } = bucket;
   const quorums = `bucket ${name} (R = ${readQuorum}, W = ${writeQuorum}, N = ${replicas})`;
   const recreateAdvice = (quorum: string): string =>
     `use quorumfs sync to copy its files to a new bucket with ${quorum}; quorums cannot be changed`;
   if (replicas < 3) return [];
   const majority = Math.floor(replicas / 2) + 1;
-  const faults: Judgement[] = [];
+  const faults: CheckResult[] = [];
   if (writeQuorum === 1) {
     const where = durability === "memory" ? "in the memory of one node" : "on one disk";
     faults.push(
@@ -77,28 +77,28 @@ function quorumFaults(bucket: BucketInfo, zones: number): readonly Judgement[] {
 }
 
 /** Never reports an error, because a cluster on one machine is a supported way to develop and test. */
-export function checkMachines(facts: Facts): readonly Judgement[] {
+export function checkMachines(facts: Facts): readonly CheckResult[] {
   const { status, partitions = [] } = facts;
   const nodes = activeNodes(facts);
   const hosts = hostsOf(nodes);
   const names = hosts.length > 0 && hosts.length <= status.replicas ? ` (${hosts.join(", ")})` : "";
   const machines = `${countText(hosts.length, "machine")}${names}`;
-  const faults: Judgement[] = [];
+  const faults: CheckResult[] = [];
   if (hosts.length > 0 && hosts.length < status.replicas) {
-    const share = Math.ceil(status.replicas / hosts.length);
+    const copiesAtRisk = Math.ceil(status.replicas / hosts.length);
     faults.push(
       warning(
-        `${machines} cannot keep ${status.replicas} copies apart: losing one machine can lose ${share} copies of a file`,
+        `${machines} cannot keep ${status.replicas} copies apart: losing one machine can lose ${copiesAtRisk} copies of a file`,
         `for production, run DataNodes on at least ${status.replicas} machines; if several machines share one address, name them with --machine`,
       ),
     );
   }
-  const placed = partitions.map(({ nodes: holders, joining }) => (joining.length > 0 ? joining : holders));
-  const crowded = crowdedPartitions(placed, nodes);
-  if (crowded > 0) {
+  const holdersByPartition = partitions.map(({ nodes: holders, joining }) => (joining.length > 0 ? joining : holders));
+  const crowdedCount = crowdedPartitions(holdersByPartition, nodes);
+  if (crowdedCount > 0) {
     faults.push(
       warning(
-        `${crowded} of ${partitions.length} partitions have several copies on one machine, and may lose their quorum with it`,
+        `${crowdedCount} of ${partitions.length} partitions have several copies on one machine, and may lose their quorum with it`,
         "separate them: see what moves with quorumfs layout plan, then run quorumfs layout apply",
       ),
     );
@@ -106,7 +106,7 @@ export function checkMachines(facts: Facts): readonly Judgement[] {
   return faultsOrOk(faults, `${countText(nodes.length, "DataNode")} on ${machines}`);
 }
 
-export function checkZones(facts: Facts): readonly Judgement[] {
+export function checkZones(facts: Facts): readonly CheckResult[] {
   const { replicas } = facts.status;
   const capacities = new Map<string, number>();
   for (const { zone, capacityBytes } of activeNodes(facts)) {
@@ -120,19 +120,19 @@ export function checkZones(facts: Facts): readonly Judgement[] {
     );
   }
   if (zones.length < replicas) {
-    const share = Math.ceil(replicas / zones.length);
+    const copiesAtRisk = Math.ceil(replicas / zones.length);
     return [
       warning(
-        `${zones.length} zones (${zones.join(", ")}) cannot keep ${replicas} copies apart: losing one zone can lose ${share} copies of a file`,
+        `${zones.length} zones (${zones.join(", ")}) cannot keep ${replicas} copies apart: losing one zone can lose ${copiesAtRisk} copies of a file`,
         `spread the DataNodes over at least ${replicas} zones`,
       ),
     ];
   }
   const [smallest, second] = [...capacities].sort(([, a], [, b]) => a - b);
   // With as many zones as replicas, each zone holds a copy of everything.
-  const isTight = zones.length === replicas && smallest && second && smallest[1] < second[1] / 2;
+  const hasUndersizedZone = zones.length === replicas && smallest && second && smallest[1] < second[1] / 2;
   return faultsOrOk(
-    isTight
+    hasUndersizedZone
       ? [
           warning(
             `zone ${smallest[0]} has ${formatBytes(smallest[1])} and the next one ${formatBytes(second[1])}, but each must hold a copy of everything`,
@@ -144,44 +144,44 @@ export function checkZones(facts: Facts): readonly Judgement[] {
   );
 }
 
-const usedWarn = 0.85;
-const usedApartMax = 0.3;
-const unevenMax = 0.1;
+const usedFractionWarn = 0.85;
+const usedSpreadMax = 0.3;
+const unevennessMax = 0.1;
 
-export function checkSpace(facts: Facts): readonly Judgement[] {
+export function checkSpace(facts: Facts): readonly CheckResult[] {
   const { status, layout } = facts;
-  const known = status.nodes.flatMap((node) => {
+  const disks = status.nodes.flatMap((node) => {
     const { id, state, load } = node;
     if (!load || state === "down") return [];
     const total = load.diskUsedBytes + load.diskFreeBytes;
     const used = total === 0 ? 0 : load.diskUsedBytes / total;
     return [{ id, name: shortName(node), full: load.full, freeBytes: load.diskFreeBytes, used }];
   });
-  const faults = known.flatMap(({ id, name, full, used, freeBytes }): readonly Judgement[] => {
+  const faults = disks.flatMap(({ id, name, full, used, freeBytes }): readonly CheckResult[] => {
     const space = `the disk of ${name} is ${percent(used)} full, with ${formatBytes(freeBytes)} free`;
     const advice = "free some space, enlarge the disk, or add DataNodes and run quorumfs layout apply";
     if (full) return [error(`${space}: the node accepts no new content`, advice, id)];
-    return used >= usedWarn ? [warning(space, advice, id)] : [];
+    return used >= usedFractionWarn ? [warning(space, advice, id)] : [];
   });
-  const used = known.map((node) => node.used);
-  const apart = Math.max(0, ...used) - Math.min(1, ...used);
-  if (faults.length === 0 && apart > usedApartMax) {
+  const usedFractions = disks.map((node) => node.used);
+  const usedSpread = Math.max(0, ...usedFractions) - Math.min(1, ...usedFractions);
+  if (faults.length === 0 && usedSpread > usedSpreadMax) {
     faults.push(
       warning(
-        `some disks are much fuller than others: from ${percent(Math.min(...used))} to ${percent(Math.max(...used))}`,
+        `some disks are much fuller than others: from ${percent(Math.min(...usedFractions))} to ${percent(Math.max(...usedFractions))}`,
         "set --capacity on the nodes with smaller disks, and run quorumfs layout apply",
       ),
     );
   }
   const holdsNothing = ({ id, state }: NodeInfo): boolean =>
     state !== "down" && layout.shares.some(({ node, partitions }) => node === id && partitions === 0);
-  const empty = layout.change ? [] : activeNodes(facts).filter(holdsNothing);
-  for (const node of empty) {
+  const emptyNodes = layout.change ? [] : activeNodes(facts).filter(holdsNothing);
+  for (const node of emptyNodes) {
     faults.push(
       warning(`${shortName(node)} has joined but holds no files`, "give it its share: quorumfs layout apply", node.id),
     );
   }
-  if (empty.length === 0 && !layout.change && layout.unevenness > unevenMax) {
+  if (emptyNodes.length === 0 && !layout.change && layout.unevenness > unevennessMax) {
     faults.push(
       warning(
         `a node's share of the files is ${percent(layout.unevenness)} off what it should be for its capacity`,
@@ -189,27 +189,30 @@ export function checkSpace(facts: Facts): readonly Judgement[] {
       ),
     );
   }
-  return faultsOrOk([...rebuildFaults(facts), ...faults], `the fullest disk is ${percent(Math.max(0, ...used))} full`);
+  return faultsOrOk(
+    [...rebuildFaults(facts), ...faults],
+    `the fullest disk is ${percent(Math.max(0, ...usedFractions))} full`,
+  );
 }
 
 /**
  * Checks that there is room to rebuild failed disks. With exactly N machines, only the other disks of the same machine
  * can take over.
  */
-function rebuildFaults(facts: Facts): readonly Judgement[] {
+function rebuildFaults(facts: Facts): readonly CheckResult[] {
   const { status, partitions = [] } = facts;
   const nodes = activeNodes(facts);
   if (hostsOf(nodes).length !== status.replicas) return [];
-  const held = (some: readonly NodeInfo[]): number =>
-    partitions.filter(({ nodes: holders }) => some.some(({ id }) => holders.includes(id))).length;
+  const partitionsHeldBy = (group: readonly NodeInfo[]): number =>
+    partitions.filter(({ nodes: holders }) => group.some(({ id }) => holders.includes(id))).length;
   return hostsOf(nodes).flatMap((host) => {
-    const onHost = nodes.filter((node) => hostOf(node) === host && held([node]) > 0);
+    const onHost = nodes.filter((node) => hostOf(node) === host && partitionsHeldBy([node]) > 0);
     const down = onHost.filter(({ state, disk }) => state === "down" && disk !== undefined);
     const up = onHost.filter(({ state }) => state !== "down");
     if (down.length === 0 || up.length === 0) return [];
     const total = (bytes: (load: NodeLoadInfo) => number): number =>
       up.reduce((sum, { load }) => sum + (load ? bytes(load) : 0), 0);
-    const neededBytes = (total(({ diskUsedBytes }) => diskUsedBytes) / held(up)) * held(down);
+    const neededBytes = (total(({ diskUsedBytes }) => diskUsedBytes) / partitionsHeldBy(up)) * partitionsHeldBy(down);
     const freeBytes = total(({ diskFreeBytes }) => diskFreeBytes);
     if (neededBytes <= freeBytes) return [];
     const message =
@@ -225,7 +228,7 @@ const percent = (fraction: number): string => `${(fraction * 100).toFixed(0)} %`
 // files.
 const stuckAfterMs = 24 * 60 * 60 * 1000;
 
-export function checkLayout({ layout, nowMs }: Facts): readonly Judgement[] {
+export function checkLayout({ layout, nowMs }: Facts): readonly CheckResult[] {
   const { number, change } = layout;
   if (!change)
     return faultsOrOk(
@@ -236,29 +239,31 @@ export function checkLayout({ layout, nowMs }: Facts): readonly Judgement[] {
   const advice =
     "fix what blocks it; follow it with quorumfs layout show --follow, or stop it with quorumfs layout stop";
   const faults = obstacles.map((obstacle) => warning(`the layout change (${reason}) is blocked: ${obstacle}`, advice));
-  const forMs = nowMs - startedAt.getTime();
-  if (faults.length === 0 && forMs > stuckAfterMs) {
-    faults.push(warning(`the layout change (${reason}) has been running for ${durationText(forMs / 1000)}`, advice));
+  const runningMs = nowMs - startedAt.getTime();
+  if (faults.length === 0 && runningMs > stuckAfterMs) {
+    faults.push(
+      warning(`the layout change (${reason}) has been running for ${durationText(runningMs / 1000)}`, advice),
+    );
   }
-  const left = remainingMs === undefined ? "" : `, ${durationText(remainingMs / 1000)} left`;
+  const timeLeft = remainingMs === undefined ? "" : `, ${durationText(remainingMs / 1000)} left`;
   return faultsOrOk(
     faults,
-    `layout ${number ?? 0}, moving (${reason}): ${movesDone} of ${movesTotal} partitions${left}`,
+    `layout ${number ?? 0}, moving (${reason}): ${movesDone} of ${movesTotal} partitions${timeLeft}`,
   );
 }
 
-export function checkCopies({ status }: Facts): readonly Judgement[] {
+export function checkCopies({ status }: Facts): readonly CheckResult[] {
   const up = status.nodes.filter(({ state }) => state !== "down");
-  const faults = up.flatMap(({ id, load }): readonly Judgement[] => {
+  const faults = up.flatMap(({ id, load }): readonly CheckResult[] => {
     const sync = load?.sync;
     if (!sync) return [];
     const { behindRecords, behindChunks, behindBytes, remainingMs, obstacle } = sync;
     if (behindRecords + behindChunks === 0 && obstacle === undefined) return [];
-    const left = remainingMs === undefined ? "" : `, ${durationText(remainingMs / 1000)} left`;
-    const lacks = `node ${id} lacks ${behindRecords} records and ${behindChunks} chunks (${formatBytes(behindBytes)}${left})`;
+    const timeLeft = remainingMs === undefined ? "" : `, ${durationText(remainingMs / 1000)} left`;
+    const backlogMessage = `node ${id} lacks ${behindRecords} records and ${behindChunks} chunks (${formatBytes(behindBytes)}${timeLeft})`;
     return [
       obstacle === undefined
-        ? warning(lacks, "it catches up by itself; keep the other nodes running until then", id)
+        ? warning(backlogMessage, "it catches up by itself; keep the other nodes running until then", id)
         : warning(
             `node ${id} cannot catch up: ${obstacle}`,
             "start the nodes that it is waiting for; see quorumfs node list",
@@ -266,22 +271,22 @@ export function checkCopies({ status }: Facts): readonly Judgement[] {
           ),
     ];
   });
-  const comparing = up.filter(({ load }) => load?.sync?.state === "comparing").map(({ id }) => id);
+  const comparingIds = up.filter(({ load }) => load?.sync?.state === "comparing").map(({ id }) => id);
   const okMessage =
-    comparing.length === 0
+    comparingIds.length === 0
       ? "no node is behind"
-      : `no node is known to be behind; still comparing: node ${comparing.join(", ")}`;
+      : `no node is known to be behind; still comparing: node ${comparingIds.join(", ")}`;
   return faultsOrOk(faults, okMessage);
 }
 
-export function checkDamage({ status }: Facts): readonly Judgement[] {
-  const faults = status.nodes.flatMap(({ id, load }): readonly Judgement[] => {
+export function checkDamage({ status }: Facts): readonly CheckResult[] {
+  const faults = status.nodes.flatMap(({ id, load }): readonly CheckResult[] => {
     if (!load) return [];
-    const open = damagedCount(load.damage) - repairedCount(load.damage);
-    if (open <= 0) return [];
+    const unrepairedCount = damagedCount(load.damage) - repairedCount(load.damage);
+    if (unrepairedCount <= 0) return [];
     return [
       warning(
-        `node ${id} has ${countText(open, "damaged record or chunk")} still to repair`,
+        `node ${id} has ${countText(unrepairedCount, "damaged record or chunk")} still to repair`,
         `repair continues while other copies can be reached; see quorumfs scrub status and the log of node ${id}`,
         id,
       ),
@@ -291,14 +296,14 @@ export function checkDamage({ status }: Facts): readonly Judgement[] {
   return faultsOrOk(faults, repaired === 0 ? "none found" : `${repaired} found so far, all repaired`);
 }
 
-export function checkEvents({ errors }: Facts): readonly Judgement[] {
+export function checkEvents({ errors }: Facts): readonly CheckResult[] {
   // Skip errors about nodes that went down: another check reports those that still are, and the rest have recovered.
-  const open = errors.filter(({ kind }) => kind !== "node.down");
-  const [newest] = open;
+  const otherErrors = errors.filter(({ kind }) => kind !== "node.down");
+  const [newest] = otherErrors;
   if (!newest) return faultsOrOk([], "no errors in the last hour");
   return [
     warning(
-      `${countText(open.length, "error")} in the last hour; the latest: ${newest.message}`,
+      `${countText(otherErrors.length, "error")} in the last hour; the latest: ${newest.message}`,
       "quorumfs events --severity error --since 1h",
     ),
   ];

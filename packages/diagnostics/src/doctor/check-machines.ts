@@ -1,38 +1,38 @@
 /** Checks of clocks and disks. */
 import { type Facts, shortName } from "./facts.js";
-import { error, type Judgement, faultsOrOk, ok, warning } from "./finding.js";
+import { error, type CheckResult, faultsOrOk, ok, warning } from "./finding.js";
 
 // Clock skew does not affect voting, but it makes modification times, event times, retentions and file ages wrong.
 const skewWarnMs = 1000;
 const skewErrorMs = 60_000;
 
 /** Compares each clock with the median of all clocks, including this machine's, to single out the wrong one. */
-export function checkClocks({ superNode, processes }: Facts): readonly Judgement[] {
+export function checkClocks({ superNode, processes }: Facts): readonly CheckResult[] {
   const clocks: readonly {
-    readonly who: string;
+    readonly owner: string;
     readonly aheadMs: number;
     readonly uncertaintyMs: number;
     readonly node?: number;
   }[] = [
-    { who: "this machine", aheadMs: 0, uncertaintyMs: 0 },
-    { who: "the SuperNode", aheadMs: superNode.clockAheadMs, uncertaintyMs: superNode.roundTripMs / 2 },
+    { owner: "this machine", aheadMs: 0, uncertaintyMs: 0 },
+    { owner: "the SuperNode", aheadMs: superNode.clockAheadMs, uncertaintyMs: superNode.roundTripMs / 2 },
     ...processes.flatMap(({ node, process }) =>
       process
-        ? [{ who: `node ${node}`, aheadMs: process.clockAheadMs, uncertaintyMs: process.roundTripMs / 2, node }]
+        ? [{ owner: `node ${node}`, aheadMs: process.clockAheadMs, uncertaintyMs: process.roundTripMs / 2, node }]
         : [],
     ),
   ];
-  const middleMs = median(clocks.map(({ aheadMs }) => aheadMs));
-  const faults = clocks.flatMap(({ who, aheadMs, uncertaintyMs, node }): readonly Judgement[] => {
-    const differsMs = aheadMs - middleMs;
-    const certainMs = Math.abs(differsMs) - uncertaintyMs;
-    if (certainMs < skewWarnMs) return [];
-    const message = `the clock of ${who} is ${skewText(Math.abs(differsMs))} ${differsMs > 0 ? "ahead" : "behind"}`;
+  const medianMs = median(clocks.map(({ aheadMs }) => aheadMs));
+  const faults = clocks.flatMap(({ owner, aheadMs, uncertaintyMs, node }): readonly CheckResult[] => {
+    const skewMs = aheadMs - medianMs;
+    const minimumSkewMs = Math.abs(skewMs) - uncertaintyMs;
+    if (minimumSkewMs < skewWarnMs) return [];
+    const message = `the clock of ${owner} is ${skewText(Math.abs(skewMs))} ${skewMs > 0 ? "ahead" : "behind"}`;
     const advice = "set up chrony or systemd-timesyncd there; until then, file times and event times are wrong";
-    return [certainMs < skewErrorMs ? warning(message, advice, node) : error(message, advice, node)];
+    return [minimumSkewMs < skewErrorMs ? warning(message, advice, node) : error(message, advice, node)];
   });
-  const worst = Math.max(...clocks.map(({ aheadMs }) => Math.abs(aheadMs - middleMs)));
-  return faultsOrOk(faults, `all within ${skewText(worst)}`);
+  const worstSkewMs = Math.max(...clocks.map(({ aheadMs }) => Math.abs(aheadMs - medianMs)));
+  return faultsOrOk(faults, `all within ${skewText(worstSkewMs)}`);
 }
 
 function skewText(ms: number): string {
@@ -44,9 +44,9 @@ const slowMs = 10;
 const verySlowMs = 200;
 const stallMs = 500;
 
-export function checkDisks({ disks, status }: Facts): readonly Judgement[] {
+export function checkDisks({ disks, status }: Facts): readonly CheckResult[] {
   if (!disks) return [ok("not measured (--no-disk)")];
-  const faults = disks.flatMap(({ node, syncMs, error: failure }): readonly Judgement[] => {
+  const faults = disks.flatMap(({ node, syncMs, error: failure }): readonly CheckResult[] => {
     const name = shortName(status.nodes.find(({ id }) => id === node) ?? { id: node });
     if (failure) {
       // Another check reports nodes that do not answer at all.
@@ -60,21 +60,21 @@ export function checkDisks({ disks, status }: Facts): readonly Judgement[] {
           : error(`the disk of ${name} is failing: ${failure.message}`, "check the disk and the log of the node", node),
       ];
     }
-    const middle = median(syncMs);
-    const longest = Math.max(0, ...syncMs);
-    const took = `${name} takes ${msText(middle)} to make a small file durable, ${msText(longest)} at worst`;
+    const medianMs = median(syncMs);
+    const longestMs = Math.max(0, ...syncMs);
+    const message = `${name} takes ${msText(medianMs)} to make a small file durable, ${msText(longestMs)} at worst`;
     const advice = "every write waits for W disks: use SSDs with power-loss protection, not network or shared disks";
-    if (middle >= verySlowMs) return [error(took, advice, node)];
-    if (middle >= slowMs || longest >= stallMs) return [warning(took, advice, node)];
+    if (medianMs >= verySlowMs) return [error(message, advice, node)];
+    if (medianMs >= slowMs || longestMs >= stallMs) return [warning(message, advice, node)];
     return [];
   });
-  const measured = disks.flatMap(({ syncMs }) => (syncMs && syncMs.length > 0 ? [syncMs] : []));
-  if (measured.length === 0) return faultsOrOk(faults, "no disk could be measured");
-  const slowest = Math.max(...measured.map(median));
-  const worst = Math.max(...measured.flat());
+  const measurements = disks.flatMap(({ syncMs }) => (syncMs && syncMs.length > 0 ? [syncMs] : []));
+  if (measurements.length === 0) return faultsOrOk(faults, "no disk could be measured");
+  const slowestMedianMs = Math.max(...measurements.map(median));
+  const worstMs = Math.max(...measurements.flat());
   return faultsOrOk(
     faults,
-    `fsync takes ${msText(slowest)} on the slowest of ${measured.length}, ${msText(worst)} at worst`,
+    `fsync takes ${msText(slowestMedianMs)} on the slowest of ${measurements.length}, ${msText(worstMs)} at worst`,
   );
 }
 

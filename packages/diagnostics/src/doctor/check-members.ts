@@ -2,20 +2,20 @@
 import type { NodeInfo } from "@quorumfs/client";
 import { countText, durationText, formatBytes } from "@quorumfs/core";
 import { activeNodes, type Facts, nodeName } from "./facts.js";
-import { error, type Judgement, faultsOrOk, ok, warning } from "./finding.js";
+import { error, type CheckResult, faultsOrOk, ok, warning } from "./finding.js";
 
-export function checkSuperNode({ endpoint, status, superNode, superNodes = [], nowMs }: Facts): readonly Judgement[] {
+export function checkSuperNode({ endpoint, status, superNode, superNodes = [], nowMs }: Facts): readonly CheckResult[] {
   const { version, startedAt, ready, condition } = status;
   const upSeconds = Math.max(0, nowMs + superNode.clockAheadMs - startedAt.getTime()) / 1000;
-  const answer = `${endpoint} answers in ${superNode.roundTripMs.toFixed(1)} ms; version ${version}, up for ${durationText(upSeconds)}`;
+  const okMessage = `${endpoint} answers in ${superNode.roundTripMs.toFixed(1)} ms; version ${version}, up for ${durationText(upSeconds)}`;
   const advice = "start it again, or replace it with quorumfs supernode replace; a majority of them must stay up";
-  const absent = superNodes
+  const downWarnings = superNodes
     .filter(({ state }) => state === "down")
     .map(({ address }) => warning(`the SuperNode at ${address} is down`, advice));
-  if (ready) return [ok(answer), ...absent];
+  if (ready) return [ok(okMessage), ...downWarnings];
   return [
-    ok(answer),
-    ...absent,
+    ok(okMessage),
+    ...downWarnings,
     error(
       `the cluster is not ready: ${condition}`,
       "start the missing DataNodes; quorumfs status lists those that have joined. If they are gone for good, see quorumfs recover",
@@ -23,10 +23,10 @@ export function checkSuperNode({ endpoint, status, superNode, superNodes = [], n
   ];
 }
 
-export function checkNodes({ status, nowMs }: Facts): readonly Judgement[] {
-  const faults = status.nodes.flatMap((node): readonly Judgement[] => {
-    const forSeconds = Math.max(0, nowMs - node.stateSince.getTime()) / 1000;
-    const since = `for ${durationText(forSeconds)}`;
+export function checkNodes({ status, nowMs }: Facts): readonly CheckResult[] {
+  const faults = status.nodes.flatMap((node): readonly CheckResult[] => {
+    const secondsInState = Math.max(0, nowMs - node.stateSince.getTime()) / 1000;
+    const since = `for ${durationText(secondsInState)}`;
     switch (node.state) {
       case "up":
         return [];
@@ -46,24 +46,25 @@ export function checkNodes({ status, nowMs }: Facts): readonly Judgement[] {
 }
 
 function downAdvice({ id, machine, disk }: NodeInfo, nodes: readonly NodeInfo[]): string {
-  const lost = `if it will never come back: quorumfs node remove ${id} --lost`;
+  const lostAdvice = `if it will never come back: quorumfs node remove ${id} --lost`;
   const siblings = nodes.filter((node) => node.machine === machine && node.state === "up");
-  if (disk === undefined || siblings.length === 0) return `start it again; ${lost}, or node replace ${id} NEW --lost`;
+  if (disk === undefined || siblings.length === 0)
+    return `start it again; ${lostAdvice}, or node replace ${id} NEW --lost`;
   const successor = siblings.find((node) => node.disk === disk);
   if (successor)
     return `node ${successor.id} has taken its place; it leaves after --dead-after, or with quorumfs node remove ${id} --lost`;
-  return `see the log on ${machine}; mount the disk again, or mount a new one and create ${disk}/join (with TLS, containing a token); ${lost}`;
+  return `see the log on ${machine}; mount the disk again, or mount a new one and create ${disk}/join (with TLS, containing a token); ${lostAdvice}`;
 }
 
 /** Checks that there are enough DataNodes for the replica count. */
-export function checkReplicas(facts: Facts): readonly Judgement[] {
+export function checkReplicas(facts: Facts): readonly CheckResult[] {
   const { replicas } = facts.status;
   const active = activeNodes(facts);
-  const what = `N = ${replicas}, ${countText(active.length, "active DataNode")}`;
+  const summary = `N = ${replicas}, ${countText(active.length, "active DataNode")}`;
   if (active.length < replicas) {
     return [
       error(
-        `${what}: too few for ${replicas} copies of each file`,
+        `${summary}: too few for ${replicas} copies of each file`,
         "start more DataNodes, or give drained ones their share again",
       ),
     ];
@@ -71,7 +72,7 @@ export function checkReplicas(facts: Facts): readonly Judgement[] {
   if (replicas === 1) {
     return [
       warning(
-        `${what}: each file has only one copy, and is lost if that disk fails`,
+        `${summary}: each file has only one copy, and is lost if that disk fails`,
         "add two machines, and run: quorumfs layout apply --replicas 3",
       ),
     ];
@@ -79,21 +80,21 @@ export function checkReplicas(facts: Facts): readonly Judgement[] {
   if (replicas === 2) {
     return [
       warning(
-        `${what}: writes need both copies, so one node that is down stops them`,
+        `${summary}: writes need both copies, so one node that is down stops them`,
         "run quorumfs layout apply --replicas 3, which keeps working with one node down",
       ),
     ];
   }
-  return [ok(active.length === replicas ? `${what}; one more could take over from a node that is lost` : what)];
+  return [ok(active.length === replicas ? `${summary}; one more could take over from a node that is lost` : summary)];
 }
 
-export function checkPorts({ processes, status }: Facts): readonly Judgement[] {
-  const faults = processes.flatMap(({ node, error: failure }): readonly Judgement[] => {
+export function checkPorts({ processes, status }: Facts): readonly CheckResult[] {
+  const faults = processes.flatMap(({ node, error: failure }): readonly CheckResult[] => {
     if (!failure) return [];
-    const known = status.nodes.find(({ id }) => id === node);
-    const name = known ? nodeName(known) : `node ${node}`;
+    const member = status.nodes.find(({ id }) => id === node);
+    const name = member ? nodeName(member) : `node ${node}`;
     // Another check reports nodes that are down.
-    if (known?.state === "down") return [];
+    if (member?.state === "down") return [];
     return [
       error(
         `${name} cannot be reached from here: ${failure.message}`,
@@ -102,22 +103,25 @@ export function checkPorts({ processes, status }: Facts): readonly Judgement[] {
       ),
     ];
   });
-  const slowest = Math.max(0, ...processes.map(({ process }) => process?.roundTripMs ?? 0));
-  const reached = processes.filter(({ process }) => process !== undefined).length;
+  const slowestMs = Math.max(0, ...processes.map(({ process }) => process?.roundTripMs ?? 0));
+  const reachableCount = processes.filter(({ process }) => process !== undefined).length;
   return faultsOrOk(
     faults,
-    `${reached} of ${countText(processes.length, "DataNode")} can be reached from here, the slowest in ${slowest.toFixed(1)} ms`,
+    `${reachableCount} of ${countText(processes.length, "DataNode")} can be reached from here, the slowest in ${slowestMs.toFixed(1)} ms`,
   );
 }
 
-export function checkVersions({ status, version }: Facts): readonly Judgement[] {
-  const known = new Map<string, string[]>();
-  const add = (which: string, who: string): void => void known.set(which, [...(known.get(which) ?? []), who]);
+export function checkVersions({ status, version }: Facts): readonly CheckResult[] {
+  const processesByVersion = new Map<string, string[]>();
+  const add = (release: string, processName: string): void =>
+    void processesByVersion.set(release, [...(processesByVersion.get(release) ?? []), processName]);
   add(status.version, "SuperNode");
   for (const node of status.nodes) add(node.version, `node ${node.id}`);
   add(version, "this command");
-  if (known.size === 1) return [ok(`${version} everywhere`)];
-  const list = [...known].map(([which, who]) => `${which || "unknown"}: ${who.join(", ")}`).join("; ");
+  if (processesByVersion.size === 1) return [ok(`${version} everywhere`)];
+  const list = [...processesByVersion]
+    .map(([release, processName]) => `${release || "unknown"}: ${processName.join(", ")}`)
+    .join("; ");
   return [
     warning(
       `different versions are running (${list})`,
@@ -127,25 +131,35 @@ export function checkVersions({ status, version }: Facts): readonly Judgement[] 
 }
 
 // The minimum version that package.json requires.
-const oldest = { major: 20, minor: 19 };
+const oldestRuntime = { major: 20, minor: 19 };
 
-export function checkRuntime({ runtimeVersion, superNode, processes }: Facts): readonly Judgement[] {
-  const runtimes: readonly { readonly who: string; readonly version: string | undefined; readonly node?: number }[] = [
-    { who: "this command", version: runtimeVersion },
-    { who: "the SuperNode", version: superNode.runtimeVersion },
-    ...processes.map(({ node, process }) => ({ who: `node ${node}`, version: process?.runtimeVersion, node })),
+export function checkRuntime({ runtimeVersion, superNode, processes }: Facts): readonly CheckResult[] {
+  const runtimes: readonly {
+    readonly processName: string;
+    readonly version: string | undefined;
+    readonly node?: number;
+  }[] = [
+    { processName: "this command", version: runtimeVersion },
+    { processName: "the SuperNode", version: superNode.runtimeVersion },
+    ...processes.map(({ node, process }) => ({ processName: `node ${node}`, version: process?.runtimeVersion, node })),
   ];
-  const faults = runtimes.flatMap(({ who, version, node }): readonly Judgement[] => {
+  const faults = runtimes.flatMap(({ processName, version, node }): readonly CheckResult[] => {
     const [, major = 0, minor = 0] = (/^v(\d+)\.(\d+)\./.exec(version ?? "") ?? []).map(Number);
     if (version === undefined || major === 0) return [];
-    if (major < oldest.major || (major === oldest.major && minor < oldest.minor)) {
-      return [error(`${who} runs on Node.js ${version}`, `use Node.js ${oldest.major}.${oldest.minor} or later`, node)];
+    if (major < oldestRuntime.major || (major === oldestRuntime.major && minor < oldestRuntime.minor)) {
+      return [
+        error(
+          `${processName} runs on Node.js ${version}`,
+          `use Node.js ${oldestRuntime.major}.${oldestRuntime.minor} or later`,
+          node,
+        ),
+      ];
     }
     // Odd-numbered releases are maintained for only six months.
     if (major % 2 === 1)
       return [
         warning(
-          `${who} runs on Node.js ${version}, which has no long-term support`,
+          `${processName} runs on Node.js ${version}, which has no long-term support`,
           "use an even-numbered version",
           node,
         ),
@@ -156,37 +170,38 @@ export function checkRuntime({ runtimeVersion, superNode, processes }: Facts): r
   return faultsOrOk(faults, `Node.js ${versions.join(", ")}`);
 }
 
-const filesEnough = 4096;
-const filesUsedMax = 0.8;
+const descriptorLimitMin = 4096;
+const descriptorUsageMax = 0.8;
 
-export function checkFileDescriptors({ superNode, processes }: Facts): readonly Judgement[] {
-  const known = [
-    { who: "the SuperNode", files: superNode.files },
-    ...processes.map(({ node, process }) => ({ who: `node ${node}`, files: process?.files, node })),
+export function checkFileDescriptors({ superNode, processes }: Facts): readonly CheckResult[] {
+  const usageByProcess = [
+    { processName: "the SuperNode", files: superNode.files },
+    ...processes.map(({ node, process }) => ({ processName: `node ${node}`, files: process?.files, node })),
   ];
   const advice = "raise its limit: LimitNOFILE=65536 in its systemd unit, or ulimit -n 65536 before starting it";
-  const faults = known.flatMap(({ who, files, ...rest }): readonly Judgement[] => {
+  const faults = usageByProcess.flatMap(({ processName, files, ...rest }): readonly CheckResult[] => {
     const node = "node" in rest ? rest.node : undefined;
     if (!files) return [];
-    const used = `${who} has ${files.open} of ${files.max} file descriptors open`;
-    if (files.open > filesUsedMax * files.max) return [error(used, advice, node)];
-    if (files.max < filesEnough) return [warning(`${used}; it needs a higher limit for many clients`, advice, node)];
+    const usageMessage = `${processName} has ${files.open} of ${files.max} file descriptors open`;
+    if (files.open > descriptorUsageMax * files.max) return [error(usageMessage, advice, node)];
+    if (files.max < descriptorLimitMin)
+      return [warning(`${usageMessage}; it needs a higher limit for many clients`, advice, node)];
     return [];
   });
-  const limits = known.flatMap(({ files }) => files?.max ?? []);
+  const limits = usageByProcess.flatMap(({ files }) => files?.max ?? []);
   return faultsOrOk(
     faults,
     limits.length === 0 ? "not available on this system" : `at least ${Math.min(...limits)} for each process`,
   );
 }
 
-const lagMs = 100;
+const lagWarnMs = 100;
 
 /** Reports nodes whose event loop lags. */
-export function checkLoad({ status }: Facts): readonly Judgement[] {
+export function checkLoad({ status }: Facts): readonly CheckResult[] {
   const up = status.nodes.filter(({ state }) => state !== "down");
-  const faults = up.flatMap(({ id, load }): readonly Judgement[] => {
-    if (!load || load.eventLoopDelayMs < lagMs) return [];
+  const faults = up.flatMap(({ id, load }): readonly CheckResult[] => {
+    if (!load || load.eventLoopDelayMs < lagWarnMs) return [];
     return [
       warning(
         `node ${id} responds ${load.eventLoopDelayMs.toFixed(0)} ms late; it uses ${(load.cpuFraction * 100).toFixed(0)} % of a core and ${formatBytes(load.residentBytes)} of memory`,
@@ -195,6 +210,6 @@ export function checkLoad({ status }: Facts): readonly Judgement[] {
       ),
     ];
   });
-  const latest = Math.max(0, ...up.map(({ load }) => load?.eventLoopDelayMs ?? 0));
-  return faultsOrOk(faults, `no node is more than ${latest.toFixed(0)} ms late`);
+  const worstDelayMs = Math.max(0, ...up.map(({ load }) => load?.eventLoopDelayMs ?? 0));
+  return faultsOrOk(faults, `no node is more than ${worstDelayMs.toFixed(0)} ms late`);
 }

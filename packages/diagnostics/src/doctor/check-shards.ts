@@ -1,10 +1,10 @@
 import { formatBytes } from "@quorumfs/core";
 import { degradedText, describeCoding } from "../store-description.js";
 import type { Facts } from "./facts.js";
-import { error, type Judgement, faultsOrOk, warning } from "./finding.js";
+import { error, type CheckResult, faultsOrOk, warning } from "./finding.js";
 
 /** Checks the health of erasure-coded chunks. Returns no findings if no bucket uses erasure coding. */
-export function checkShards({ status: { coding, protection = [] } }: Facts): readonly Judgement[] {
+export function checkShards({ status: { coding, protection = [] } }: Facts): readonly CheckResult[] {
   if (!coding) return [];
   const faults = coding.degraded.map((group) =>
     group.spare < 0

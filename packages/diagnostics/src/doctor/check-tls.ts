@@ -1,9 +1,9 @@
 /** Warns if anyone who can reach the cluster may use it without authenticating. */
 import { isLoopback } from "@quorumfs/core";
 import { activeNodes, type Facts } from "./facts.js";
-import { type Judgement, faultsOrOk, ok, warning } from "./finding.js";
+import { type CheckResult, faultsOrOk, ok, warning } from "./finding.js";
 
-export function checkTls(facts: Facts): readonly Judgement[] {
+export function checkTls(facts: Facts): readonly CheckResult[] {
   const { status, endpoint, plaintextCallers } = facts;
   switch (status.tls) {
     case "off": {

@@ -22,10 +22,10 @@ import {
 import { checkShards } from "./check-shards.js";
 import { checkTls } from "./check-tls.js";
 import type { Facts } from "./facts.js";
-import type { Finding, Judgement } from "./finding.js";
+import type { Finding, CheckResult } from "./finding.js";
 
 /** The checks by name, in report order. */
-const checks: Readonly<Record<string, (facts: Facts) => readonly Judgement[]>> = {
+const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>> = {
   supernode: checkSuperNode,
   nodes: checkNodes,
   ports: checkPorts,
@@ -50,5 +50,5 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly Judgement[]>> =
 
 /** Runs all checks. Each yields at least one finding, unless it concerns a feature that is not in use. */
 export function examine(facts: Facts): readonly Finding[] {
-  return Object.entries(checks).flatMap(([check, judge]) => judge(facts).map((judgement) => ({ check, ...judgement })));
+  return Object.entries(checks).flatMap(([check, runCheck]) => runCheck(facts).map((result) => ({ check, ...result })));
 }

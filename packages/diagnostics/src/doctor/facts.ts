@@ -13,7 +13,7 @@ import type {
   SuperNodeInfo,
 } from "@quorumfs/client";
 
-/** The input of the checks. */
+/** What the doctor has gathered about the cluster. Every check is a pure function of it. */
 export interface Facts {
   readonly endpoint: string;
   /** The versions of this command and of the Node.js that runs it. */
@@ -51,21 +51,22 @@ export function activeNodes({ status }: Facts): readonly NodeInfo[] {
 
 export interface GatherOptions {
   readonly cluster: QuorumFs;
+  /** The facts about the calling process. */
   readonly here: Pick<Facts, "endpoint" | "version" | "runtimeVersion" | "nowMs">;
   /** Whether to measure the DataNodes' disks, which writes to them. */
   readonly withDisks: boolean;
   readonly call: { readonly timeoutMs: number; readonly signal: AbortSignal };
   /** Called with the queries that are still pending. */
-  readonly onWaiting: (questions: readonly string[]) => void;
+  readonly onWaiting: (queryNames: readonly string[]) => void;
 }
 
-const errorsSinceMs = 60 * 60 * 1000;
+const errorWindowMs = 60 * 60 * 1000;
 const errorsMax = 100;
 /**
  * How far back to look for plaintext callers. It is short, so that a caller that has moved to TLS soon drops out of the
  * report.
  */
-const plaintextSinceMs = 5 * 60 * 1000;
+const plaintextWindowMs = 5 * 60 * 1000;
 
 /**
  * Runs all queries concurrently.
@@ -74,30 +75,30 @@ const plaintextSinceMs = 5 * 60 * 1000;
  */
 export async function gatherFacts(options: GatherOptions): Promise<Facts> {
   const { cluster, here, withDisks, call, onWaiting } = options;
-  const waiting = new Set<string>();
-  const ask = async <Answer>(question: string, asking: () => Promise<Answer>): Promise<Answer> => {
-    waiting.add(question);
-    onWaiting([...waiting]);
+  const pendingQueries = new Set<string>();
+  const track = async <Result>(queryName: string, runQuery: () => Promise<Result>): Promise<Result> => {
+    pendingQueries.add(queryName);
+    onWaiting([...pendingQueries]);
     try {
-      return await asking();
+      return await runQuery();
     } finally {
-      waiting.delete(question);
-      onWaiting([...waiting]);
+      pendingQueries.delete(queryName);
+      onWaiting([...pendingQueries]);
     }
   };
   const [status, layout, partitions, superNode, superNodes, processes, disks, errors] = await Promise.all([
-    ask("SuperNode", () => cluster.status(call)),
-    ask("layout", () => layoutOf(cluster, call)),
-    ask("partitions", () => cluster.layout.partitions(call)),
-    ask("clock of the SuperNode", () => cluster.checkup.superNode(call)),
-    ask("other SuperNodes", () => superNodesOf(cluster, call)),
-    ask("DataNodes", () => cluster.checkup.processes(call)),
-    withDisks ? ask("disks", () => cluster.checkup.disks(call)) : undefined,
-    ask("events", () => cluster.events({ ...call, severity: "error", limit: errorsMax })),
+    track("SuperNode", () => cluster.status(call)),
+    track("layout", () => layoutOf(cluster, call)),
+    track("partitions", () => cluster.layout.partitions(call)),
+    track("clock of the SuperNode", () => cluster.checkup.superNode(call)),
+    track("other SuperNodes", () => superNodesOf(cluster, call)),
+    track("DataNodes", () => cluster.checkup.processes(call)),
+    withDisks ? track("disks", () => cluster.checkup.disks(call)) : undefined,
+    track("events", () => cluster.events({ ...call, severity: "error", limit: errorsMax })),
   ]);
-  const recent = errors.events.filter(({ at }) => at.getTime() >= here.nowMs - errorsSinceMs);
+  const recentErrors = errors.events.filter(({ at }) => at.getTime() >= here.nowMs - errorWindowMs);
   const callers = status.tls === "optional" ? await cluster.security.plaintextCallers(call) : [];
-  const plaintextCallers = callers.filter(({ lastAt }) => lastAt.getTime() >= here.nowMs - plaintextSinceMs);
+  const plaintextCallers = callers.filter(({ lastAt }) => lastAt.getTime() >= here.nowMs - plaintextWindowMs);
   return {
     ...here,
     status,
@@ -108,7 +109,7 @@ export async function gatherFacts(options: GatherOptions): Promise<Facts> {
     processes,
     disks,
     plaintextCallers,
-    errors: recent,
+    errors: recentErrors,
   };
 }
 

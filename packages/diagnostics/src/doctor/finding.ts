@@ -2,7 +2,7 @@ import { countText } from "@quorumfs/core";
 
 export type FindingLevel = "ok" | "warning" | "error";
 
-/** What a check has found. */
+/** One result of a check, as `quorumfs doctor` prints it. */
 export interface Finding {
   /** The check's name: one word. */
   readonly check: string;
@@ -16,22 +16,22 @@ export interface Finding {
 }
 
 /** A finding without the name of its check. */
-export type Judgement = Omit<Finding, "check">;
+export type CheckResult = Omit<Finding, "check">;
 
-export const ok = (message: string): Judgement => ({ level: "ok", message });
-export const warning = (message: string, advice: string, node?: number): Judgement => ({
+export const ok = (message: string): CheckResult => ({ level: "ok", message });
+export const warning = (message: string, advice: string, node?: number): CheckResult => ({
   level: "warning",
   message,
   advice,
   ...(node === undefined ? {} : { node }),
 });
-export const error = (message: string, advice: string, node?: number): Judgement => ({
+export const error = (message: string, advice: string, node?: number): CheckResult => ({
   ...warning(message, advice, node),
   level: "error",
 });
 
 /** Returns the faults, or a single `ok` finding if there are none. */
-export function faultsOrOk(faults: readonly Judgement[], okMessage: string): readonly Judgement[] {
+export function faultsOrOk(faults: readonly CheckResult[], okMessage: string): readonly CheckResult[] {
   return faults.length > 0 ? faults : [ok(okMessage)];
 }
 

@@ -20,8 +20,8 @@ export function fetchAuthorities(address: string): Promise<readonly string[]> {
       const message = `${address} cannot be reached over TLS (${cause.message}); check the address, and that the cluster has TLS`;
       reject(new QuorumError({ code: "unavailable", message, cause }));
     };
-    const terms = { rejectUnauthorized: false, ALPNProtocols: ["h2"], servername: "quorumfs" };
-    const socket = connect({ host, port: Number(address.slice(colon + 1)), ...terms }, () => {
+    const tlsOptions = { rejectUnauthorized: false, ALPNProtocols: ["h2"], servername: "quorumfs" };
+    const socket = connect({ host, port: Number(address.slice(colon + 1)), ...tlsOptions }, () => {
       const chain = authoritiesOf(socket.getPeerCertificate(true));
       socket.destroy();
       resolve(chain);
@@ -32,14 +32,14 @@ export function fetchAuthorities(address: string): Promise<readonly string[]> {
 }
 
 function authoritiesOf(certificate: DetailedPeerCertificate): readonly string[] {
-  const found = new Set<string>();
+  const pems = new Set<string>();
   let current = certificate.issuerCertificate;
   while (current?.raw) {
     const pem = new X509Certificate(current.raw).toString();
     // A self-signed certificate is its own issuer.
-    if (found.has(pem)) break;
-    found.add(pem);
+    if (pems.has(pem)) break;
+    pems.add(pem);
     current = current.issuerCertificate;
   }
-  return [...found];
+  return [...pems];
 }

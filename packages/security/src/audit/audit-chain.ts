@@ -29,7 +29,7 @@ export interface AuditFileStart extends AuditPoint {
   readonly atMs: number;
 }
 
-/** The end of a block. */
+/** The line that ends a block. It records the chain's position after the block. */
 export interface AuditSeal extends AuditPoint {
   readonly atMs: number;
   /** Set when the node closed the log cleanly, so no later entries are missing. */
@@ -81,21 +81,21 @@ export function sealAuditBlock(
   },
 ): { readonly bytes: Buffer; readonly seal: AuditSeal } {
   const { before, entries, atMs, isClosing = false } = options;
-  const covered = Buffer.concat([
+  const hashedBytes = Buffer.concat([
     typeof text === "string" ? Buffer.from(text) : text,
-    Buffer.from(sealHead({ entries, atMs, isClosing })),
+    Buffer.from(sealPrefix({ entries, atMs, isClosing })),
   ]);
-  const hash = hashOf(before.hash, covered);
-  const bytes = Buffer.concat([covered, Buffer.from(`${hash}"}\n`)]);
+  const hash = hashOf(before.hash, hashedBytes);
+  const bytes = Buffer.concat([hashedBytes, Buffer.from(`${hash}"}\n`)]);
   return { bytes, seal: { entries, atMs, isClosing, hash } };
 }
 
-function sealHead({ entries, atMs, isClosing }: Omit<AuditSeal, "hash">): string {
+function sealPrefix({ entries, atMs, isClosing }: Omit<AuditSeal, "hash">): string {
   return `{"sealed":${entries},"at":${atMs},${isClosing ? '"closed":true,' : ""}"hash":"`;
 }
 
-function hashOf(before: string, covered: Uint8Array): string {
-  return createHash("sha256").update(Buffer.from(before, "hex")).update(covered).digest("hex");
+function hashOf(previousHash: string, hashedBytes: Uint8Array): string {
+  return createHash("sha256").update(Buffer.from(previousHash, "hex")).update(hashedBytes).digest("hex");
 }
 
 /** Reads a log in pieces of any size, and verifies it block by block. */
@@ -103,9 +103,9 @@ export class AuditChainReader {
   #hash: string;
   #pending: Buffer = Buffer.alloc(0);
   /** `#pending` has no seal before this offset. */
-  #searched = 0;
+  #searchOffset = 0;
   /** Bytes of the current block that were discarded because it is too large. */
-  #skipped = 0;
+  #skippedBytes = 0;
 
   /** @param hash the chain's hash at the start of the text; see `readAuditFileStart` */
   constructor(hash: string) {
@@ -116,47 +116,47 @@ export class AuditChainReader {
   read(bytes: Uint8Array): readonly SealedBlock[] {
     this.#pending = this.#pending.length === 0 ? Buffer.from(bytes) : Buffer.concat([this.#pending, bytes]);
     const blocks: SealedBlock[] = [];
-    for (let block = this.#next(); block; block = this.#next()) blocks.push(block);
+    for (let block = this.#nextBlock(); block; block = this.#nextBlock()) blocks.push(block);
     // Dropping these bytes makes the next seal fail, which is enough to report the damage.
     if (this.#pending.length > blockBytesMax) {
-      this.#skipped += this.#pending.length;
+      this.#skippedBytes += this.#pending.length;
       this.#drop(this.#pending.length);
     }
     return blocks;
   }
 
-  #next(): SealedBlock | undefined {
+  #nextBlock(): SealedBlock | undefined {
     for (;;) {
-      const lineEnd = this.#pending.indexOf(sealStart, this.#searched);
+      const lineEnd = this.#pending.indexOf(sealStart, this.#searchOffset);
       // A block without entries is nothing but its seal.
-      const isFirst = this.#searched === 0 && startsWithSeal(this.#pending);
-      const start = isFirst ? 0 : lineEnd + 1;
-      if (!isFirst && lineEnd < 0) {
-        this.#searched = Math.max(this.#searched, this.#pending.length - sealStart.length);
+      const isSealFirst = this.#searchOffset === 0 && startsWithSeal(this.#pending);
+      const start = isSealFirst ? 0 : lineEnd + 1;
+      if (!isSealFirst && lineEnd < 0) {
+        this.#searchOffset = Math.max(this.#searchOffset, this.#pending.length - sealStart.length);
         return undefined;
       }
       const end = this.#pending.indexOf("\n", start);
       if (end < 0) return undefined;
       const seal = readSeal(this.#pending.toString("latin1", start, end));
-      if (seal) return this.#seal(seal, { start, end: end + 1 });
-      this.#searched = end;
+      if (seal) return this.#takeBlock(seal, { start, end: end + 1 });
+      this.#searchOffset = end;
     }
   }
 
-  #seal(seal: AuditSeal, line: { readonly start: number; readonly end: number }): SealedBlock {
+  #takeBlock(seal: AuditSeal, line: { readonly start: number; readonly end: number }): SealedBlock {
     const text = this.#pending.subarray(0, line.start);
-    const covered = this.#pending.subarray(0, line.start + sealHead(seal).length);
-    const isWhole = hashOf(this.#hash, covered) === seal.hash;
-    const bytes = this.#skipped + line.end;
+    const hashedBytes = this.#pending.subarray(0, line.start + sealPrefix(seal).length);
+    const isWhole = hashOf(this.#hash, hashedBytes) === seal.hash;
+    const bytes = this.#skippedBytes + line.end;
     this.#hash = seal.hash;
-    this.#skipped = 0;
+    this.#skippedBytes = 0;
     this.#drop(line.end);
     return { seal, text, bytes, isWhole };
   }
 
   #drop(bytes: number): void {
     this.#pending = this.#pending.subarray(bytes);
-    this.#searched = 0;
+    this.#searchOffset = 0;
   }
 }
 

@@ -43,7 +43,7 @@ export class RefusalLimit {
     return undefined;
   }
 
-  /** Reports what was omitted so far. To be called before the process ends. */
+  /** Reports what was omitted so far. Call this before the process ends, too. */
   endWindow(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;

@@ -32,18 +32,19 @@ export async function proveAuthority(options: {
 }): Promise<ProvedAuthority> {
   const { address, pair, wallMs, networkFor } = options;
   const [authority] = await fetchAuthorities(address);
-  if (authority === undefined) throw denied(`${address} does not show which cluster it belongs to`);
+  if (authority === undefined)
+    throw denied(`${address} presents no certificate authority, so its cluster cannot be identified`);
   const fingerprint = fingerprintOf(authority);
   const atSeconds = Math.floor(wallMs / 1000);
   const dayKey = dayKeyOf(pair.secretKey, dayOf(wallMs));
   const proof = proofOf(dayKey, "client", fingerprint, atSeconds);
   const network: Network = networkFor(knownAuthority(authority));
   const request = { accessKey: pair.accessKey, atSeconds, proof };
-  const answer = await withSuperNode({ address, network }, (channel) =>
+  const response = await withSuperNode({ address, network }, (channel) =>
     channel.unary(TrustServiceService.proveAuthority, request, { timeoutMs }),
   );
-  if (isSame(answer.proof, proofOf(dayKey, "server", fingerprint, atSeconds))) {
-    return { authority, clusterId: answer.clusterId };
+  if (isEqualProof(response.proof, proofOf(dayKey, "server", fingerprint, atSeconds))) {
+    return { authority, clusterId: response.clusterId };
   }
   throw denied(`${address} does not know this access key, so it may not be the cluster that it says it is`);
 }
@@ -62,7 +63,7 @@ export function answerProof(
   checkSkew(atSeconds, wallMs);
   const credential = find(accessKey);
   const dayKey = credential && signingKeyFor(credential, dayOf(atSeconds * 1000));
-  if (!dayKey || !isSame(proof, proofOf(dayKey, "client", fingerprint, atSeconds))) {
+  if (!dayKey || !isEqualProof(proof, proofOf(dayKey, "client", fingerprint, atSeconds))) {
     throw denied("the access key or its secret is wrong, or the key was disabled, revoked or has expired");
   }
   return { proof: proofOf(dayKey, "server", fingerprint, atSeconds), clusterId };
@@ -72,8 +73,8 @@ function proofOf(dayKey: Uint8Array, side: "client" | "server", fingerprint: Uin
   return createHmac("sha256", dayKey).update(`quorumfs-authority\n${side}\n${seconds}\n`).update(fingerprint).digest();
 }
 
-function isSame(given: Uint8Array, expected: Buffer): boolean {
-  return given.length === expected.length && timingSafeEqual(given, expected);
+function isEqualProof(actual: Uint8Array, expected: Buffer): boolean {
+  return actual.length === expected.length && timingSafeEqual(actual, expected);
 }
 
 function denied(message: string): QuorumError {

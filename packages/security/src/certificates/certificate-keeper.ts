@@ -43,9 +43,9 @@ export interface CertificateKeeperOptions {
  * The fraction of its lifetime after which a certificate is renewed. It is renewed this early because the issuer may be
  * down for days.
  */
-const renewedAfter = 2 / 3;
+const renewAtFraction = 2 / 3;
 const checkEveryMs = 60 * 60 * 1000;
-const retryBounds = { firstMs: 10_000, longestMs: checkEveryMs };
+const retryBackOff = { firstMs: 10_000, longestMs: checkEveryMs };
 
 /** Holds a process's certificate and renews it before it expires. */
 export class CertificateKeeper implements TlsSource {
@@ -53,7 +53,7 @@ export class CertificateKeeper implements TlsSource {
   readonly #listeners = new Set<() => void>();
   readonly #closing = new AbortController();
   #certificate: StoredCertificate;
-  #running: Promise<void> | undefined;
+  #renewalLoop: Promise<void> | undefined;
 
   constructor(options: CertificateKeeperOptions) {
     this.#options = options;
@@ -88,7 +88,7 @@ export class CertificateKeeper implements TlsSource {
 
   /** Starts automatic renewal. */
   start(): void {
-    this.#running ??= this.#run();
+    this.#renewalLoop ??= this.#run();
   }
 
   /** Renews the certificate now. */
@@ -105,15 +105,15 @@ export class CertificateKeeper implements TlsSource {
   /** Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort();
-    await this.#running;
+    await this.#renewalLoop;
   }
 
   async #run(): Promise<void> {
     const { isOutdated, clock, random, log } = this.#options;
     const { signal } = this.#closing;
-    const backOff = new BackOff(retryBounds, random);
+    const backOff = new BackOff(retryBackOff, random);
     while (!signal.aborted) {
-      if (clock.wallMs() < this.#dueAtMs() && isOutdated?.(this.#certificate) !== true) {
+      if (clock.wallMs() < this.#renewalDueAtMs() && isOutdated?.(this.#certificate) !== true) {
         await pause(clock, checkEveryMs, signal);
         continue;
       }
@@ -130,8 +130,8 @@ export class CertificateKeeper implements TlsSource {
     }
   }
 
-  #dueAtMs(): number {
+  #renewalDueAtMs(): number {
     const { fromMs, toMs } = validityOf(this.#certificate.chain);
-    return fromMs + (toMs - fromMs) * renewedAfter;
+    return fromMs + (toMs - fromMs) * renewAtFraction;
   }
 }

@@ -74,7 +74,7 @@ async function callWithToken<Result>(
   let warnedAtMs = -Infinity;
   for (;;) {
     try {
-      const network = networkFor(knownAuthority(await pinnedAuthority(address.split(","), fingerprint)));
+      const network = networkFor(knownAuthority(await fetchPinnedAuthority(address.split(","), fingerprint)));
       return await withSuperNode({ address, network }, (channel) => call(channel, token));
     } catch (thrown) {
       const { code, message: reason } = QuorumError.from(thrown);
@@ -89,7 +89,7 @@ async function callWithToken<Result>(
 }
 
 /** The authority with this fingerprint, from whichever SuperNode presents it first. */
-function pinnedAuthority(addresses: readonly string[], fingerprint: Uint8Array): Promise<string> {
+function fetchPinnedAuthority(addresses: readonly string[], fingerprint: Uint8Array): Promise<string> {
   return firstAnswer(addresses, async (address) => {
     const authority = (await fetchAuthorities(address)).find((pem) => fingerprintOf(pem).equals(fingerprint));
     if (authority !== undefined) return authority;
@@ -99,15 +99,15 @@ function pinnedAuthority(addresses: readonly string[], fingerprint: Uint8Array):
 }
 
 /**
- * Asks all addresses at once, and takes the first that succeeds.
+ * Sends a request to all addresses at once, and returns the first successful response.
  *
- * @throws QuorumError if all fail; a refusal takes precedence over `unavailable`, since it says more
+ * @throws QuorumError if all fail; a refusal takes precedence over `unavailable`, since it is more informative
  */
 export async function firstAnswer<Answer>(
   addresses: readonly string[],
-  ask: (address: string) => Promise<Answer>,
+  request: (address: string) => Promise<Answer>,
 ): Promise<Answer> {
-  const attempts = addresses.map(ask);
+  const attempts = addresses.map(request);
   try {
     return await Promise.any(attempts);
   } catch {

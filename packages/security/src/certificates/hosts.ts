@@ -8,28 +8,28 @@ import { invalidArgument } from "@quorumfs/core";
 const hostsMax = 32;
 const hostPattern =
   /^(?=.{1,253}$)(\*\.)?[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?)*$/;
-const wildcards: ReadonlySet<string> = new Set(["", "0.0.0.0", "::"]);
+const wildcardAddresses: ReadonlySet<string> = new Set(["", "0.0.0.0", "::"]);
 
 /** What the certificate of a process should name: this machine, and the hosts in its settings. */
 export function certificateHosts(configured: readonly string[]): readonly string[] {
-  const hosts = configured.map(withoutBrackets).filter((host) => !wildcards.has(host));
+  const hosts = configured.map(withoutBrackets).filter((host) => !wildcardAddresses.has(host));
   return [...new Set([...[hostname()].filter(isHost), "localhost", "127.0.0.1", "::1", ...hosts])];
 }
 
 /** Reads the values of `--tls-name`, each of which may be a list with commas. @throws QuorumError `invalid_argument` */
 export function parseTlsNames(values: readonly (string | number)[]): readonly string[] {
   const names = values.flatMap((value) => String(value).split(",")).filter((name) => name !== "");
-  const wrong = names.find((name) => !isHost(withoutBrackets(name)));
-  if (wrong === undefined) return names;
-  throw invalidArgument(`--tls-name ${notAHost(wrong)}; leave out any scheme and port`);
+  const invalidHost = names.find((name) => !isHost(withoutBrackets(name)));
+  if (invalidHost === undefined) return names;
+  throw invalidArgument(`--tls-name ${invalidHostMessage(invalidHost)}; leave out any scheme and port`);
 }
 
 /** @throws QuorumError `invalid_argument` */
 export function checkHosts(hosts: readonly string[]): readonly string[] {
   if (hosts.length > hostsMax) throw invalidArgument(`a certificate can name at most ${hostsMax} hosts`);
-  const wrong = hosts.find((host) => !isHost(host));
-  if (wrong === undefined) return hosts;
-  throw invalidArgument(notAHost(wrong));
+  const invalidHost = hosts.find((host) => !isHost(host));
+  if (invalidHost === undefined) return hosts;
+  throw invalidArgument(invalidHostMessage(invalidHost));
 }
 
 function isHost(host: string): boolean {
@@ -40,6 +40,6 @@ function withoutBrackets(host: string): string {
   return host.replace(/^\[(.*)\]$/, "$1");
 }
 
-function notAHost(text: string): string {
+function invalidHostMessage(text: string): string {
   return `${JSON.stringify(text.slice(0, 80))} is neither a host name nor an IP address`;
 }

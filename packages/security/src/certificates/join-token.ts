@@ -7,9 +7,9 @@ import { createHmac, timingSafeEqual } from "node:crypto";
 import { invalidArgument, parseEndpoint, QuorumError } from "@quorumfs/core";
 
 const prefix = "qfs1-";
-const codeBytes = 16;
+const macBytes = 16;
 const fingerprintBytes = 32;
-const at = { code: 4, fingerprint: 4 + codeBytes, end: 4 + codeBytes + fingerprintBytes } as const;
+const offsets = { mac: 4, fingerprint: 4 + macBytes, end: 4 + macBytes + fingerprintBytes } as const;
 
 export interface JoinToken {
   readonly expiresAtMs: number;
@@ -31,10 +31,10 @@ export interface TokenAuthority {
 
 /** @param expiresAtMs rounded up to seconds */
 export function makeJoinToken(authority: TokenAuthority, expiresAtMs: number): string {
-  const bytes = Buffer.alloc(at.end);
+  const bytes = Buffer.alloc(offsets.end);
   bytes.writeUInt32BE(Math.ceil(expiresAtMs / 1000));
-  bytes.set(codeOf(authority, bytes.subarray(0, at.code)), at.code);
-  bytes.set(authority.fingerprint, at.fingerprint);
+  bytes.set(macOf(authority, bytes.subarray(0, offsets.mac)), offsets.mac);
+  bytes.set(authority.fingerprint, offsets.fingerprint);
   return prefix + bytes.toString("base64url");
 }
 
@@ -45,19 +45,19 @@ export function makeJoinToken(authority: TokenAuthority, expiresAtMs: number): s
  */
 export function readJoinToken(token: string): JoinToken {
   const bytes = decode(token);
-  return { expiresAtMs: bytes.readUInt32BE() * 1000, fingerprint: bytes.subarray(at.fingerprint) };
+  return { expiresAtMs: bytes.readUInt32BE() * 1000, fingerprint: bytes.subarray(offsets.fingerprint) };
 }
 
 /** @throws QuorumError `permission_denied`; `invalid_argument` if the token is malformed */
 export function checkJoinToken(authority: TokenAuthority, token: string, wallMs: number): void {
   const bytes = decode(token);
   const command = authority.kind === "supernode" ? "`quorumfs supernode token`" : "`quorumfs token`";
-  const expected = codeOf(authority, bytes.subarray(0, at.code));
-  if (!timingSafeEqual(expected, bytes.subarray(at.code, at.fingerprint))) {
-    throw denied(`the join token is of another cluster, or for another kind of node; ${command} makes the right one`);
+  const expected = macOf(authority, bytes.subarray(0, offsets.mac));
+  if (!timingSafeEqual(expected, bytes.subarray(offsets.mac, offsets.fingerprint))) {
+    throw denied(`the join token is for another cluster or another kind of node; create the right one with ${command}`);
   }
   if (wallMs >= bytes.readUInt32BE() * 1000) {
-    throw denied(`the join token has expired; ${command} makes a new one`);
+    throw denied(`the join token has expired; create a new one with ${command}`);
   }
 }
 
@@ -67,32 +67,33 @@ export function checkJoinToken(authority: TokenAuthority, token: string, wallMs:
  * @throws QuorumError `invalid_argument`, without the token
  */
 export function parseJoin(text: string): { readonly token: string; readonly address: string } {
-  const sign = text.indexOf("@");
-  if (sign <= 0) throw invalidArgument("a join token is written as TOKEN@HOST:PORT, with the address of the SuperNode");
-  const token = text.slice(0, sign);
+  const separator = text.indexOf("@");
+  if (separator <= 0)
+    throw invalidArgument("a join token is written as TOKEN@HOST:PORT, with the address of the SuperNode");
+  const token = text.slice(0, separator);
   decode(token);
   return {
     token,
     address: text
-      .slice(sign + 1)
+      .slice(separator + 1)
       .split(",")
       .map(parseEndpoint)
       .join(","),
   };
 }
 
-function codeOf({ privateKey, kind }: TokenAuthority, expiry: Uint8Array): Buffer {
+function macOf({ privateKey, kind }: TokenAuthority, expiry: Uint8Array): Buffer {
   return createHmac("sha256", privateKey)
     .update(kind === "supernode" ? "quorumfs supernode token\n" : "quorumfs join token\n")
     .update(expiry)
     .digest()
-    .subarray(0, codeBytes);
+    .subarray(0, macBytes);
 }
 
 function decode(token: string): Buffer {
   const bytes = Buffer.from(token.startsWith(prefix) ? token.slice(prefix.length) : "", "base64url");
-  if (bytes.length === at.end) return bytes;
-  throw invalidArgument("the join token is incomplete or mistyped; copy it as a whole");
+  if (bytes.length === offsets.end) return bytes;
+  throw invalidArgument("the join token is incomplete or mistyped; copy the whole token");
 }
 
 function denied(message: string): QuorumError {

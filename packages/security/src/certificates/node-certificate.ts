@@ -36,13 +36,13 @@ export interface NodeCertificateOptions extends Omit<EnrolOptions, "join"> {
  */
 export async function nodeCertificate(options: NodeCertificateOptions): Promise<CertificateKeeper | undefined> {
   const { files, join, superNodes, hosts, place, networkFor, clock, random, log } = options;
-  const known = await files.read();
-  const isUsable = known !== undefined && clock.wallMs() < validityOf(known.chain).toMs;
-  let certificate = known;
-  if (join !== undefined && !(isUsable && isForSameCluster(join, known))) {
+  const storedCertificate = await files.read();
+  const isUsable = storedCertificate !== undefined && clock.wallMs() < validityOf(storedCertificate.chain).toMs;
+  let certificate = storedCertificate;
+  if (join !== undefined && !(isUsable && isForSameCluster(join, storedCertificate))) {
     certificate = { ...(await enrol({ ...options, join })), hosts };
     await files.write(certificate);
-  } else if (known && !isUsable) {
+  } else if (storedCertificate && !isUsable) {
     const message = `the certificate in ${files.directory} has expired; start once with --join and a token from \`quorumfs token\``;
     throw new QuorumError({ code: "permission_denied", message });
   }

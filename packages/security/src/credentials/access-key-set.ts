@@ -5,15 +5,17 @@ const dayKeyBytes = 32;
 
 /** Decodes the cluster's access keys from the SuperNode's response. */
 export function accessKeySetOf({ clusterId, revision, keys, dayKeys }: WatchAccessKeysResponse): AccessKeySet {
-  const known = keys.flatMap(({ key, secrets }) => (key ? [{ ...key, rules: knownRules(key.rules), secrets }] : []));
-  const anonymous = known.find(({ name, enabled }) => name === anonymousName && enabled);
-  const daysOf = new Map(dayKeys.map((days) => [days.accessKey, days]));
+  const decodedKeys = keys.flatMap(({ key, secrets }) =>
+    key ? [{ ...key, rules: parseKnownRules(key.rules), secrets }] : [],
+  );
+  const anonymous = decodedKeys.find(({ name, enabled }) => name === anonymousName && enabled);
+  const dayKeysByAccessKey = new Map(dayKeys.map((days) => [days.accessKey, days]));
   return {
     clusterId,
     revision,
-    credentials: known.flatMap(({ name, rules, enabled, pairs, secrets, revokedAtMs }) =>
+    credentials: decodedKeys.flatMap(({ name, rules, enabled, pairs, secrets, revokedAtMs }) =>
       pairs.map(({ accessKey, createdAtMs, expiresAtMs }) => {
-        const days = daysOf.get(accessKey);
+        const days = dayKeysByAccessKey.get(accessKey);
         return {
           accessKey,
           secretKey: secrets.get(accessKey) ?? "",
@@ -42,7 +44,7 @@ function keysByDay(days: WatchAccessKeysResponse["dayKeys"][number]): ReadonlyMa
 }
 
 /** Rules only grant access, so it is safe to skip a rule from a newer SuperNode that we cannot parse. */
-function knownRules(texts: readonly string[]): readonly AccessRule[] {
+function parseKnownRules(texts: readonly string[]): readonly AccessRule[] {
   return texts.flatMap((text) => {
     try {
       return [parseAccessRule(text)];

@@ -20,7 +20,7 @@ export function proveAccess(pair: KeyPair, server: string, wallMs: number): Read
 
 export interface AccessChecks {
   readonly find: (accessKey: string) => AccessCredential | undefined;
-  /** This server. */
+  /** This server's identity, as in its certificate. */
   readonly server: string;
   readonly wallMs: number;
 }
@@ -30,12 +30,13 @@ export interface AccessChecks {
  * @throws QuorumError `permission_denied`, with the same message for an unknown key and a wrong secret
  */
 export function checkAccess(text: string, { find, server, wallMs }: AccessChecks): AccessCredential {
-  const [, accessKey = "", digits = "", given = ""] = headerPattern.exec(text) ?? [];
-  const seconds = Number(digits);
+  const [, accessKey = "", secondsText = "", proofHex = ""] = headerPattern.exec(text) ?? [];
+  const seconds = Number(secondsText);
   if (accessKey !== "") checkSkew(seconds, wallMs);
   const credential = find(accessKey);
   const key = credential && signingKeyFor(credential, dayOf(seconds * 1000));
-  if (credential && key && timingSafeEqual(proofOf(key, server, seconds), Buffer.from(given, "hex"))) return credential;
+  if (credential && key && timingSafeEqual(proofOf(key, server, seconds), Buffer.from(proofHex, "hex")))
+    return credential;
   throw denied("the access key or its secret is wrong, or the key was disabled, revoked or has expired");
 }
 

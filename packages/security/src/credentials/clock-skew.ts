@@ -14,6 +14,6 @@ export function checkSkew(seconds: number, wallMs: number): void {
   if (Math.abs(skewSeconds) <= skewMaxSeconds) return;
   const minutes = Math.round(Math.abs(skewSeconds) / 60);
   const direction = skewSeconds > 0 ? "behind" : "ahead of";
-  const message = `the caller's clock is ${minutes} minutes ${direction} the server's; set it right`;
+  const message = `the caller's clock is ${minutes} minutes ${direction} the server's; correct it`;
   throw new QuorumError({ code: "permission_denied", message });
 }

@@ -21,37 +21,43 @@ export function formatLogin({ endpoints, clusterId, authority, key, certificate 
  * @throws QuorumError `invalid_argument`, without secrets
  */
 export function parseLogin(text: string, source: string): Login {
-  const fields = new Map<string, unknown>(Object.entries(fieldsIn(text, source)));
-  const word = (name: string): string | undefined => {
+  const fields = new Map<string, unknown>(Object.entries(parseObject(text, source)));
+  const optionalField = (name: string): string | undefined => {
     const value = fields.get(name);
     return typeof value === "string" && value !== "" ? value : undefined;
   };
-  const need = (name: string): string => {
-    const value = word(name);
-    if (value === undefined) throw broken(source, `${name} is missing`);
+  const requiredField = (name: string): string => {
+    const value = optionalField(name);
+    if (value === undefined) throw invalidLogin(source, `${name} is missing`);
     return value;
   };
   const endpoints = fields.get("endpoints");
-  if (!Array.isArray(endpoints) || endpoints.length === 0) throw broken(source, "endpoints is missing");
+  if (!Array.isArray(endpoints) || endpoints.length === 0) throw invalidLogin(source, "endpoints is missing");
   return {
     endpoints: endpoints.map((endpoint) => parseEndpoint(String(endpoint))),
-    clusterId: need("clusterId"),
-    authority: need("authority"),
-    key: word("accessKey") === undefined ? undefined : { accessKey: need("accessKey"), secretKey: need("secretKey") },
-    certificate: word("chain") === undefined ? undefined : { chain: need("chain"), privateKey: need("privateKey") },
+    clusterId: requiredField("clusterId"),
+    authority: requiredField("authority"),
+    key:
+      optionalField("accessKey") === undefined
+        ? undefined
+        : { accessKey: requiredField("accessKey"), secretKey: requiredField("secretKey") },
+    certificate:
+      optionalField("chain") === undefined
+        ? undefined
+        : { chain: requiredField("chain"), privateKey: requiredField("privateKey") },
   };
 }
 
-function fieldsIn(text: string, source: string): object {
+function parseObject(text: string, source: string): object {
   try {
     const value: unknown = JSON.parse(text);
     if (typeof value === "object" && value !== null) return value;
   } catch {
     // The parser's error message would quote the text, which contains secrets.
   }
-  throw broken(source, "it is not JSON");
+  throw invalidLogin(source, "it is not JSON");
 }
 
-function broken(source: string, reason: string): Error {
+function invalidLogin(source: string, reason: string): Error {
   return invalidArgument(`the login in ${source} cannot be used: ${reason}; log in again with \`quorumfs login\``);
 }

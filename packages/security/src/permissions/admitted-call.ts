@@ -7,14 +7,17 @@ import {
   QuorumError,
 } from "@quorumfs/core";
 
-/** An admitted call. Its handler can see the caller, and is notified if the permission is withdrawn. */
+/**
+ * The context of a call that the guard has authenticated. It gives the handler the caller's identity, and aborts its
+ * signal if the caller loses permission while the call is running.
+ */
 export class AdmittedCall implements CallContext {
   readonly #context: CallContext;
   /** Returns the caller's current identity. Throws once its credentials are no longer valid. */
   readonly #currentPrincipal: () => Principal;
   /** Throws when the caller may not make this call any more. */
-  readonly #allow: (principal: Principal) => void;
-  readonly #onCut: (error: QuorumError) => void;
+  readonly #authorize: (principal: Principal) => void;
+  readonly #onCutOff: (error: QuorumError) => void;
   #principal: Principal;
   #cancelSource: CancelSource | undefined;
   #refusal: QuorumError | undefined;
@@ -23,14 +26,14 @@ export class AdmittedCall implements CallContext {
     context: CallContext,
     options: {
       readonly currentPrincipal: () => Principal;
-      readonly allow: (principal: Principal) => void;
-      readonly onCut: (error: QuorumError) => void;
+      readonly authorize: (principal: Principal) => void;
+      readonly onCutOff: (error: QuorumError) => void;
     },
   ) {
     this.#context = context;
     this.#currentPrincipal = options.currentPrincipal;
-    this.#allow = options.allow;
-    this.#onCut = options.onCut;
+    this.#authorize = options.authorize;
+    this.#onCutOff = options.onCutOff;
     this.#principal = options.currentPrincipal();
   }
 
@@ -55,10 +58,10 @@ export class AdmittedCall implements CallContext {
     if (this.#cancelSource) return this.#cancelSource;
     const source = (this.#cancelSource = new CancelSource());
     const { signal } = this.#context;
-    const end = (): void => source.abort(signal.reason);
+    const forwardAbort = (): void => source.abort(signal.reason);
     if (this.#refusal) source.abort(this.#refusal);
-    else if (signal.aborted) end();
-    else signal.addEventListener("abort", end, { once: true });
+    else if (signal.aborted) forwardAbort();
+    else signal.addEventListener("abort", forwardAbort, { once: true });
     return source;
   }
 
@@ -67,17 +70,17 @@ export class AdmittedCall implements CallContext {
     if (this.#refusal) return false;
     try {
       this.#principal = this.#currentPrincipal();
-      this.#allow(this.#principal);
+      this.#authorize(this.#principal);
     } catch (thrown) {
       this.#refusal = QuorumError.from(thrown);
       this.#cancelSource?.abort(this.#refusal);
-      this.#onCut(this.#refusal);
+      this.#onCutOff(this.#refusal);
     }
     return !this.#refusal;
   }
 
   /** @throws QuorumError `permission_denied` if the call has been cut off */
-  throwIfCut(): void {
+  throwIfCutOff(): void {
     if (this.#refusal) throw this.#refusal;
   }
 }

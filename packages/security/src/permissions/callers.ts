@@ -79,9 +79,9 @@ export class Callers {
 
   #fromCertificate(name: CertificateName, issuedAtMs: number, identity: ReadonlyMap<string, string>): Principal {
     const { clusterId, keys, nodeOf } = this.#options;
-    const own = clusterId();
-    if (own !== undefined && name.clusterId !== own) {
-      throw denied(`this is cluster ${own}, but the caller's certificate is of cluster ${name.clusterId}`);
+    const ownClusterId = clusterId();
+    if (ownClusterId !== undefined && name.clusterId !== ownClusterId) {
+      throw denied(`this is cluster ${ownClusterId}, but the caller's certificate is for cluster ${name.clusterId}`);
     }
     const { id: certificateId } = name;
     switch (name.role) {
@@ -93,16 +93,16 @@ export class Callers {
         throw denied(`this gateway was locked out: access key ${gatewayKeyName(certificateId)} is disabled or revoked`);
       case "datanode": {
         const node = nodeOf(certificateId);
-        const claimed = identity.get("quorumfs-node");
+        const claimedNode = identity.get("quorumfs-node");
         // A member may have a new certificate that is not known here yet. A request to renew a certificate claims no
         // node id.
-        if (node === undefined || claimed === undefined || claimed === String(node)) {
+        if (node === undefined || claimedNode === undefined || claimedNode === String(node)) {
           return { kind: "datanode", node, certificateId };
         }
         // A node that missed the response to its first Join does not know its id yet, and has a new node's rights.
-        if (claimed === "0") return { kind: "datanode", node: undefined, certificateId };
+        if (claimedNode === "0") return { kind: "datanode", node: undefined, certificateId };
         throw denied(
-          `the caller says that it is node ${claimed.slice(0, 20)}, but has the certificate of node ${node}`,
+          `the caller claims to be node ${claimedNode.slice(0, 20)}, but has the certificate of node ${node}`,
         );
       }
       case "client": {
@@ -117,7 +117,7 @@ export class Callers {
   /** @throws QuorumError `unavailable`, so that a caller with a valid key retries or tries another node */
   #requireKeys(): void {
     if (this.#options.keys.isKnown) return;
-    throw new QuorumError({ code: "unavailable", message: "this node has not heard of the cluster's access keys yet" });
+    throw new QuorumError({ code: "unavailable", message: "this node has not received the cluster's access keys yet" });
   }
 
   #fromAccessKey(text: string): () => Principal {

@@ -35,16 +35,16 @@ export class Guard {
   onKeyUsed: ((name: string) => void) | undefined;
   readonly #callers: Callers;
   readonly #clock: Clock;
-  readonly #plaintext: PlaintextCallers;
+  readonly #plaintextLog: PlaintextCallers;
   readonly #onRefused: OnRefused | undefined;
   /** The calls in progress, each with its method path. */
-  readonly #open = new Map<AdmittedCall, string>();
-  #isKeyCheckDue = false;
+  readonly #openCalls = new Map<AdmittedCall, string>();
+  #isKeyCheckScheduled = false;
 
   constructor(callers: Callers, clock: Clock, onRefused?: OnRefused) {
     this.#callers = callers;
     this.#clock = clock;
-    this.#plaintext = new PlaintextCallers(clock);
+    this.#plaintextLog = new PlaintextCallers(clock);
     this.#onRefused = onRefused;
   }
 
@@ -55,97 +55,103 @@ export class Guard {
    */
   protect(routes: readonly Route[]): readonly Route[] {
     const { listPlaintextCallers } = MaintenanceServiceService;
-    const plaintext = unaryRoute(listPlaintextCallers, async () => ({ callers: this.#plaintextCallers() }));
-    return [...routes, plaintext].map((route) => this.#protected(route));
+    const plaintextRoute = unaryRoute(listPlaintextCallers, async () => ({ callers: this.#listPlaintextCallers() }));
+    return [...routes, plaintextRoute].map((route) => this.#protectRoute(route));
   }
 
   /** Call this whenever the access keys, the members or the TLS mode change. */
   recheck(): void {
-    for (const call of this.#open.keys()) call.recheck();
+    for (const call of this.#openCalls.keys()) call.recheck();
   }
 
-  #plaintextCallers(): PlaintextCaller[] {
+  #listPlaintextCallers(): PlaintextCaller[] {
     // Include open calls, since a session may have started days ago.
-    for (const [call, path] of this.#open) if (!call.proved) this.#plaintext.note(call, path);
-    return this.#plaintext.all;
+    for (const [call, path] of this.#openCalls) if (!call.proved) this.#plaintextLog.record(call, path);
+    return this.#plaintextLog.all;
   }
 
-  #protected(route: Route): Route {
+  #protectRoute(route: Route): Route {
     const { path } = route.method;
     const permission = permissionOf(path);
-    if (permission === undefined) throw new QuorumError({ code: "internal", message: `nobody may call ${path}` });
+    if (permission === undefined)
+      throw new QuorumError({ code: "internal", message: `route ${path} is missing from the permission table` });
     switch (route.kind) {
       case "unary":
         return {
           ...route,
-          handle: (request: unknown, context: CallContext) => this.#unary(route, permission, request, context),
+          handle: (request: unknown, context: CallContext) => this.#handleUnary(route, permission, request, context),
         };
       case "serverStream":
         return {
           ...route,
-          handle: (request: unknown, context: CallContext) => this.#serverStream(route, permission, request, context),
+          handle: (request: unknown, context: CallContext) =>
+            this.#handleServerStream(route, permission, request, context),
         };
       case "duplex":
         return {
           ...route,
           handle: (stream: ServedDuplex<unknown, unknown>, context: CallContext) =>
-            this.#duplex(route, permission, stream, context),
+            this.#handleDuplex(route, permission, stream, context),
         };
     }
   }
 
-  async #unary(
+  async #handleUnary(
     route: RouteOf<"unary">,
     permission: RoutePermission,
     request: unknown,
     context: CallContext,
   ): Promise<unknown> {
-    const call = this.#admit(route, context, { allow: (principal) => check(permission, principal, request) });
+    const call = this.#admit(route, context, {
+      authorize: (principal) => checkPermission(permission, principal, request),
+    });
     try {
-      this.#check(route, permission, request, call);
+      this.#checkAndReportRefusal(route, permission, request, call);
       return await route.handle(request, call);
     } finally {
-      this.#open.delete(call);
+      this.#openCalls.delete(call);
     }
   }
 
-  async *#serverStream(
+  async *#handleServerStream(
     route: RouteOf<"serverStream">,
     permission: RoutePermission,
     request: unknown,
     context: CallContext,
   ): AsyncGenerator<unknown> {
-    const call = this.#admit(route, context, { allow: (principal) => check(permission, principal, request) });
+    const call = this.#admit(route, context, {
+      authorize: (principal) => checkPermission(permission, principal, request),
+    });
     try {
-      check(permission, call.principal, request);
+      checkPermission(permission, call.principal, request);
       for await (const message of route.handle(request, call)) {
-        call.throwIfCut();
+        call.throwIfCutOff();
         yield message;
       }
-      call.throwIfCut();
+      call.throwIfCutOff();
     } finally {
-      this.#open.delete(call);
+      this.#openCalls.delete(call);
     }
   }
 
-  #duplex(
+  #handleDuplex(
     route: RouteOf<"duplex">,
     permission: RoutePermission,
     stream: ServedDuplex<unknown, unknown>,
     context: CallContext,
   ): void {
     const call = this.#admit(route, context, {
-      allow: (principal) => check(permission, principal, undefined),
-      onCut: (error) => stream.fail(error),
+      authorize: (principal) => checkPermission(permission, principal, undefined),
+      onCutOff: (error) => stream.fail(error),
     });
-    context.signal.addEventListener("abort", () => this.#open.delete(call), { once: true });
-    check(permission, call.principal, undefined);
+    context.signal.addEventListener("abort", () => this.#openCalls.delete(call), { once: true });
+    checkPermission(permission, call.principal, undefined);
     route.handle(stream, call);
   }
 
-  #check(route: Route, permission: RoutePermission, request: unknown, call: AdmittedCall): void {
+  #checkAndReportRefusal(route: Route, permission: RoutePermission, request: unknown, call: AdmittedCall): void {
     try {
-      check(permission, call.principal, request);
+      checkPermission(permission, call.principal, request);
     } catch (error) {
       const access = typeof permission === "object" && "access" in permission ? permission.access(request) : undefined;
       if (access) this.#onRefused?.(route.method.path, access, call);
@@ -156,33 +162,35 @@ export class Guard {
   #admit(
     route: Route,
     context: CallContext,
-    terms: { readonly allow: (principal: Principal) => void; readonly onCut?: (error: QuorumError) => void },
+    hooks: { readonly authorize: (principal: Principal) => void; readonly onCutOff?: (error: QuorumError) => void },
   ): AdmittedCall {
     const { path } = route.method;
-    if (!context.proved) this.#plaintext.note(context, path);
-    const { allow, onCut = () => undefined } = terms;
-    const call = new AdmittedCall(context, { currentPrincipal: this.#callers.identify(context), allow, onCut });
-    this.#open.set(call, path);
+    if (!context.proved) this.#plaintextLog.record(context, path);
+    const { authorize, onCutOff = () => undefined } = hooks;
+    const call = new AdmittedCall(context, { currentPrincipal: this.#callers.identify(context), authorize, onCutOff });
+    this.#openCalls.set(call, path);
     this.#watchKey(call);
     return call;
   }
 
+  /** Reports the use of the call's access key, and schedules the next check of all calls that use a key. */
   #watchKey({ principal }: AdmittedCall): void {
     if (principal.kind !== "key") return;
     this.onKeyUsed?.(principal.name);
-    if (this.#isKeyCheckDue) return;
-    this.#isKeyCheckDue = true;
+    if (this.#isKeyCheckScheduled) return;
+    this.#isKeyCheckScheduled = true;
     this.#clock.after(keyCheckEveryMs, () => {
-      this.#isKeyCheckDue = false;
-      for (const call of this.#open.keys()) if (call.principal.kind === "key" && call.recheck()) this.#watchKey(call);
+      this.#isKeyCheckScheduled = false;
+      for (const call of this.#openCalls.keys())
+        if (call.principal.kind === "key" && call.recheck()) this.#watchKey(call);
     });
   }
 }
 
-/** @throws QuorumError `permission_denied`; `unavailable`: the caller is not known here yet */
-function check(permission: RoutePermission, principal: Principal, request: unknown): void {
+/** @throws QuorumError `permission_denied`; `unavailable` for a DataNode that this server does not know yet */
+function checkPermission(permission: RoutePermission, principal: Principal, request: unknown): void {
   if (principal.kind === "trusted" || permission === "anyone") return;
-  if (principal.kind === "datanode" && principal.node === undefined && !isOpenToNewcomers(permission)) {
+  if (principal.kind === "datanode" && principal.node === undefined && !isOpenToNonMembers(permission)) {
     // Refuse, since the node may have been removed, but as a temporary error, since it may also have just joined.
     throw new QuorumError({ code: "unavailable", message: "the calling DataNode is not known here yet" });
   }
@@ -212,6 +220,6 @@ function check(permission: RoutePermission, principal: Principal, request: unkno
 }
 
 /** A DataNode that is not a member may join and see the cluster's status. */
-function isOpenToNewcomers(permission: RoutePermission): boolean {
+function isOpenToNonMembers(permission: RoutePermission): boolean {
   return permission === "known" || (typeof permission === "object" && "joins" in permission);
 }

@@ -14,7 +14,7 @@ export class PlaintextCallers {
     this.#clock = clock;
   }
 
-  note({ peer, identity }: CallContext, path: string): void {
+  record({ peer, identity }: CallContext, path: string): void {
     const address = peer.slice(0, Math.max(0, peer.lastIndexOf(":")));
     const node = Number(/^\d{1,9}$/.exec(identity.get("quorumfs-node") ?? "")?.[0] ?? 0);
     const key = `${address} ${node}`;

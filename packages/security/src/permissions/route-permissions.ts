@@ -58,6 +58,8 @@ type RequestOf<Path extends RoutePath> =
 type NodeKind = Extract<Principal["kind"], "datanode" | "supernode" | "gateway">;
 
 /**
+ * What a route requires of its caller:
+ *
  * - `anyone`: no credentials are needed.
  * - `known`: a caller with a key, or a node.
  * - `each request`: the handler checks permissions itself, as for streams and calls that name a bucket by its id.
@@ -97,7 +99,7 @@ interface FileNameFields {
 }
 
 /** Seeing file names requires the right to list them, or `observe`. */
-const stateOf = {
+const stateQuery = {
   access: ({ filter }: { filter: StateFilter | undefined }): AccessRequest | undefined =>
     filter === undefined || filter.bucket === ""
       ? undefined
@@ -173,10 +175,10 @@ export const routePermissions = {
   "/quorumfs.v1.ChunkService/StatChunks": "each request",
   "/quorumfs.v1.ChunkService/WriteChunk": "each request",
 
-  "/quorumfs.v1.ClusterService/GetFileSystemState": stateOf,
+  "/quorumfs.v1.ClusterService/GetFileSystemState": stateQuery,
   "/quorumfs.v1.ClusterService/Heartbeat": dataNodes,
   "/quorumfs.v1.ClusterService/Join": { nodes: ["datanode"], joins: true },
-  "/quorumfs.v1.ClusterService/ListFilesOnNode": stateOf,
+  "/quorumfs.v1.ClusterService/ListFilesOnNode": stateQuery,
   "/quorumfs.v1.ClusterService/Locate": read,
   "/quorumfs.v1.ClusterService/WatchLayout": "known",
 
