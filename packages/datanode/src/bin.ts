@@ -14,7 +14,7 @@ import { type DataNode, startDataNode } from "./datanode.js";
 import { store } from "./machine/adapters/machine-directory.js";
 import type { Slot } from "./machine/adapters/node-process.js";
 import { startMachine } from "./machine/adapters/start-machine.js";
-import { OlderData } from "./maintain/scrub/older-data.js";
+import { Reencryption } from "./maintain/scrub/reencryption.js";
 import { voteRowChecks } from "./store/records/row-checks.js";
 import { type EarlierRuns, type NodeRun, type RunEnd, superviseNode } from "./supervisor.js";
 import { type MetricsPage, openMetricsPage } from "./metrics-page.js";
@@ -148,12 +148,13 @@ async function startRun(
     directIo: config.directIo,
     keys: keyRing?.keys,
   });
-  const olderData =
-    keyRing && new OlderData({ records: disk, chunks: content, keyRing, meter: storeMeter, clock: systemClock(), log });
+  const reencryption =
+    keyRing &&
+    new Reencryption({ records: disk, chunks: content, keyRing, meter: storeMeter, clock: systemClock(), log });
   const probe = processProbe();
   const release = async (): Promise<void> => {
     probe.close();
-    await olderData?.close();
+    await reencryption?.close();
     await Promise.all([disk.close(), content.close()]);
   };
   try {
@@ -184,7 +185,7 @@ async function startRun(
     });
     onStarted(node);
     page.requiresTls = () => node.tlsMode === "required";
-    olderData?.start();
+    reencryption?.start();
     let closing: Promise<void> | undefined;
     return { address: node.address, ended, close: () => (closing ??= node.close().then(release)) };
   } catch (error) {

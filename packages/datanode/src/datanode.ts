@@ -15,7 +15,7 @@ import { FileAudit, noteAuditChanges } from "./serve/audit/file-audit.js";
 import { holdsChunk } from "./serve/chunks/chunk-routes.js";
 import { Feed } from "./serve/feed/feed.js";
 import { Serving } from "./serve/serve.js";
-import { endOnDiskFailure } from "./store/disk-failure.js";
+import { stopOnDiskFailure } from "./store/disk-failure.js";
 import { ChangeLog } from "./store/feed/change-log.js";
 import { Store } from "./store/store.js";
 import { replicaContext } from "./vote/replica/cluster-context.js";
@@ -62,7 +62,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const isBucket = (name: string) => local.store.view.bucketNamed(name) !== undefined;
   const observe = new Observability({ earlierEvents: options.earlierNews ?? [], isBucket, isFull, sync, ...ports });
   const { events, activity, lanes } = observe;
-  const { disk, onDiskFailure } = endOnDiskFailure({ disk: options.disk, events, onFatal });
+  const { disk, onDiskFailure } = stopOnDiskFailure({ disk: options.disk, events, onFatal });
 
   const local = await openLocalState({
     disk,
@@ -74,7 +74,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const context = replicaContext({ ...local, clock, refresh: () => follow().catch(noop) });
   const partitions = () => partitionCountOf(local.store.view.layout);
   const digests = new Digests({ disk, run: local.identity.incarnation, isBusy, partitions, ...ports });
-  const onTombstone = (modifiedAtMs: number) => maintain.tombstones.noticed(modifiedAtMs);
+  const onTombstone = (modifiedAtMs: number) => maintain.tombstones.onTombstone(modifiedAtMs);
   const changeLog = new ChangeLog({ disk, clock, feedOf: (bucket) => local.store.view.feedOf(bucket) });
   const replica = new LocalReplica({
     changeLog,
@@ -132,7 +132,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     sync,
     damage: () => maintain.integrity.damage,
     coding: () => maintain.coding.status(),
-    onReview: (chunks) => maintain.coding.urge(chunks),
+    onReview: (chunks) => maintain.coding.requestReview(chunks),
     probe: options.probe,
     countsOperations: options.countsOperations ?? true,
   });

@@ -13,8 +13,8 @@ export class BackgroundThrottle {
   readonly #isBusy: () => boolean;
   readonly #limiter: RateLimiter;
   #workedSinceMs: number;
-  /** The time that the bytes spent since the last check of the client load should take at the allowed rate. */
-  #spentMs = 0;
+  /** The work since the last check of the client load, measured as the time that its bytes take at the allowed rate. */
+  #pacedWorkMs = 0;
 
   constructor(options: { readonly clock: Clock; readonly isBusy: () => boolean }) {
     this.#clock = options.clock;
@@ -39,10 +39,10 @@ export class BackgroundThrottle {
     await this.#limiter.spend(bytes, { recordsPerSecond: Infinity, bytesPerSecond }, signal);
     // Yield to the event loop even if no wait is due.
     await new Promise<void>((resolve) => this.#clock.endOfTurn(resolve));
-    this.#spentMs += (bytes / bytesPerSecond) * 1000;
-    if (this.#spentMs < workMsMin) return;
-    await this.#waitWhileBusy(this.#spentMs, signal);
-    this.#spentMs = 0;
+    this.#pacedWorkMs += (bytes / bytesPerSecond) * 1000;
+    if (this.#pacedWorkMs < workMsMin) return;
+    await this.#waitWhileBusy(this.#pacedWorkMs, signal);
+    this.#pacedWorkMs = 0;
   }
 
   async #waitWhileBusy(workedMs: number, signal: CancelSignal): Promise<void> {

@@ -9,24 +9,24 @@ export interface Checkup {
   readonly diskProbe: DiskProbe;
 }
 
-const filesDefault = 20;
-const filesMax = 100;
+const probeFilesDefault = 20;
+const probeFilesMax = 100;
 
 /** MaintenanceService: DescribeProcess, ProbeDisk. Both also work while the cluster is forming. */
 export function checkupRoutes(checkup: Checkup | undefined, clock: Clock): readonly Route[] {
   return [
     unaryRoute(MaintenanceServiceService.describeProcess, async () => ({
-      process: { wallMs: clock.wallMs(), ...(checkup?.processFacts() ?? nothingKnown) },
+      process: { wallMs: clock.wallMs(), ...(checkup?.processFacts() ?? emptyProcessFacts) },
     })),
     unaryRoute(MaintenanceServiceService.probeDisk, async ({ files }) => {
-      if (files > filesMax) {
-        throw invalidArgument(`files must be at most ${filesMax}, got ${files}`);
+      if (files > probeFilesMax) {
+        throw invalidArgument(`files must be at most ${probeFilesMax}, got ${files}`);
       }
       if (!checkup) throw new QuorumError({ code: "unavailable", message: "this DataNode cannot measure its disk" });
-      const tookMs = await checkup.diskProbe.measure(files || filesDefault);
+      const tookMs = await checkup.diskProbe.measure(files || probeFilesDefault);
       return { tookUs: tookMs.map((ms) => Math.round(ms * 1000)) };
     }),
   ];
 }
 
-const nothingKnown: ProcessFacts = { runtimeVersion: "", filesOpen: 0, filesMax: 0 };
+const emptyProcessFacts: ProcessFacts = { runtimeVersion: "", filesOpen: 0, filesMax: 0 };

@@ -95,7 +95,7 @@ export class Maintenance {
       log,
       isBusy,
       refresh,
-      hasPiecesToLeave: () => coding.hasPiecesToLeave,
+      hasPiecesToHandOver: () => coding.hasPiecesToHandOver,
       onSynced: () => {
         cluster.hurry();
         large.ownerChecks.checkHere();
@@ -136,7 +136,7 @@ export class Maintenance {
     }));
     const recovery = recoveryRoutes({ store, context, chunks, large, lister, history, clock });
     this.routes = [...integrity.routes, ...resync.routes, ...recovery, chunkSource.route];
-    this.metrics = { upkeep: integrity, sync: resync, tombstones };
+    this.metrics = { integrity, resync, tombstones };
   }
 
   start(): void {

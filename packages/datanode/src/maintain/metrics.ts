@@ -7,8 +7,8 @@ import type { Resync } from "./resync/resync.js";
 import type { DataIntegrity } from "./scrub/data-integrity.js";
 
 export interface MaintenanceSources {
-  readonly upkeep: DataIntegrity;
-  readonly sync: Resync;
+  readonly integrity: DataIntegrity;
+  readonly resync: Resync;
   readonly tombstones: TombstoneCollector;
 }
 
@@ -25,7 +25,7 @@ function integrityMetrics(metrics: Metrics, sources: () => MaintenanceSources | 
     type: "counter",
     help: "Records and chunks on this node found not to match their checksum, since its store was created.",
     labels: ["what"],
-    read: one(({ upkeep: { damage } }) => [
+    read: one(({ integrity: { damage } }) => [
       { labels: { what: "record" }, value: damage.recordsDamaged },
       { labels: { what: "chunk" }, value: damage.chunksDamaged },
     ]),
@@ -35,7 +35,7 @@ function integrityMetrics(metrics: Metrics, sources: () => MaintenanceSources | 
     type: "counter",
     help: "Damaged records and chunks that were replaced from other replicas, since the store was created.",
     labels: ["what"],
-    read: one(({ upkeep: { damage } }) => [
+    read: one(({ integrity: { damage } }) => [
       { labels: { what: "record" }, value: damage.recordsRepaired },
       { labels: { what: "chunk" }, value: damage.chunksRepaired },
     ]),
@@ -44,16 +44,16 @@ function integrityMetrics(metrics: Metrics, sources: () => MaintenanceSources | 
     name: "quorumfs_datanode_repairs_waiting",
     help: "Damaged records and chunks that have not been repaired yet.",
     labels: ["what"],
-    read: one(({ upkeep: { toRepair } }) => [
-      { labels: { what: "record" }, value: toRepair.records },
-      { labels: { what: "chunk" }, value: toRepair.chunks },
+    read: one(({ integrity: { pendingRepairs } }) => [
+      { labels: { what: "record" }, value: pendingRepairs.records },
+      { labels: { what: "chunk" }, value: pendingRepairs.chunks },
     ]),
   });
   metrics.gauge({
     name: "quorumfs_datanode_scrub_state",
     help: "1 for the current state of the scrub: running, paused, or idle.",
     labels: ["state"],
-    read: one(({ upkeep: { scrub } }) =>
+    read: one(({ integrity: { scrub } }) =>
       (["running", "paused", "idle"] as const).map((state) => ({
         labels: { state },
         value: scrub.state === state ? 1 : 0,
@@ -63,17 +63,17 @@ function integrityMetrics(metrics: Metrics, sources: () => MaintenanceSources | 
   metrics.gauge({
     name: "quorumfs_datanode_scrub_read_bytes",
     help: "Bytes that the current scrub, or the last one, has checked.",
-    read: one(({ upkeep: { scrub } }) => scrub.progress.bytes),
+    read: one(({ integrity: { scrub } }) => scrub.progress.bytes),
   });
   metrics.gauge({
     name: "quorumfs_datanode_scrub_pass_bytes",
     help: "Bytes that this scrub had to check when it started.",
-    read: one(({ upkeep: { scrub } }) => scrub.progress.bytesTotal),
+    read: one(({ integrity: { scrub } }) => scrub.progress.bytesTotal),
   });
   metrics.gauge({
     name: "quorumfs_datanode_scrub_completed_timestamp_seconds",
     help: "Unix time at which the last complete scrub ended; absent if there was none.",
-    read: one(({ upkeep: { scrub } }) => secondsOf(scrub.progress.endedAtMs)),
+    read: one(({ integrity: { scrub } }) => secondsOf(scrub.progress.endedAtMs)),
   });
   metrics.gauge({
     name: "quorumfs_datanode_tombstones_collected_total",
@@ -88,58 +88,58 @@ function resyncMetrics(metrics: Metrics, sources: () => MaintenanceSources | und
   metrics.gauge({
     name: "quorumfs_datanode_in_sync",
     help: "1 if this node was missing nothing when it was last compared with the other replicas that are up.",
-    read: one(({ sync }) => (sync.status.state === SyncState.SYNC_STATE_IN_SYNC ? 1 : 0)),
+    read: one(({ resync }) => (resync.status.state === SyncState.SYNC_STATE_IN_SYNC ? 1 : 0)),
   });
   metrics.gauge({
     name: "quorumfs_datanode_in_sync_timestamp_seconds",
     help: "Unix time at which this node was last found to be in sync; absent if not yet since it started.",
-    read: one(({ sync }) => secondsOf(sync.status.inSyncAtMs)),
+    read: one(({ resync }) => secondsOf(resync.status.inSyncAtMs)),
   });
   metrics.gauge({
     name: "quorumfs_datanode_behind_records",
     help: "Records that are missing or outdated on this node.",
-    read: one(({ sync }) => sync.status.behindRecords),
+    read: one(({ resync }) => resync.status.behindRecords),
   });
   metrics.gauge({
     name: "quorumfs_datanode_behind_bytes",
     help: "Size of the files of those records.",
-    read: one(({ sync }) => sync.status.behindBytes),
+    read: one(({ resync }) => resync.status.behindBytes),
   });
   metrics.gauge({
     name: "quorumfs_datanode_behind_chunks",
     help: "Chunks that are missing on this node.",
-    read: one(({ sync }) => sync.status.behindChunks),
+    read: one(({ resync }) => resync.status.behindChunks),
   });
   metrics.gauge({
     name: "quorumfs_datanode_catch_up_records_total",
     type: "counter",
     help: "Records that this node had to fetch to catch up, by outcome: held, unneeded, left out because the disk is full, or failed.",
     labels: ["outcome"],
-    read: one(({ sync: { fetched } }) =>
+    read: one(({ resync: { fetched } }) =>
       fetchOutcomes.map((outcome) => ({ labels: { outcome }, value: fetched[outcome] })),
     ),
   });
   metrics.gauge({
     name: "quorumfs_datanode_joining_partitions",
     help: "Partitions that this node is taking over and does not have completely yet.",
-    read: one(({ sync }) => sync.status.joiningPartitions),
+    read: one(({ resync }) => resync.status.joiningPartitions),
   });
   metrics.gauge({
     name: "quorumfs_datanode_leaving_partitions",
     help: "Partitions that this node has handed over but not deleted completely yet.",
-    read: one(({ sync }) => sync.status.leavingPartitions),
+    read: one(({ resync }) => resync.status.leavingPartitions),
   });
   metrics.gauge({
     name: "quorumfs_datanode_joined_records_total",
     type: "counter",
     help: "Records fetched to take over partitions.",
-    read: one(({ sync }) => sync.status.joinedRecords),
+    read: one(({ resync }) => resync.status.joinedRecords),
   });
   metrics.gauge({
     name: "quorumfs_datanode_joined_bytes_total",
     type: "counter",
     help: "Bytes of file content fetched to take over partitions.",
-    read: one(({ sync }) => sync.status.joinedBytes),
+    read: one(({ resync }) => resync.status.joinedBytes),
   });
 }
 

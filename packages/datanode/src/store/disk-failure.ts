@@ -2,7 +2,7 @@ import { type Disk, QuorumError } from "@quorumfs/core";
 import { watchedDisk } from "@quorumfs/storage";
 import type { EventOutbox } from "../observe/event-outbox.js";
 
-export interface FailingDisk {
+export interface MonitoredDisk {
   /**
    * The disk, wrapped so that its failure is noticed. All commits go through it, so that background work also stops
    * using a disk that has failed.
@@ -13,12 +13,12 @@ export interface FailingDisk {
 }
 
 /** Stops the node when its disk fails, and reports that to the cluster. */
-export function endOnDiskFailure(options: {
+export function stopOnDiskFailure(options: {
   readonly disk: Disk;
   readonly events: Pick<EventOutbox, "notice">;
   /** May be called more than once. */
   readonly onFatal: (error: QuorumError) => void;
-}): FailingDisk {
+}): MonitoredDisk {
   const { events, onFatal } = options;
   let isReported = false;
   // A disk failure is fatal for the process, not just for one request.

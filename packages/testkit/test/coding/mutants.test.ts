@@ -54,7 +54,7 @@ test.each([
     rule: "only chunks that the chosen version names are coded",
     script: "spreadsReplacedChunk",
     file: "datanode/src/maintain/coding/piece-delivery.ts",
-    find: "named.has(task.chunk.upload, task.chunk.index)",
+    find: "referencedChunks.has(task.chunk.upload, task.chunk.index)",
     replace: "true",
   },
   {

@@ -28,7 +28,7 @@ export interface Task {
    * Another holder has asked for the chunk to be coded now, because it considers the chunk old enough or needs the
    * space.
    */
-  readonly isUrged?: boolean;
+  readonly isRequested?: boolean;
   /** The chunk is only waiting to become old enough for coding. */
   readonly isYoung?: boolean;
   readonly obstacle?: string | undefined;
@@ -39,89 +39,89 @@ type Totals = Pick<CodingStatus, "waitingBytes" | "convertingBytes" | "leavingBy
 
 /** A bounded priority queue of the chunks that this node still has to check, least protected first. */
 export class Backlog {
-  readonly #ready = Array.from({ length: lastRank + 1 }, () => new Map<string, Task>());
-  readonly #later = new Map<string, Task>();
+  readonly #readyQueues = Array.from({ length: lastRank + 1 }, () => new Map<string, Task>());
+  readonly #delayedQueue = new Map<string, Task>();
   /** Tasks in progress: taken from the queue, and neither finished nor requeued. */
-  #taken: readonly Task[] = [];
-  #overflow = new Sum();
+  #activeTasks: readonly Task[] = [];
+  #overflowTotals = new TotalsBuilder();
   /** The best rank and the earliest time among the tasks that did not fit. */
-  #missed: { readonly rank: number; readonly dueAtMs: number } | undefined;
+  #overflowSummary: { readonly rank: number; readonly dueAtMs: number } | undefined;
 
   /** Whether no task is waiting, including those that overflowed the queue. */
   get isEmpty(): boolean {
-    return !this.#missed && this.#queues.every(({ size }) => size === 0);
+    return !this.#overflowSummary && this.#queues.every(({ size }) => size === 0);
   }
 
   /** Replaces any task for the same chunk. */
   put(task: Task, nowMs: number): void {
-    const name = nameOf(task.chunk);
-    for (const queue of this.#queues) queue.delete(name);
-    const queue = task.dueAtMs > nowMs ? this.#later : this.#ready[rankOf(task)];
-    if (queue && queue.size < queuedMax) queue.set(name, task);
+    const mapKey = mapKeyOf(task.chunk);
+    for (const queue of this.#queues) queue.delete(mapKey);
+    const queue = task.dueAtMs > nowMs ? this.#delayedQueue : this.#readyQueues[rankOf(task)];
+    if (queue && queue.size < queuedMax) queue.set(mapKey, task);
     else {
-      this.#overflow.add(task);
-      const { rank = lastRank, dueAtMs = Infinity } = this.#missed ?? {};
-      this.#missed = { rank: Math.min(rank, rankOf(task)), dueAtMs: Math.min(dueAtMs, task.dueAtMs) };
+      this.#overflowTotals.add(task);
+      const { rank = lastRank, dueAtMs = Infinity } = this.#overflowSummary ?? {};
+      this.#overflowSummary = { rank: Math.min(rank, rankOf(task)), dueAtMs: Math.min(dueAtMs, task.dueAtMs) };
     }
   }
 
   get(chunk: ChunkKey): Task | undefined {
-    const name = nameOf(chunk);
-    return this.#queues.find((queue) => queue.has(name))?.get(name);
+    const mapKey = mapKeyOf(chunk);
+    return this.#queues.find((queue) => queue.has(mapKey))?.get(mapKey);
   }
 
   remove(chunk: ChunkKey): void {
-    const name = nameOf(chunk);
-    for (const queue of this.#queues) queue.delete(name);
+    const mapKey = mapKeyOf(chunk);
+    for (const queue of this.#queues) queue.delete(mapKey);
   }
 
   /** Marks due tasks as ready. If space is scarce, it also marks those that are only waiting to become old enough. */
-  promote(nowMs: number, isScarce: boolean): void {
-    for (const task of this.#later.values()) {
-      if (task.dueAtMs <= nowMs || (isScarce && task.isYoung)) this.put({ ...task, dueAtMs: nowMs }, nowMs);
+  promote(nowMs: number, isLowOnSpace: boolean): void {
+    for (const task of this.#delayedQueue.values()) {
+      if (task.dueAtMs <= nowMs || (isLowOnSpace && task.isYoung)) this.put({ ...task, dueAtMs: nowMs }, nowMs);
     }
   }
 
   /** Removes the most urgent tasks that are ready. They count in the totals until the next call. */
   take(count: number): readonly Task[] {
-    const queue = this.#ready.find(({ size }) => size > 0);
-    const taken: Task[] = [];
-    for (const [name, task] of queue ?? []) {
-      queue?.delete(name);
-      if (taken.push(task) === count) break;
+    const queue = this.#readyQueues.find(({ size }) => size > 0);
+    const tasks: Task[] = [];
+    for (const [mapKey, task] of queue ?? []) {
+      queue?.delete(mapKey);
+      if (tasks.push(task) === count) break;
     }
-    return (this.#taken = taken);
+    return (this.#activeTasks = tasks);
   }
 
   /** Call when the tasks from {@link take} have finished or been requeued. */
   release(): void {
-    this.#taken = [];
+    this.#activeTasks = [];
   }
 
   /** Whether overflowed tasks are due and more urgent than any queued one, so that a scan must find them again. */
-  needsScan(nowMs: number, isScarce: boolean): boolean {
-    if (!this.#missed || (this.#missed.dueAtMs > nowMs && !isScarce)) return false;
-    return this.#ready.slice(0, this.#missed.rank + 1).every(({ size }) => size === 0);
+  needsScan(nowMs: number, isLowOnSpace: boolean): boolean {
+    if (!this.#overflowSummary || (this.#overflowSummary.dueAtMs > nowMs && !isLowOnSpace)) return false;
+    return this.#readyQueues.slice(0, this.#overflowSummary.rank + 1).every(({ size }) => size === 0);
   }
 
   /** Call when a scan begins, since it will find the overflowed tasks again. */
   forgetOverflow(): void {
-    this.#overflow = new Sum();
-    this.#missed = undefined;
+    this.#overflowTotals = new TotalsBuilder();
+    this.#overflowSummary = undefined;
   }
 
   totals(): Totals {
-    const sum = this.#overflow.copy();
-    for (const queue of [this.#taken, ...this.#queues]) for (const task of queue.values()) sum.add(task);
+    const sum = this.#overflowTotals.copy();
+    for (const queue of [this.#activeTasks, ...this.#queues]) for (const task of queue.values()) sum.add(task);
     return sum.totals;
   }
 
   get #queues(): readonly Map<string, Task>[] {
-    return [...this.#ready, this.#later];
+    return [...this.#readyQueues, this.#delayedQueue];
   }
 }
 
-class Sum {
+class TotalsBuilder {
   totals: Totals = { waitingBytes: 0, convertingBytes: 0, leavingBytes: 0, degraded: [], obstacle: "" };
 
   add({ tally = {}, obstacle }: Task): void {
@@ -136,16 +136,16 @@ class Sum {
     group.bytes += tally.degraded.bytes;
   }
 
-  copy(): Sum {
-    const copy = new Sum();
+  copy(): TotalsBuilder {
+    const copy = new TotalsBuilder();
     copy.totals = { ...this.totals, degraded: this.totals.degraded.map((group) => ({ ...group })) };
     return copy;
   }
 
   #groupOf(spare: number): DegradedChunks {
     const { degraded } = this.totals;
-    const known = degraded.find((group) => group.spare === spare);
-    if (known) return known;
+    const existingGroup = degraded.find((group) => group.spare === spare);
+    if (existingGroup) return existingGroup;
     const group = { spare, chunks: 0, bytes: 0 };
     degraded.push(group);
     degraded.sort((a, b) => a.spare - b.spare);
@@ -157,6 +157,6 @@ function rankOf({ spare }: Task): number {
   return spare === undefined || spare < 0 ? lastRank : Math.min(spare, lastRank - 1);
 }
 
-function nameOf(chunk: ChunkKey): string {
+function mapKeyOf(chunk: ChunkKey): string {
   return chunkKeyBytes(chunk).toString("latin1");
 }

@@ -17,7 +17,7 @@ const retryLongestMs = 30_000;
 /**
  * Enough time for the other replicas to get their copies and the KEEP notice, so that all pick the same node to encode.
  */
-const arrivalMs = 500;
+const arrivalDelayMs = 500;
 
 export interface ChunkReviewOptions {
   readonly self: Pick<LocalNode, "id">;
@@ -38,7 +38,7 @@ export class ChunkReview {
   /** Checks chunks for a scan, without changing anything. @returns tasks for the chunks that need work */
   async assess(tasks: readonly Task[], signal: AbortSignal): Promise<readonly Task[]> {
     const { survey, clock } = this.#options;
-    const findings = await survey.askOthers(await survey.lookHere(tasks), { withBlocks: false, signal });
+    const findings = await survey.queryHolders(await survey.inspectLocal(tasks), { withBlocks: false, signal });
     return findings.flatMap((finding) => {
       const task = this.#taskFor(finding);
       const canAct = finding.step.send.length > 0 || finding.step.mayDrop || finding.step.spare === -1;
@@ -47,18 +47,24 @@ export class ChunkReview {
   }
 
   /**
-   * Checks chunks that were just stored or first referenced, without asking other nodes. @returns tasks as {@link
-   * assess}
+   * Checks chunks that were just stored or first referenced, without asking other nodes.
+   *
+   * @returns tasks for the chunks that need work
    */
   async admit(tasks: readonly Task[]): Promise<readonly Task[]> {
     const { survey, clock } = this.#options;
-    return (await survey.lookHere(tasks)).flatMap(({ task, targets, content, strays, youngForMs }) => {
-      if (strays.length === 0) return [];
-      const isYoung = youngForMs > 0 && targets.shards !== undefined && strays.every(({ key }) => !key.shard);
+    return (await survey.inspectLocal(tasks)).flatMap(({ task, targets, content, surplusPieces, untilCodableMs }) => {
+      if (surplusPieces.length === 0) return [];
+      const isYoung =
+        untilCodableMs > 0 && targets.shards !== undefined && surplusPieces.every(({ key }) => !key.shard);
       // Every replica has a task for this chunk, so each reports only its share of the bytes.
       const share = content.size / targets.replicas;
-      const tally = isYoung ? { waitingBytes: share } : { convertingBytes: share, leavingBytes: bytesOf(strays) };
-      return [{ ...task, dueAtMs: clock.nowMs() + Math.max(arrivalMs, isYoung ? youngForMs : 0), isYoung, tally }];
+      const tally = isYoung
+        ? { waitingBytes: share }
+        : { convertingBytes: share, leavingBytes: bytesOf(surplusPieces) };
+      return [
+        { ...task, dueAtMs: clock.nowMs() + Math.max(arrivalDelayMs, isYoung ? untilCodableMs : 0), isYoung, tally },
+      ];
     });
   }
 
@@ -68,54 +74,54 @@ export class ChunkReview {
    */
   async advance(tasks: readonly Task[], signal: AbortSignal): Promise<readonly Task[]> {
     const { store, survey, delivery } = this.#options;
-    const look = async (some: readonly Task[], withBlocks: boolean) =>
-      survey.askOthers(await survey.lookHere(some), { withBlocks, signal });
-    const first = await look(tasks, true);
+    const inspect = async (subset: readonly Task[], withBlocks: boolean) =>
+      survey.queryHolders(await survey.inspectLocal(subset), { withBlocks, signal });
+    const initialFindings = await inspect(tasks, true);
     // A chunk with too few pieces may just belong to a deleted file whose KEEP notice this node missed.
-    const active = first.filter(({ step }) => step.send.length > 0 || step.spare === -1);
-    const failures = await delivery.deliver(active, signal);
-    const again = await look(
-      active.map((finding) => ({ ...finding.task, obstacle: failures.get(finding) })),
+    const actionable = initialFindings.filter(({ step }) => step.send.length > 0 || step.spare === -1);
+    const failures = await delivery.deliver(actionable, signal);
+    const findingsAfterDelivery = await inspect(
+      actionable.map((finding) => ({ ...finding.task, obstacle: failures.get(finding) })),
       false,
     );
-    const findings = [...first.filter((finding) => !active.includes(finding)), ...again];
-    await this.#drop(findings);
-    await survey.urge(again, holdersOfStrays, signal);
-    await survey.urge(findings, lateDriver, signal);
+    const findings = [...initialFindings.filter((finding) => !actionable.includes(finding)), ...findingsAfterDelivery];
+    await this.#dropSurplus(findings);
+    await survey.requestReview(findingsAfterDelivery, holdersOfSurplus, signal);
+    await survey.requestReview(findings, lateDriver, signal);
     return findings.flatMap((finding) => {
       // A drop does nothing if the cluster has changed meanwhile.
       if (finding.step.mayDrop && store.view.revision === finding.view.revision) return [];
-      return this.#taskFor(finding, again.includes(finding) ? finding.task.obstacle : undefined) ?? [];
+      return this.#taskFor(finding, findingsAfterDelivery.includes(finding) ? finding.task.obstacle : undefined) ?? [];
     });
   }
 
-  async #drop(findings: readonly Finding[]): Promise<void> {
+  async #dropSurplus(findings: readonly Finding[]): Promise<void> {
     const { chunks, store } = this.#options;
     await Promise.all(
-      findings.map(async ({ step, strays, view }) => {
-        if (!step.mayDrop || strays.length === 0) return;
-        const keys = strays.map(({ key }) => key);
+      findings.map(async ({ step, surplusPieces, view }) => {
+        if (!step.mayDrop || surplusPieces.length === 0) return;
+        const keys = surplusPieces.map(({ key }) => key);
         await chunks.pieces.drop(keys, () => store.view.revision === view.revision);
       }),
     );
   }
 
-  /** Undefined if this node has nothing to do or to report. */
+  /** The task for the chunk's next check; undefined if this node has nothing to do or to report. */
   #taskFor(finding: Finding, failure?: string): Task | undefined {
     const { self, clock } = this.#options;
-    const { task, step, strays, youngForMs } = finding;
+    const { task, step, surplusPieces, untilCodableMs } = finding;
     const isDriver = step.driver === self.id;
-    if (strays.length === 0 && !(isDriver && (step.missing.length > 0 || step.isWaiting))) return undefined;
-    const isYoung = step.isWaiting && youngForMs > 0 && step.missing.length === 0;
+    if (surplusPieces.length === 0 && !(isDriver && (step.missing.length > 0 || step.isWaiting))) return undefined;
+    const isYoung = step.isWaiting && untilCodableMs > 0 && step.missing.length === 0;
     const attempts = isYoung ? 0 : (task.attempts ?? 0) + 1;
-    const waitMs = isYoung ? youngForMs : Math.min(retryLongestMs, retryFirstMs * 2 ** (attempts - 1));
+    const waitMs = isYoung ? untilCodableMs : Math.min(retryLongestMs, retryFirstMs * 2 ** (attempts - 1));
     const obstacle = failure ?? finding.obstacle;
     const tally = tallyOf(finding, self.id);
     return { ...task, dueAtMs: clock.nowMs() + waitMs, spare: step.spare, attempts, isYoung, obstacle, tally };
   }
 }
 
-function tallyOf({ step, content, strays, reported }: Finding, self: NodeId): Tally {
+function tallyOf({ step, content, surplusPieces, reported }: Finding, self: NodeId): Tally {
   const { size } = content;
   const isDriver = step.driver === self;
   const degraded = isDriver && step.spare !== undefined ? { spare: step.spare, bytes: size } : undefined;
@@ -126,11 +132,11 @@ function tallyOf({ step, content, strays, reported }: Finding, self: NodeId): Ta
     return { degraded, waitingBytes: hasCopy ? size / copies.length : 0 };
   }
   const isConverting = isDriver && !degraded && step.missing.length > 0;
-  return { degraded, convertingBytes: isConverting ? size : 0, leavingBytes: bytesOf(strays) };
+  return { degraded, convertingBytes: isConverting ? size : 0, leavingBytes: bytesOf(surplusPieces) };
 }
 
 /** The nodes with surplus pieces, which they can drop once the target is complete. */
-function holdersOfStrays({ step, reported }: Finding): readonly NodeId[] {
+function holdersOfSurplus({ step, reported }: Finding): readonly NodeId[] {
   return step.mayDrop ? reported.filter((piece) => !includesPiece(step.target, piece)).map(({ node }) => node) : [];
 }
 
@@ -140,6 +146,6 @@ function lateDriver({ task, step }: Finding): readonly NodeId[] {
   return isLate && step.driver !== undefined ? [step.driver] : [];
 }
 
-function bytesOf(pieces: HeldChunk["strays"]): number {
+function bytesOf(pieces: HeldChunk["surplusPieces"]): number {
   return pieces.reduce((sum, { content }) => sum + (content?.size ?? 0), 0);
 }

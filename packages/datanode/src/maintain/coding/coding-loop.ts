@@ -28,12 +28,12 @@ const batchChunks = 32;
 const tickMs = 250;
 
 /** With more changed chunks than this waiting to be checked, a full scan is cheaper. */
-const changedMax = 32_768;
+const changedChunksMax = 32_768;
 
 const stuckScanPauseMs = 60_000;
 
 /** The period over which the rate is averaged. */
-const rateMs = 10_000;
+const rateWindowMs = 10_000;
 
 export interface CodingLoopOptions {
   readonly self: Pick<LocalNode, "id">;
@@ -52,13 +52,13 @@ export class CodingLoop {
   readonly #review: ChunkReview;
   readonly #worker: Worker;
   readonly #unsubscribe: () => void;
-  readonly #changed: ChunkKey[] = [];
+  readonly #changedChunks: ChunkKey[] = [];
   #isAdmitting = false;
-  #inputs = "";
+  #viewFingerprint = "";
   #isScanDue = false;
   #isScanning = false;
   #lastScan = { endedAtMs: -Infinity, elapsedMs: 0 };
-  #hasSettledSinceScan = false;
+  #hasProgressedSinceScan = false;
   #cancelTick: CancelTimer | undefined;
   #doneBytes = 0;
   #rateSamples: { readonly atMs: number; readonly doneBytes: number }[] = [];
@@ -70,11 +70,11 @@ export class CodingLoop {
     const delivery = new PieceDelivery({ ...options, onDelivered: (bytes) => (this.#doneBytes += bytes) });
     this.#review = new ChunkReview({ ...options, survey, delivery });
     this.#worker = new Worker({ clock, log, name: "coding", work: (signal) => this.#work(signal) });
-    this.#unsubscribe = store.onInstalled((view) => this.#follow(view));
-    this.#follow(store.view);
+    this.#unsubscribe = store.onInstalled((view) => this.#onViewChange(view));
+    this.#onViewChange(store.view);
     chunks.pieces.onChange((chunk) => {
-      if (this.#changed.length >= changedMax) return this.rescan();
-      this.#changed.push(chunk);
+      if (this.#changedChunks.length >= changedChunksMax) return this.rescan();
+      this.#changedChunks.push(chunk);
       this.#worker.wake();
     });
   }
@@ -90,37 +90,42 @@ export class CodingLoop {
     this.#cancelTick?.();
   }
 
-  /** Goes through all chunks again. */
+  /** Schedules a scan of all chunks. */
   rescan(): void {
-    this.#isScanDue = this.#inputs !== "";
+    this.#isScanDue = this.#viewFingerprint !== "";
     this.#worker.wake();
   }
 
   /** Called when another holder of these chunks thinks that this node has work to do on them. */
-  urge(chunks: readonly ChunkKey[]): void {
+  requestReview(chunks: readonly ChunkKey[]): void {
     const nowMs = this.#options.clock.nowMs();
     for (const chunk of chunks) {
-      this.#backlog.put({ ...this.#backlog.get(chunk), chunk, dueAtMs: nowMs, isUrged: true }, nowMs);
+      this.#backlog.put({ ...this.#backlog.get(chunk), chunk, dueAtMs: nowMs, isRequested: true }, nowMs);
     }
     this.#worker.wake();
   }
 
   /** Whether this node has left the layout, but may still have copies or shards to hand over. */
-  get hasPiecesToLeave(): boolean {
+  get hasPiecesToHandOver(): boolean {
     const { self, store } = this.#options;
-    if (this.#inputs === "" || holdersOf(store.view.layout).has(self.id)) return false;
-    return this.#isLooking || this.#backlog.totals().leavingBytes > 0;
+    if (this.#viewFingerprint === "" || holdersOf(store.view.layout).has(self.id)) return false;
+    return this.#isDiscoveringWork || this.#backlog.totals().leavingBytes > 0;
   }
 
   /** Undefined while no bucket uses erasure coding. */
   status(): CodingStatus | undefined {
-    if (this.#inputs === "") return undefined;
-    const done = { doneBytes: this.#doneBytes, bytesPerSecond: this.#rate() };
-    return { ...this.#backlog.totals(), ...this.#options.chunks.pieces.usage(), ...done, scanning: this.#isLooking };
+    if (this.#viewFingerprint === "") return undefined;
+    const progress = { doneBytes: this.#doneBytes, bytesPerSecond: this.#bytesPerSecond() };
+    return {
+      ...this.#backlog.totals(),
+      ...this.#options.chunks.pieces.usage(),
+      ...progress,
+      scanning: this.#isDiscoveringWork,
+    };
   }
 
-  get #isLooking(): boolean {
-    return this.#isScanDue || this.#isScanning || this.#isAdmitting || this.#changed.length > 0;
+  get #isDiscoveringWork(): boolean {
+    return this.#isScanDue || this.#isScanning || this.#isAdmitting || this.#changedChunks.length > 0;
   }
 
   /** Spaces scans apart, so that the work they find gets done even while a node is flapping. */
@@ -128,14 +133,14 @@ export class CodingLoop {
     const { endedAtMs, elapsedMs } = this.#lastScan;
     if (this.#isScanDue) return nowMs >= endedAtMs + elapsedMs;
     // If the backlog is stuck, for example because a node is down, another scan would only find the same chunks.
-    const pauseMs = this.#hasSettledSinceScan ? 4 * elapsedMs : Math.max(stuckScanPauseMs, 20 * elapsedMs);
-    return nowMs >= endedAtMs + pauseMs && this.#backlog.needsScan(nowMs, this.#options.chunks.isScarce);
+    const pauseMs = this.#hasProgressedSinceScan ? 4 * elapsedMs : Math.max(stuckScanPauseMs, 20 * elapsedMs);
+    return nowMs >= endedAtMs + pauseMs && this.#backlog.needsScan(nowMs, this.#options.chunks.isLowOnSpace);
   }
 
-  #follow(view: ClusterView): void {
-    const inputs = inputsOf(view);
-    if (inputs === this.#inputs) return;
-    this.#inputs = inputs;
+  #onViewChange(view: ClusterView): void {
+    const fingerprint = fingerprintOf(view);
+    if (fingerprint === this.#viewFingerprint) return;
+    this.#viewFingerprint = fingerprint;
     this.rescan();
   }
 
@@ -148,26 +153,26 @@ export class CodingLoop {
       const nowMs = clock.nowMs();
       if (this.#shouldScan(nowMs)) await this.#scan(throttle, signal);
       await this.#admitChanged();
-      if (nowMs - promotedAtMs >= tickMs) backlog.promote((promotedAtMs = nowMs), chunks.isScarce);
+      if (nowMs - promotedAtMs >= tickMs) backlog.promote((promotedAtMs = nowMs), chunks.isLowOnSpace);
       const tasks = backlog.take(batchChunks);
       if (tasks.length === 0) break;
       await this.#advance(tasks, signal);
       // Yield to clients, unless this is a repair or the disk is filling up.
-      if (tasks[0]?.spare === undefined && !chunks.isScarce) await throttle.yieldToClients(signal);
+      if (tasks[0]?.spare === undefined && !chunks.isLowOnSpace) await throttle.yieldToClients(signal);
     }
     if (this.#isScanDue || !backlog.isEmpty) this.#cancelTick = clock.after(tickMs, () => this.#worker.wake());
     return true;
   }
 
   async #advance(tasks: readonly Task[], signal: AbortSignal): Promise<void> {
-    let left = tasks;
+    let unfinishedTasks = tasks;
     try {
-      left = await this.#review.advance(tasks, signal);
-      this.#hasSettledSinceScan ||= left.length < tasks.length;
+      unfinishedTasks = await this.#review.advance(tasks, signal);
+      this.#hasProgressedSinceScan ||= unfinishedTasks.length < tasks.length;
     } finally {
       this.#backlog.release();
       // Do not overwrite a newer task that was queued meanwhile.
-      this.#putAll(left.filter(({ chunk }) => !this.#backlog.get(chunk)));
+      this.#putAll(unfinishedTasks.filter(({ chunk }) => !this.#backlog.get(chunk)));
     }
   }
 
@@ -175,16 +180,16 @@ export class CodingLoop {
     const dueAtMs = this.#options.clock.nowMs();
     this.#isAdmitting = true;
     try {
-      while (this.#changed.length > 0) {
-        const tasks = this.#changed.splice(0, findChunksMax).map((chunk) => ({ chunk, dueAtMs }));
-        const admitted = await this.#review.admit(tasks);
+      while (this.#changedChunks.length > 0) {
+        const tasks = this.#changedChunks.splice(0, findChunksMax).map((chunk) => ({ chunk, dueAtMs }));
+        const newTasks = await this.#review.admit(tasks);
         for (const { chunk } of tasks) {
           // An existing task knows more than this local check does. Keep it, but make it due, in case the chunk is
           // gone.
-          const known = this.#backlog.get(chunk);
-          if (known) this.#putAll([{ ...known, dueAtMs }]);
+          const existingTask = this.#backlog.get(chunk);
+          if (existingTask) this.#putAll([{ ...existingTask, dueAtMs }]);
         }
-        this.#putAll(admitted.filter(({ chunk }) => !this.#backlog.get(chunk)));
+        this.#putAll(newTasks.filter(({ chunk }) => !this.#backlog.get(chunk)));
       }
     } finally {
       this.#isAdmitting = false;
@@ -193,7 +198,7 @@ export class CodingLoop {
 
   async #scan(throttle: BackgroundThrottle, signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#options;
-    const beganAtMs = clock.nowMs();
+    const startedAtMs = clock.nowMs();
     this.#isScanDue = false;
     this.#isScanning = true;
     this.#backlog.forgetOverflow();
@@ -203,11 +208,11 @@ export class CodingLoop {
         const tasks = batch.map((chunk) => ({
           chunk,
           dueAtMs: 0,
-          isUrged: this.#backlog.get(chunk)?.isUrged ?? false,
+          isRequested: this.#backlog.get(chunk)?.isRequested ?? false,
         }));
-        const open = await this.#review.assess(tasks, signal);
+        const neededTasks = await this.#review.assess(tasks, signal);
         for (const chunk of batch) this.#backlog.remove(chunk);
-        this.#putAll(open);
+        this.#putAll(neededTasks);
         chunks += batch.length;
         await throttle.yieldToClients(signal);
       }
@@ -217,9 +222,9 @@ export class CodingLoop {
     } finally {
       this.#isScanning = false;
     }
-    const elapsedMs = clock.nowMs() - beganAtMs;
+    const elapsedMs = clock.nowMs() - startedAtMs;
     this.#lastScan = { endedAtMs: clock.nowMs(), elapsedMs };
-    this.#hasSettledSinceScan = false;
+    this.#hasProgressedSinceScan = false;
     log.debug("coding.scanned", { chunks, elapsedMs: Math.round(elapsedMs) });
   }
 
@@ -242,13 +247,16 @@ export class CodingLoop {
     for (const task of tasks) this.#backlog.put(task, nowMs);
   }
 
-  #rate(): number {
-    const now = { atMs: this.#options.clock.nowMs(), doneBytes: this.#doneBytes };
+  #bytesPerSecond(): number {
+    const sample = { atMs: this.#options.clock.nowMs(), doneBytes: this.#doneBytes };
     // Keep one idle sample, so that a run that has just begun is not averaged with the pause before it.
-    const recent = this.#rateSamples.filter(({ atMs }) => atMs > now.atMs - rateMs);
-    this.#rateSamples = [...recent.filter(({ doneBytes }, at) => doneBytes !== recent[at + 1]?.doneBytes), now];
-    const [first = now] = this.#rateSamples;
-    return now.atMs > first.atMs ? ((now.doneBytes - first.doneBytes) * 1000) / (now.atMs - first.atMs) : 0;
+    const recentSamples = this.#rateSamples.filter(({ atMs }) => atMs > sample.atMs - rateWindowMs);
+    this.#rateSamples = [
+      ...recentSamples.filter(({ doneBytes }, at) => doneBytes !== recentSamples[at + 1]?.doneBytes),
+      sample,
+    ];
+    const [first = sample] = this.#rateSamples;
+    return sample.atMs > first.atMs ? ((sample.doneBytes - first.doneBytes) * 1000) / (sample.atMs - first.atMs) : 0;
   }
 }
 
@@ -256,9 +264,11 @@ export class CodingLoop {
  * A fingerprint of everything in a view that affects where pieces belong or which are reachable. Empty while no bucket
  * uses erasure coding.
  */
-function inputsOf({ buckets, shardTables, layoutNumber, nodes }: ClusterView): string {
+function fingerprintOf({ buckets, shardTables, layoutNumber, nodes }: ClusterView): string {
   const stores = [...buckets.values()].flatMap(({ id, store }) => (store ? [{ id, store }] : []));
   if (stores.length === 0) return "";
-  const running = [...nodes.values()].map(({ id, state, incarnation }) => (state === "down" ? "" : [id, incarnation]));
-  return JSON.stringify([stores, shardTables, layoutNumber, running]);
+  const runningNodes = [...nodes.values()].map(({ id, state, incarnation }) =>
+    state === "down" ? "" : [id, incarnation],
+  );
+  return JSON.stringify([stores, shardTables, layoutNumber, runningNodes]);
 }

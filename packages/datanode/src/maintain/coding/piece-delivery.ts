@@ -15,7 +15,7 @@ import type { BuiltPiece } from "../../serve/coding/piece-peers.js";
 import type { LargeContent } from "../../serve/large-files/large-content.js";
 import { ownerKeyBytes } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import { NamedChunks } from "../../store/chunks/retention/named-chunks.js";
+import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
 import type { Finding } from "./survey.js";
 
 /** Each chunk takes up to 12 MiB. Handling several at once overlaps their waits for the network and the disks. */
@@ -34,7 +34,7 @@ export interface PieceDeliveryOptions {
 
 export class PieceDelivery {
   readonly #options: PieceDeliveryOptions;
-  readonly #turns = new Semaphore({ unitsMax: chunksAtOnce });
+  readonly #chunkSlots = new Semaphore({ unitsMax: chunksAtOnce });
 
   constructor(options: PieceDeliveryOptions) {
     this.#options = options;
@@ -43,22 +43,22 @@ export class PieceDelivery {
   /**
    * Sends the pieces that each finding lists. If it lists none, only checks that its file still needs the chunk.
    *
-   * @returns why some of them failed
+   * @returns the reason for each finding that failed
    */
   async deliver(findings: readonly Finding[], signal: AbortSignal): Promise<ReadonlyMap<Finding, string>> {
-    const files = new Map<string, Finding[]>();
+    const findingsByFile = new Map<string, Finding[]>();
     for (const finding of findings) {
       const name = ownerKeyBytes(finding.task.chunk.owner).toString("latin1");
-      files.set(name, [...(files.get(name) ?? []), finding]);
+      findingsByFile.set(name, [...(findingsByFile.get(name) ?? []), finding]);
     }
     const failures = new Map<Finding, string>();
     await Promise.all(
-      [...files.values()].map(async (ofFile) => {
+      [...findingsByFile.values()].map(async (fileFindings) => {
         try {
           // One signal per file, because many listeners on one signal look like a leak.
-          await this.#deliverFile(ofFile, failures, AbortSignal.any([signal]));
+          await this.#deliverFile(fileFindings, failures, AbortSignal.any([signal]));
         } catch (thrown) {
-          for (const finding of ofFile) failures.set(finding, QuorumError.from(thrown).message);
+          for (const finding of fileFindings) failures.set(finding, QuorumError.from(thrown).message);
         }
       }),
     );
@@ -70,19 +70,19 @@ export class PieceDelivery {
     const owner = findings[0]?.task.chunk.owner;
     const bucket = owner && findings[0]?.view.buckets.get(owner.bucket);
     if (!owner || !bucket) return;
-    const read = () =>
+    const readFile = () =>
       large.needed.read({ bucket, path: owner.path, deadlineMs: clock.nowMs() + readTimeoutMs }, signal);
     // This node may have missed that the file was replaced, and must not spread its chunks again.
-    const file = await read();
-    const named = new NamedChunks(file?.ranges ?? []);
-    const needed = findings.filter(({ task }) => named.has(task.chunk.upload, task.chunk.index));
-    if (needed.length < findings.length) await large.ownerWalks.owners(signal, [owner]);
+    const file = await readFile();
+    const referencedChunks = new ChunkSet(file?.ranges ?? []);
+    const neededFindings = findings.filter(({ task }) => referencedChunks.has(task.chunk.upload, task.chunk.index));
+    if (neededFindings.length < findings.length) await large.ownerWalks.owners(signal, [owner]);
     const receivers = new Set<NodeId>();
     await Promise.all(
-      needed.map(async (finding) => {
-        const stop = AbortSignal.any([signal]);
+      neededFindings.map(async (finding) => {
+        const chunkSignal = AbortSignal.any([signal]);
         try {
-          await this.#turns.run(() => this.#deliverChunk(finding, receivers, stop), stop);
+          await this.#chunkSlots.run(() => this.#deliverChunk(finding, receivers, chunkSignal), chunkSignal);
         } catch (thrown) {
           failures.set(finding, QuorumError.from(thrown).message);
         }
@@ -94,8 +94,8 @@ export class PieceDelivery {
       [...receivers].map((node) => large.peers.keep(node, owner, file.value.version, file.ranges)),
     );
     // The notice of a newer version may have reached the receivers before the pieces did.
-    const now = await read();
-    if (now && compareBallots(now.value.version, file.value.version) === 0) return;
+    const currentFile = await readFile();
+    if (currentFile && compareBallots(currentFile.value.version, file.value.version) === 0) return;
     await large.ownerWalks.sweep([owner], signal);
   }
 
@@ -104,18 +104,18 @@ export class PieceDelivery {
     const { task, step, reported, content } = finding;
     for (const { node } of step.send) receivers.add(node);
     // A piece that exists but is not marked as referenced needs only the KEEP notice.
-    const absent = step.send.filter((place) => !includesPiece(reported, place));
-    if (absent.length === 0) return;
-    const shards = absent.map(({ shard }) => shard);
-    const built = await this.#build(finding, shards, signal);
+    const missingPlaces = step.send.filter((place) => !includesPiece(reported, place));
+    if (missingPlaces.length === 0) return;
+    const shards = missingPlaces.map(({ shard }) => shard);
+    const builtPieces = await this.#build(finding, shards, signal);
     const results = await Promise.allSettled(
-      absent.map(async ({ node, shard }, at) => {
-        const piece = built[at];
+      missingPlaces.map(async ({ node, shard }, at) => {
+        const piece = builtPieces[at];
         if (piece) await large.pieces.write(node, { ...task.chunk, shard }, piece, AbortSignal.any([signal]));
       }),
     );
-    const failed = results.find((result) => result.status === "rejected");
-    if (failed) throw failed.reason;
+    const failure = results.find((result) => result.status === "rejected");
+    if (failure) throw failure.reason;
     onDelivered(content.size);
   }
 
@@ -125,9 +125,9 @@ export class PieceDelivery {
     signal: AbortSignal,
   ): Promise<readonly BuiltPiece[]> {
     const { self, chunks, large } = this.#options;
-    const isHere = (shard: ShardId | undefined) =>
+    const isLocalShard = (shard: ShardId | undefined) =>
       shard && reported.some((piece) => piece.node === self.id && sameShard(piece.shard, shard));
-    if (!shards.every(isHere)) {
+    if (!shards.every(isLocalShard)) {
       return buildPieces(
         await large.assembler.whole(task.chunk, { expected: content, known: reported, signal }),
         shards,
@@ -136,11 +136,14 @@ export class PieceDelivery {
     return Promise.all(
       shards.map(async (shard) => {
         const key = { ...task.chunk, shard };
-        const stored = chunks.pieces.readable(key);
-        if (!stored) throw new QuorumError({ code: "not_found", message: "the shard is no longer here" });
-        const bytes = Buffer.allocUnsafeSlow(stored.size);
+        const storedContent = chunks.pieces.readable(key);
+        if (!storedContent) throw new QuorumError({ code: "not_found", message: "the shard is no longer here" });
+        const bytes = Buffer.allocUnsafeSlow(storedContent.size);
         await large.pieces.read(self.id, key, { offset: 0, target: bytes }, signal);
-        return { bytes, content: { size: stored.size, checksum: stored.checksum, whole: stored.whole } };
+        return {
+          bytes,
+          content: { size: storedContent.size, checksum: storedContent.checksum, whole: storedContent.whole },
+        };
       }),
     );
   }

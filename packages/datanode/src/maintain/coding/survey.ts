@@ -23,7 +23,7 @@ import type { Task } from "./backlog.js";
 export interface SurveyOptions {
   readonly self: Pick<LocalNode, "id">;
   readonly store: Pick<ClusterStore, "view">;
-  readonly chunks: Pick<ChunkStore, "pieces" | "isScarce">;
+  readonly chunks: Pick<ChunkStore, "pieces" | "isLowOnSpace">;
   readonly pieces: Pick<PiecePeers, "find">;
   readonly clock: Clock;
 }
@@ -36,11 +36,12 @@ export interface HeldChunk {
   readonly content: ChunkContent;
   readonly targets: ChunkTargets;
   /** This node's referenced pieces that are not part of the chunk's final placement. */
-  readonly strays: readonly LocalPiece[];
+  readonly surplusPieces: readonly LocalPiece[];
   /** How long until the chunk may be coded. */
-  readonly youngForMs: number;
+  readonly untilCodableMs: number;
 }
 
+/** A local chunk, together with what its other holders reported and the step that follows from that. */
 export interface Finding extends HeldChunk {
   /** The pieces whose content matches this node's, whether or not they are marked as referenced. */
   readonly reported: readonly ReportedPiece[];
@@ -49,7 +50,7 @@ export interface Finding extends HeldChunk {
   readonly obstacle: string | undefined;
 }
 
-interface AskTerms {
+interface QueryOptions {
   /** Also fetches block checksums. Set it if the chunks are going to be read. */
   readonly withBlocks: boolean;
   readonly signal: CancelSignal;
@@ -63,58 +64,78 @@ export class Survey {
   }
 
   /** The local half of the survey. Skips chunks of which this node has no intact, referenced piece. */
-  async lookHere(tasks: readonly Task[]): Promise<readonly HeldChunk[]> {
+  async inspectLocal(tasks: readonly Task[]): Promise<readonly HeldChunk[]> {
     const { self, store, chunks, clock } = this.#options;
-    const found = await chunks.pieces.find(
+    const local = await chunks.pieces.find(
       tasks.map(({ chunk }) => chunk),
       () => store.view.revision,
     );
     const { view } = store;
     return tasks.flatMap((task, at) => {
-      const kept = found.pieces[at]?.filter(({ isKept }) => isKept) ?? [];
-      const [own] = kept.flatMap((piece) => reportOf(piece, at));
+      const keptPieces = local.pieces[at]?.filter(({ isKept }) => isKept) ?? [];
+      const [ownPiece] = keptPieces.flatMap((piece) => reportOf(piece, at));
       const bucket = view.buckets.get(task.chunk.owner.bucket);
-      if (!own || !bucket?.store) return [];
-      const targets = targetsOf(view, task.chunk, own.size);
-      const final = targets.shards ?? targets.copies;
-      const strays = kept.filter(({ key }) => !includesPiece(final, { node: self.id, shard: key.shard }));
-      const ageMs = clock.wallMs() - (kept[0]?.keptAtMs ?? 0);
+      if (!ownPiece || !bucket?.store) return [];
+      const targets = targetsOf(view, task.chunk, ownPiece.size);
+      const finalPlacement = targets.shards ?? targets.copies;
+      const surplusPieces = keptPieces.filter(
+        ({ key }) => !includesPiece(finalPlacement, { node: self.id, shard: key.shard }),
+      );
+      const ageMs = clock.wallMs() - (keptPieces[0]?.keptAtMs ?? 0);
       const { afterMs } = bucket.store;
-      const youngForMs = task.isUrged || chunks.isScarce || afterMs === 0 ? 0 : Math.max(0, afterMs - ageMs);
-      return [{ task, view, content: { size: own.size, checksum: own.crc32c }, targets, strays, youngForMs }];
+      const untilCodableMs =
+        task.isRequested || chunks.isLowOnSpace || afterMs === 0 ? 0 : Math.max(0, afterMs - ageMs);
+      return [
+        {
+          task,
+          view,
+          content: { size: ownPiece.size, checksum: ownPiece.crc32c },
+          targets,
+          surplusPieces,
+          untilCodableMs,
+        },
+      ];
     });
   }
 
   /** @param held at most `findChunksMax` */
-  async askOthers(held: readonly HeldChunk[], terms: AskTerms): Promise<readonly Finding[]> {
+  async queryHolders(held: readonly HeldChunk[], options: QueryOptions): Promise<readonly Finding[]> {
     const self = this.#options.self.id;
-    const censuses = held.map((chunk) => new Census(chunk, self));
-    await this.#ask(censuses, (census) => census.likelyNodes, terms);
-    await this.#ask(censuses, (census) => census.otherNodes, terms);
+    const censuses = held.map((chunk) => new ChunkCensus(chunk, self));
+    await this.#query(censuses, (census) => census.likelyNodes, options);
+    await this.#query(censuses, (census) => census.otherNodes, options);
     return censuses.map((census) => census.finding());
   }
 
   /** Asks other nodes to check whether they have work to do on these chunks. Never throws. */
-  async urge(findings: readonly Finding[], nodesOf: (finding: Finding) => readonly NodeId[], signal: CancelSignal) {
+  async requestReview(
+    findings: readonly Finding[],
+    nodesOf: (finding: Finding) => readonly NodeId[],
+    signal: CancelSignal,
+  ) {
     const { pieces, self } = this.#options;
     const calls = [...byNode(findings, nodesOf)].filter(([node]) => node !== self.id);
     await Promise.allSettled(
-      calls.map(([node, theirs]) =>
+      calls.map(([node, nodeFindings]) =>
         pieces.find(
           node,
-          theirs.map(({ task }) => task.chunk),
+          nodeFindings.map(({ task }) => task.chunk),
           { review: true, signal },
         ),
       ),
     );
   }
 
-  async #ask(all: readonly Census[], nodesOf: (census: Census) => readonly NodeId[], terms: AskTerms) {
+  async #query(
+    allCensuses: readonly ChunkCensus[],
+    nodesOf: (census: ChunkCensus) => readonly NodeId[],
+    options: QueryOptions,
+  ) {
     await Promise.all(
-      [...byNode(all, nodesOf)].map(async ([node, censuses]) => {
+      [...byNode(allCensuses, nodesOf)].map(async ([node, censuses]) => {
         try {
           const chunks = censuses.map(({ held }) => held.task.chunk);
-          const { pieces, revision } = await this.#options.pieces.find(node, chunks, terms);
+          const { pieces, revision } = await this.#options.pieces.find(node, chunks, options);
           for (const census of censuses) census.answers.set(node, revision);
           for (const piece of pieces) censuses[piece.chunk]?.pieces.push(piece);
         } catch (thrown) {
@@ -125,8 +146,8 @@ export class Survey {
   }
 }
 
-/** The answers about one chunk. */
-class Census {
+/** Collects the nodes' answers about one chunk. */
+class ChunkCensus {
   readonly held: HeldChunk;
   readonly pieces: ReportedPiece[] = [];
   /** The revision that each node followed, or why it did not answer. */
@@ -140,7 +161,7 @@ class Census {
 
   get likelyNodes(): readonly NodeId[] {
     const { copies, shards = [] } = this.held.targets;
-    return this.#unasked([this.#self, ...[...copies, ...shards].map(({ node }) => node)]);
+    return this.#notYetQueried([this.#self, ...[...copies, ...shards].map(({ node }) => node)]);
   }
 
   /**
@@ -148,43 +169,44 @@ class Census {
    */
   get otherNodes(): readonly NodeId[] {
     const { step } = this.finding();
-    const canBeFilled = step.missing.some(({ node }) => this.#hasAnswered(node));
-    const isWorthIt = (canBeFilled || step.spare === -1) && !this.pieces.some(({ shard, kept }) => !shard && kept);
-    return isWorthIt ? this.#unasked([...this.held.view.nodes.keys()]) : [];
+    const canDeliverMissing = step.missing.some(({ node }) => this.#hasAnswered(node));
+    const isWorthAsking =
+      (canDeliverMissing || step.spare === -1) && !this.pieces.some(({ shard, kept }) => !shard && kept);
+    return isWorthAsking ? this.#notYetQueried([...this.held.view.nodes.keys()]) : [];
   }
 
   finding(): Finding {
-    const { task, view, content, targets, youngForMs } = this.held;
+    const { task, view, content, targets, untilCodableMs } = this.held;
     const reported = this.pieces.filter((piece) => isOf(piece, content));
     const step = nextCodingStep({
       ...targets,
       self: this.#self,
       held: reported.filter(({ kept }) => kept),
-      isDue: youngForMs === 0,
+      isDue: untilCodableMs === 0,
       hasAnswered: (node) => this.#hasAnswered(node),
       isInStep: (node) => this.answers.get(node) === view.revision,
       seed: partitionOfChunk(task.chunk.upload, task.chunk.index),
     });
     if (reported.length === this.pieces.length) {
-      return { ...this.held, reported, step, obstacle: this.#silenceAmong(step.missing) };
+      return { ...this.held, reported, step, obstacle: this.#describeUnreachable(step.missing) };
     }
     // Only the manifest could tell which bytes are right, so replicate neither copy.
-    const obstacle = "the copies of a chunk differ, since a client has sent different bytes under one upload id";
+    const obstacle = "the copies of a chunk differ because a client sent different bytes under the same upload id";
     return { ...this.held, reported, step: { ...step, send: [] }, obstacle };
   }
 
-  #silenceAmong(places: readonly PiecePlace<NodeId>[]): string | undefined {
-    const silent = places.find(({ node }) => !this.#hasAnswered(node));
-    if (!silent) return undefined;
-    const answer = this.answers.get(silent.node);
-    return answer instanceof QuorumError ? answer.message : `DataNode ${silent.node} is not up`;
+  #describeUnreachable(places: readonly PiecePlace<NodeId>[]): string | undefined {
+    const unreachable = places.find(({ node }) => !this.#hasAnswered(node));
+    if (!unreachable) return undefined;
+    const answer = this.answers.get(unreachable.node);
+    return answer instanceof QuorumError ? answer.message : `DataNode ${unreachable.node} is not up`;
   }
 
   #hasAnswered(node: NodeId): boolean {
     return typeof this.answers.get(node) === "number";
   }
 
-  #unasked(nodes: readonly NodeId[]): readonly NodeId[] {
+  #notYetQueried(nodes: readonly NodeId[]): readonly NodeId[] {
     const isUp = (node: NodeId) => node === this.#self || this.held.view.nodes.get(node)?.state === "up";
     return nodes.filter((node) => isUp(node) && !this.answers.has(node));
   }

@@ -75,8 +75,8 @@ export class TombstoneCollector {
   #dueMs = Infinity;
   /** Earliest time of the next pass, on the monotonic clock. */
   #notBeforeMs = 0;
-  #collected = 0;
-  #postponed = 0;
+  #collectedCount = 0;
+  #postponedCount = 0;
 
   constructor(options: TombstoneCollectorOptions) {
     this.#options = options;
@@ -85,17 +85,17 @@ export class TombstoneCollector {
   }
 
   get counts(): CollectorCounts {
-    return { collected: this.#collected, postponed: this.#postponed };
+    return { collected: this.#collectedCount, postponed: this.#postponedCount };
   }
 
   /** Schedules a pass, because the previous process may have left tombstones. */
   start(): void {
     this.#isStarted = true;
-    this.noticed(this.#options.clock.wallMs());
+    this.onTombstone(this.#options.clock.wallMs());
   }
 
   /** Reports a locally stored tombstone, with the wall-clock time of its delete. */
-  noticed(modifiedAtMs: number): void {
+  onTombstone(modifiedAtMs: number): void {
     const dueMs = modifiedAtMs + this.#options.graceMs;
     if (dueMs >= this.#dueMs) return;
     this.#dueMs = dueMs;
@@ -113,20 +113,20 @@ export class TombstoneCollector {
     this.#timer?.();
     this.#timer = undefined;
     if (!this.#isStarted || this.#pass || this.#stop.signal.aborted || this.#dueMs === Infinity) return;
-    // Never immediately, because a tombstone is reported just before it is committed. The delay is capped because the
+    // Wait at least 1 ms, because a tombstone is reported just before it is committed. The delay is capped because the
     // wall clock may jump.
-    const delayMs = Math.max(1, Math.min(this.#leftMs, this.#options.graceMs));
-    this.#timer = this.#options.clock.after(delayMs, () => this.#begin());
+    const delayMs = Math.max(1, Math.min(this.#untilNextPassMs, this.#options.graceMs));
+    this.#timer = this.#options.clock.after(delayMs, () => this.#startPassIfDue());
   }
 
-  get #leftMs(): number {
+  get #untilNextPassMs(): number {
     const { clock } = this.#options;
     return Math.max(this.#dueMs - clock.wallMs(), this.#notBeforeMs - clock.nowMs());
   }
 
-  #begin(): void {
+  #startPassIfDue(): void {
     this.#timer = undefined;
-    if (this.#leftMs > 0) {
+    if (this.#untilNextPassMs > 0) {
       this.#schedule();
       return;
     }
@@ -140,19 +140,19 @@ export class TombstoneCollector {
     const { clock, log, graceMs } = this.#options;
     this.#dueMs = Infinity;
     this.#notBeforeMs = clock.nowMs() + graceMs / 2;
-    if (!this.#couldCollect) {
-      this.noticed(clock.wallMs());
+    if (!this.#canCollectAnywhere) {
+      this.onTombstone(clock.wallMs());
       return;
     }
-    const before = this.counts;
+    const countsBefore = this.counts;
     try {
       await this.#collectAll(this.#stop.signal);
     } catch (thrown) {
       log.warn("tombstones.collection-failed", { reason: QuorumError.from(thrown).message });
-      this.noticed(clock.wallMs());
+      this.onTombstone(clock.wallMs());
     }
-    const collected = this.#collected - before.collected;
-    const postponed = this.#postponed - before.postponed;
+    const collected = this.#collectedCount - countsBefore.collected;
+    const postponed = this.#postponedCount - countsBefore.postponed;
     if (collected + postponed > 0) log.info("tombstones.collected", { collected, postponed });
   }
 
@@ -161,7 +161,7 @@ export class TombstoneCollector {
     const inFlight = new Semaphore({ unitsMax: collectionsAtOnce });
     let scanMs = 0;
     let scanSinceMs = clock.nowMs();
-    for await (const records of replica.scans.survey({ wants: () => true })) {
+    for await (const records of replica.scans.survey({ filter: () => true })) {
       scanMs += clock.nowMs() - scanSinceMs;
       for (const record of records) {
         if (record.kind !== "record" || !record.isTombstone || record.isVersioned || !this.#isDue(record)) continue;
@@ -189,13 +189,13 @@ export class TombstoneCollector {
     const rank = replicasOf(layout, bucket, path).findIndex(isLocal);
     // Skip buckets that are being deleted, which take no votes, and partitions that have moved away.
     if (rank < 0 || buckets.get(bucket)?.deleting !== false) return false;
-    const turnMs = modifiedAtMs + rank * graceMs;
-    const isDue = turnMs + graceMs <= clock.wallMs() && this.#canCollectIn(partition);
-    if (!isDue) this.noticed(Math.max(turnMs, clock.wallMs() - graceMs));
+    const graceStartMs = modifiedAtMs + rank * graceMs;
+    const isDue = graceStartMs + graceMs <= clock.wallMs() && this.#canCollectIn(partition);
+    if (!isDue) this.onTombstone(Math.max(graceStartMs, clock.wallMs() - graceMs));
     return isDue;
   }
 
-  get #couldCollect(): boolean {
+  get #canCollectAnywhere(): boolean {
     return assignmentsOf(this.#options.store.view.layout).some((_, partition) => this.#canCollectIn(partition));
   }
 
@@ -218,15 +218,15 @@ export class TombstoneCollector {
         (done) => coordinator.collect({ bucket, path, deadlineMs }, done),
         signal,
       );
-      if (outcome.kind === "erasing") this.#collected += 1;
+      if (outcome.kind === "erasing") this.#collectedCount += 1;
       if (outcome.kind !== "postponed") return;
       log.debug("tombstone.postponed", { bucket: id, path, reason: outcome.reason });
     } catch (thrown) {
       if (signal.aborted) return;
       log.debug("tombstone.postponed", { bucket: id, path, reason: QuorumError.from(thrown).message });
     }
-    this.#postponed += 1;
-    this.noticed(clock.wallMs() - this.#options.graceMs);
+    this.#postponedCount += 1;
+    this.onTombstone(clock.wallMs() - this.#options.graceMs);
   }
 }
 
@@ -245,8 +245,8 @@ export class TombstoneWatch implements RecordChanges {
     if (file.record?.isTombstone === true && !file.record.isVersioned) this.#onTombstone(file.record.modifiedAtMs);
   }
 
-  unsettled(): void {
-    this.#next.unsettled();
+  invalidated(): void {
+    this.#next.invalidated();
   }
 
   emptied(partitions: ReadonlySet<number>): void {

@@ -40,7 +40,7 @@ export interface ChunkDepartureOptions {
   readonly pace: Pick<MovePace, "spend">;
 }
 
-interface Leaving {
+interface OutgoingChunk {
   readonly key: ChunkKey;
   /** Undefined if the chunk's row is damaged, so that the chunk cannot be handed over. */
   readonly content: ChunkContent | undefined;
@@ -63,19 +63,19 @@ export class ChunkDeparture {
   async run(partitions: ReadonlySet<PartitionId>, signal: AbortSignal): Promise<ReadonlyMap<PartitionId, string>> {
     const { clock, isBusy } = this.#options;
     const throttle = new BackgroundThrottle({ clock, isBusy });
-    const left = new Map<PartitionId, string>();
+    const blocked = new Map<PartitionId, string>();
     for await (const batch of this.#batches(partitions, signal)) {
-      await this.#release(batch, left, signal);
+      await this.#handOverAndDrop(batch, blocked, signal);
       await throttle.yieldToClients(signal);
     }
-    return left;
+    return blocked;
   }
 
   /** Each batch holds chunks of a single file. */
-  async *#batches(partitions: ReadonlySet<PartitionId>, signal: AbortSignal): AsyncGenerator<readonly Leaving[]> {
+  async *#batches(partitions: ReadonlySet<PartitionId>, signal: AbortSignal): AsyncGenerator<readonly OutgoingChunk[]> {
     const { chunks, clock, store } = this.#options;
     const { layout } = store.view;
-    let batch: Leaving[] = [];
+    let batch: OutgoingChunk[] = [];
     let rows = 0;
     for await (const entry of chunks.entries()) {
       if (signal.aborted) return;
@@ -93,30 +93,34 @@ export class ChunkDeparture {
     if (batch.length > 0) yield batch;
   }
 
-  async #release(batch: readonly Leaving[], left: Map<PartitionId, string>, signal: AbortSignal): Promise<void> {
+  async #handOverAndDrop(
+    batch: readonly OutgoingChunk[],
+    blocked: Map<PartitionId, string>,
+    signal: AbortSignal,
+  ): Promise<void> {
     const holders = await this.#holdersOf(batch, signal);
-    const free: ChunkKey[] = [];
+    const droppableKeys: ChunkKey[] = [];
     for (const chunk of batch) {
       if (signal.aborted) break;
       try {
         await this.#handOver(chunk, holders, signal);
-        free.push(chunk.key);
+        droppableKeys.push(chunk.key);
       } catch (thrown) {
-        left.set(chunk.partition, QuorumError.from(thrown).message);
+        blocked.set(chunk.partition, QuorumError.from(thrown).message);
       }
     }
-    if (free.length > 0) await this.#options.chunks.dropForeign(free);
+    if (droppableKeys.length > 0) await this.#options.chunks.dropForeign(droppableKeys);
   }
 
   /** Ensures that every current replica has the chunk. @throws QuorumError if one lacks it and rejects it */
-  async #handOver(chunk: Leaving, holders: Holders, signal: AbortSignal): Promise<void> {
+  async #handOver(chunk: OutgoingChunk, holders: Holders, signal: AbortSignal): Promise<void> {
     const { chunks, peers, clock, pace } = this.#options;
     const { key, content, partition } = chunk;
     if (!content) return;
     for (const node of this.#replicasOf(partition)) {
-      const held = holders.get(node);
-      if (held instanceof QuorumError) throw held;
-      if (held?.has(chunk)) continue;
+      const heldChunks = holders.get(node);
+      if (heldChunks instanceof QuorumError) throw heldChunks;
+      if (heldChunks?.has(chunk)) continue;
       const peer = peers.find(node);
       if (!peer) throw new QuorumError({ code: "unavailable", message: `the address of DataNode ${node} is unknown` });
       const pieces = () => chunks.read(key, { offset: 0, length: 0 });
@@ -126,18 +130,18 @@ export class ChunkDeparture {
   }
 
   /** Which chunks of the batch each replica has, or the error from asking it. */
-  async #holdersOf(batch: readonly Leaving[], signal: AbortSignal): Promise<Holders> {
-    const asked = new Map<NodeId, Leaving[]>();
+  async #holdersOf(batch: readonly OutgoingChunk[], signal: AbortSignal): Promise<Holders> {
+    const chunksByNode = new Map<NodeId, OutgoingChunk[]>();
     for (const chunk of batch) {
       for (const node of this.#replicasOf(chunk.partition)) {
-        const others = asked.get(node);
-        if (others) others.push(chunk);
-        else asked.set(node, [chunk]);
+        const nodeChunks = chunksByNode.get(node);
+        if (nodeChunks) nodeChunks.push(chunk);
+        else chunksByNode.set(node, [chunk]);
       }
     }
-    const holders = new Map<NodeId, ReadonlySet<Leaving> | QuorumError>();
+    const holders = new Map<NodeId, ReadonlySet<OutgoingChunk> | QuorumError>();
     await Promise.all(
-      [...asked].map(async ([node, chunks]) => {
+      [...chunksByNode].map(async ([node, chunks]) => {
         try {
           holders.set(node, await this.#heldBy(node, chunks, signal));
         } catch (thrown) {
@@ -148,7 +152,11 @@ export class ChunkDeparture {
     return holders;
   }
 
-  async #heldBy(node: NodeId, chunks: readonly Leaving[], signal: AbortSignal): Promise<ReadonlySet<Leaving>> {
+  async #heldBy(
+    node: NodeId,
+    chunks: readonly OutgoingChunk[],
+    signal: AbortSignal,
+  ): Promise<ReadonlySet<OutgoingChunk>> {
     const [first] = chunks;
     if (!first) return new Set();
     const ranges: ChunkRange[] = chunks.map(({ key: { upload, index } }) => ({ upload, first: index, count: 1 }));
@@ -167,8 +175,8 @@ export class ChunkDeparture {
   }
 }
 
-type Holders = ReadonlyMap<NodeId, ReadonlySet<Leaving> | QuorumError>;
+type Holders = ReadonlyMap<NodeId, ReadonlySet<OutgoingChunk> | QuorumError>;
 
-function isSameFile({ key: { owner } }: Leaving, { key: { owner: other } }: ChunkEntry): boolean {
+function isSameFile({ key: { owner } }: OutgoingChunk, { key: { owner: other } }: ChunkEntry): boolean {
   return owner.bucket === other.bucket && owner.path === other.path;
 }

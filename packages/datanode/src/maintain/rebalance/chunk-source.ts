@@ -15,7 +15,7 @@ import { BackgroundThrottle } from "../background-throttle.js";
 import type { PartitionGate } from "../resync/partition-gate.js";
 
 /** Maximum concurrent scans: one for each node of a large cluster. Each holds a page of rows in memory. */
-const walksMax = 64;
+const scansMax = 64;
 
 /** Chunks per message: about 100 KiB with typical paths, 2 MiB with the longest. */
 const messageChunksMax = 1024;
@@ -24,7 +24,7 @@ const messageChunksMax = 1024;
 const rowsPerTurn = 1024;
 
 /** A message is sent at least this often, to tell the receiver that the scan is still running. */
-const silentMsMax = 2000;
+const keepAliveMs = 2000;
 
 export interface ChunkSourceOptions {
   readonly chunks: Pick<ChunkStore, "entries">;
@@ -37,7 +37,7 @@ export interface ChunkSourceOptions {
 
 export class ChunkSource {
   readonly #options: ChunkSourceOptions;
-  #walks = 0;
+  #activeScans = 0;
 
   constructor(options: ChunkSourceOptions) {
     this.#options = options;
@@ -58,19 +58,19 @@ export class ChunkSource {
    */
   async *pull({ partitions }: PullChunksRequest, signal: CancelSignal): AsyncGenerator<PullChunksResponse> {
     const { gate } = this.#options;
-    if (this.#walks >= walksMax) throw overloaded();
-    this.#walks += 1;
+    if (this.#activeScans >= scansMax) throw overloaded();
+    this.#activeScans += 1;
     try {
       await gate.enter(partitions);
-      yield* this.#walk(new Set(partitions.map(({ partition }) => partition)), signal);
+      yield* this.#scan(new Set(partitions.map(({ partition }) => partition)), signal);
       // A partition that has moved away meanwhile may have been dropped while it was read.
       gate.check(partitions);
     } finally {
-      this.#walks -= 1;
+      this.#activeScans -= 1;
     }
   }
 
-  async *#walk(wanted: ReadonlySet<number>, signal: CancelSignal): AsyncGenerator<PullChunksResponse> {
+  async *#scan(partitions: ReadonlySet<number>, signal: CancelSignal): AsyncGenerator<PullChunksResponse> {
     const { chunks: store, context, clock, isBusy } = this.#options;
     const layout = context.layout();
     const throttle = new BackgroundThrottle({ clock, isBusy });
@@ -80,7 +80,7 @@ export class ChunkSource {
     for await (const { key, content, isRetired } of store.entries()) {
       if (signal.aborted) return;
       const { owner, upload, index } = key;
-      if (content && !isRetired && !key.shard && wanted.has(chunkPartition(layout, upload, index))) {
+      if (content && !isRetired && !key.shard && partitions.has(chunkPartition(layout, upload, index))) {
         chunks.push({
           bucket: owner.bucket,
           path: owner.path,
@@ -95,7 +95,7 @@ export class ChunkSource {
         await new Promise<void>((resolve) => clock.endOfTurn(resolve));
         await throttle.yieldToClients(signal);
       }
-      if (chunks.length < messageChunksMax && clock.nowMs() - sentAtMs < silentMsMax) continue;
+      if (chunks.length < messageChunksMax && clock.nowMs() - sentAtMs < keepAliveMs) continue;
       yield { chunks };
       chunks = [];
       sentAtMs = clock.nowMs();
@@ -107,7 +107,7 @@ export class ChunkSource {
 function overloaded(): QuorumError {
   return new QuorumError({
     code: "resource_exhausted",
-    message: "too many DataNodes are already listing the chunks of this one",
-    details: { retryAfterMs: silentMsMax },
+    message: "too many DataNodes are already listing this node's chunks",
+    details: { retryAfterMs: keepAliveMs },
   });
 }

@@ -38,7 +38,7 @@ interface MissingChunk extends PulledChunk {
 
 /** Tracks which partitions of a pass are not blocked so far. */
 class Pass {
-  readonly open: Map<PartitionId, PartitionVersion>;
+  readonly remaining: Map<PartitionId, PartitionVersion>;
   readonly blocked = new Map<PartitionId, string>();
   /** The nodes that have listed all chunks of a partition. */
   readonly listedBy = new Map<PartitionId, NodeId[]>();
@@ -48,11 +48,11 @@ class Pass {
   isTruncated = false;
 
   constructor(partitions: readonly PartitionVersion[]) {
-    this.open = new Map(partitions.map((version) => [version.partition, version]));
+    this.remaining = new Map(partitions.map((version) => [version.partition, version]));
   }
 
-  block(partition: PartitionId, why: string): void {
-    if (this.open.delete(partition)) this.blocked.set(partition, why);
+  block(partition: PartitionId, reason: string): void {
+    if (this.remaining.delete(partition)) this.blocked.set(partition, reason);
   }
 }
 
@@ -73,32 +73,32 @@ export class ChunkTakeover {
       await this.#listMissing(pass, signal);
       this.#blockWithoutQuorum(pass);
       await this.#fetchAll(pass, signal);
-    } while (pass.isTruncated && pass.open.size > 0 && !signal.aborted);
-    return { done: signal.aborted ? [] : [...pass.open.values()], blocked: pass.blocked };
+    } while (pass.isTruncated && pass.remaining.size > 0 && !signal.aborted);
+    return { done: signal.aborted ? [] : [...pass.remaining.values()], blocked: pass.blocked };
   }
 
   async #listMissing(pass: Pass, signal: AbortSignal): Promise<void> {
     const { self } = this.#options;
     const bySource = new Map<NodeId, PartitionVersion[]>();
-    for (const version of pass.open.values()) {
+    for (const version of pass.remaining.values()) {
       for (const node of this.#sourcesOf(version.partition)) {
-        const others = bySource.get(node);
-        if (others) others.push(version);
+        const existing = bySource.get(node);
+        if (existing) existing.push(version);
         else bySource.set(node, [version]);
       }
     }
     await Promise.all(
-      [...bySource].map(async ([node, wanted]) => {
+      [...bySource].map(async ([node, partitions]) => {
         try {
           // One signal per request, because many listeners on one signal look like a leak.
-          if (node !== self) await this.#listMissingFrom(node, wanted, pass, AbortSignal.any([signal]));
+          if (node !== self) await this.#listMissingFrom(node, partitions, pass, AbortSignal.any([signal]));
         } catch (thrown) {
           pass.failures.set(node, QuorumError.from(thrown).message);
           return;
         }
-        for (const { partition } of wanted) {
-          const others = pass.listedBy.get(partition);
-          if (others) others.push(node);
+        for (const { partition } of partitions) {
+          const existing = pass.listedBy.get(partition);
+          if (existing) existing.push(node);
           else pass.listedBy.set(partition, [node]);
         }
       }),
@@ -135,40 +135,43 @@ export class ChunkTakeover {
    */
   #blockWithoutQuorum(pass: Pass): void {
     const { view } = this.#options.store;
-    for (const { partition } of [...pass.open.values()]) {
+    for (const { partition } of [...pass.remaining.values()]) {
       const sources = this.#sourcesOf(partition);
-      const leastWrite = Math.min(sources.length, ...view.quorumsAt(sources.length).map(({ write }) => write));
-      const needed = sources.length - leastWrite + 1;
-      const got = pass.listedBy.get(partition)?.length ?? 0;
-      if (got >= needed) continue;
-      const silent = sources.flatMap((node) => {
-        const why = pass.failures.get(node);
-        return why === undefined ? [] : [`DataNode ${node}: ${why}`];
+      const smallestWriteQuorum = Math.min(sources.length, ...view.quorumsAt(sources.length).map(({ write }) => write));
+      const answersNeeded = sources.length - smallestWriteQuorum + 1;
+      const answerCount = pass.listedBy.get(partition)?.length ?? 0;
+      if (answerCount >= answersNeeded) continue;
+      const nodeErrors = sources.flatMap((node) => {
+        const reason = pass.failures.get(node);
+        return reason === undefined ? [] : [`DataNode ${node}: ${reason}`];
       });
-      pass.block(partition, `needs the chunk lists of ${needed} nodes, got ${got} (${silent.join("; ")})`);
+      pass.block(
+        partition,
+        `needs the chunk lists of ${answersNeeded} nodes, got ${answerCount} (${nodeErrors.join("; ")})`,
+      );
     }
   }
 
   async #fetchAll(pass: Pass, signal: AbortSignal): Promise<void> {
     const { pace } = this.#options;
     const missing = [...pass.missing.values()];
-    let next = 0;
-    const work = async (): Promise<void> => {
-      const stop = AbortSignal.any([signal]);
-      for (let chunk = missing[next++]; chunk && !signal.aborted; chunk = missing[next++]) {
-        if (!pass.open.has(chunk.partition)) continue;
-        await this.#fetchOne(pass, chunk, stop);
-        await pace.spend(chunk.content.size, stop);
+    let nextIndex = 0;
+    const runWorker = async (): Promise<void> => {
+      const workerSignal = AbortSignal.any([signal]);
+      for (let chunk = missing[nextIndex++]; chunk && !signal.aborted; chunk = missing[nextIndex++]) {
+        if (!pass.remaining.has(chunk.partition)) continue;
+        await this.#fetchOne(pass, chunk, workerSignal);
+        await pace.spend(chunk.content.size, workerSignal);
       }
     };
-    await Promise.all(Array.from({ length: fetchesAtOnce }, work));
+    await Promise.all(Array.from({ length: fetchesAtOnce }, runWorker));
   }
 
   async #fetchOne(pass: Pass, { key, content, from, partition }: MissingChunk, signal: AbortSignal): Promise<void> {
     const { chunks, fetch, onFetched } = this.#options;
     try {
       await fetch.fetch(key, {
-        into: (announced, begun) => chunks.begin(key, announced, begun),
+        into: (announcedContent, writeSignal) => chunks.begin(key, announcedContent, writeSignal),
         expected: content,
         from,
         signal,

@@ -40,13 +40,15 @@ export interface FileToTake {
   readonly layout: number;
   readonly takeover: Extract<Takeover, { kind: "chosen" | "unsettled" }>;
   /** The ballot that this node's replica has accepted; undefined if it has accepted none. */
-  readonly own: Ballot | undefined;
+  readonly localBallot: Ballot | undefined;
   /** Whether this node is also in the old group. */
-  readonly stays: boolean;
+  readonly isInOldGroup: boolean;
 }
 
 /** `held` means that this node already had the file. */
-export type FileTaken = { readonly kind: "held" } | { readonly kind: "copied" | "settled"; readonly bytes: number };
+export type TakeoverResult =
+  | { readonly kind: "held" }
+  | { readonly kind: "copied" | "settled"; readonly bytes: number };
 
 export interface FileTakeoverOptions {
   readonly links: Pick<VoteLinks, "ask" | "isLocal">;
@@ -55,7 +57,7 @@ export interface FileTakeoverOptions {
   readonly clock: Clock;
 }
 
-const held: FileTaken = Object.freeze({ kind: "held" });
+const alreadyHeld: TakeoverResult = Object.freeze({ kind: "held" });
 
 export class FileTakeover {
   readonly #options: FileTakeoverOptions;
@@ -86,18 +88,18 @@ export class FileTakeover {
   /**
    * Resolves when this node has done its part to give the new group the file.
    *
-   * @throws QuorumError `unavailable`, `quorum_unavailable`if that is not possible right now
+   * @throws QuorumError `unavailable`, `quorum_unavailable`: that is not possible right now
    */
-  async take(file: FileToTake): Promise<FileTaken> {
-    const { takeover, own, stays } = file;
+  async take(file: FileToTake): Promise<TakeoverResult> {
+    const { takeover, localBallot, isInOldGroup } = file;
     if (takeover.kind === "unsettled") return this.#transfer(file);
-    const order = own ? compareBallots(own, takeover.ballot) : -1;
+    const comparison = localBallot ? compareBallots(localBallot, takeover.ballot) : -1;
     // On a node that started empty, a newer value is enough too. It came from such a copy, or from a vote in this
     // layout, whose promises from the old group already covered all lower ballots.
-    if (order === 0 || (order > 0 && !stays)) return held;
+    if (comparison === 0 || (comparison > 0 && !isInOldGroup)) return alreadyHeld;
     const value = await this.#fetch(file, takeover);
     if (!value) return this.#transfer(file);
-    const reply = await this.#vote(file, takeover.ballot, value);
+    const reply = await this.#acceptLocally(file, takeover.ballot, value);
     switch (reply.kind) {
       case "ok":
         return { kind: "copied", bytes: bytesOf(value) };
@@ -106,7 +108,7 @@ export class FileTakeover {
         return this.#transfer(file);
       case "refused":
         // The file's bucket is being deleted.
-        if (reply.code === "not_found") return held;
+        if (reply.code === "not_found") return alreadyHeld;
         throw new QuorumError({ code: "unavailable", message: reply.reason });
       case "stale_layout":
       case "state":
@@ -141,32 +143,36 @@ export class FileTakeover {
   }
 
   /** Has the local replica accept the value, as if it had taken part in the original vote. It makes no promise. */
-  #vote({ bucket, path, layout, stays }: FileToTake, ballot: Ballot, value: Value): Promise<ReplicaReply> {
-    const target = { bucket: bucket.id, path, layout, isMove: !stays };
+  #acceptLocally(
+    { bucket, path, layout, isInOldGroup }: FileToTake,
+    ballot: Ballot,
+    value: Value,
+  ): Promise<ReplicaReply> {
+    const target = { bucket: bucket.id, path, layout, isMove: !isInOldGroup };
     return new Promise((resolve) => {
       this.#options.replica.handle(target, { kind: "accept", ballot, value }, resolve);
     });
   }
 
-  async #transfer(file: FileToTake): Promise<FileTaken> {
+  async #transfer(file: FileToTake): Promise<TakeoverResult> {
     for (let round = 1; ; round += 1) {
       try {
         return await this.#transferOnce(file);
       } catch (thrown) {
         const error = QuorumError.from(thrown);
-        if (error.code === "not_found") return held;
+        if (error.code === "not_found") return alreadyHeld;
         if (round >= roundsMax || !error.retryable) throw error;
       }
     }
   }
 
-  #transferOnce({ bucket, path, layout }: FileToTake): Promise<FileTaken> {
+  #transferOnce({ bucket, path, layout }: FileToTake): Promise<TakeoverResult> {
     const { coordinator, clock } = this.#options;
     const deadlineMs = clock.nowMs() + roundTimeoutMs;
     return new Promise((resolve, reject) => {
       coordinator.settle({ bucket, path, deadlineMs, via: "transfer" }, (error, settled) => {
         if (!settled) return reject(QuorumError.from(error));
-        if (settled.place.layout !== layout) return reject(movedOn(settled.place.layout));
+        if (settled.place.layout !== layout) return reject(layoutChangedError(settled.place.layout));
         resolve({ kind: "settled", bytes: settled.value ? bytesOf(settled.value) : 0 });
       });
     });
@@ -178,6 +184,6 @@ function bytesOf({ content }: Value): number {
   return content.kind === "inline" || content.kind === "manifest" ? content.bytes.byteLength : 0;
 }
 
-function movedOn(layout: number): QuorumError {
+function layoutChangedError(layout: number): QuorumError {
   return new QuorumError({ code: "precondition_failed", message: `the partition is now at layout ${layout}` });
 }

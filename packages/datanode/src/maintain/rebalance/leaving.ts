@@ -11,7 +11,7 @@ import type { ChunkDeparture } from "./chunk-departure.js";
 import type { LocalPartitions, PartitionVersion } from "../../cluster/local-partitions.js";
 import { Worker } from "./worker.js";
 
-export interface LeavingOptions {
+export interface PartitionCleanupOptions {
   readonly self: Pick<LocalNode, "member">;
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
   readonly localPartitions: LocalPartitions;
@@ -23,17 +23,17 @@ export interface LeavingOptions {
   readonly isBusy: () => boolean;
 }
 
-export class Leaving {
-  readonly #options: LeavingOptions;
+export class PartitionCleanup {
+  readonly #options: PartitionCleanupOptions;
   readonly #worker: Worker;
   readonly #unsubscribe: () => void;
   /** Partitions whose records are gone, and whose chunks may not be. */
-  readonly #cleared = new Set<PartitionId>();
+  readonly #clearedOfRecords = new Set<PartitionId>();
   /** Partitions that received chunks after this node had dropped them. */
-  readonly #strayed = new Set<PartitionId>();
+  readonly #withForeignData = new Set<PartitionId>();
   #obstacle = "";
 
-  constructor(options: LeavingOptions) {
+  constructor(options: PartitionCleanupOptions) {
     const { store, clock, log } = options;
     this.#options = options;
     this.#worker = new Worker({ clock, log, name: "leaving", work: (signal) => this.#pass(signal) });
@@ -51,14 +51,15 @@ export class Leaving {
   }
 
   /** Reports data of a partition that this node does not hold. */
-  strayed(partition: PartitionId): void {
-    this.#strayed.add(partition);
+  onForeignData(partition: PartitionId): void {
+    this.#withForeignData.add(partition);
     this.#worker.wake();
   }
 
   /** Number of partitions that have moved away but may still have data here. */
-  get left(): number {
-    return this.#options.localPartitions.dropping.filter((partition) => this.#joinedIn(partition) === undefined).length;
+  get pendingCount(): number {
+    return this.#options.localPartitions.dropping.filter((partition) => this.#joiningLayoutOf(partition) === undefined)
+      .length;
   }
 
   /** Explains to the user why a chunk cannot be dropped; empty if nothing is blocked. */
@@ -70,50 +71,53 @@ export class Leaving {
   async #pass(signal: AbortSignal): Promise<boolean> {
     const { localPartitions, log } = this.#options;
     const dropping = localPartitions.dropping;
-    for (const partition of this.#cleared) if (!dropping.includes(partition)) this.#cleared.delete(partition);
-    await this.#clear(dropping, signal);
+    for (const partition of this.#clearedOfRecords)
+      if (!dropping.includes(partition)) this.#clearedOfRecords.delete(partition);
+    await this.#dropRecords(dropping, signal);
     if (signal.aborted) return false;
-    const again: PartitionVersion[] = [];
-    const gone = new Set<PartitionId>();
+    const rejoined: PartitionVersion[] = [];
+    const departed = new Set<PartitionId>();
     for (const partition of dropping) {
-      const layout = this.#joinedIn(partition);
-      if (layout === undefined) gone.add(partition);
-      else again.push({ partition, layout });
+      const layout = this.#joiningLayoutOf(partition);
+      if (layout === undefined) departed.add(partition);
+      else rejoined.push({ partition, layout });
     }
-    await localPartitions.begin(again);
-    for (const partition of this.#strayed) {
-      if (localPartitions.holds(partition)) this.#strayed.delete(partition);
-      else gone.add(partition);
+    await localPartitions.begin(rejoined);
+    for (const partition of this.#withForeignData) {
+      if (localPartitions.holds(partition)) this.#withForeignData.delete(partition);
+      else departed.add(partition);
     }
-    if (gone.size === 0) {
+    if (departed.size === 0) {
       this.#obstacle = "";
       return true;
     }
-    const left = await this.#options.chunks.run(gone, signal);
+    const blocked = await this.#options.chunks.run(departed, signal);
     if (signal.aborted) return false;
-    const done = [...gone].filter((partition) => !left.has(partition));
-    await localPartitions.forget(done);
-    for (const partition of done) this.#strayed.delete(partition);
-    const [first] = left;
-    this.#obstacle = first ? `partition ${first[0]}: cannot hand over its chunks: ${first[1]}` : "";
-    log.info("leaving.dropped", { partitions: gone.size - left.size, left: left.size });
-    return left.size === 0;
+    const finished = [...departed].filter((partition) => !blocked.has(partition));
+    await localPartitions.forget(finished);
+    for (const partition of finished) this.#withForeignData.delete(partition);
+    const [firstBlocked] = blocked;
+    this.#obstacle = firstBlocked
+      ? `partition ${firstBlocked[0]}: cannot hand over its chunks: ${firstBlocked[1]}`
+      : "";
+    log.info("leaving.dropped", { partitions: departed.size - blocked.size, left: blocked.size });
+    return blocked.size === 0;
   }
 
-  async #clear(dropping: readonly PartitionId[], signal: AbortSignal): Promise<void> {
+  async #dropRecords(dropping: readonly PartitionId[], signal: AbortSignal): Promise<void> {
     const { replica, clock, isBusy } = this.#options;
-    const due = new Set(dropping.filter((partition) => !this.#cleared.has(partition)));
-    if (due.size === 0) return;
+    const uncleared = new Set(dropping.filter((partition) => !this.#clearedOfRecords.has(partition)));
+    if (uncleared.size === 0) return;
     const throttle = new BackgroundThrottle({ clock, isBusy });
-    await replica.partitions.drop(due, { signal, pause: () => throttle.yieldToClients(signal) });
-    if (!signal.aborted) for (const partition of due) this.#cleared.add(partition);
+    await replica.partitions.drop(uncleared, { signal, pause: () => throttle.yieldToClients(signal) });
+    if (!signal.aborted) for (const partition of uncleared) this.#clearedOfRecords.add(partition);
   }
 
   /**
    * The number of the layout in which this node joins the partition, or is assigned it by a recovery; otherwise
    * undefined.
    */
-  #joinedIn(partition: PartitionId): number | undefined {
+  #joiningLayoutOf(partition: PartitionId): number | undefined {
     const { self, store } = this.#options;
     const node = self.member?.nodeId;
     const assignment = assignmentAt(store.view.layout, partition);

@@ -7,7 +7,7 @@ import { watchedStream } from "../resync/watched-stream.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
 
 /** Time limit for one scan, including the time that the caller spends processing the results. */
-const walkTimeoutMs = 24 * 3_600_000;
+const scanTimeoutMs = 24 * 3_600_000;
 
 /** A chunk that another node has. */
 export interface PulledChunk {
@@ -33,8 +33,8 @@ export async function* pullChunks(options: {
   const { channel, partitions, clock, signal } = options;
   const request = { partitions: [...partitions] };
   const messages = watchedStream({
-    open: (ended) =>
-      channel.serverStream(SyncServiceService.pullChunks, request, { timeoutMs: walkTimeoutMs, signal: ended }),
+    open: (callSignal) =>
+      channel.serverStream(SyncServiceService.pullChunks, request, { timeoutMs: scanTimeoutMs, signal: callSignal }),
     clock,
     signal,
   });

@@ -13,7 +13,7 @@ import { ChunkDeparture } from "./chunk-departure.js";
 import { ChunkTakeover } from "./chunk-takeover.js";
 import { FileTakeover } from "./file-takeover.js";
 import type { LocalPartitions, PartitionVersion } from "../../cluster/local-partitions.js";
-import { Leaving } from "./leaving.js";
+import { PartitionCleanup } from "./leaving.js";
 import { MovePace } from "./move-pace.js";
 import { RecordTakeover } from "./record-takeover.js";
 import { RecordWindows } from "./record-windows.js";
@@ -53,7 +53,7 @@ export interface RebalanceOptions {
   /** Asks the SuperNode for the newest view. */
   readonly refresh: () => Promise<void>;
   /** Whether this node may hold shards that belong elsewhere. */
-  readonly hasPiecesToLeave: () => boolean;
+  readonly hasPiecesToHandOver: () => boolean;
   /**
    * Called when partitions are fully copied. At that point this node does not know which versions reference their
    * chunks.
@@ -64,17 +64,17 @@ export interface RebalanceOptions {
 /** Wires together a DataNode's handling of partition moves. */
 export class Rebalance {
   readonly #takeover: Takeover;
-  readonly #leaving: Leaving;
-  readonly #hasPiecesToLeave: () => boolean;
+  readonly #cleanup: PartitionCleanup;
+  readonly #hasPiecesToHandOver: () => boolean;
   #joinedRecords = 0;
   #joinedBytes = 0;
 
   constructor(options: RebalanceOptions) {
     const { self, clock, isBusy } = options;
-    this.#hasPiecesToLeave = options.hasPiecesToLeave;
+    this.#hasPiecesToHandOver = options.hasPiecesToHandOver;
     const files = new FileTakeover(options);
     const pace = new MovePace({ clock, isBusy });
-    const onTaken = (bytes: number): void => {
+    const onFileCopied = (bytes: number): void => {
       this.#joinedRecords += 1;
       this.#joinedBytes += bytes;
     };
@@ -86,7 +86,7 @@ export class Rebalance {
       records: {
         run: (partitions, signal) => {
           const windows = new RecordWindows({ ...options, self: self.id });
-          return new RecordTakeover({ ...options, self: self.id, windows, files, pace, onTaken }).run(
+          return new RecordTakeover({ ...options, self: self.id, windows, files, pace, onFileCopied }).run(
             partitions,
             signal,
           );
@@ -98,20 +98,20 @@ export class Rebalance {
       },
     });
     const departure = new ChunkDeparture({ ...options, pace });
-    this.#leaving = new Leaving({ ...options, chunks: departure, clock, isBusy });
+    this.#cleanup = new PartitionCleanup({ ...options, chunks: departure, clock, isBusy });
     options.chunks.onForeign(({ upload, index }) => {
-      this.#leaving.strayed(chunkPartition(options.store.view.layout, upload, index));
+      this.#cleanup.onForeignData(chunkPartition(options.store.view.layout, upload, index));
     });
   }
 
   start(): void {
-    this.#leaving.start();
+    this.#cleanup.start();
     this.#takeover.start();
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
-    await Promise.all([this.#takeover.close(), this.#leaving.close()]);
+    await Promise.all([this.#takeover.close(), this.#cleanup.close()]);
   }
 
   /** The joint partitions that are fully and durably copied. */
@@ -121,13 +121,13 @@ export class Rebalance {
 
   status(): RebalanceStatus {
     return {
-      joiningPartitions: this.#takeover.lacking,
+      joiningPartitions: this.#takeover.pendingCount,
       joinedRecords: this.#joinedRecords,
       joinedBytes: this.#joinedBytes,
       remainingMs: this.#takeover.remainingMs,
       // The SuperNode lets a node leave when this is 0.
-      leavingPartitions: this.#leaving.left || (this.#hasPiecesToLeave() ? 1 : 0),
-      obstacle: this.#takeover.obstacle || this.#leaving.obstacle,
+      leavingPartitions: this.#cleanup.pendingCount || (this.#hasPiecesToHandOver() ? 1 : 0),
+      obstacle: this.#takeover.obstacle || this.#cleanup.obstacle,
     };
   }
 }

@@ -17,7 +17,7 @@ import {
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import type { FileTaken, FileTakeover } from "./file-takeover.js";
+import type { TakeoverResult, FileTakeover } from "./file-takeover.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
 import type { MovePace } from "./move-pace.js";
 import type { FileName, RecordWindow, RecordWindows, WindowFile, WindowPartition } from "./record-windows.js";
@@ -38,7 +38,7 @@ export interface RecordTakeoverOptions {
   /** Asks the SuperNode for the newest view. */
   readonly refresh: () => Promise<void>;
   /** Called when a file has been copied or settled. */
-  readonly onTaken: (bytes: number) => void;
+  readonly onFileCopied: (bytes: number) => void;
 }
 
 /** The result of a pass: each partition is either `done`, or `blocked` with a reason. */
@@ -49,22 +49,22 @@ export interface PassResult {
 
 /** Tracks which partitions of a pass are not blocked so far. */
 class Pass {
-  readonly open: Map<PartitionId, WindowPartition>;
+  readonly remaining: Map<PartitionId, WindowPartition>;
   readonly blocked = new Map<PartitionId, string>();
   readonly floors = new Map<PartitionId, number>();
-  /** Buckets that are unknown to the SuperNode as well. */
-  readonly goneBuckets = new Set<BucketId>();
+  /** Buckets that are missing even from a refreshed view. */
+  readonly deletedBuckets = new Set<BucketId>();
 
   constructor(partitions: readonly WindowPartition[]) {
-    this.open = new Map(partitions.map((partition) => [partition.partition, partition]));
+    this.remaining = new Map(partitions.map((partition) => [partition.partition, partition]));
   }
 
-  block(partition: PartitionId, why: string): void {
-    if (this.open.delete(partition)) this.blocked.set(partition, why);
+  block(partition: PartitionId, reason: string): void {
+    if (this.remaining.delete(partition)) this.blocked.set(partition, reason);
   }
 }
 
-const nothingToTake: FileTaken = Object.freeze({ kind: "held" });
+const nothingToTake: TakeoverResult = Object.freeze({ kind: "held" });
 
 export class RecordTakeover {
   readonly #options: RecordTakeoverOptions;
@@ -85,110 +85,136 @@ export class RecordTakeover {
     let after: FileName | undefined;
     do {
       this.#blockMoved(pass);
-      if (pass.open.size === 0 || signal.aborted) break;
-      const window = await windows.read([...pass.open.values()], after, signal);
+      if (pass.remaining.size === 0 || signal.aborted) break;
+      const window = await windows.read([...pass.remaining.values()], after, signal);
       this.#blockWithoutQuorum(pass, window);
       await this.#takeAll(pass, window.files, window, signal);
       for (const [partition, floor] of window.floors) pass.floors.set(partition, floor);
-      after = window.reach;
+      after = window.endsAt;
     } while (after);
     if (signal.aborted) return { done: [], blocked: pass.blocked };
     // Raise floors after copying, because a file without a record rejects votes below the floor.
-    await replica.partitions.raiseFloors(new Map([...pass.floors].filter(([partition]) => pass.open.has(partition))));
+    await replica.partitions.raiseFloors(
+      new Map([...pass.floors].filter(([partition]) => pass.remaining.has(partition))),
+    );
     this.#blockMoved(pass);
-    return { done: [...pass.open.values()], blocked: pass.blocked };
+    return { done: [...pass.remaining.values()], blocked: pass.blocked };
   }
 
   #blockMoved(pass: Pass): void {
     const { layout } = this.#options.store.view;
-    for (const { partition, layout: number } of [...pass.open.values()]) {
-      if (layoutNumberAt(layout, partition) !== number) pass.block(partition, "its layout has changed in the meantime");
+    for (const { partition, layout: layoutNumber } of [...pass.remaining.values()]) {
+      if (layoutNumberAt(layout, partition) !== layoutNumber)
+        pass.block(partition, "its layout has changed in the meantime");
     }
   }
 
   /** Blocks the partitions for which fewer than a read quorum of the old group answered. */
-  #blockWithoutQuorum(pass: Pass, { told, failures }: RecordWindow): void {
+  #blockWithoutQuorum(pass: Pass, { respondents, failures }: RecordWindow): void {
     const { view } = this.#options.store;
-    for (const { partition, sources } of [...pass.open.values()]) {
-      const reads = view.quorumsAt(sources.length).map(({ read }) => read);
-      const needed = assignmentAt(view.layout, partition)?.survivors ? sources.length : Math.max(1, ...reads);
-      const got = sources.filter((node) => told.has(node)).length;
-      if (got >= needed && told.has(this.#options.self)) continue;
-      const silent = [...failures]
+    for (const { partition, sources } of [...pass.remaining.values()]) {
+      const readQuorums = view.quorumsAt(sources.length).map(({ read }) => read);
+      const answersNeeded = assignmentAt(view.layout, partition)?.survivors
+        ? sources.length
+        : Math.max(1, ...readQuorums);
+      const answerCount = sources.filter((node) => respondents.has(node)).length;
+      if (answerCount >= answersNeeded && respondents.has(this.#options.self)) continue;
+      const nodeErrors = [...failures]
         .filter(([node]) => node === this.#options.self || sources.includes(node))
         .map(([node, { message }]) => `DataNode ${node}: ${message}`);
-      pass.block(partition, `needs the records of ${needed} nodes, got those of ${got} (${silent.join("; ")})`);
+      pass.block(
+        partition,
+        `needs the records of ${answersNeeded} nodes, got those of ${answerCount} (${nodeErrors.join("; ")})`,
+      );
     }
   }
 
-  async #takeAll(pass: Pass, files: readonly WindowFile[], { told }: RecordWindow, signal: AbortSignal): Promise<void> {
+  async #takeAll(
+    pass: Pass,
+    files: readonly WindowFile[],
+    { respondents }: RecordWindow,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { pace } = this.#options;
-    let next = 0;
-    const work = async (): Promise<void> => {
+    let nextIndex = 0;
+    const runWorker = async (): Promise<void> => {
       // One signal per task, because many listeners on one signal look like a leak.
-      const stop = AbortSignal.any([signal]);
-      for (let file = files[next++]; file && !signal.aborted; file = files[next++]) {
-        const partition = pass.open.get(file.partition);
+      const workerSignal = AbortSignal.any([signal]);
+      for (let file = files[nextIndex++]; file && !signal.aborted; file = files[nextIndex++]) {
+        const partition = pass.remaining.get(file.partition);
         if (!partition) continue;
         try {
-          const taken = await this.#take(pass, file, { partition, told });
-          if (taken.kind !== "held") await pace.spend(taken.bytes, stop);
+          const result = await this.#take(pass, file, { partition, respondents });
+          if (result.kind !== "held") await pace.spend(result.bytes, workerSignal);
         } catch (thrown) {
           const { message } = QuorumError.from(thrown);
           pass.block(file.partition, `${this.#nameOf(file)}: ${message}`);
         }
       }
     };
-    await Promise.all(Array.from({ length: filesAtOnce }, work));
+    await Promise.all(Array.from({ length: filesAtOnce }, runWorker));
   }
 
   async #take(
     pass: Pass,
     file: WindowFile,
-    asked: { readonly partition: WindowPartition; readonly told: ReadonlySet<NodeId> },
-  ): Promise<FileTaken> {
-    const { self, files, onTaken } = this.#options;
-    const { partition, told } = asked;
+    context: { readonly partition: WindowPartition; readonly respondents: ReadonlySet<NodeId> },
+  ): Promise<TakeoverResult> {
+    const { self, files, onFileCopied } = this.#options;
+    const { partition, respondents } = context;
     const { path } = file;
     const { sources, layout } = partition;
     const survivors = assignmentAt(this.#options.store.view.layout, partition.partition)?.survivors;
-    let { held } = file;
+    let states = file.held;
     const bucket = await this.#bucketOf(pass, file);
     // The bucket is deleted or being deleted, so its files take no votes.
     if (!bucket || bucket.deleting) return nothingToTake;
-    const from = holderGroup({ nodes: sources, survivors }, bucket.quorums);
-    const heard = sources.filter((node) => told.has(node));
-    const listed = new Map(heard.map((node) => [node, held.get(node) ?? ({ kind: "none" } as const)]));
-    let takeover: Takeover = takeoverOf({ self, from, answers: listed });
+    const oldGroup = holderGroup({ nodes: sources, survivors }, bucket.quorums);
+    const answeredSources = sources.filter((node) => respondents.has(node));
+    const listedStates = new Map(
+      answeredSources.map((node) => [node, states.get(node) ?? ({ kind: "none" } as const)]),
+    );
+    let takeover: Takeover = takeoverOf({ self, from: oldGroup, answers: listedStates });
     if (takeover.kind === "unsettled") {
       // The listings are not a snapshot. A file that is being written looks unsettled, but has usually settled by now.
-      const answers = await files.ask({ bucket, path, layout }, [...new Set([...heard, self])]);
+      const answers = await files.ask({ bucket, path, layout }, [...new Set([...answeredSources, self])]);
       if (!answers.has(self))
         throw new QuorumError({ code: "unavailable", message: "this node does not vote on this file" });
-      held = answers;
-      takeover = takeoverOf({ self, from, answers: new Map([...answers].filter(([node]) => sources.includes(node))) });
+      states = answers;
+      takeover = takeoverOf({
+        self,
+        from: oldGroup,
+        answers: new Map([...answers].filter(([node]) => sources.includes(node))),
+      });
     }
     if (takeover.kind === "nothing") return nothingToTake;
     if (takeover.kind === "short") {
       const message = `needs the records of ${takeover.needed} nodes, got those of ${takeover.got}`;
       throw new QuorumError({ code: "unavailable", message });
     }
-    const here = held.get(self);
-    const own = here?.kind === "record" ? here.accepted : undefined;
-    const taken = await files.take({ bucket, path, layout, takeover, own, stays: sources.includes(self) });
-    if (taken.kind !== "held") onTaken(taken.bytes);
-    return taken;
+    const localState = states.get(self);
+    const localBallot = localState?.kind === "record" ? localState.accepted : undefined;
+    const result = await files.take({
+      bucket,
+      path,
+      layout,
+      takeover,
+      localBallot,
+      isInOldGroup: sources.includes(self),
+    });
+    if (result.kind !== "held") onFileCopied(result.bytes);
+    return result;
   }
 
   async #bucketOf(pass: Pass, { bucket }: FileName): Promise<BucketView | undefined> {
     const { store, refresh } = this.#options;
-    const known = store.view.buckets.get(bucket);
-    if (known || pass.goneBuckets.has(bucket)) return known;
+    const cachedBucket = store.view.buckets.get(bucket);
+    if (cachedBucket || pass.deletedBuckets.has(bucket)) return cachedBucket;
     // The bucket may be newer than this node's view.
     await refresh();
-    const found = store.view.buckets.get(bucket);
-    if (!found) pass.goneBuckets.add(bucket);
-    return found;
+    const refreshedBucket = store.view.buckets.get(bucket);
+    if (!refreshedBucket) pass.deletedBuckets.add(bucket);
+    return refreshedBucket;
   }
 
   #nameOf({ bucket, path }: FileName): string {

@@ -39,11 +39,11 @@ export interface RecordWindow {
   /** The files, in no particular order. */
   readonly files: readonly WindowFile[];
   /** The nodes that have reported the whole window. */
-  readonly told: ReadonlySet<NodeId>;
+  readonly respondents: ReadonlySet<NodeId>;
   /** Errors of the other nodes. */
   readonly failures: ReadonlyMap<NodeId, QuorumError>;
-  /** Where the next window begins; undefined if this was the last one. */
-  readonly reach: FileName | undefined;
+  /** The last file of this window, after which the next one begins; undefined if this is the last window. */
+  readonly endsAt: FileName | undefined;
   /** In the last window, each partition's highest floor among the nodes that answered. */
   readonly floors: ReadonlyMap<PartitionId, number>;
 }
@@ -86,22 +86,22 @@ export class RecordWindows {
     for (const partition of partitions) {
       for (const node of partition.sources) {
         if (node === self) continue;
-        const others = bySource.get(node);
-        if (others) others.push(partition);
+        const nodePartitions = bySource.get(node);
+        if (nodePartitions) nodePartitions.push(partition);
         else bySource.set(node, [partition]);
       }
     }
     const listings = new Map<NodeId, Listing>();
     const failures = new Map<NodeId, QuorumError>();
     await Promise.all(
-      [...bySource].map(async ([node, wanted]) => {
+      [...bySource].map(async ([node, selectedPartitions]) => {
         // One signal per request, because many listeners on one signal look like a leak.
         try {
           listings.set(
             node,
             await (node === self
-              ? this.#own(wanted, after)
-              : this.#pull(node, wanted, after, AbortSignal.any([signal]))),
+              ? this.#listLocal(selectedPartitions, after)
+              : this.#listRemote(node, selectedPartitions, after, AbortSignal.any([signal]))),
           );
         } catch (thrown) {
           failures.set(node, QuorumError.from(thrown));
@@ -111,20 +111,20 @@ export class RecordWindows {
     return this.#merge(listings, failures);
   }
 
-  async #own(partitions: readonly WindowPartition[], after: FileName | undefined): Promise<Listing> {
+  async #listLocal(partitions: readonly WindowPartition[], after: FileName | undefined): Promise<Listing> {
     const { replica } = this.#options;
-    const wanted = new Set<number>(partitions.map(({ partition }) => partition));
-    const wants = ({ bucket, path }: FileName): boolean => wanted.has(this.#partitionOf(bucket, path));
+    const selectedPartitions = new Set<number>(partitions.map(({ partition }) => partition));
+    const filter = ({ bucket, path }: FileName): boolean => selectedPartitions.has(this.#partitionOf(bucket, path));
     const records: PulledRecord[] = [];
-    for await (const found of replica.scans.survey({ wants, ...(after && { after }) })) {
-      records.push(...found);
+    for await (const batch of replica.scans.survey({ filter, ...(after && { after }) })) {
+      records.push(...batch);
       if (records.length >= windowRecords) return { records, floors: undefined };
     }
-    const floors = await replica.floorsOf(wanted);
+    const floors = await replica.floorsOf(selectedPartitions);
     return { records, floors: new Map([...floors].map(([partition, floor]) => [partition, floor ?? 0])) };
   }
 
-  async #pull(
+  async #listRemote(
     node: NodeId,
     partitions: readonly WindowPartition[],
     after: FileName | undefined,
@@ -143,26 +143,26 @@ export class RecordWindows {
   }
 
   #merge(listings: ReadonlyMap<NodeId, Listing>, failures: ReadonlyMap<NodeId, QuorumError>): RecordWindow {
-    const reach = reachOf([...listings.values()]);
+    const endsAt = windowEndOf([...listings.values()]);
     const files = new Map<string, WindowFile & { readonly held: Map<NodeId, HeldState> }>();
     const floors = new Map<PartitionId, number>();
-    for (const [node, { records, floors: told }] of listings) {
+    for (const [node, { records, floors: nodeFloors }] of listings) {
       for (const record of records) {
         const { bucket, path } = record;
-        if (reach && compareNames(record, reach) > 0) break;
+        if (endsAt && compareNames(record, endsAt) > 0) break;
         const name = `${bucket}/${path}`;
         let file = files.get(name);
         if (!file)
           files.set(name, (file = { bucket, path, partition: this.#partitionOf(bucket, path), held: new Map() }));
         file.held.set(node, heldStateOf(record));
       }
-      if (reach || !told) continue;
-      for (const [number, floor] of told) {
+      if (endsAt || !nodeFloors) continue;
+      for (const [number, floor] of nodeFloors) {
         const partition = number as PartitionId;
         floors.set(partition, Math.max(floor, floors.get(partition) ?? 0));
       }
     }
-    return { files: [...files.values()], told: new Set(listings.keys()), failures, reach, floors };
+    return { files: [...files.values()], respondents: new Set(listings.keys()), failures, endsAt, floors };
   }
 
   #partitionOf(bucket: BucketId, path: string): PartitionId {
@@ -171,13 +171,13 @@ export class RecordWindows {
 }
 
 /** The earliest end among the incomplete listings. */
-function reachOf(listings: readonly Listing[]): FileName | undefined {
-  let reach: FileName | undefined;
+function windowEndOf(listings: readonly Listing[]): FileName | undefined {
+  let endsAt: FileName | undefined;
   for (const { records, floors } of listings) {
     const last = records.at(-1);
-    if (!floors && last && (!reach || compareNames(last, reach) < 0)) reach = last;
+    if (!floors && last && (!endsAt || compareNames(last, endsAt) < 0)) endsAt = last;
   }
-  return reach && { bucket: reach.bucket, path: reach.path };
+  return endsAt && { bucket: endsAt.bucket, path: endsAt.path };
 }
 
 function compareNames(a: FileName, b: FileName): number {

@@ -13,7 +13,7 @@ import { Worker } from "./worker.js";
 /**
  * Partitions whose chunks are fetched together. Each batch costs one scan on the sources, and is one step of progress.
  */
-const chunkBatch = 128;
+const partitionsPerChunkBatch = 128;
 
 export interface TakeoverOptions {
   readonly self: Pick<LocalNode, "member">;
@@ -65,20 +65,20 @@ export class Takeover {
 
   /** The joint partitions that are fully copied. */
   synced(): readonly PartitionVersion[] {
-    return this.#joint().filter((version) => this.#options.localPartitions.isSynced(version));
+    return this.#joiningPartitions().filter((version) => this.#options.localPartitions.isSynced(version));
   }
 
   /** Number of joint partitions that are not fully copied. */
-  get lacking(): number {
-    return this.#joint().filter((version) => !this.#options.localPartitions.isSynced(version)).length;
+  get pendingCount(): number {
+    return this.#joiningPartitions().filter((version) => !this.#options.localPartitions.isSynced(version)).length;
   }
 
   /** Estimated time to finish copying; 0 if unknown or idle. */
   get remainingMs(): number {
-    const { lacking } = this;
-    if (!this.#progress || this.#progress.done === 0 || lacking === 0) return 0;
+    const { pendingCount } = this;
+    if (!this.#progress || this.#progress.done === 0 || pendingCount === 0) return 0;
     const elapsedMs = this.#options.clock.nowMs() - this.#progress.sinceMs;
-    return Math.round((elapsedMs / this.#progress.done) * lacking);
+    return Math.round((elapsedMs / this.#progress.done) * pendingCount);
   }
 
   /** Explains to the user what blocks a partition; empty if nothing does. */
@@ -86,67 +86,69 @@ export class Takeover {
     return this.#obstacle;
   }
 
-  #joint(): readonly PartitionVersion[] {
+  #joiningPartitions(): readonly PartitionVersion[] {
     const { self, store } = this.#options;
     const node = self.member?.nodeId;
     if (node === undefined) return [];
-    const joint: PartitionVersion[] = [];
+    const partitions: PartitionVersion[] = [];
     for (const [index, { joining, layout }] of assignmentsOf(store.view.layout).entries()) {
-      if (joining.includes(node)) joint.push({ partition: index as PartitionId, layout });
+      if (joining.includes(node)) partitions.push({ partition: index as PartitionId, layout });
     }
-    return joint;
+    return partitions;
   }
 
   /** @returns whether nothing is left to do */
   async #pass(signal: AbortSignal): Promise<boolean> {
     const { localPartitions, clock } = this.#options;
-    const due = this.#joint().filter((version) => !localPartitions.isSynced(version));
-    this.#forgetOthers(due);
-    if (due.length === 0) {
+    const pending = this.#joiningPartitions().filter((version) => !localPartitions.isSynced(version));
+    this.#pruneRecordsDone(pending);
+    if (pending.length === 0) {
       this.#progress = undefined;
       this.#obstacle = "";
       return true;
     }
     this.#progress ??= { sinceMs: clock.nowMs(), done: 0 };
     // The other partitions must first be cleared of old data, which wakes the worker again.
-    const held = due.filter(({ partition }) => localPartitions.holds(partition));
+    const heldPartitions = pending.filter(({ partition }) => localPartitions.holds(partition));
     const blocked = new Map<PartitionId, string>();
-    await this.#takeRecords(held, blocked, signal);
-    await this.#takeChunks(held, blocked, signal);
+    await this.#takeRecords(heldPartitions, blocked, signal);
+    await this.#takeChunks(heldPartitions, blocked, signal);
     this.#reportObstacle(blocked);
     return blocked.size === 0;
   }
 
   async #takeRecords(
-    held: readonly PartitionVersion[],
+    heldPartitions: readonly PartitionVersion[],
     blocked: Map<PartitionId, string>,
     signal: AbortSignal,
   ): Promise<void> {
-    const due = held.filter(({ partition, layout }) => this.#recordsDone.get(partition) !== layout);
-    if (due.length === 0 || signal.aborted) return;
+    const pending = heldPartitions.filter(({ partition, layout }) => this.#recordsDone.get(partition) !== layout);
+    if (pending.length === 0 || signal.aborted) return;
     const { log, records, clock } = this.#options;
     const startMs = clock.nowMs();
-    const result = await records.run(due, signal);
+    const result = await records.run(pending, signal);
     for (const { partition, layout } of result.done) this.#recordsDone.set(partition, layout);
-    for (const [partition, why] of result.blocked) blocked.set(partition, why);
+    for (const [partition, reason] of result.blocked) blocked.set(partition, reason);
     const elapsedMs = Math.round(clock.nowMs() - startMs);
-    log.info("takeover.records", { partitions: due.length, done: result.done.length, elapsedMs });
+    log.info("takeover.records", { partitions: pending.length, done: result.done.length, elapsedMs });
   }
 
   async #takeChunks(
-    held: readonly PartitionVersion[],
+    heldPartitions: readonly PartitionVersion[],
     blocked: Map<PartitionId, string>,
     signal: AbortSignal,
   ): Promise<void> {
     const { chunks, localPartitions, log, onSynced, store } = this.#options;
-    const ready = held.filter(({ partition, layout }) => this.#recordsDone.get(partition) === layout);
-    for (let from = 0; from < ready.length && !signal.aborted; from += chunkBatch) {
+    const readyForChunks = heldPartitions.filter(
+      ({ partition, layout }) => this.#recordsDone.get(partition) === layout,
+    );
+    for (let from = 0; from < readyForChunks.length && !signal.aborted; from += partitionsPerChunkBatch) {
       const isCurrent = ({ partition, layout }: PartitionVersion): boolean =>
         layoutNumberAt(store.view.layout, partition) === layout;
-      const batch = ready.slice(from, from + chunkBatch).filter(isCurrent);
+      const batch = readyForChunks.slice(from, from + partitionsPerChunkBatch).filter(isCurrent);
       if (batch.length === 0) continue;
       const result: PassResult = await chunks.run(batch, signal);
-      for (const [partition, why] of result.blocked) blocked.set(partition, why);
+      for (const [partition, reason] of result.blocked) blocked.set(partition, reason);
       const done = result.done.filter(isCurrent);
       if (done.length === 0) continue;
       await localPartitions.markSynced(done);
@@ -156,15 +158,16 @@ export class Takeover {
     }
   }
 
-  #forgetOthers(due: readonly PartitionVersion[]): void {
-    const wanted = new Set(due.map(({ partition }) => partition));
-    for (const partition of this.#recordsDone.keys()) if (!wanted.has(partition)) this.#recordsDone.delete(partition);
+  #pruneRecordsDone(pending: readonly PartitionVersion[]): void {
+    const pendingIds = new Set(pending.map(({ partition }) => partition));
+    for (const partition of this.#recordsDone.keys())
+      if (!pendingIds.has(partition)) this.#recordsDone.delete(partition);
   }
 
   #reportObstacle(blocked: ReadonlyMap<PartitionId, string>): void {
-    const [first] = blocked;
-    const others = blocked.size > 1 ? ` (one of ${blocked.size} blocked partitions)` : "";
-    const obstacle = first ? `partition ${first[0]}: ${first[1]}${others}` : "";
+    const [firstBlocked] = blocked;
+    const suffix = blocked.size > 1 ? ` (one of ${blocked.size} blocked partitions)` : "";
+    const obstacle = firstBlocked ? `partition ${firstBlocked[0]}: ${firstBlocked[1]}${suffix}` : "";
     if (obstacle !== "" && obstacle !== this.#obstacle) this.#options.log.warn("takeover.waits", { obstacle });
     this.#obstacle = obstacle;
   }

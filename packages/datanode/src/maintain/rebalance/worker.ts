@@ -17,7 +17,7 @@ export interface WorkerOptions {
 export class Worker {
   readonly #options: WorkerOptions;
   readonly #stop = new AbortController();
-  #started = false;
+  #isStarted = false;
   /** Whether something has changed since the current pass began. */
   #isDue = false;
   #running: Promise<void> | undefined;
@@ -29,7 +29,7 @@ export class Worker {
   }
 
   start(): void {
-    this.#started = true;
+    this.#isStarted = true;
     this.wake();
   }
 
@@ -48,7 +48,7 @@ export class Worker {
 
   #run(): void {
     this.#isDue = true;
-    if (!this.#started || this.#running || this.#stop.signal.aborted) return;
+    if (!this.#isStarted || this.#running || this.#stop.signal.aborted) return;
     this.#cancelRetry?.();
     this.#running = this.#runWhileDue().finally(() => {
       this.#running = undefined;
@@ -61,14 +61,14 @@ export class Worker {
     let isDone = true;
     while (this.#isDue && !signal.aborted) {
       this.#isDue = false;
-      isDone = await this.#work();
+      isDone = await this.#runPass();
     }
     if (isDone || signal.aborted) return;
     this.#cancelRetry = this.#options.clock.after(this.#retryMs, () => this.#run());
     this.#retryMs = Math.min(retryLongestMs, this.#retryMs * 2);
   }
 
-  async #work(): Promise<boolean> {
+  async #runPass(): Promise<boolean> {
     const { name, log, work } = this.#options;
     try {
       return await work(this.#stop.signal);

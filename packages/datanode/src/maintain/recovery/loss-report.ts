@@ -31,11 +31,11 @@ import type { LargeContent } from "../../serve/large-files/large-content.js";
 import type { VersionHistory, VersionQuery } from "../../serve/versions/history.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import { withRetries } from "./patience.js";
+import { withRetries } from "./retries.js";
 
 export interface LossReportOptions {
   readonly store: Pick<ClusterStore, "view">;
-  readonly chunks: Pick<ChunkStore, "entries" | "namedVersion">;
+  readonly chunks: Pick<ChunkStore, "entries" | "knownVersionCounter">;
   readonly large: Pick<LargeContent, "peers" | "places" | "pages" | "pieces">;
   readonly history: VersionHistory;
   readonly clock: Clock;
@@ -55,26 +55,26 @@ export class LossReport {
   /** The files for which this node has chunks of a lost version. */
   async *lostVersions(signal: CancelSignal): AsyncGenerator<FileLoss> {
     const { store, chunks, history, clock } = this.#options;
-    let before: FileOwner | undefined;
+    let previousOwner: FileOwner | undefined;
     for await (const { key, isRetired } of chunks.entries()) {
       const { owner } = key;
       if (signal.aborted) return;
-      if (isRetired || (before?.bucket === owner.bucket && before.path === owner.path)) continue;
-      before = owner;
+      if (isRetired || (previousOwner?.bucket === owner.bucket && previousOwner.path === owner.path)) continue;
+      previousOwner = owner;
       const bucket = store.view.buckets.get(owner.bucket);
       if (!bucket || !store.view.isAtRisk(bucket, owner.path)) continue;
       // Look up the known version before the read. If the read then finds an older one, the known version has been
       // lost.
-      const named = chunks.namedVersion(owner);
+      const knownCounter = chunks.knownVersionCounter(owner);
       const read = (deadlineMs: number) =>
         history.read({ bucket, path: owner.path, deadlineMs }, { withContent: false, signal });
       const value = (await withRetries(clock, signal, read))?.value;
-      if (value && revisionOf(value) >= named) continue;
-      const live = value?.kind === "live" ? value : undefined;
-      yield lossOf(live ? LossKind.LOSS_KIND_OLD : LossKind.LOSS_KIND_MISSING, {
+      if (value && revisionOf(value) >= knownCounter) continue;
+      const liveValue = value?.kind === "live" ? value : undefined;
+      yield lossOf(liveValue ? LossKind.LOSS_KIND_OLD : LossKind.LOSS_KIND_MISSING, {
         bucket,
         path: owner.path,
-        value: live,
+        value: liveValue,
       });
     }
   }
@@ -88,44 +88,44 @@ export class LossReport {
       const { versions, next } = await withRetries(clock, signal, (deadlineMs) =>
         history.list({ bucket, query, deadlineMs }, signal),
       );
-      const found = await Promise.all(
-        versions.map((version) => semaphore.run(() => this.#check(bucket, version, signal))),
+      const losses = await Promise.all(
+        versions.map((version) => semaphore.run(() => this.#checkVersion(bucket, version, signal))),
       );
-      yield found.filter((loss) => loss !== undefined);
+      yield losses.filter((loss) => loss !== undefined);
       if (!next) return;
       query = { ...query, after: next.path, afterVersion: next.id === 0 ? undefined : next.id };
     }
   }
 
-  async #check(bucket: BucketView, version: ListedVersion, signal: CancelSignal): Promise<FileLoss | undefined> {
+  async #checkVersion(bucket: BucketView, version: ListedVersion, signal: CancelSignal): Promise<FileLoss | undefined> {
     const { path, value, isLatest } = version;
     const { view } = this.#options.store;
     const block = blockOf(value);
-    const lostBytes = value.size > inlineBytesMax ? await this.#lostBytes(bucket, version, signal) : 0;
+    const lostBytes = value.size > inlineBytesMax ? await this.#lostBytesOfVersion(bucket, version, signal) : 0;
     if (lostBytes > 0) {
       const versionId = isLatest ? undefined : versionIdText(block);
       return { ...lossOf(LossKind.LOSS_KIND_UNREADABLE, { bucket, path, value }), versionId, lostBytes };
     }
-    const isFromBefore = block.id <= (view.layout?.recovery?.counterBase ?? 0);
-    if (!isLatest || !isFromBefore || !view.isAtRisk(bucket, path)) return undefined;
+    const predatesRecovery = block.id <= (view.layout?.recovery?.counterBase ?? 0);
+    if (!isLatest || !predatesRecovery || !view.isAtRisk(bucket, path)) return undefined;
     return lossOf(LossKind.LOSS_KIND_POSSIBLY_OLD, { bucket, path, value });
   }
 
-  async #lostBytes(bucket: BucketView, { path, value }: ListedVersion, signal: CancelSignal): Promise<number> {
+  async #lostBytesOfVersion(bucket: BucketView, { path, value }: ListedVersion, signal: CancelSignal): Promise<number> {
     const { history, large, clock } = this.#options;
-    const found = await withRetries(clock, signal, (deadlineMs) =>
+    const stored = await withRetries(clock, signal, (deadlineMs) =>
       history.version({ bucket, path, deadlineMs }, blockOf(value).id, { withContent: true, signal }),
     );
     // The file has been replaced since it was listed.
-    if (found?.value.content.kind !== "manifest") return 0;
+    if (stored?.value.content.kind !== "manifest") return 0;
     const owner = { bucket: bucket.id, path };
-    const { size } = found.value;
-    const manifest = decodeManifest(found.value.content.bytes);
-    if (manifest.pages && (await this.#lostBytesOf(owner, [manifest.pages], signal)) > 0) return size;
-    return this.#lostBytesOf(owner, await large.pages.extentsOf(owner, { manifest, size }, signal), signal);
+    const { size } = stored.value;
+    const manifest = decodeManifest(stored.value.content.bytes);
+    if (manifest.pages && (await this.#lostBytesOfExtents(owner, [manifest.pages], signal)) > 0) return size;
+    return this.#lostBytesOfExtents(owner, await large.pages.extentsOf(owner, { manifest, size }, signal), signal);
   }
 
-  async #lostBytesOf(owner: FileOwner, extents: readonly Extent[], signal: CancelSignal): Promise<number> {
+  async #lostBytesOfExtents(owner: FileOwner, extents: readonly Extent[], signal: CancelSignal): Promise<number> {
     let bytes = 0;
     for (const chunk of chunksOf(extents, { offset: 0, length: extentsBytes(extents) })) {
       const isReadable = await withRetries(this.#options.clock, signal, () => this.#isReadable(owner, chunk, signal));
@@ -152,9 +152,9 @@ export class LossReport {
   async #hasCopy(owner: FileOwner, chunk: ChunkPiece, signal: CancelSignal): Promise<boolean> {
     const { store, large } = this.#options;
     const { layout, nodes } = store.view;
-    const others = large.places.elsewhere(chunk).filter((node) => nodes.get(node)?.state !== "down");
+    const otherNodes = large.places.elsewhere(chunk).filter((node) => nodes.get(node)?.state !== "down");
     let lastError: QuorumError | undefined;
-    for (const node of [...large.places.nearestFirst(chunk), ...others]) {
+    for (const node of [...large.places.nearestFirst(chunk), ...otherNodes]) {
       if (wasGivenUp(layout, node)) continue;
       try {
         for await (const _ of large.peers.read(node, { owner, ...chunk }, { offset: 0, length: 1 }, signal));

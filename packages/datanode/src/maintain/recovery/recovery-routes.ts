@@ -14,7 +14,7 @@ export function recoveryRoutes(options: RecoveryRoutesOptions): readonly Route[]
   const report = new LossReport(options);
 
   // Wait for the caller's layout: under an older one, this node would report that nothing is at risk.
-  async function follow(layout: number): Promise<void> {
+  async function waitForLayout(layout: number): Promise<void> {
     if (await context.newerLayout(() => store.view.layoutNumber >= layout)) return;
     throw new QuorumError({ code: "unavailable", message: `this DataNode does not know layout ${layout} yet` });
   }
@@ -27,16 +27,16 @@ export function recoveryRoutes(options: RecoveryRoutesOptions): readonly Route[]
 
   return [
     unaryRoute(RecoveryServiceService.reinstateVersions, async ({ layout, bucket }, { signal }) => {
-      await follow(layout);
+      await waitForLayout(layout);
       await reinstateVersions(options, bucketNamed(bucket), signal);
       return {};
     }),
     serverStreamRoute(RecoveryServiceService.listLostVersions, async function* ({ layout }, { signal }) {
-      await follow(layout);
+      await waitForLayout(layout);
       for await (const file of report.lostVersions(signal)) yield { files: [file] };
     }),
     serverStreamRoute(RecoveryServiceService.checkFiles, async function* ({ layout, bucket }, { signal }) {
-      await follow(layout);
+      await waitForLayout(layout);
       for await (const files of report.checkFiles(bucketNamed(bucket), signal)) yield { files };
     }),
   ];

@@ -11,7 +11,7 @@ import type { LargeContent } from "../../serve/large-files/large-content.js";
 import type { Lister, ListPage } from "../../serve/listing/lister.js";
 import type { VersionHistory } from "../../serve/versions/history.js";
 import { type FileRequest, noRequestId } from "../../vote/coordinator/operations.js";
-import { withRetries } from "./patience.js";
+import { withRetries } from "./retries.js";
 
 export interface ReinstateOptions {
   readonly store: Pick<ClusterStore, "view">;
@@ -22,7 +22,7 @@ export interface ReinstateOptions {
 }
 
 /** The entries of one file, newest first. */
-interface Entries {
+interface FileEntries {
   readonly path: string;
   readonly blocks: [VersionBlock, ...VersionBlock[]];
 }
@@ -45,7 +45,7 @@ export async function reinstateVersions(
 
 async function reinstate(
   { history, large }: ReinstateOptions,
-  { blocks, ...file }: FileRequest & Entries,
+  { blocks, ...file }: FileRequest & FileEntries,
   signal: CancelSignal,
 ): Promise<void> {
   const head = blockOf((await history.read(file, { withContent: false, signal }))?.value);
@@ -56,30 +56,30 @@ async function reinstate(
   const nullId = blocks.find(({ isNull }) => isNull)?.id;
   const isHeadCopied = blocks.some(({ id }) => id === head.id);
   const change = { kind: "reinstate", entry: entry.value, nullId, isHeadCopied } as const;
-  const terms = { requestId: noRequestId, mayHaveRun: false, mayBeRepeated: false, seenVersion: 0 };
-  await large.versions.change({ ...file, ...terms, condition: { kind: "none" }, change }, signal);
+  const requestFields = { requestId: noRequestId, mayHaveRun: false, mayBeRepeated: false, seenVersion: 0 };
+  await large.versions.change({ ...file, ...requestFields, condition: { kind: "none" }, change }, signal);
 }
 
 async function* entriesOf(
   { lister, clock }: ReinstateOptions,
   bucket: BucketView,
   signal: CancelSignal,
-): AsyncGenerator<Entries> {
-  let entries: Entries | undefined;
+): AsyncGenerator<FileEntries> {
+  let entries: FileEntries | undefined;
   let after = "";
   do {
     const query = { prefix: "", delimiter: "", after, limit: entriesPerPage };
     const page = await withRetries(clock, signal, (deadlineMs) =>
       finished<ListPage>((done) => lister.list({ bucket: twinOf(bucket), query, deadlineMs }, done), signal),
     );
-    for (const listed of page.files) {
-      const { path } = parseEntryPath(listed.path);
+    for (const listedEntry of page.files) {
+      const { path } = parseEntryPath(listedEntry.path);
       if (entries?.path === path) {
-        entries.blocks.push(blockOf(listed.value));
+        entries.blocks.push(blockOf(listedEntry.value));
         continue;
       }
       if (entries) yield entries;
-      entries = { path, blocks: [blockOf(listed.value)] };
+      entries = { path, blocks: [blockOf(listedEntry.value)] };
     }
     after = page.nextAfter;
   } while (after !== "");

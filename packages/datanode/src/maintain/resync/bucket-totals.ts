@@ -35,7 +35,7 @@ export class BucketTotals {
   ): void {
     if (!record || record.isTombstone) return;
     const { partition, hash } = file;
-    const { files, bytes, low, high } = this.#of(file.bucket);
+    const { files, bytes, low, high } = this.#totalsOf(file.bucket);
     const { version } = record;
     files[partition] = (files[partition] ?? 0) + change;
     bytes[partition] = (bytes[partition] ?? 0) + change * record.size;
@@ -76,9 +76,9 @@ export class BucketTotals {
     return Buffer.concat(tallies);
   }
 
-  #of(bucket: BucketId): Totals {
-    const known = this.#buckets.get(bucket);
-    if (known) return known;
+  #totalsOf(bucket: BucketId): Totals {
+    const existing = this.#buckets.get(bucket);
+    if (existing) return existing;
     const totals = {
       files: new Uint32Array(this.#partitions),
       bytes: new Float64Array(this.#partitions),

@@ -22,16 +22,16 @@ import { type ComparedReplica, ReplicaComparison, type ReplicaComparisonOptions 
 export const compareEveryMsDefault = 60_000;
 
 /** Delay before comparing with a peer that has returned. It starts by comparing with all its peers itself. */
-const returnedMs = 10_000;
+const delayAfterReturnMs = 10_000;
 
 /**
  * Delay before comparing with a peer that has connected. It resumes sending votes once its stream is answered, so only
  * writes until then can be missing.
  */
-const connectedMs = 1000;
+const delayAfterConnectMs = 1000;
 
 /** A comparison can make the peer read all its records, so a flapping link triggers one at most this often. */
-const connectedEveryMs = 10_000;
+const connectIntervalMsMin = 10_000;
 
 const retryBounds = { firstMs: 1000, longestMs: 60_000 };
 
@@ -54,26 +54,26 @@ export interface CatchUpOptions extends ReplicaComparisonOptions {
   readonly onPeerConnected: (listener: (node: NodeId) => void) => () => void;
 }
 
-interface Replica extends ComparedReplica {
+interface ScheduledReplica extends ComparedReplica {
   dueMs: number;
   /**
    * When an extra comparison is due because the peer has connected; Infinity if none is planned or it has already
    * started.
    */
-  extraMs: number;
+  extraDueMs: number;
   /** The earliest time of the next extra comparison. */
-  extraFromMs: number;
+  extraNotBeforeMs: number;
   failures: number;
 }
 
 export class CatchUp {
   readonly #options: CatchUpOptions;
   readonly #stop = new AbortController();
-  readonly #replicas = new Map<NodeId, Replica>();
+  readonly #replicas = new Map<NodeId, ScheduledReplica>();
   readonly #comparison: ReplicaComparison;
   readonly #unsubscribe: readonly (() => void)[];
   /** The comparison in progress. */
-  #comparing: Promise<void> | undefined;
+  #runningComparison: Promise<void> | undefined;
   #timer: CancelTimer | undefined;
   #isStarted = false;
   #inSyncAtMs = 0;
@@ -87,7 +87,7 @@ export class CatchUp {
     this.#comparison = new ReplicaComparison(options);
     this.#unsubscribe = [
       store.onInstalled((view, before) => this.#onViewChange(view, before)),
-      digests.onCounted(() => this.#schedule()),
+      digests.onRebuilt(() => this.#schedule()),
       onPeerConnected((node) => this.#onConnected(node)),
     ];
   }
@@ -110,7 +110,7 @@ export class CatchUp {
 
   start(): void {
     this.#isStarted = true;
-    this.#compareAllAtOnce();
+    this.#restartComparisons();
   }
 
   /** Idempotent. */
@@ -118,87 +118,92 @@ export class CatchUp {
     this.#stop.abort();
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
     this.#timer?.();
-    await this.#comparing;
+    await this.#runningComparison;
   }
 
   get #state(): SyncState {
-    const live = this.#live;
-    if (this.#comparison.progress.records > 0 || live.some(({ state }) => state === "lacking")) {
+    const liveReplicas = this.#liveReplicas;
+    if (this.#comparison.progress.records > 0 || liveReplicas.some(({ state }) => state === "lacking")) {
       return SyncState.SYNC_STATE_CATCHING_UP;
     }
     // Before `start`, no replica is known and none has been compared.
-    const isKnown = this.#isStarted && this.#options.digests.isReady && live.every(({ state }) => state === "level");
+    const isAllCompared =
+      this.#isStarted && this.#options.digests.isReady && liveReplicas.every(({ state }) => state === "in-sync");
     // A node whose peers are all down cannot know what it lacks.
-    return isKnown && (live.length > 0 || this.#replicas.size === 0)
+    return isAllCompared && (liveReplicas.length > 0 || this.#replicas.size === 0)
       ? SyncState.SYNC_STATE_IN_SYNC
       : SyncState.SYNC_STATE_COMPARING;
   }
 
-  get #live(): readonly Replica[] {
+  get #liveReplicas(): readonly ScheduledReplica[] {
     const { nodes } = this.#options.store.view;
     return [...this.#replicas.values()].filter(({ node }) => nodes.get(node)?.state === "up");
   }
 
-  #compareAllAtOnce(): void {
+  #restartComparisons(): void {
     this.#hasCaughtUp = false;
     this.#replicas.clear();
-    this.#updatePeers({ atOnce: true });
+    this.#updatePeers({ skipConfirmation: true });
     this.#schedule();
   }
 
   /** Adds new replicas and removes former ones. */
-  #updatePeers(options: { readonly atOnce: boolean }): void {
+  #updatePeers(options: { readonly skipConfirmation: boolean }): void {
     const { store, isLocal, clock } = this.#options;
-    const others = othersOf(store.view, isLocal);
-    for (const node of this.#replicas.keys()) if (!others.has(node)) this.#replicas.delete(node);
-    for (const node of others) {
+    const peers = peersOf(store.view, isLocal);
+    for (const node of this.#replicas.keys()) if (!peers.has(node)) this.#replicas.delete(node);
+    for (const node of peers) {
       if (this.#replicas.has(node)) continue;
-      const seen = new SeenDifferences();
-      const unknown = {
+      const seenDifferences = new SeenDifferences();
+      const initialState = {
         state: "unknown",
-        isSecondLook: false,
-        hasChunks: false,
-        chunksLacked: undefined,
-        extraMs: Infinity,
-        extraFromMs: -Infinity,
+        isRecheck: false,
+        hasAllChunks: false,
+        missingChunkCount: undefined,
+        extraDueMs: Infinity,
+        extraNotBeforeMs: -Infinity,
         failures: 0,
       } as const;
-      this.#replicas.set(node, { node, ...unknown, dueMs: clock.nowMs(), seen, ...options });
+      this.#replicas.set(node, { node, ...initialState, dueMs: clock.nowMs(), seenDifferences, ...options });
     }
   }
 
   #onViewChange(view: ClusterView, before: ClusterView): void {
     if (!this.#isStarted) return;
     const { isLocal } = this.#options;
-    const isBack = (node: NodeId) => {
-      const [now, was] = [view.nodes.get(node), before.nodes.get(node)];
-      return now?.state === "up" && was !== undefined && (was.state !== "up" || was.incarnation !== now.incarnation);
+    const hasReturned = (node: NodeId) => {
+      const [current, previous] = [view.nodes.get(node), before.nodes.get(node)];
+      return (
+        current?.state === "up" &&
+        previous !== undefined &&
+        (previous.state !== "up" || previous.incarnation !== current.incarnation)
+      );
     };
-    if ([...view.nodes.keys()].some((node) => isLocal(node) && isBack(node))) {
-      this.#compareAllAtOnce();
+    if ([...view.nodes.keys()].some((node) => isLocal(node) && hasReturned(node))) {
+      this.#restartComparisons();
       return;
     }
     // A new layout needs no immediate comparison, since moved partitions were copied from all their holders. A
     // comparison under an older layout fails and is repeated.
-    if (view.layoutNumber !== before.layoutNumber) this.#updatePeers({ atOnce: before.layoutNumber === 0 });
-    for (const replica of this.#replicas.values()) if (isBack(replica.node)) this.#onReturned(replica);
+    if (view.layoutNumber !== before.layoutNumber) this.#updatePeers({ skipConfirmation: before.layoutNumber === 0 });
+    for (const replica of this.#replicas.values()) if (hasReturned(replica.node)) this.#onReturned(replica);
     this.#schedule();
   }
 
-  #onReturned(replica: Replica): void {
+  #onReturned(replica: ScheduledReplica): void {
     const nowMs = this.#options.clock.nowMs();
-    replica.seen.forget();
+    replica.seenDifferences.forget();
     replica.failures = 0;
-    replica.dueMs = replica.state === "unknown" ? nowMs : nowMs + returnedMs;
-    replica.extraMs = Infinity;
-    replica.extraFromMs = replica.dueMs;
+    replica.dueMs = replica.state === "unknown" ? nowMs : nowMs + delayAfterReturnMs;
+    replica.extraDueMs = Infinity;
+    replica.extraNotBeforeMs = replica.dueMs;
   }
 
   #onConnected(node: NodeId): void {
     const replica = this.#replicas.get(node);
-    if (replica?.extraMs !== Infinity) return;
-    replica.extraMs = Math.max(this.#options.clock.nowMs() + connectedMs, replica.extraFromMs);
-    replica.extraFromMs = replica.extraMs + connectedEveryMs;
+    if (replica?.extraDueMs !== Infinity) return;
+    replica.extraDueMs = Math.max(this.#options.clock.nowMs() + delayAfterConnectMs, replica.extraNotBeforeMs);
+    replica.extraNotBeforeMs = replica.extraDueMs + connectIntervalMsMin;
     this.#schedule();
   }
 
@@ -207,26 +212,26 @@ export class CatchUp {
     const { clock, digests, log } = this.#options;
     this.#timer?.();
     this.#timer = undefined;
-    if (this.#comparing || this.#stop.signal.aborted || !this.#isStarted || !digests.isReady) return;
-    const next = this.#next();
+    if (this.#runningComparison || this.#stop.signal.aborted || !this.#isStarted || !digests.isReady) return;
+    const next = this.#nextDueReplica();
     if (!next) return;
     const delayMs = dueMsOf(next) - clock.nowMs();
     if (delayMs > 0) {
       this.#timer = clock.after(delayMs, () => this.#schedule());
       return;
     }
-    this.#comparing = this.#compareWith(next, this.#stop.signal)
+    this.#runningComparison = this.#compareWith(next, this.#stop.signal)
       .catch((error: unknown) => log.error("catch-up.stopped", { error }))
       .finally(() => {
-        this.#comparing = undefined;
+        this.#runningComparison = undefined;
         this.#comparison.progress.end();
         this.#schedule();
       });
   }
 
-  #next(): Replica | undefined {
+  #nextDueReplica(): ScheduledReplica | undefined {
     const { nodes } = this.#options.store.view;
-    let next: Replica | undefined;
+    let next: ScheduledReplica | undefined;
     for (const replica of this.#replicas.values()) {
       if (nodes.get(replica.node)?.state === "down") continue;
       if (!next || dueMsOf(replica) < dueMsOf(next)) next = replica;
@@ -234,15 +239,15 @@ export class CatchUp {
     return next;
   }
 
-  async #compareWith(replica: Replica, signal: AbortSignal): Promise<void> {
+  async #compareWith(replica: ScheduledReplica, signal: AbortSignal): Promise<void> {
     const { clock, log, refresh } = this.#options;
     const { node } = replica;
-    if (replica.extraMs <= clock.nowMs()) replica.extraMs = Infinity;
+    if (replica.extraDueMs <= clock.nowMs()) replica.extraDueMs = Infinity;
     try {
       const delayMs = await this.#comparison.compare(replica, signal);
       replica.failures = 0;
       replica.dueMs = clock.nowMs() + delayMs;
-      this.#noteIfInSync();
+      this.#recordIfInSync();
     } catch (thrown) {
       if (signal.aborted) return;
       const { code, message: reason } = QuorumError.from(thrown);
@@ -254,24 +259,24 @@ export class CatchUp {
     }
   }
 
-  #retryMs({ failures }: Replica): number {
+  #retryMs({ failures }: ScheduledReplica): number {
     return backOffMs(failures + 1, retryBounds, this.#options.random);
   }
 
-  #noteIfInSync(): void {
-    if (this.#live.length === 0 || !this.#live.every(({ state }) => state === "level")) return;
+  #recordIfInSync(): void {
+    if (this.#liveReplicas.length === 0 || !this.#liveReplicas.every(({ state }) => state === "in-sync")) return;
     this.#comparison.obstacle = "";
     this.#hasCaughtUp = true;
     this.#inSyncAtMs = Math.trunc(this.#options.clock.wallMs());
   }
 }
 
-function dueMsOf({ dueMs, extraMs }: Replica): number {
-  return Math.min(dueMs, extraMs);
+function dueMsOf({ dueMs, extraDueMs }: ScheduledReplica): number {
+  return Math.min(dueMs, extraDueMs);
 }
 
 /** The other replicas of this node's partitions. */
-function othersOf(view: ClusterView, isLocal: (node: NodeId) => boolean): ReadonlySet<NodeId> {
-  const own = assignmentsOf(view.layout).filter(({ nodes }) => nodes.some(isLocal));
-  return new Set(own.flatMap(({ nodes }) => nodes).filter((node) => !isLocal(node)));
+function peersOf(view: ClusterView, isLocal: (node: NodeId) => boolean): ReadonlySet<NodeId> {
+  const localAssignments = assignmentsOf(view.layout).filter(({ nodes }) => nodes.some(isLocal));
+  return new Set(localAssignments.flatMap(({ nodes }) => nodes).filter((node) => !isLocal(node)));
 }

@@ -4,12 +4,12 @@ import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { LargeContent } from "../../serve/large-files/large-content.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
 import { pullChunks } from "../rebalance/pull-chunks.js";
-import type { LargeFiles } from "./large-files.js";
+import type { LargeFileChecker } from "./large-files.js";
 
 export interface ChunkCatchUpOptions {
   readonly chunks: Pick<ChunkStore, "has">;
   readonly large: Pick<LargeContent, "missingChunks">;
-  readonly files: Pick<LargeFiles, "scheduleChecks" | "isBusy">;
+  readonly files: Pick<LargeFileChecker, "scheduleChecks" | "isBusy">;
   readonly clock: Clock;
 }
 
@@ -38,16 +38,16 @@ export class ChunkCatchUp {
    */
   async compare(channel: Channel, partitions: readonly PartitionVersion[], signal: CancelSignal): Promise<number> {
     const { chunks, files, clock } = this.#options;
-    let lacking = 0;
+    let missingCount = 0;
     for await (const page of pullChunks({ channel, partitions, clock, signal })) {
       const owners: FileOwner[] = [];
       for (const { key } of page) {
         if (chunks.has(key)) continue;
-        lacking += 1;
+        missingCount += 1;
         owners.push(key.owner);
       }
       files.scheduleChecks(owners);
     }
-    return lacking;
+    return missingCount;
   }
 }

@@ -47,15 +47,15 @@ export async function answerComparison(
 ): Promise<CompareDigestsResponse> {
   if (partitions.length > partitionsMax)
     throw malformed(`it has ${partitions.length} partitions; the limit is ${partitionsMax}`);
-  const asked = partitions.map(({ partition, digest }) => {
+  const requested = partitions.map(({ partition, digest }) => {
     if (!partition) throw malformed("a digest has no partition");
     return { partition, digest };
   });
-  await gate.enter(asked.map(({ partition }) => partition));
+  await gate.enter(requested.map(({ partition }) => partition));
   if (!digests.isReady) return { partitions: [], notReady: true };
   return {
     notReady: false,
-    partitions: asked.flatMap(({ partition, digest: theirs }) => {
+    partitions: requested.flatMap(({ partition, digest: theirs }) => {
       const digest = digests.digestOf(partition.partition);
       if (!digest || sameBytes(digest, theirs)) return [];
       const subRanges = digests.subRangesOf(partition.partition);
@@ -87,8 +87,8 @@ export async function compareDigests(options: {
       subRanges: noDigests,
     })),
   };
-  const call = { timeoutMs, signal };
-  const response = await channel.unary(SyncServiceService.compareDigests, request, call);
+  const callOptions = { timeoutMs, signal };
+  const response = await channel.unary(SyncServiceService.compareDigests, request, callOptions);
   return response.notReady ? undefined : differencesIn(response, digests);
 }
 

@@ -6,9 +6,10 @@
  * and the log starts over. Writing a sub-range's digest with each record would be simpler, but would add an LMDB key to
  * every write.
  *
- *     0          state    the run that keeps them, and the era: a number that grows whenever they are written whole
- *     1, number  whole    digests of a partition's sub-ranges, as of the era's beginning; none: there are no records
- *     2, number  changes  the era, then what has changed since
+ *     key           row         value
+ *     0             state       the run that wrote the digests, and the epoch, which grows with every checkpoint
+ *     1, partition  checkpoint  the digests of its sub-ranges at the start of the epoch; no row means no records
+ *     2, number     changes     the epoch, then changes that were made since its checkpoint
  *
  * The digests are valid only in the run directly after the one that stored them: an older release does not update them,
  * and would silently leave them stale.
@@ -17,12 +18,12 @@ import { Buffer } from "node:buffer";
 import { type DigestChange, type Disk, DigestTable, partitionCount, type Table, type TableWrite } from "@quorumfs/core";
 import { SealedTable } from "@quorumfs/storage";
 
-const keyKinds = { state: 0, whole: 1, changes: 2 } as const;
-const eraBytes = 8;
+const keyKinds = { state: 0, checkpoint: 1, changes: 2 } as const;
+const epochBytes = 8;
 const changeBytes = 12;
 
-/** A later run always has higher eras, so rows of different eras are never confused. */
-const erasPerRun = 2 ** 20;
+/** A later run always has higher epochs, so rows of different epochs are never confused. */
+const epochsPerRun = 2 ** 20;
 
 /** Each commit rewrites the whole last row, which averages about 200 bytes. */
 const changesPerRow = 32;
@@ -50,18 +51,18 @@ export class DigestLog {
    * Digest changes whose record writes have not been submitted to the disk yet, keyed by the identity of the write's
    * key.
    */
-  #pending = new Map<Uint8Array, DigestChange>();
-  /** 1 for each partition that has changed in this era. */
-  readonly #stale = new Uint8Array(partitionCount);
-  /** Partitions with a row. */
-  readonly #stored = new Set<number>();
+  #pendingChanges = new Map<Uint8Array, DigestChange>();
+  /** 1 for each partition that has changed in this epoch. */
+  readonly #isDirty = new Uint8Array(partitionCount);
+  /** Partitions that have a checkpoint row. */
+  readonly #checkpointedPartitions = new Set<number>();
   #isCheckpointDue = false;
   /** Whether the state row still names the previous run. */
   #isStateDue = false;
-  #era = 0;
-  #row = 0;
-  readonly #changes = Buffer.alloc(eraBytes + changesPerRow * changeBytes);
-  #end = eraBytes;
+  #epoch = 0;
+  #rowNumber = 0;
+  readonly #rowBuffer = Buffer.alloc(epochBytes + changesPerRow * changeBytes);
+  #rowLength = epochBytes;
 
   constructor(options: DigestLogOptions) {
     const { disk } = options;
@@ -87,8 +88,8 @@ export class DigestLog {
   }
 
   /** Writes this run's state row, unless a record commit already has. */
-  settle(): void {
-    if (this.#isStateDue) this.#send(this.#commit([]));
+  flushState(): void {
+    if (this.#isStateDue) this.#ignoreFailure(this.#commit([]));
   }
 
   /**
@@ -96,127 +97,130 @@ export class DigestLog {
    *
    * @returns the number of partitions whose previous digests were wrong
    */
-  keep(digests: DigestTable): number {
-    const before = this.#digests;
+  persist(digests: DigestTable): number {
+    const previous = this.#digests;
     this.#digests = digests;
-    let wrong = 0;
+    let wrongCount = 0;
     for (let partition = 0; partition < digests.partitions; partition += 1) {
-      if (before && sameBytes(before.subRangesOf(partition), digests.subRangesOf(partition))) continue;
-      this.#stale[partition] = 1;
+      if (previous && sameBytes(previous.subRangesOf(partition), digests.subRangesOf(partition))) continue;
+      this.#isDirty[partition] = 1;
       this.#isCheckpointDue = true;
-      if (before) wrong += 1;
+      if (previous) wrongCount += 1;
     }
     // If changes are pending, the upcoming commit writes the checkpoint instead.
-    if (this.#isCheckpointDue && this.#pending.size === 0) this.#send(this.#commit([]));
-    return wrong;
+    if (this.#isCheckpointDue && this.#pendingChanges.size === 0) this.#ignoreFailure(this.#commit([]));
+    return wrongCount;
   }
 
   /** Marks the stored digests as outdated, so that the next start recomputes them. */
-  forget(): void {
+  invalidate(): void {
     if (!this.#digests) return;
     this.#digests = undefined;
     this.#isCheckpointDue = false;
     this.#isStateDue = false;
-    this.#send(this.#options.disk.commit([this.#table.write(keyOf(keyKinds.state, 0), undefined)]));
+    this.#ignoreFailure(this.#options.disk.commit([this.#table.write(keyOf(keyKinds.state, 0), undefined)]));
   }
 
   /** @param key the record's key; must be the same object that its write uses */
   changed(key: Uint8Array, change: DigestChange): void {
-    const before = this.#pending.get(key);
+    const previous = this.#pendingChanges.get(key);
     const { low, high } = change;
-    this.#pending.set(key, before ? { ...change, low: before.low ^ low, high: before.high ^ high } : change);
+    this.#pendingChanges.set(
+      key,
+      previous ? { ...change, low: previous.low ^ low, high: previous.high ^ high } : change,
+    );
   }
 
   #commit(writes: readonly TableWrite[]): Promise<void> {
-    const added: TableWrite[] = [];
-    if (this.#pending.size > 0) this.#logChanges(writes, added);
+    const extraWrites: TableWrite[] = [];
+    if (this.#pendingChanges.size > 0) this.#logChanges(writes, extraWrites);
     // Wait until no changes are pending: in mid-turn, the digests are ahead of the writes submitted to the disk.
-    if (this.#isCheckpointDue && this.#pending.size === 0) this.#writeCheckpoint(added);
-    if (this.#isStateDue) added.push(this.#stateWrite());
-    return this.#options.disk.commit(added.length === 0 ? writes : [...writes, ...added]);
+    if (this.#isCheckpointDue && this.#pendingChanges.size === 0) this.#writeCheckpoint(extraWrites);
+    if (this.#isStateDue) extraWrites.push(this.#stateWrite());
+    return this.#options.disk.commit(extraWrites.length === 0 ? writes : [...writes, ...extraWrites]);
   }
 
-  #logChanges(writes: readonly TableWrite[], added: TableWrite[]): void {
+  #logChanges(writes: readonly TableWrite[], extraWrites: TableWrite[]): void {
     let isRowDirty = false;
     for (const { table, key } of writes) {
-      const change = table === this.#records ? this.#pending.get(key) : undefined;
+      const change = table === this.#records ? this.#pendingChanges.get(key) : undefined;
       if (!change) continue;
-      this.#pending.delete(key);
+      this.#pendingChanges.delete(key);
       if (!this.#digests) continue;
       this.#append(change);
       isRowDirty = true;
-      if (this.#end < this.#changes.length) continue;
-      added.push(this.#changesWrite());
-      this.#beginRow(this.#row + 1);
+      if (this.#rowLength < this.#rowBuffer.length) continue;
+      extraWrites.push(this.#changesWrite());
+      this.#beginRow(this.#rowNumber + 1);
       isRowDirty = false;
     }
-    if (isRowDirty) added.push(this.#changesWrite());
+    if (isRowDirty) extraWrites.push(this.#changesWrite());
     // Replace the Map: once in V8's old generation, it keeps deleted entries alive until the next full collection.
-    if (this.#pending.size === 0) this.#pending = new Map();
-    if (this.#row >= (this.#options.rowsMax ?? rowsMaxDefault)) this.#isCheckpointDue = true;
+    if (this.#pendingChanges.size === 0) this.#pendingChanges = new Map();
+    if (this.#rowNumber >= (this.#options.rowsMax ?? rowsMaxDefault)) this.#isCheckpointDue = true;
   }
 
   #append({ partition, subRange, low, high }: DigestChange): void {
-    this.#stale[partition] = 1;
-    this.#changes.writeUInt16LE(partition, this.#end);
-    this.#changes.writeUInt16LE(subRange, this.#end + 2);
-    this.#changes.writeInt32LE(low | 0, this.#end + 4);
-    this.#changes.writeInt32LE(high | 0, this.#end + 8);
-    this.#end += changeBytes;
+    this.#isDirty[partition] = 1;
+    this.#rowBuffer.writeUInt16LE(partition, this.#rowLength);
+    this.#rowBuffer.writeUInt16LE(subRange, this.#rowLength + 2);
+    this.#rowBuffer.writeInt32LE(low | 0, this.#rowLength + 4);
+    this.#rowBuffer.writeInt32LE(high | 0, this.#rowLength + 8);
+    this.#rowLength += changeBytes;
   }
 
   #changesWrite(): TableWrite {
-    this.#changes.writeDoubleLE(this.#era, 0);
-    return this.#table.write(keyOf(keyKinds.changes, this.#row), this.#changes.subarray(0, this.#end));
+    this.#rowBuffer.writeDoubleLE(this.#epoch, 0);
+    return this.#table.write(keyOf(keyKinds.changes, this.#rowNumber), this.#rowBuffer.subarray(0, this.#rowLength));
   }
 
   #beginRow(row: number): void {
-    this.#row = row;
-    this.#end = eraBytes;
+    this.#rowNumber = row;
+    this.#rowLength = epochBytes;
   }
 
-  #writeCheckpoint(added: TableWrite[]): void {
+  #writeCheckpoint(extraWrites: TableWrite[]): void {
     const digests = this.#digests;
     this.#isCheckpointDue = false;
     if (!digests) return;
-    for (const [partition, isStale] of this.#stale.entries()) {
-      if (!isStale) continue;
+    for (const [partition, isDirty] of this.#isDirty.entries()) {
+      if (!isDirty) continue;
       const isEmpty = digests.digestOf(partition).every((byte) => byte === 0);
-      if (isEmpty && !this.#stored.has(partition)) continue;
-      added.push(this.#table.write(keyOf(keyKinds.whole, partition), digests.subRangesOf(partition)));
-      this.#stored.add(partition);
+      if (isEmpty && !this.#checkpointedPartitions.has(partition)) continue;
+      extraWrites.push(this.#table.write(keyOf(keyKinds.checkpoint, partition), digests.subRangesOf(partition)));
+      this.#checkpointedPartitions.add(partition);
     }
-    this.#stale.fill(0);
-    this.#era = Math.max(this.#era + 1, this.#options.run * erasPerRun);
+    this.#isDirty.fill(0);
+    this.#epoch = Math.max(this.#epoch + 1, this.#options.run * epochsPerRun);
     this.#beginRow(0);
     this.#isStateDue = true;
   }
 
   #stateWrite(): TableWrite {
     this.#isStateDue = false;
-    const state = Buffer.alloc(eraBytes + 4);
-    state.writeDoubleLE(this.#era, 0);
-    state.writeUInt32LE(this.#options.run, eraBytes);
+    const state = Buffer.alloc(epochBytes + 4);
+    state.writeDoubleLE(this.#epoch, 0);
+    state.writeUInt32LE(this.#options.run, epochBytes);
     return this.#table.write(keyOf(keyKinds.state, 0), state);
   }
 
   #read(): DigestTable | undefined {
     const rows = this.#rows();
     const [first] = rows;
-    for (const { kind, number } of rows) if (kind === keyKinds.whole) this.#stored.add(number);
+    for (const { kind, number } of rows) if (kind === keyKinds.checkpoint) this.#checkpointedPartitions.add(number);
     if (first?.kind !== keyKinds.state) return undefined;
-    if (first.value.readUInt32LE(eraBytes) !== this.#options.run - 1) return undefined;
-    this.#era = first.value.readDoubleLE(0);
+    if (first.value.readUInt32LE(epochBytes) !== this.#options.run - 1) return undefined;
+    this.#epoch = first.value.readDoubleLE(0);
     const digests = new DigestTable(partitionCount);
     for (const { kind, number, value } of rows) {
-      if (kind === keyKinds.whole) for (const change of wholeIn(number, value)) digests.apply(change);
-      if (kind !== keyKinds.changes || value.readDoubleLE(0) !== this.#era) continue;
+      if (kind === keyKinds.checkpoint) for (const change of checkpointChangesIn(number, value)) digests.apply(change);
+      if (kind !== keyKinds.changes || value.readDoubleLE(0) !== this.#epoch) continue;
       for (const change of changesIn(value)) {
         digests.apply(change);
-        this.#stale[change.partition] = 1;
+        this.#isDirty[change.partition] = 1;
       }
       // Start a new row instead of continuing a partial one.
-      this.#beginRow(Math.max(this.#row, number + 1));
+      this.#beginRow(Math.max(this.#rowNumber, number + 1));
     }
     return digests;
   }
@@ -234,7 +238,7 @@ export class DigestLog {
   }
 
   /** The disk's failure listener reports a failed commit. */
-  #send(commit: Promise<void>): void {
+  #ignoreFailure(commit: Promise<void>): void {
     commit.catch(() => undefined);
   }
 }
@@ -250,7 +254,7 @@ function keyOf(kind: number, number: number): Buffer {
   return key;
 }
 
-function* wholeIn(partition: number, row: Buffer): Generator<DigestChange> {
+function* checkpointChangesIn(partition: number, row: Buffer): Generator<DigestChange> {
   for (let subRange = 0; subRange * 8 < row.length; subRange += 1) {
     const [low, high] = [row.readInt32LE(subRange * 8), row.readInt32LE(subRange * 8 + 4)];
     if (low !== 0 || high !== 0) yield { partition, subRange, low, high };
@@ -258,8 +262,8 @@ function* wholeIn(partition: number, row: Buffer): Generator<DigestChange> {
 }
 
 function* changesIn(row: Buffer): Generator<DigestChange> {
-  for (let at = eraBytes; at < row.length; at += changeBytes) {
-    const [partition, subRange] = [row.readUInt16LE(at), row.readUInt16LE(at + 2)];
-    yield { partition, subRange, low: row.readInt32LE(at + 4), high: row.readInt32LE(at + 8) };
+  for (let offset = epochBytes; offset < row.length; offset += changeBytes) {
+    const [partition, subRange] = [row.readUInt16LE(offset), row.readUInt16LE(offset + 2)];
+    yield { partition, subRange, low: row.readInt32LE(offset + 4), high: row.readInt32LE(offset + 8) };
   }
 }

@@ -1,16 +1,16 @@
 /**
  * Digests of this node's records, for comparison with other replicas. Each write updates them in memory in under a
  * microsecond, and on disk (`digest-log.ts`) for the next start. If none are stored, a background scan of all records
- * (the "count") rebuilds them. Otherwise the count runs a little later anyway, because it also detects records that the
- * disk silently lost.
+ * rebuilds them. Otherwise the rebuild runs a little later anyway, because it also detects records that the disk
+ * silently lost.
  *
- * The count scans records in key order while writes continue. A write behind its position updates the counted digests.
- * A write ahead of it is left to the count, which reads from memory any files that are not durable yet. The new digests
+ * A rebuild scans records in key order while writes continue. A write behind its position updates the new digests. A
+ * write ahead of it is left to the scan, which reads from memory any files that are not durable yet. The new digests
  * therefore always match the records up to the position.
  *
- * The same count computes the bucket totals (`bucket-totals.ts`), which are not persisted.
+ * The same scan computes the bucket totals (`bucket-totals.ts`), which are not persisted.
  *
- * Damaged records are excluded. Their ballot is unknown and cannot be subtracted, so damage triggers a recount. Until
+ * Damaged records are excluded. Their ballot is unknown and cannot be subtracted, so damage triggers a rebuild. Until
  * then a sub-range may falsely appear to differ, which only costs a pull.
  */
 import { Buffer } from "node:buffer";
@@ -36,7 +36,7 @@ import { asBuffer } from "../../store/records/as-buffer.js";
 import type { FileState } from "../../store/records/file-state.js";
 import type { RecordChanges } from "../../store/records/record-changes.js";
 import {
-  behindKey,
+  rangeAfterKey,
   bucketOfKey,
   keySeed,
   type KeyRange,
@@ -53,11 +53,11 @@ import { RecentRecords } from "./recent-records.js";
 /** Records scanned before yielding to the event loop: about a millisecond of work. */
 const stepRecordsDefault = 512;
 
-// Delay before a recount. Damage comes in bursts, and counting a million records takes seconds of CPU time.
-const recountAfterMs = 60_000;
+// Delay between damage and a rebuild. Damage comes in bursts, and scanning a million records takes seconds of CPU time.
+const rebuildAfterDamageMs = 60_000;
 
-/** With stored digests the count is not urgent, so it waits until startup is over. */
-const countAfterStartMs = 5000;
+/** With stored digests the rebuild is not urgent, so it waits until startup is over. */
+const rebuildAfterStartMs = 5000;
 
 export interface DigestsOptions {
   readonly disk: Disk;
@@ -69,17 +69,17 @@ export interface DigestsOptions {
   readonly isBusy: () => boolean;
   /** How many partitions the layout has; undefined if there is no layout yet, and so no records either. */
   readonly partitions: () => number | undefined;
-  /** Records counted per step. */
+  /** Records scanned per step. */
   readonly stepRecords?: number;
   /** See `DigestLogOptions`. */
   readonly rowsMax?: number;
 }
 
-/** A count in progress. */
-interface Count {
+/** A rebuild in progress. */
+interface Rebuild {
   readonly digests: DigestTable;
   readonly totals: BucketTotals;
-  /** The last key counted; undefined before the first. */
+  /** The last key scanned; undefined before the first. */
   position: Buffer | "end" | undefined;
 }
 
@@ -93,11 +93,11 @@ export class Digests implements RecordChanges {
   readonly #listeners = new Set<() => void>();
   #digests: DigestTable | undefined;
   #totals: BucketTotals | undefined;
-  #count: Count | undefined;
-  #isUnsettled = false;
+  #rebuild: Rebuild | undefined;
+  #needsRebuild = false;
   #unsyncedFiles: (() => ReadonlySet<FileState>) | undefined;
-  #counting: Promise<void> | undefined;
-  #cancelRecount: CancelTimer | undefined;
+  #runningRebuild: Promise<void> | undefined;
+  #cancelRebuildTimer: CancelTimer | undefined;
 
   constructor(options: DigestsOptions) {
     this.#options = options;
@@ -117,8 +117,8 @@ export class Digests implements RecordChanges {
     return this.#digests !== undefined;
   }
 
-  /** Calls `listener` whenever a count completes. Returns an unsubscribe function. */
-  onCounted(listener: () => void): () => void {
+  /** Calls `listener` whenever a rebuild completes. Returns an unsubscribe function. */
+  onRebuilt(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
@@ -135,19 +135,19 @@ export class Digests implements RecordChanges {
 
   /** Tallies for a state query on a whole bucket. @returns undefined if a scan is needed */
   talliesOf(request: WindowRequest): Buffer | undefined {
-    return this.#isUnsettled ? undefined : this.#totals?.talliesOf(request);
+    return this.#needsRebuild ? undefined : this.#totals?.talliesOf(request);
   }
 
   /**
-   * Counts all records: immediately if the digests are unknown, otherwise shortly after startup.
+   * Rebuilds the digests from all records: immediately if they are unknown, otherwise shortly after startup.
    *
    * @param unsyncedFiles returns the files whose newest state may not be on disk yet
    */
   start(unsyncedFiles: () => ReadonlySet<FileState>): void {
     this.#unsyncedFiles = unsyncedFiles;
-    this.#digestLog.settle();
-    if (this.isReady) this.#countLater(countAfterStartMs);
-    else this.#begin();
+    this.#digestLog.flushState();
+    if (this.isReady) this.#scheduleRebuild(rebuildAfterStartMs);
+    else this.#startRebuild();
   }
 
   changed(file: FileState, recordBefore: StoredRecord | undefined): void {
@@ -161,126 +161,126 @@ export class Digests implements RecordChanges {
       low: (before ? recordHashLow(hash, before) : 0) ^ (after ? recordHashLow(hash, after) : 0),
       high: (before ? recordHashHigh(hash, before) : 0) ^ (after ? recordHashHigh(hash, after) : 0),
     };
-    const counted = this.#count && isUpTo(this.#count.position, key.bytes) ? this.#count : undefined;
-    const place = { bucket, partition, hash };
+    const affectedRebuild = this.#rebuild && hasReached(this.#rebuild.position, key.bytes) ? this.#rebuild : undefined;
+    const location = { bucket, partition, hash };
     this.#digests?.apply(change);
-    this.#totals?.count(place, recordBefore, -1);
-    this.#totals?.count(place, record, 1);
-    counted?.digests.apply(change);
-    counted?.totals.count(place, recordBefore, -1);
-    counted?.totals.count(place, record, 1);
+    this.#totals?.count(location, recordBefore, -1);
+    this.#totals?.count(location, record, 1);
+    affectedRebuild?.digests.apply(change);
+    affectedRebuild?.totals.count(location, recordBefore, -1);
+    affectedRebuild?.totals.count(location, record, 1);
     this.#digestLog.changed(key.bytes, change);
     this.recent.changed(file, change);
   }
 
-  unsettled(): void {
-    this.#isUnsettled = true;
-    this.#digestLog.forget();
-    this.#recountLater();
+  invalidated(): void {
+    this.#needsRebuild = true;
+    this.#digestLog.invalidate();
+    this.#scheduleRebuildAfterDamage();
   }
 
   emptied(partitions: ReadonlySet<number>): void {
     for (const partition of partitions) {
-      for (const table of [this.#digests, this.#totals, this.#count?.digests, this.#count?.totals]) {
+      for (const table of [this.#digests, this.#totals, this.#rebuild?.digests, this.#rebuild?.totals]) {
         table?.clear(partition);
       }
     }
     // Use two commits, so that the old digests are invalidated whatever else this turn writes.
-    this.#digestLog.forget();
-    if (this.#digests && !this.#isUnsettled) this.#digestLog.keep(this.#digests);
+    this.#digestLog.invalidate();
+    if (this.#digests && !this.#needsRebuild) this.#digestLog.persist(this.#digests);
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
     this.#stop.abort();
-    this.#cancelRecount?.();
-    await this.#counting;
+    this.#cancelRebuildTimer?.();
+    await this.#runningRebuild;
   }
 
-  #begin(): void {
-    if (this.#counting || this.#stop.signal.aborted) return;
+  #startRebuild(): void {
+    if (this.#runningRebuild || this.#stop.signal.aborted) return;
     const { log } = this.#options;
-    this.#counting = this.#countAll()
+    this.#runningRebuild = this.#rebuildAll()
       .catch((error: unknown) => {
         log.error("digests.count-failed", { error });
-        this.#isUnsettled = true;
+        this.#needsRebuild = true;
       })
       .finally(() => {
-        this.#counting = undefined;
-        this.#count = undefined;
-        if (this.#isUnsettled) this.#recountLater();
+        this.#runningRebuild = undefined;
+        this.#rebuild = undefined;
+        if (this.#needsRebuild) this.#scheduleRebuildAfterDamage();
       });
   }
 
-  #recountLater(): void {
-    this.#countLater(recountAfterMs);
+  #scheduleRebuildAfterDamage(): void {
+    this.#scheduleRebuild(rebuildAfterDamageMs);
   }
 
-  #countLater(delayMs: number): void {
-    if (this.#cancelRecount || this.#counting || !this.#unsyncedFiles || this.#stop.signal.aborted) return;
-    this.#cancelRecount = this.#options.clock.after(delayMs, () => {
-      this.#cancelRecount = undefined;
-      this.#begin();
+  #scheduleRebuild(delayMs: number): void {
+    if (this.#cancelRebuildTimer || this.#runningRebuild || !this.#unsyncedFiles || this.#stop.signal.aborted) return;
+    this.#cancelRebuildTimer = this.#options.clock.after(delayMs, () => {
+      this.#cancelRebuildTimer = undefined;
+      this.#startRebuild();
     });
   }
 
-  async #countAll(): Promise<void> {
+  async #rebuildAll(): Promise<void> {
     const { clock, log, isBusy } = this.#options;
     const throttle = new BackgroundThrottle({ clock, isBusy });
     const startedAtMs = clock.nowMs();
-    this.#isUnsettled = false;
-    const count: Count = {
+    this.#needsRebuild = false;
+    const rebuild: Rebuild = {
       digests: new DigestTable(partitionCount),
       totals: new BucketTotals(partitionCount),
       position: undefined,
     };
-    this.#count = count;
+    this.#rebuild = rebuild;
     let records = 0;
-    while (count.position !== "end") {
-      records += this.#step(count);
+    while (rebuild.position !== "end") {
+      records += this.#step(rebuild);
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
       await throttle.yieldToClients(this.#stop.signal);
       if (this.#stop.signal.aborted) return;
     }
-    this.#count = undefined;
-    this.#digests = count.digests;
-    this.#totals = count.totals;
-    const corrected = this.#isUnsettled ? 0 : this.#digestLog.keep(count.digests);
+    this.#rebuild = undefined;
+    this.#digests = rebuild.digests;
+    this.#totals = rebuild.totals;
+    const corrected = this.#needsRebuild ? 0 : this.#digestLog.persist(rebuild.digests);
     log.debug("digests.counted", { records, corrected, elapsedMs: Math.round(clock.nowMs() - startedAtMs) });
     for (const listener of this.#listeners) listener();
   }
 
   /** Synchronous, so that no write can occur between reading the disk and reading the pending writes. */
-  #step(count: Count): number {
-    const { position: after } = count;
+  #step(rebuild: Rebuild): number {
+    const { position: after } = rebuild;
     const { partitions, stepRecords = stepRecordsDefault } = this.#options;
     const layoutPartitions = partitions();
     const unsynced = this.#unsyncedFiles?.() ?? new Set();
-    const names = new Set([...unsynced].map(({ key }) => key.bytes.toString("latin1")));
+    const unsyncedKeys = new Set([...unsynced].map(({ key }) => key.bytes.toString("latin1")));
     let scanned = 0;
-    let last: Buffer | undefined;
-    for (const { key, value } of this.#records.range(rangeBehind(after))) {
+    let lastKey: Buffer | undefined;
+    for (const { key, value } of this.#records.range(remainingRange(after))) {
       const keyBuffer = asBuffer(key);
-      if (!names.has(keyBuffer.toString("latin1")))
-        countRow(count, { key: keyBuffer, value: asBuffer(value) }, layoutPartitions);
+      if (!unsyncedKeys.has(keyBuffer.toString("latin1")))
+        addRow(rebuild, { key: keyBuffer, value: asBuffer(value) }, layoutPartitions);
       scanned += 1;
       if (scanned === stepRecords) {
-        last = Buffer.from(key);
+        lastKey = Buffer.from(key);
         break;
       }
     }
-    const position = last ?? "end";
+    const position = lastKey ?? "end";
     for (const { key, bucket, partition, record } of unsynced) {
-      if (!record || isUpTo(after, key.bytes) || !isUpTo(position, key.bytes)) continue;
-      add(count, { bucket, partition, hash: fileHashOf(key.bytes) }, record);
+      if (!record || hasReached(after, key.bytes) || !hasReached(position, key.bytes)) continue;
+      addRecord(rebuild, { bucket, partition, hash: fileHashOf(key.bytes) }, record);
     }
-    count.position = position;
+    rebuild.position = position;
     return scanned;
   }
 }
 
-function add(
-  { digests, totals }: Count,
+function addRecord(
+  { digests, totals }: Rebuild,
   file: { readonly bucket: BucketId; readonly partition: number; readonly hash: FileHash },
   record: StoredRecord,
 ): void {
@@ -288,8 +288,8 @@ function add(
   totals.count(file, record, 1);
 }
 
-function countRow(
-  count: Count,
+function addRow(
+  rebuild: Rebuild,
   { key, value }: { readonly key: Buffer; readonly value: Buffer },
   partitions: number | undefined,
 ): void {
@@ -297,15 +297,15 @@ function countRow(
   if (!record) return;
   const bucket = bucketOfKey(key);
   const partition = partitionOf(bucket, pathOfKey(key), partitions);
-  add(count, { bucket, partition, hash: fileHashOf(key) }, record);
+  addRecord(rebuild, { bucket, partition, hash: fileHashOf(key) }, record);
 }
 
-function rangeBehind(position: Count["position"]): KeyRange {
-  return position === undefined || position === "end" ? wholeRange : behindKey(wholeRange, position);
+function remainingRange(position: Rebuild["position"]): KeyRange {
+  return position === undefined || position === "end" ? wholeRange : rangeAfterKey(wholeRange, position);
 }
 
-/** Whether the count has reached this key. */
-function isUpTo(position: Count["position"], key: Buffer): boolean {
+/** Whether the scan has reached this key. */
+function hasReached(position: Rebuild["position"], key: Buffer): boolean {
   if (position === undefined) return false;
   return position === "end" || position.compare(key) >= 0;
 }

@@ -11,7 +11,7 @@ const filesMax = 65_536;
 /** The delay before a retry; often long enough for a quorum to be back. */
 const retryMs = 5000;
 
-export interface LargeFilesOptions {
+export interface LargeFileCheckerOptions {
   readonly walks: Pick<OwnerWalks, "owners">;
   readonly clock: Clock;
   readonly log: Log;
@@ -21,49 +21,49 @@ export interface LargeFilesOptions {
  * Checks large files after catch-up: looks up which chunks their chosen versions reference, so that missing chunks are
  * fetched and replaced ones can be deleted.
  */
-export class LargeFiles {
-  readonly #options: LargeFilesOptions;
+export class LargeFileChecker {
+  readonly #options: LargeFileCheckerOptions;
   readonly #stop = new AbortController();
-  #waiting = new Map<string, FileOwner>();
-  #working: Promise<void> | undefined;
+  #pendingFiles = new Map<string, FileOwner>();
+  #running: Promise<void> | undefined;
 
-  constructor(options: LargeFilesOptions) {
+  constructor(options: LargeFileCheckerOptions) {
     this.#options = options;
   }
 
   /** Whether any files are still waiting to be checked. */
   get isBusy(): boolean {
-    return this.#working !== undefined;
+    return this.#running !== undefined;
   }
 
   scheduleChecks(owners: readonly FileOwner[]): void {
     for (const owner of owners) {
-      if (this.#waiting.size < filesMax) this.#waiting.set(`${owner.bucket}/${owner.path}`, owner);
+      if (this.#pendingFiles.size < filesMax) this.#pendingFiles.set(`${owner.bucket}/${owner.path}`, owner);
     }
-    if (this.#waiting.size > 0 && !this.#stop.signal.aborted) {
-      this.#working ??= this.#work().finally(() => (this.#working = undefined));
+    if (this.#pendingFiles.size > 0 && !this.#stop.signal.aborted) {
+      this.#running ??= this.#work().finally(() => (this.#running = undefined));
     }
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
     this.#stop.abort();
-    await this.#working;
+    await this.#running;
   }
 
   async #work(): Promise<void> {
     const { walks, clock, log } = this.#options;
     const { signal } = this.#stop;
-    while (this.#waiting.size > 0 && !signal.aborted) {
-      const owners = this.#waiting;
-      this.#waiting = new Map();
+    while (this.#pendingFiles.size > 0 && !signal.aborted) {
+      const owners = this.#pendingFiles;
+      this.#pendingFiles = new Map();
       try {
         const { failed } = await walks.owners(signal, owners.values());
         if (failed === 0) continue;
       } catch (thrown) {
         log.debug("catch-up.large-files-failed", { reason: QuorumError.from(thrown).message });
       }
-      for (const [name, owner] of owners) this.#waiting.set(name, owner);
+      for (const [name, owner] of owners) this.#pendingFiles.set(name, owner);
       await pause(clock, retryMs, signal);
     }
   }

@@ -16,7 +16,7 @@ export class PartitionGate {
    * @throws QuorumError as {@link check}
    */
   async enter(versions: readonly PartitionVersion[]): Promise<void> {
-    await this.#context.newerLayout(() => !versions.some((version) => this.#isNews(version)));
+    await this.#context.newerLayout(() => !versions.some((version) => this.#isNewerThanLocal(version)));
     this.check(versions);
   }
 
@@ -28,12 +28,12 @@ export class PartitionGate {
     const context = this.#context;
     for (const version of versions) {
       const { partition, layout } = version;
-      const known = this.#layoutOf(partition);
-      if (this.#isNews(version)) {
-        throw unavailable(`this DataNode still follows layout ${known} of partition ${partition}, not ${layout}`);
+      const localLayout = this.#layoutOf(partition);
+      if (this.#isNewerThanLocal(version)) {
+        throw unavailable(`this DataNode still follows layout ${localLayout} of partition ${partition}, not ${layout}`);
       }
-      if (layout < known) {
-        const message = `partition ${partition} is now at layout ${known}, not ${layout}; get the newer layout and ask again`;
+      if (layout < localLayout) {
+        const message = `partition ${partition} is now at layout ${localLayout}, not ${layout}; get the newer layout and ask again`;
         throw new QuorumError({ code: "precondition_failed", message });
       }
       if (!context.holds(partition))
@@ -41,7 +41,7 @@ export class PartitionGate {
     }
   }
 
-  #isNews({ partition, layout }: PartitionVersion): boolean {
+  #isNewerThanLocal({ partition, layout }: PartitionVersion): boolean {
     return layout > this.#layoutOf(partition);
   }
 

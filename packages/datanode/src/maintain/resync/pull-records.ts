@@ -12,7 +12,7 @@ import { checkBallot, checkBucketId, checkTarget, optionalBallot } from "../../v
 import { watchedStream } from "./watched-stream.js";
 
 /** Time limit for one scan of a store: enough for 100 million records on a busy node. */
-const walkTimeoutMs = 3_600_000;
+const scanTimeoutMs = 3_600_000;
 
 /** Selects the records to pull from a partition. */
 export interface PullSelection {
@@ -52,8 +52,8 @@ export type PulledPage =
  *
  * @param options.channel for bulk data
  * @param options.after resumes after this file
- * @param options.isEnough called after the recent changes, or when the node is briefly silent; true ends the call
- *   without the floors
+ * @param options.shouldStopEarly called after the recent changes, or when the node is briefly silent; true ends the
+ *   call without the floors
  * @throws QuorumError `unavailable`: the node cannot be reached, does not hold a partition, or does not know the layout
  *   yet; `precondition_failed`: it follows a newer layout; `corrupt`: one of its floors is damaged;
  *   `resource_exhausted`: too many concurrent scans; `cancelled` by `signal`
@@ -62,11 +62,11 @@ export async function* pullRecords(options: {
   readonly channel: Channel;
   readonly partitions: readonly PullSelection[];
   readonly after?: { readonly bucket: BucketId; readonly path: string };
-  readonly isEnough?: () => boolean;
+  readonly shouldStopEarly?: () => boolean;
   readonly clock: Clock;
   readonly signal: CancelSignal;
 }): AsyncGenerator<PulledPage> {
-  const { channel, partitions, after, isEnough, clock, signal } = options;
+  const { channel, partitions, after, shouldStopEarly, clock, signal } = options;
   const request = {
     partitions: partitions.map(({ partition, layout, subRanges }) => ({
       partition: { partition, layout },
@@ -76,8 +76,8 @@ export async function* pullRecords(options: {
     afterPath: after?.path ?? "",
   };
   const messages = watchedStream({
-    open: (ended) =>
-      channel.serverStream(SyncServiceService.pullRecords, request, { timeoutMs: walkTimeoutMs, signal: ended }),
+    open: (callSignal) =>
+      channel.serverStream(SyncServiceService.pullRecords, request, { timeoutMs: scanTimeoutMs, signal: callSignal }),
     clock,
     signal,
   });
@@ -87,7 +87,7 @@ export async function* pullRecords(options: {
       yield { kind: "floors", floors: floorsFrom(message, partitions) };
       return;
     }
-    if (message.records.length === 0 && isEnough?.() === true) return;
+    if (message.records.length === 0 && shouldStopEarly?.() === true) return;
   }
   throw new QuorumError({ code: "unavailable", message: "the other DataNode closed the stream early" });
 }
@@ -111,7 +111,7 @@ function floorsFrom(
   { floors }: PullRecordsResponse,
   partitions: readonly PullSelection[],
 ): ReadonlyMap<number, number> {
-  const found = new Map(floors.map(({ partition, floor }) => [partition, floor]));
-  if (partitions.every(({ partition }) => found.has(partition))) return found;
+  const floorsByPartition = new Map(floors.map(({ partition, floor }) => [partition, floor]));
+  if (partitions.every(({ partition }) => floorsByPartition.has(partition))) return floorsByPartition;
   throw new QuorumError({ code: "internal", message: "the other DataNode did not send the floors of all partitions" });
 }

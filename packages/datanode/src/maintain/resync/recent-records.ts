@@ -16,31 +16,31 @@ export class RecentRecords {
   readonly #records: Table;
   /** Ring buffers, with change n at n modulo {@link changesMax}: the file's name, and its global sub-range index. */
   readonly #names: string[] = [];
-  readonly #places = new Uint32Array(changesMax);
-  #next = 0;
+  readonly #subRanges = new Uint32Array(changesMax);
+  #nextSlot = 0;
 
   constructor(records: Table) {
     this.#records = records;
   }
 
   changed({ name }: Pick<FileState, "name">, { partition, subRange }: DigestChange): void {
-    this.#names[this.#next] = name;
-    this.#places[this.#next] = partition * subRangeCount + subRange;
-    this.#next = (this.#next + 1) % changesMax;
+    this.#names[this.#nextSlot] = name;
+    this.#subRanges[this.#nextSlot] = partition * subRangeCount + subRange;
+    this.#nextSlot = (this.#nextSlot + 1) % changesMax;
   }
 
   /** Names of the files in some sub-ranges that have changed lately, each once. */
   namesIn(selection: ReadonlyMap<number, SubRangeSet>): ReadonlySet<string> {
-    const found = new Set<string>();
+    const names = new Set<string>();
     for (const [index, name] of this.#names.entries()) {
-      const place = this.#places[index] ?? 0;
-      if (selection.get(Math.floor(place / subRangeCount))?.has(place % subRangeCount) === true) found.add(name);
+      const subRange = this.#subRanges[index] ?? 0;
+      if (selection.get(Math.floor(subRange / subRangeCount))?.has(subRange % subRangeCount) === true) names.add(name);
     }
-    return found;
+    return names;
   }
 
   /** A summary of the file's stored record. @returns undefined if it is missing or damaged */
-  outlineOf(name: string): PulledRecord | undefined {
+  summaryOf(name: string): PulledRecord | undefined {
     const slash = name.indexOf("/");
     const [bucket, path] = [bucketId(Number(name.slice(0, slash))), name.slice(slash + 1)];
     const key = recordKey(bucket, path);

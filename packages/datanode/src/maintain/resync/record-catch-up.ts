@@ -28,7 +28,7 @@ import type { Settled } from "../../vote/coordinator/operations.js";
 import type { Vote, VoteLinks } from "../../vote/coordinator/vote-links.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import { type FileOwner, ownerOfRecord } from "../../store/chunks/chunk-key.js";
-import type { LackingRecord } from "./lacking-records.js";
+import type { MissingRecord } from "./missing-records.js";
 import type { TransferPace } from "./transfer-pace.js";
 
 /**
@@ -95,13 +95,13 @@ export class RecordCatchUp {
    */
   async fetch(
     source: NodeId,
-    records: readonly LackingRecord[],
-    options: { readonly signal: CancelSignal; readonly onDone: (record: LackingRecord) => void },
+    records: readonly MissingRecord[],
+    options: { readonly signal: CancelSignal; readonly onDone: (record: MissingRecord) => void },
   ): Promise<CatchUpResult> {
     const { pace } = this.#options;
     const { signal, onDone } = options;
     const counts: Record<FetchOutcome, number> = { held: 0, unneeded: 0, full: 0, failed: 0 };
-    const large: FileOwner[] = [];
+    const largeFiles: FileOwner[] = [];
     const inFlight = new Semaphore({ unitsMax: bytesMax });
     for (const record of records) {
       const { bucket, path, size } = record;
@@ -113,20 +113,20 @@ export class RecordCatchUp {
         release();
         break;
       }
-      const fetched = async (): Promise<void> => {
+      const fetchAndCount = async (): Promise<void> => {
         const outcome = await this.#fetchOne(source, record, signal);
         counts[outcome] += 1;
         this.#totals[outcome] += 1;
-        if (outcome === "held" && size > inlineBytesMax) large.push(ownerOfRecord(bucket, path));
+        if (outcome === "held" && size > inlineBytesMax) largeFiles.push(ownerOfRecord(bucket, path));
         onDone(record);
       };
-      void fetched().finally(release);
+      void fetchAndCount().finally(release);
     }
     await inFlight.settled();
-    return { held: counts.held, failed: counts.failed, leftOut: counts.full, large };
+    return { held: counts.held, failed: counts.failed, leftOut: counts.full, large: largeFiles };
   }
 
-  async #fetchOne(source: NodeId, record: LackingRecord, signal: CancelSignal): Promise<FetchOutcome> {
+  async #fetchOne(source: NodeId, record: MissingRecord, signal: CancelSignal): Promise<FetchOutcome> {
     const { log, chunks } = this.#options;
     const { bucket, path } = record;
     try {
@@ -141,34 +141,34 @@ export class RecordCatchUp {
   }
 
   /** Whether this ballot or a newer one has arrived in the meantime. */
-  #isHeld({ bucket, path, accepted }: LackingRecord): boolean {
-    const own = this.#options.replica.acceptedOf(bucket, path);
-    return own !== undefined && compareBallots(own, accepted) >= 0;
+  #isHeld({ bucket, path, accepted }: MissingRecord): boolean {
+    const localBallot = this.#options.replica.acceptedOf(bucket, path);
+    return localBallot !== undefined && compareBallots(localBallot, accepted) >= 0;
   }
 
   /** @returns undefined if an identity round is needed. @throws QuorumError if the record cannot be copied right now */
-  async #copy(source: NodeId, { bucket, path, layout }: LackingRecord): Promise<FetchOutcome | undefined> {
+  async #copy(source: NodeId, { bucket, path, layout }: MissingRecord): Promise<FetchOutcome | undefined> {
     const target = { bucket, path, layout };
-    const found = await this.#ask(source, {
+    const sourceReply = await this.#ask(source, {
       target,
       request: { kind: "read", withContent: true },
       requestId: noRequestId,
     });
     // The source found damage and is repairing it. Other replicas have the record too.
-    if (found.kind !== "state") throw refusal(found);
-    if (!found.value || isZeroBallot(found.accepted)) return "unneeded";
-    if (!contentMatches(found)) {
+    if (sourceReply.kind !== "state") throw refusalError(sourceReply);
+    if (!sourceReply.value || isZeroBallot(sourceReply.accepted)) return "unneeded";
+    if (!contentMatches(sourceReply)) {
       this.#options.links.reportDamage(source, target);
       return undefined;
     }
-    const request: ReplicaRequest = { kind: "accept", ballot: found.accepted, value: found.value };
+    const request: ReplicaRequest = { kind: "accept", ballot: sourceReply.accepted, value: sourceReply.value };
     const reply = await new Promise<ReplicaReply>((resolve) => this.#options.replica.handle(target, request, resolve));
     if (reply.kind === "ok") return "held";
     if (reply.kind === "nack") return undefined;
-    throw refusal(reply);
+    throw refusalError(reply);
   }
 
-  async #settle({ bucket: id, path }: LackingRecord, signal: CancelSignal): Promise<FetchOutcome> {
+  async #settle({ bucket: id, path }: MissingRecord, signal: CancelSignal): Promise<FetchOutcome> {
     const { coordinator, store, clock } = this.#options;
     const bucket = store.view.buckets.get(id);
     if (!bucket) return "unneeded";
@@ -187,7 +187,7 @@ export class RecordCatchUp {
   }
 }
 
-function refusal(reply: ReplicaReply): QuorumError {
+function refusalError(reply: ReplicaReply): QuorumError {
   const code = reply.kind === "refused" ? reply.code : "unavailable";
   return new QuorumError({ code, message: reasonOf(reply) });
 }

@@ -32,7 +32,7 @@ import type { PartitionGate } from "./partition-gate.js";
 import type { RecentRecords } from "./recent-records.js";
 
 /** The limit on concurrent scans. Each takes a few per cent of a core, and most callers want the same records. */
-const walksMax = 2;
+const scansMax = 2;
 
 /** Enough for every node of a large cluster. */
 const callersMax = 64;
@@ -47,13 +47,13 @@ const messageBytesMax = 512 * 1024;
 const recordBytes = 64;
 
 /** A message is sent at least this often, to tell the receiver that the scan is still running. */
-const silentMsMax = 2000;
+const keepAliveMs = 2000;
 
 export interface RecordSourceOptions {
   readonly replica: Pick<LocalReplica, "scans" | "floorsOf">;
   readonly context: Pick<ReplicaContext, "layout">;
   readonly gate: PartitionGate;
-  readonly recent: Pick<RecentRecords, "namesIn" | "outlineOf">;
+  readonly recent: Pick<RecentRecords, "namesIn" | "summaryOf">;
   readonly clock: Clock;
   /** Whether the node is currently busy with clients. */
   readonly isBusy: () => boolean;
@@ -61,12 +61,12 @@ export interface RecordSourceOptions {
 
 export class RecordSource {
   readonly #options: RecordSourceOptions;
-  readonly #walks = new Semaphore({
-    unitsMax: walksMax,
-    waitingMax: callersMax - walksMax,
+  readonly #scanSlots = new Semaphore({
+    unitsMax: scansMax,
+    waitingMax: callersMax - scansMax,
     refusal: {
-      message: "too many DataNodes are already fetching records from this one",
-      details: { retryAfterMs: silentMsMax },
+      message: "too many DataNodes are already fetching records from this node",
+      details: { retryAfterMs: keepAliveMs },
     },
   });
 
@@ -87,54 +87,54 @@ export class RecordSource {
     const after = positionOf(message);
     const versions = message.partitions.map(versionOf);
     await gate.enter(versions);
-    if (!after) yield* this.#recent(selection);
-    const turn = this.#walks.acquire(1, signal);
+    if (!after) yield* this.#listRecent(selection);
+    const slot = this.#scanSlots.acquire(1, signal);
     try {
-      while (!(await this.#startsInTime(turn))) yield { records: [], floors: [], last: false };
-      yield* this.#records({ wants: this.#wantsOf(selection), ...(after && { after }) }, signal);
+      while (!(await this.#startsInTime(slot))) yield { records: [], floors: [], last: false };
+      yield* this.#listAll({ filter: this.#filterOf(selection), ...(after && { after }) }, signal);
       // Read the floors last, so that they cover any record that was erased during the scan.
       const floors = await this.#floors(selection.keys());
       // A partition that has moved away meanwhile may have been dropped while it was read.
       gate.check(versions);
       yield { records: [], floors, last: true };
     } finally {
-      turn.then(
+      slot.then(
         (release) => release(),
         () => undefined,
       );
     }
   }
 
-  async *#recent(selection: Selection): AsyncGenerator<PullRecordsResponse> {
+  async *#listRecent(selection: Selection): AsyncGenerator<PullRecordsResponse> {
     const { recent, replica, clock } = this.#options;
     const subRanges = new Map<number, SubRangeSet>();
-    for (const [partition, wanted] of selection) if (wanted !== "all") subRanges.set(partition, wanted);
+    for (const [partition, selected] of selection) if (selected !== "all") subRanges.set(partition, selected);
     const names = subRanges.size === 0 ? [] : [...recent.namesIn(subRanges)];
     if (names.length === 0) return;
     // Wait for pending commits, so that only durable records are listed.
     await replica.floorsOf([]);
     for (let from = 0; from < names.length; from += messageRecordsMax / 2) {
-      const records = names.slice(from, from + messageRecordsMax / 2).flatMap((name) => recent.outlineOf(name) ?? []);
+      const records = names.slice(from, from + messageRecordsMax / 2).flatMap((name) => recent.summaryOf(name) ?? []);
       if (records.length > 0) yield { records, floors: [], last: false };
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
     }
     yield { records: [], floors: [], last: false };
   }
 
-  async *#records(request: SurveyRequest, signal: CancelSignal): AsyncGenerator<PullRecordsResponse> {
+  async *#listAll(request: SurveyRequest, signal: CancelSignal): AsyncGenerator<PullRecordsResponse> {
     const { replica, clock, isBusy } = this.#options;
     const throttle = new BackgroundThrottle({ clock, isBusy });
     let records: PulledRecord[] = [];
     let bytes = 0;
     let sentAtMs = clock.nowMs();
-    for await (const found of replica.scans.survey(request)) {
+    for await (const batch of replica.scans.survey(request)) {
       if (signal.aborted) return;
-      for (const record of found) {
+      for (const record of batch) {
         records.push(recordToWire(record));
         bytes += record.path.length + recordBytes;
       }
-      const isDue = records.length >= messageRecordsMax || bytes >= messageBytesMax;
-      if (isDue || clock.nowMs() - sentAtMs >= silentMsMax) {
+      const isMessageFull = records.length >= messageRecordsMax || bytes >= messageBytesMax;
+      if (isMessageFull || clock.nowMs() - sentAtMs >= keepAliveMs) {
         yield { records, floors: [], last: false };
         records = [];
         bytes = 0;
@@ -145,7 +145,7 @@ export class RecordSource {
     if (records.length > 0) yield { records, floors: [], last: false };
   }
 
-  #wantsOf(selection: Selection): SurveyRequest["wants"] {
+  #filterOf(selection: Selection): SurveyRequest["filter"] {
     const layout = this.#options.context.layout();
     return ({ bucket, path, key }) => {
       const subRanges = selection.get(filePartition(layout, bucket, path));
@@ -165,10 +165,10 @@ export class RecordSource {
   }
 
   /** @returns false if the scan is still queued when the caller needs a keep-alive message */
-  #startsInTime(turn: Promise<unknown>): Promise<boolean> {
+  #startsInTime(slot: Promise<unknown>): Promise<boolean> {
     return new Promise((resolve, reject) => {
-      const cancel = this.#options.clock.after(silentMsMax, () => resolve(false));
-      turn.then(() => resolve(true), reject).finally(cancel);
+      const cancel = this.#options.clock.after(keepAliveMs, () => resolve(false));
+      slot.then(() => resolve(true), reject).finally(cancel);
     });
   }
 }

@@ -17,16 +17,16 @@ import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ChunkCatchUp } from "./chunk-catch-up.js";
 import { compareDigests, type DigestDifference } from "./compare-digests.js";
 import type { Digests } from "./digests.js";
-import { findLacking } from "./lacking-records.js";
+import { findMissingRecords } from "./missing-records.js";
 import type { RecordCatchUp } from "./record-catch-up.js";
 import { ResyncProgress } from "./resync-progress.js";
 import type { SeenDifferences } from "./seen-differences.js";
 
 /** Delay before a difference is checked again. A write reaches all its replicas within milliseconds. */
-const secondLookMs = 3000;
+const recheckDelayMs = 3000;
 
 /** Retry delay while digests are being computed, which takes a second per half million records. */
-const notReadyMs = 500;
+const notReadyDelayMs = 500;
 
 export interface ReplicaComparisonOptions {
   readonly digests: Digests;
@@ -39,7 +39,7 @@ export interface ReplicaComparisonOptions {
   /** Whether this node holds a partition. */
   readonly holds: (partition: number) => boolean;
   /** Schedules a check of these files' chunks. */
-  readonly onLarge: (owners: readonly FileOwner[]) => void;
+  readonly onLargeFiles: (owners: readonly FileOwner[]) => void;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -52,18 +52,18 @@ export interface ReplicaComparisonOptions {
 export interface ComparedReplica {
   readonly node: NodeId;
   /**
-   * `unknown`: not compared since startup, or since it was down. `level`: the peer has nothing that this node lacks.
+   * `unknown`: not compared since startup, or since it was down. `in-sync`: the peer has nothing that this node lacks.
    */
-  state: "unknown" | "lacking" | "level";
+  state: "unknown" | "lacking" | "in-sync";
   /** Pull differences without confirming them in a second comparison. */
-  atOnce: boolean;
+  skipConfirmation: boolean;
   /** The last comparison found differences, which may only have been writes in flight. */
-  isSecondLook: boolean;
+  isRecheck: boolean;
   /** Whether this node has caught up with the peer's chunks since it started or returned. */
-  hasChunks: boolean;
+  hasAllChunks: boolean;
   /** Chunks missing at the last comparison; undefined before the first. */
-  chunksLacked: number | undefined;
-  readonly seen: SeenDifferences;
+  missingChunkCount: number | undefined;
+  readonly seenDifferences: SeenDifferences;
 }
 
 /** Compares this node with one other replica, and fetches what it lacks. */
@@ -81,97 +81,102 @@ export class ReplicaComparison {
   /** @returns the delay until the next comparison, in ms */
   async compare(replica: ComparedReplica, signal: AbortSignal): Promise<number> {
     const { peers, digests } = this.#options;
-    const { node, seen } = replica;
-    const partitions = this.#commonWith(node);
+    const { node, seenDifferences } = replica;
+    const partitions = this.#partitionsSharedWith(node);
     const channel = peers.find(node)?.bulk;
     if (partitions.length === 0) {
-      replica.state = "level";
+      replica.state = "in-sync";
       return this.#intervalMs;
     }
     if (!channel) throw new QuorumError({ code: "unavailable", message: `the address of DataNode ${node} is unknown` });
     const differences = await compareDigests({ channel, partitions, digests, signal });
-    if (!differences) return notReadyMs;
-    const { confirmed, pending } = seen.confirm(differences, { atOnce: replica.atOnce });
-    const isFirstLook = pending && !replica.isSecondLook;
-    replica.isSecondLook = isFirstLook;
+    if (!differences) return notReadyDelayMs;
+    const { confirmed, pending } = seenDifferences.confirm(differences, { skipConfirmation: replica.skipConfirmation });
+    const needsRecheck = pending && !replica.isRecheck;
+    replica.isRecheck = needsRecheck;
     if (confirmed.length > 0) {
       const outcome = await this.#pull(replica, confirmed, signal);
-      replica.atOnce = false;
-      if (outcome === "lacked") return 0;
-      if (outcome === "unclear") {
+      replica.skipConfirmation = false;
+      if (outcome === "fetched") return 0;
+      if (outcome === "inconclusive") {
         // A difference that persists is not a write in flight, so the next pull scans all records.
-        replica.isSecondLook = true;
-        return secondLookMs;
+        replica.isRecheck = true;
+        return recheckDelayMs;
       }
     }
     // Under load, every comparison sees some other write in flight.
-    if (isFirstLook) return secondLookMs;
-    if (!(await this.#hasChunks(replica, { channel, partitions }, signal))) return secondLookMs;
-    replica.state = "level";
+    if (needsRecheck) return recheckDelayMs;
+    if (!(await this.#compareChunks(replica, { channel, partitions }, signal))) return recheckDelayMs;
+    replica.state = "in-sync";
     return this.#intervalMs;
   }
 
-  /** Whether this node has every needed chunk that the other one has. */
-  async #hasChunks(
+  /** Starts fetching missing chunks. @returns whether this node has every needed chunk that the peer has */
+  async #compareChunks(
     replica: ComparedReplica,
-    place: { readonly channel: Channel; readonly partitions: readonly PartitionVersion[] },
+    peer: { readonly channel: Channel; readonly partitions: readonly PartitionVersion[] },
     signal: AbortSignal,
   ): Promise<boolean> {
     const { chunks } = this.#options;
-    if (replica.hasChunks) return true;
-    if (replica.chunksLacked !== undefined && chunks.isBusy) return false;
-    const lacking = await chunks.compare(place.channel, place.partitions, signal);
+    if (replica.hasAllChunks) return true;
+    if (replica.missingChunkCount !== undefined && chunks.isBusy) return false;
+    const missingCount = await chunks.compare(peer.channel, peer.partitions, signal);
     // An unchanged count means that every needed and obtainable chunk has been fetched.
-    replica.hasChunks = lacking === 0 || lacking === replica.chunksLacked;
-    replica.chunksLacked = lacking;
-    if (!replica.hasChunks) replica.state = "lacking";
-    return replica.hasChunks;
+    replica.hasAllChunks = missingCount === 0 || missingCount === replica.missingChunkCount;
+    replica.missingChunkCount = missingCount;
+    if (!replica.hasAllChunks) replica.state = "lacking";
+    return replica.hasAllChunks;
   }
 
   /**
    * Checks only recent changes at first, because a node that was briefly away lacks nothing else.
    *
-   * @returns whether anything was missing
+   * @returns `fetched` if records were missing; `inconclusive` if none were, but only recent changes were checked
    * @throws QuorumError if something could not be fetched
    */
   async #pull(
     replica: ComparedReplica,
     differences: readonly DigestDifference[],
     signal: AbortSignal,
-  ): Promise<"lacked" | "none" | "unclear"> {
-    const { peers, store, clock, log, records, onLarge, conditions } = this.#options;
+  ): Promise<"fetched" | "none" | "inconclusive"> {
+    const { peers, store, clock, log, records, onLargeFiles, conditions } = this.#options;
     const { node } = replica;
     const channel = peers.find(node)?.bulk;
     if (!channel)
       throw new QuorumError({ code: "unavailable", message: `DataNode ${node} is no longer in the cluster` });
     const startedAtMs = clock.nowMs();
-    const recentOnly = replica.atOnce;
-    const lack = await findLacking({ ...this.#options, differences, channel, store, recentOnly, signal });
-    if (lack.count === 0 && lack.damaged === 0) {
-      if (lack.isPartial) return "unclear";
-      replica.seen.markFruitless(differences);
+    const recentOnly = replica.skipConfirmation;
+    const missing = await findMissingRecords({ ...this.#options, differences, channel, store, recentOnly, signal });
+    if (missing.count === 0 && missing.damaged === 0) {
+      if (missing.isPartial) return "inconclusive";
+      replica.seenDifferences.markFruitless(differences);
       return "none";
     }
     replica.state = "lacking";
-    this.progress.begin(lack);
-    log.info("catch-up.started", { from: node, records: lack.count, bytes: lack.bytes, damaged: lack.damaged });
-    if (lack.count > 0) conditions.fetching();
-    const onDone = ({ size }: { readonly size: number }) => this.progress.did(size);
-    const { held, failed, leftOut, large } = await records.fetch(node, lack.records, { signal, onDone });
-    if (large.length > 0) onLarge(large);
+    this.progress.begin(missing);
+    log.info("catch-up.started", {
+      from: node,
+      records: missing.count,
+      bytes: missing.bytes,
+      damaged: missing.damaged,
+    });
+    if (missing.count > 0) conditions.fetching();
+    const onDone = ({ size }: { readonly size: number }) => this.progress.recordDone(size);
+    const { held, failed, leftOut, large } = await records.fetch(node, missing.records, { signal, onDone });
+    if (large.length > 0) onLargeFiles(large);
     const elapsedMs = Math.round(clock.nowMs() - startedAtMs);
     log.info("catch-up.ended", { from: node, records: held, failed, leftOut, elapsedMs });
     if (held > 0) conditions.fetched(held);
-    this.obstacle = obstacleOf({ leftOut, damaged: lack.damaged });
-    if (failed + leftOut + lack.damaged === 0) return "lacked";
+    this.obstacle = obstacleOf({ leftOut, damaged: missing.damaged });
+    if (failed + leftOut + missing.damaged === 0) return "fetched";
     throw new QuorumError({
       code: "unavailable",
-      message: `${failed} records could not be fetched, ${leftOut} do not fit on the disk, ${lack.damaged} are damaged on this node`,
+      message: `${failed} records could not be fetched, ${leftOut} do not fit on the disk, ${missing.damaged} are damaged on this node`,
     });
   }
 
   /** The partitions on which both this node and `node` vote. Moving partitions are left to the takeover. */
-  #commonWith(node: NodeId): readonly PartitionVersion[] {
+  #partitionsSharedWith(node: NodeId): readonly PartitionVersion[] {
     const { store, isLocal, holds } = this.#options;
     return assignmentsOf(store.view.layout).flatMap(({ nodes, joining, layout }, partition) =>
       joining.length === 0 && nodes.includes(node) && nodes.some(isLocal) && holds(partition)
@@ -187,7 +192,7 @@ export class ReplicaComparison {
   }
 }
 
-function obstacleOf(rest: { readonly leftOut: number; readonly damaged: number }): string {
-  if (rest.leftOut > 0) return `the disk is nearly full: no space for ${rest.leftOut} files`;
-  return rest.damaged > 0 ? `${rest.damaged} damaged records are waiting to be repaired` : "";
+function obstacleOf(unfetched: { readonly leftOut: number; readonly damaged: number }): string {
+  if (unfetched.leftOut > 0) return `the disk is nearly full: no space for ${unfetched.leftOut} files`;
+  return unfetched.damaged > 0 ? `${unfetched.damaged} damaged records are waiting to be repaired` : "";
 }

@@ -1,15 +1,15 @@
 import type { Clock } from "@quorumfs/core";
 
 /** Over a shorter time, the rate would reflect only the first few records. */
-const paceMsMin = 500;
+const rateWindowMsMin = 500;
 
-/** How far the node is behind in records, and how long it will take. */
+/** Tracks how many records this node still has to fetch, and estimates how long that will take. */
 export class ResyncProgress {
   readonly #clock: Clock;
   #records = 0;
   #bytes = 0;
-  #begunAtMs = 0;
-  #begunRecords = 0;
+  #startedAtMs = 0;
+  #initialRecords = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -25,19 +25,19 @@ export class ResyncProgress {
 
   /** Estimated from the rate since {@link begin}; 0 if unknown or idle. */
   get remainingMs(): number {
-    const elapsedMs = this.#clock.nowMs() - this.#begunAtMs;
-    const done = this.#begunRecords - this.#records;
-    if (this.#records === 0 || done <= 0 || elapsedMs < paceMsMin) return 0;
+    const elapsedMs = this.#clock.nowMs() - this.#startedAtMs;
+    const done = this.#initialRecords - this.#records;
+    if (this.#records === 0 || done <= 0 || elapsedMs < rateWindowMsMin) return 0;
     return Math.ceil((elapsedMs / done) * this.#records);
   }
 
-  begin(lack: { readonly count: number; readonly bytes: number }): void {
-    this.#records = this.#begunRecords = lack.count;
-    this.#bytes = lack.bytes;
-    this.#begunAtMs = this.#clock.nowMs();
+  begin(missing: { readonly count: number; readonly bytes: number }): void {
+    this.#records = this.#initialRecords = missing.count;
+    this.#bytes = missing.bytes;
+    this.#startedAtMs = this.#clock.nowMs();
   }
 
-  did(size: number): void {
+  recordDone(size: number): void {
     this.#records = Math.max(0, this.#records - 1);
     this.#bytes = Math.max(0, this.#bytes - size);
   }

@@ -24,7 +24,7 @@ import { CatchUp, type CatchUpOptions } from "./catch-up.js";
 import { ChunkCatchUp } from "./chunk-catch-up.js";
 import { answerComparison, type ComparisonSource } from "./compare-digests.js";
 import type { Digests } from "./digests.js";
-import { LargeFiles } from "./large-files.js";
+import { LargeFileChecker } from "./large-files.js";
 import type { PartitionGate } from "./partition-gate.js";
 import { type FetchOutcome, RecordCatchUp } from "./record-catch-up.js";
 import { RecordSource } from "./record-source.js";
@@ -69,7 +69,7 @@ export class Resync {
   readonly routes: readonly Route[];
   readonly #options: ResyncOptions;
   readonly #catchUp: CatchUp;
-  readonly #largeFiles: LargeFiles;
+  readonly #largeFiles: LargeFileChecker;
   readonly #records: RecordCatchUp;
 
   constructor(options: ResyncOptions) {
@@ -78,7 +78,7 @@ export class Resync {
     const records = new RecordSource({ replica, context, gate, recent: digests.recent, clock, isBusy });
     this.routes = resyncRoutes({ context, gate, digests, records });
     const pace = new TransferPace({ clock, rates, isBusy });
-    const largeFiles = (this.#largeFiles = new LargeFiles({ walks: large.ownerWalks, clock, log }));
+    const largeFiles = (this.#largeFiles = new LargeFileChecker({ walks: large.ownerWalks, clock, log }));
     this.#records = new RecordCatchUp({ ...options, pace });
     this.#catchUp = new CatchUp({
       ...options,
@@ -86,23 +86,23 @@ export class Resync {
       chunks: new ChunkCatchUp({ ...options, files: largeFiles }),
       holds: (partition) => context.holds(partition),
       refresh: () => refresh().catch(() => undefined),
-      onLarge: (owners) => largeFiles.scheduleChecks(owners),
+      onLargeFiles: (owners) => largeFiles.scheduleChecks(owners),
     });
   }
 
   get status(): SyncStatus {
     const { large, rebalance } = this.#options;
     const { state, obstacle, ...progress } = this.#catchUp.status;
-    const moving = rebalance();
+    const rebalanceStatus = rebalance();
     const behindChunks = large.missingChunks;
     const lacksChunks = behindChunks > 0 || this.#largeFiles.isBusy;
     return {
       ...progress,
-      ...moving,
+      ...rebalanceStatus,
       state: state === SyncState.SYNC_STATE_IN_SYNC && lacksChunks ? SyncState.SYNC_STATE_CATCHING_UP : state,
-      remainingMs: Math.max(progress.remainingMs, moving.remainingMs),
+      remainingMs: Math.max(progress.remainingMs, rebalanceStatus.remainingMs),
       behindChunks,
-      obstacle: obstacle === "" ? moving.obstacle : obstacle,
+      obstacle: obstacle === "" ? rebalanceStatus.obstacle : obstacle,
     };
   }
 

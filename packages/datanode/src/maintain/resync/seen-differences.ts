@@ -10,31 +10,34 @@ const fruitlessMax = 65_536;
 /** Remembers earlier comparisons with one peer, to avoid useless pulls. */
 export class SeenDifferences {
   /** Sub-ranges that differed in the last comparison, by partition. */
-  #suspects = new Map<number, SubRangeSet>();
+  #lastDifferences = new Map<number, SubRangeSet>();
   /** Both sides' digests of the sub-ranges whose pull found nothing missing. */
-  readonly #fruitless = new Map<number, string>();
+  readonly #fruitlessPulls = new Map<number, string>();
 
   /**
    * Selects the differences to pull. A difference qualifies if the previous comparison found it too, which rules out a
    * write in flight. It is skipped if an earlier pull found nothing and its digests have not changed since.
    *
-   * @param options.atOnce treats every difference as seen before
+   * @param options.skipConfirmation treats every difference as seen before
    */
   confirm(
     differences: readonly DigestDifference[],
-    options: { readonly atOnce: boolean },
+    options: { readonly skipConfirmation: boolean },
   ): { readonly confirmed: readonly DigestDifference[]; readonly pending: boolean } {
-    const suspects = this.#suspects;
-    this.#suspects = new Map();
+    const previousDifferences = this.#lastDifferences;
+    this.#lastDifferences = new Map();
     const confirmed: DigestDifference[] = [];
     let pending = false;
     for (const difference of differences) {
       const { partition } = difference;
       const worthPulling = [...difference.subRanges].filter((subRange) => !this.#isFruitless(difference, subRange));
-      if (worthPulling.length > 0) this.#suspects.set(partition, SubRangeSet.of(worthPulling));
-      const seen = worthPulling.filter((subRange) => options.atOnce || suspects.get(partition)?.has(subRange) === true);
-      if (seen.length > 0) confirmed.push({ ...difference, subRanges: SubRangeSet.of(seen) });
-      if (seen.length < worthPulling.length) pending = true;
+      if (worthPulling.length > 0) this.#lastDifferences.set(partition, SubRangeSet.of(worthPulling));
+      const confirmedSubRanges = worthPulling.filter(
+        (subRange) => options.skipConfirmation || previousDifferences.get(partition)?.has(subRange) === true,
+      );
+      if (confirmedSubRanges.length > 0)
+        confirmed.push({ ...difference, subRanges: SubRangeSet.of(confirmedSubRanges) });
+      if (confirmedSubRanges.length < worthPulling.length) pending = true;
     }
     return { confirmed, pending };
   }
@@ -43,20 +46,20 @@ export class SeenDifferences {
   markFruitless(differences: readonly DigestDifference[]): void {
     for (const difference of differences) {
       for (const subRange of difference.subRanges) {
-        if (this.#fruitless.size >= fruitlessMax) this.#fruitless.clear();
-        this.#fruitless.set(keyOf(difference, subRange), digestsOf(difference, subRange));
+        if (this.#fruitlessPulls.size >= fruitlessMax) this.#fruitlessPulls.clear();
+        this.#fruitlessPulls.set(keyOf(difference, subRange), digestsOf(difference, subRange));
       }
     }
   }
 
   /** Call this when the layout changes or the peer restarts. */
   forget(): void {
-    this.#suspects.clear();
-    this.#fruitless.clear();
+    this.#lastDifferences.clear();
+    this.#fruitlessPulls.clear();
   }
 
   #isFruitless(difference: DigestDifference, subRange: number): boolean {
-    return this.#fruitless.get(keyOf(difference, subRange)) === digestsOf(difference, subRange);
+    return this.#fruitlessPulls.get(keyOf(difference, subRange)) === digestsOf(difference, subRange);
   }
 }
 

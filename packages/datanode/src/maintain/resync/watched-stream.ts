@@ -1,8 +1,8 @@
 import type { CancelSignal, Clock } from "@quorumfs/core";
 import { ProgressWatch } from "../../serve/chunks/progress-watch.js";
 
-/** Ten times the interval at which the sender of a scan sends a message. */
-const silentMsMax = 20_000;
+/** Ten times the sender's keep-alive interval. */
+const idleTimeoutMs = 20_000;
 
 /**
  * Yields the messages of one call to another DataNode, and cancels it after 20 s of silence. Time that the reader
@@ -17,20 +17,20 @@ export async function* watchedStream<Message>(options: {
   readonly signal: CancelSignal;
 }): AsyncGenerator<Message> {
   const { open, clock, signal } = options;
-  const ended = new AbortController();
-  const giveUp = (): void => ended.abort();
-  if (signal.aborted) giveUp();
-  signal.addEventListener("abort", giveUp, { once: true });
-  const watch = new ProgressWatch({ clock, limitMs: silentMsMax, onStall: giveUp });
+  const callAbort = new AbortController();
+  const cancelCall = (): void => callAbort.abort();
+  if (signal.aborted) cancelCall();
+  signal.addEventListener("abort", cancelCall, { once: true });
+  const watch = new ProgressWatch({ clock, limitMs: idleTimeoutMs, onStall: cancelCall });
   try {
     watch.wait();
-    for await (const message of open(ended.signal)) {
+    for await (const message of open(callAbort.signal)) {
       watch.rest();
       yield message;
       watch.wait();
     }
   } finally {
     watch.end();
-    signal.removeEventListener("abort", giveUp);
+    signal.removeEventListener("abort", cancelCall);
   }
 }

@@ -24,12 +24,12 @@ export class ChunkRepair {
    */
   async repair(key: ChunkKey, signal: AbortSignal): Promise<RepairOutcome> {
     const { store, fetch } = this.#options;
-    const found = await store.verify(key);
-    if (found === "damaged") {
-      await fetch.restore(key, { into: (content, ended) => store.replace(key, content, ended), signal });
+    const stateBefore = await store.verify(key);
+    if (stateBefore === "damaged") {
+      await fetch.restore(key, { into: (content, writeSignal) => store.replace(key, content, writeSignal), signal });
     }
     // The chunk can be intact without a fetch if a repeated upload has rewritten it.
-    const left = found === "damaged" ? await store.verify(key) : found;
-    return left === "gone" ? "gone" : left === "intact" ? "repaired" : "failed";
+    const stateAfter = stateBefore === "damaged" ? await store.verify(key) : stateBefore;
+    return stateAfter === "gone" ? "gone" : stateAfter === "intact" ? "repaired" : "failed";
   }
 }

@@ -56,8 +56,8 @@ export class DataIntegrity {
   readonly #log: Log;
   readonly #ledger: DamageLedger;
   readonly #scrub: Scrub;
-  readonly #records: RepairQueue<DamagedFile>;
-  readonly #chunks: RepairQueue<ChunkKey>;
+  readonly #recordRepairs: RepairQueue<DamagedFile>;
+  readonly #chunkRepairs: RepairQueue<ChunkKey>;
   readonly #unsubscribe: () => void;
 
   constructor(options: DataIntegrityOptions) {
@@ -65,7 +65,7 @@ export class DataIntegrity {
     this.#options = options;
     this.#log = log;
     const ledger = (this.#ledger = new DamageLedger({ disk, log }));
-    this.#records = new RepairQueue<DamagedFile>({
+    this.#recordRepairs = new RepairQueue<DamagedFile>({
       kind: "record",
       ledger,
       clock,
@@ -78,7 +78,7 @@ export class DataIntegrity {
       onRepaired: (file) => this.#reportRepaired("record", this.#nameOf(file)),
       repair: (file) => recordRepair.repair(file),
     });
-    this.#chunks = new RepairQueue<ChunkKey>({
+    this.#chunkRepairs = new RepairQueue<ChunkKey>({
       kind: "chunk",
       ledger,
       clock,
@@ -93,7 +93,7 @@ export class DataIntegrity {
     });
     // No log line here: the store has already logged the damage.
     chunks.onDamage((key) => {
-      if (this.#chunks.add(key)) options.conditions.found("chunk", this.#nameOfChunk(key));
+      if (this.#chunkRepairs.add(key)) options.conditions.found("chunk", this.#nameOfChunk(key));
     });
     const onDamage = (file: DamagedFile) => this.onRecordDamage(file);
     this.#scrub = new Scrub({
@@ -103,7 +103,7 @@ export class DataIntegrity {
       log,
       periodMs: options.scrubPeriodMs,
       isBusy: options.isBusy,
-      isCongested: () => this.#records.isCongested || this.#chunks.isCongested,
+      isCongested: () => this.#recordRepairs.isCongested || this.#chunkRepairs.isCongested,
       onStarted: (bytes, by) => {
         if (by === undefined) options.events.notice("scrub.started", `checking ${bytes} bytes`, { bytes });
         else options.events.notice("scrub.started", `checking ${bytes} bytes; started by ${by}`, { bytes, by });
@@ -131,8 +131,8 @@ export class DataIntegrity {
   }
 
   /** Items waiting for repair. */
-  get toRepair(): { readonly records: number; readonly chunks: number } {
-    return { records: this.#records.size, chunks: this.#chunks.size };
+  get pendingRepairs(): { readonly records: number; readonly chunks: number } {
+    return { records: this.#recordRepairs.size, chunks: this.#chunkRepairs.size };
   }
 
   get scrub(): ScrubReport {
@@ -141,26 +141,26 @@ export class DataIntegrity {
 
   /** Called when a read, a vote or a listing finds a damaged record. */
   onRecordDamage({ bucket, path }: DamagedFile): void {
-    if (!this.#records.add({ bucket, path })) return;
+    if (!this.#recordRepairs.add({ bucket, path })) return;
     this.#log.error("record.damaged", { bucket, path });
     this.#options.conditions.found("record", this.#nameOf({ bucket, path }));
   }
 
   /** Resumes the previous process's repairs and scrub. */
   start(): void {
-    this.#records.resume();
-    this.#chunks.resume();
+    this.#recordRepairs.resume();
+    this.#chunkRepairs.resume();
     this.#scrub.resume();
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
     this.#unsubscribe();
-    await Promise.all([this.#scrub.close(), this.#records.close(), this.#chunks.close()]);
+    await Promise.all([this.#scrub.close(), this.#recordRepairs.close(), this.#chunkRepairs.close()]);
   }
 
-  #reportRepaired(kind: DamagedKind, what: string): void {
-    this.#options.conditions.repaired(kind, what);
+  #reportRepaired(kind: DamagedKind, itemName: string): void {
+    this.#options.conditions.repaired(kind, itemName);
   }
 
   /** The name shown to users. */
@@ -173,8 +173,8 @@ export class DataIntegrity {
   }
 
   #retryRepairs(): void {
-    this.#records.retryNow();
-    this.#chunks.retryNow();
+    this.#recordRepairs.retryNow();
+    this.#chunkRepairs.retryNow();
   }
 }
 

@@ -3,7 +3,7 @@ import type { Disk, Table } from "@quorumfs/core";
 import { asBuffer } from "../../store/records/as-buffer.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
 import { openPromise } from "../../store/records/promise-row.js";
-import { behindKey, keySeed, wholeRange } from "../../store/records/record-key.js";
+import { rangeAfterKey, keySeed, wholeRange } from "../../store/records/record-key.js";
 import { fileOfKey } from "./damaged-file-key.js";
 import type { ScrubWalk, WalkStep } from "./scrub-walk.js";
 
@@ -34,19 +34,19 @@ export class PromiseWalk implements ScrubWalk {
   async step(after: Uint8Array): Promise<WalkStep> {
     let rows = 0;
     let bytes = 0;
-    let last: Buffer | undefined;
-    const range = after.length === 0 ? wholeRange : behindKey(wholeRange, asBuffer(after));
+    let lastKey: Buffer | undefined;
+    const range = after.length === 0 ? wholeRange : rangeAfterKey(wholeRange, asBuffer(after));
     for (const { key, value } of this.#promises.range(range)) {
       rows += 1;
       bytes += key.length + value.length;
       const file = isIntact(asBuffer(key), asBuffer(value)) ? undefined : fileOfKey(asBuffer(key));
       if (file) this.#options.onDamage(file);
       if (rows === stepRowsMax) {
-        last = Buffer.from(key);
+        lastKey = Buffer.from(key);
         break;
       }
     }
-    return { records: 0, chunks: 0, bytes, after: last };
+    return { records: 0, chunks: 0, bytes, after: lastKey };
   }
 }
 

@@ -2,7 +2,7 @@ import { Buffer } from "node:buffer";
 import type { Clock, Disk, Table } from "@quorumfs/core";
 import { asBuffer } from "../../store/records/as-buffer.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
-import { behindKey, keySeed, wholeRange } from "../../store/records/record-key.js";
+import { rangeAfterKey, keySeed, wholeRange } from "../../store/records/record-key.js";
 import { openRecord } from "../../store/records/record.js";
 import { fileOfKey } from "./damaged-file-key.js";
 import type { ScrubWalk, WalkStep } from "./scrub-walk.js";
@@ -36,42 +36,42 @@ export class RecordWalk implements ScrubWalk {
   bytes(): number {
     const count = this.#records.count();
     if (count === 0) return 0;
-    let sampled = 0;
+    let sampleCount = 0;
     let bytes = 0;
     for (const reverse of [false, true]) {
-      let left = sampledRecords;
+      let remaining = sampledRecords;
       for (const { key, value } of this.#records.range({ ...wholeRange, reverse })) {
         bytes += this.#check(asBuffer(key), asBuffer(value)).bytes;
-        sampled += 1;
-        left -= 1;
-        if (left === 0) break;
+        sampleCount += 1;
+        remaining -= 1;
+        if (remaining === 0) break;
       }
     }
-    return Math.round((bytes / Math.max(1, sampled)) * count);
+    return Math.round((bytes / Math.max(1, sampleCount)) * count);
   }
 
   async step(after: Uint8Array): Promise<WalkStep> {
     const suspects: Buffer[] = [];
     let records = 0;
     let bytes = 0;
-    let last: Buffer | undefined;
-    const range = after.length === 0 ? wholeRange : behindKey(wholeRange, asBuffer(after));
+    let lastKey: Buffer | undefined;
+    const range = after.length === 0 ? wholeRange : rangeAfterKey(wholeRange, asBuffer(after));
     for (const { key, value } of this.#records.range(range)) {
-      const checked = this.#check(asBuffer(key), asBuffer(value));
+      const result = this.#check(asBuffer(key), asBuffer(value));
       records += 1;
-      bytes += checked.bytes;
-      if (!checked.isIntact) suspects.push(Buffer.from(key));
+      bytes += result.bytes;
+      if (!result.isIntact) suspects.push(Buffer.from(key));
       if (records === stepRecordsMax || bytes >= stepBytesMax) {
-        last = Buffer.from(key);
+        lastKey = Buffer.from(key);
         break;
       }
     }
-    if (suspects.length > 0) await this.#report(suspects);
-    return { records, chunks: 0, bytes, after: last };
+    if (suspects.length > 0) await this.#recheckAndReport(suspects);
+    return { records, chunks: 0, bytes, after: lastKey };
   }
 
   /** Checks suspects again, because a record may have been rewritten between the reads of its two tables. */
-  async #report(suspects: readonly Buffer[]): Promise<void> {
+  async #recheckAndReport(suspects: readonly Buffer[]): Promise<void> {
     await new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
     for (const key of suspects) {
       const row = this.#records.get(key);

@@ -22,7 +22,7 @@ const entriesMaxDefault = 4096;
 
 // The scrub waits unless this many queue slots are free, which is more than one step can fill (128 records or 32
 // chunks).
-const roomMin = 256;
+const freeSlotsMin = 256;
 
 // Repairing a chunk takes a second. If no repair succeeds for this long, there are no good copies, and the scrub stops
 // waiting.
@@ -70,7 +70,7 @@ export class RepairQueue<Item> {
   /** The entries by key, in the order in which they are to be tried. */
   readonly #entries = new Map<string, Entry<Item>>();
   readonly #stop = new AbortController();
-  readonly #underWay = new Set<Promise<void>>();
+  readonly #runningTasks = new Set<Promise<void>>();
   #repairedAtMs = -Infinity;
   #timer: { readonly dueMs: number; readonly cancel: CancelTimer } | undefined;
 
@@ -87,7 +87,7 @@ export class RepairQueue<Item> {
   /** Whether the queue is nearly full but still draining, in which case the scrub should wait. */
   get isCongested(): boolean {
     const isRepairing = this.#options.clock.nowMs() - this.#repairedAtMs < stalledMs;
-    return isRepairing && this.#entries.size > this.#entriesMax - roomMin;
+    return isRepairing && this.#entries.size > this.#entriesMax - freeSlotsMin;
   }
 
   /** Resumes the repairs that the previous process left unfinished. */
@@ -95,9 +95,9 @@ export class RepairQueue<Item> {
     const { ledger, kind, decode } = this.#options;
     for (const key of ledger.pending(kind, this.#entriesMax)) {
       const item = decode(key);
-      if (item !== undefined) this.#enter(item, key);
+      if (item !== undefined) this.#enqueue(item, key);
     }
-    this.#pump();
+    this.#startDueRepairs();
   }
 
   /**
@@ -108,15 +108,15 @@ export class RepairQueue<Item> {
   add(item: Item): boolean {
     const { ledger, kind, encode } = this.#options;
     const key = encode(item);
-    if (this.#stop.signal.aborted || this.#entries.has(nameOf(key)) || this.#entries.size >= this.#entriesMax)
+    if (this.#stop.signal.aborted || this.#entries.has(mapKeyOf(key)) || this.#entries.size >= this.#entriesMax)
       return false;
-    const entry = this.#enter(item, key);
+    const entry = this.#enqueue(item, key);
     // Hold the item until the ledger has it, so that the repair is never counted before the damage.
     entry.isRunning = true;
     this.#track(
-      ledger.found(kind, key).then(() => {
+      ledger.recordDamage(kind, key).then(() => {
         entry.isRunning = false;
-        this.#pump();
+        this.#startDueRepairs();
       }),
     );
     return true;
@@ -126,23 +126,23 @@ export class RepairQueue<Item> {
   retryNow(): void {
     const nowMs = this.#options.clock.nowMs();
     for (const entry of this.#entries.values()) entry.dueMs = Math.min(entry.dueMs, nowMs);
-    this.#pump();
+    this.#startDueRepairs();
   }
 
   /** Aborts running repairs; they stay in the ledger. Idempotent. */
   async close(): Promise<void> {
     this.#stop.abort();
     this.#timer?.cancel();
-    while (this.#underWay.size > 0) await Promise.all(this.#underWay);
+    while (this.#runningTasks.size > 0) await Promise.all(this.#runningTasks);
   }
 
-  #enter(item: Item, key: Uint8Array): Entry<Item> {
+  #enqueue(item: Item, key: Uint8Array): Entry<Item> {
     const entry = { item, key, failures: 0, isRunning: false, dueMs: 0 };
-    this.#entries.set(nameOf(key), entry);
+    this.#entries.set(mapKeyOf(key), entry);
     return entry;
   }
 
-  #pump(): void {
+  #startDueRepairs(): void {
     const { clock, concurrency } = this.#options;
     if (this.#stop.signal.aborted) return;
     const nowMs = clock.nowMs();
@@ -166,32 +166,32 @@ export class RepairQueue<Item> {
   async #repair(entry: Entry<Item>): Promise<void> {
     const { kind, ledger, log, describe } = this.#options;
     const outcome = await this.#attempt(entry);
-    const name = nameOf(entry.key);
-    this.#entries.delete(name);
+    const mapKey = mapKeyOf(entry.key);
+    this.#entries.delete(mapKey);
     if (outcome === "failed") {
       // Move the item to the end, so that unrepairable items do not block the others.
       entry.failures += 1;
       entry.dueMs = this.#options.clock.nowMs() + this.#delayMs(entry.failures);
-      this.#entries.set(name, entry);
+      this.#entries.set(mapKey, entry);
     } else if (outcome === "repaired") {
       this.#repairedAtMs = this.#options.clock.nowMs();
-      await ledger.repaired(kind, entry.key);
+      await ledger.recordRepair(kind, entry.key);
       log.info(`${kind}.repaired`, describe(entry.item));
       this.#options.onRepaired?.(entry.item);
     } else {
-      await ledger.dropped(kind, entry.key);
+      await ledger.recordDrop(kind, entry.key);
       log.info(`${kind}.repair-dropped`, describe(entry.item));
     }
     entry.isRunning = false;
-    this.#pump();
+    this.#startDueRepairs();
   }
 
   async #attempt(entry: Entry<Item>): Promise<RepairOutcome> {
     const { kind, clock, log, describe, repair } = this.#options;
     const abort = new AbortController();
-    const giveUp = () => abort.abort();
-    const cancelTimeout = clock.after(attemptMaxMs, giveUp);
-    this.#stop.signal.addEventListener("abort", giveUp, { once: true });
+    const abortAttempt = () => abort.abort();
+    const cancelTimeout = clock.after(attemptMaxMs, abortAttempt);
+    this.#stop.signal.addEventListener("abort", abortAttempt, { once: true });
     try {
       return await repair(entry.item, abort.signal);
     } catch (thrown) {
@@ -203,7 +203,7 @@ export class RepairQueue<Item> {
       return "failed";
     } finally {
       cancelTimeout();
-      this.#stop.signal.removeEventListener("abort", giveUp);
+      this.#stop.signal.removeEventListener("abort", abortAttempt);
     }
   }
 
@@ -218,7 +218,7 @@ export class RepairQueue<Item> {
     if (dueMs === Infinity) return;
     const fire = () => {
       this.#timer = undefined;
-      this.#pump();
+      this.#startDueRepairs();
     };
     const cancel = this.#options.clock.after(Math.max(1, dueMs - this.#options.clock.nowMs()), fire);
     this.#timer = { dueMs, cancel };
@@ -228,11 +228,11 @@ export class RepairQueue<Item> {
   #track(work: Promise<void>): void {
     const tracked = work
       .catch((error: unknown) => this.#options.log.error(`${this.#options.kind}.repair-stopped`, { error }))
-      .finally(() => this.#underWay.delete(tracked));
-    this.#underWay.add(tracked);
+      .finally(() => this.#runningTasks.delete(tracked));
+    this.#runningTasks.add(tracked);
   }
 }
 
-function nameOf(key: Uint8Array): string {
+function mapKeyOf(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");
 }

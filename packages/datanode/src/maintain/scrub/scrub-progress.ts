@@ -29,24 +29,24 @@ export interface ScrubProgress {
 
 const pausedFlag = 1;
 const underWayFlag = 2;
-const at = { flags: 0, walk: 1, numbers: 2, after: 2 + 8 * 8 } as const;
+const offsets = { flags: 0, walk: 1, numbers: 2, after: 2 + 8 * 8 } as const;
 
 export function encodeProgress(progress: ScrubProgress): Buffer {
-  const row = Buffer.allocUnsafe(at.after + progress.after.length);
-  row[at.flags] = (progress.isPaused ? pausedFlag : 0) | (progress.isUnderWay ? underWayFlag : 0);
-  row[at.walk] = progress.walk;
+  const row = Buffer.allocUnsafe(offsets.after + progress.after.length);
+  row[offsets.flags] = (progress.isPaused ? pausedFlag : 0) | (progress.isUnderWay ? underWayFlag : 0);
+  row[offsets.walk] = progress.walk;
   const { sinceMs, startedAtMs, endedAtMs, bytesPerSecond, records, chunks, bytes, bytesTotal } = progress;
   const numbers = [sinceMs, startedAtMs, endedAtMs, bytesPerSecond, records, chunks, bytes, bytesTotal];
-  numbers.forEach((number, index) => row.writeDoubleLE(number, at.numbers + index * 8));
-  row.set(progress.after, at.after);
+  numbers.forEach((number, index) => row.writeDoubleLE(number, offsets.numbers + index * 8));
+  row.set(progress.after, offsets.after);
   return row;
 }
 
 /** @returns undefined if the row is invalid */
 export function decodeProgress(row: Buffer): ScrubProgress | undefined {
-  if (row.length < at.after) return undefined;
-  const flags = row[at.flags] ?? 0;
-  const number = (index: number) => row.readDoubleLE(at.numbers + index * 8);
+  if (row.length < offsets.after) return undefined;
+  const flags = row[offsets.flags] ?? 0;
+  const number = (index: number) => row.readDoubleLE(offsets.numbers + index * 8);
   return {
     isPaused: (flags & pausedFlag) !== 0,
     isUnderWay: (flags & underWayFlag) !== 0,
@@ -58,7 +58,7 @@ export function decodeProgress(row: Buffer): ScrubProgress | undefined {
     chunks: number(5),
     bytes: number(6),
     bytesTotal: number(7),
-    walk: row[at.walk] ?? 0,
-    after: Buffer.from(row.subarray(at.after)),
+    walk: row[offsets.walk] ?? 0,
+    after: Buffer.from(row.subarray(offsets.after)),
   };
 }

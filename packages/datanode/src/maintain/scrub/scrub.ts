@@ -27,7 +27,7 @@ export const bytesPerSecondMin = 1024;
 const saveEveryMs = 5000;
 
 // The longest timer, because timers are limited to 24 days and the wall clock may jump.
-const lookEveryMs = 3_600_000;
+const timerMsMax = 3_600_000;
 
 // The pause after the store could not be read; the code that hit the error has already reported it.
 const failurePauseMs = 60_000;
@@ -76,11 +76,11 @@ export class Scrub {
   #isStored: boolean;
   #progress: ScrubProgress;
   /** The pass that is running in this process. */
-  #run: { readonly abort: AbortController; readonly done: Promise<void> } | undefined;
+  #runningPass: { readonly abort: AbortController; readonly done: Promise<void> } | undefined;
   #cancelTimer: CancelTimer | undefined;
   #savedAtMs = 0;
   /** Serializes commands. */
-  #commands: Promise<unknown> = Promise.resolve();
+  #commandQueue: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | undefined;
 
   constructor(options: ScrubOptions) {
@@ -118,14 +118,14 @@ export class Scrub {
    * @param order.bytesPerSecond 0 spreads a pass over the period
    * @throws QuorumError `invalid_argument`: a rate out of bounds
    */
-  start(order: { readonly bytesPerSecond: number; readonly restart: boolean }, by?: string): Promise<ScrubReport> {
-    const { bytesPerSecond, restart } = order;
+  start(request: { readonly bytesPerSecond: number; readonly restart: boolean }, by?: string): Promise<ScrubReport> {
+    const { bytesPerSecond, restart } = request;
     if (bytesPerSecond !== 0 && !(Number.isSafeInteger(bytesPerSecond) && bytesPerSecond >= bytesPerSecondMin)) {
       const message = `the scrub rate must be at least ${bytesPerSecondMin} bytes per second, or 0 to follow the scrub period; got ${bytesPerSecond}`;
       return Promise.reject(invalidArgument(message));
     }
     return this.#serialize(async () => {
-      await this.#halt();
+      await this.#stopPass();
       if (restart || !this.#progress.isUnderWay) this.#beginPass(bytesPerSecond, by);
       else this.#progress = { ...this.#progress, isPaused: false, bytesPerSecond };
       await this.#save();
@@ -136,7 +136,7 @@ export class Scrub {
   /** Pauses the current pass and prevents new ones, across restarts, until {@link start}. Durable when it resolves. */
   pause(): Promise<ScrubReport> {
     return this.#serialize(async () => {
-      await this.#halt();
+      await this.#stopPass();
       this.#progress = { ...this.#progress, isPaused: true };
       await this.#save();
     });
@@ -146,9 +146,9 @@ export class Scrub {
   close(): Promise<void> {
     this.#closing ??= (async () => {
       this.#cancelTimer?.();
-      this.#run?.abort.abort();
-      await this.#commands;
-      await this.#halt();
+      this.#runningPass?.abort.abort();
+      await this.#commandQueue;
+      await this.#stopPass();
       // Ignore a failed save: the node may be closing because its disk failed.
       if (this.#progress.isUnderWay) await this.#save().catch(() => undefined);
     })();
@@ -156,22 +156,22 @@ export class Scrub {
   }
 
   #serialize(action: () => Promise<void>): Promise<ScrubReport> {
-    const done = this.#commands.then(async () => {
+    const done = this.#commandQueue.then(async () => {
       if (this.#closing) throw new QuorumError({ code: "unavailable", message: "the node is stopping" });
       await action();
       return this.report;
     });
-    this.#commands = done.catch(() => undefined);
+    this.#commandQueue = done.catch(() => undefined);
     return done;
   }
 
   /** Stops the running pass and the timer. */
-  async #halt(): Promise<void> {
+  async #stopPass(): Promise<void> {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
-    this.#run?.abort.abort();
-    await this.#run?.done;
-    this.#run = undefined;
+    this.#runningPass?.abort.abort();
+    await this.#runningPass?.done;
+    this.#runningPass = undefined;
   }
 
   /** Continues the current pass, or schedules the next. */
@@ -179,16 +179,16 @@ export class Scrub {
     const { clock, periodMs } = this.#options;
     const { isPaused, isUnderWay, sinceMs } = this.#progress;
     if (isPaused || this.#closing) return;
-    if (isUnderWay) return this.#start();
+    if (isUnderWay) return this.#launchPass();
     if (periodMs === 0) return;
-    // Never more than a period, even if the clock was set back.
-    const leftMs = Math.min(periodMs, sinceMs + periodMs - clock.wallMs());
-    if (leftMs > 0) {
-      this.#cancelTimer = clock.after(Math.min(leftMs, lookEveryMs), () => this.#schedule());
+    // Wait at most one period, even if the clock was set back.
+    const untilDueMs = Math.min(periodMs, sinceMs + periodMs - clock.wallMs());
+    if (untilDueMs > 0) {
+      this.#cancelTimer = clock.after(Math.min(untilDueMs, timerMsMax), () => this.#schedule());
       return;
     }
     this.#beginPass(0);
-    this.#start();
+    this.#launchPass();
   }
 
   #beginPass(bytesPerSecond: number, by?: string): void {
@@ -207,12 +207,12 @@ export class Scrub {
     onStarted?.(this.#progress.bytesTotal, by);
   }
 
-  #start(): void {
+  #launchPass(): void {
     const { clock, isBusy } = this.#options;
     const abort = new AbortController();
     // Use a new throttle, so that delays accrued at an earlier rate are dropped.
     const throttle = new BackgroundThrottle({ clock, isBusy });
-    this.#run = { abort, done: this.#runPass(throttle, abort.signal) };
+    this.#runningPass = { abort, done: this.#runPass(throttle, abort.signal) };
   }
 
   async #runPass(throttle: BackgroundThrottle, signal: AbortSignal): Promise<void> {
@@ -237,8 +237,8 @@ export class Scrub {
 
   /** @returns whether the pass is complete */
   async #step(throttle: BackgroundThrottle, signal: AbortSignal): Promise<boolean> {
-    const { walk: at, after } = this.#progress;
-    const walk = this.#options.walks[at];
+    const { walk: walkIndex, after } = this.#progress;
+    const walk = this.#options.walks[walkIndex];
     if (!walk) return true;
     const step = await walk.step(after, signal);
     // The step may have been cut short.
@@ -248,7 +248,7 @@ export class Scrub {
       records: this.#progress.records + step.records,
       chunks: this.#progress.chunks + step.chunks,
       bytes: this.#progress.bytes + step.bytes,
-      walk: step.after ? at : at + 1,
+      walk: step.after ? walkIndex : walkIndex + 1,
       after: step.after ?? firstPosition,
     };
     const bytesPerSecond = this.#bytesPerSecond();
@@ -262,15 +262,15 @@ export class Scrub {
     const { clock, log, onCompleted } = this.#options;
     const { records, chunks, bytes, startedAtMs } = this.#progress;
     const endedAtMs = clock.wallMs();
-    const ended = { ...this.#progress, isUnderWay: false, endedAtMs, bytesTotal: bytes };
+    const finalProgress = { ...this.#progress, isUnderWay: false, endedAtMs, bytesTotal: bytes };
     // Save before reporting completion: the damage counts are committed ahead of this write.
-    await this.#save(ended);
-    this.#progress = ended;
+    await this.#save(finalProgress);
+    this.#progress = finalProgress;
     const elapsedMs = endedAtMs - startedAtMs;
     log.info("scrub.completed", { records, chunks, bytes, elapsedMs });
     onCompleted({ records, chunks, bytes, elapsedMs });
     void this.#serialize(async () => {
-      await this.#halt();
+      await this.#stopPass();
       this.#schedule();
     }).catch(() => undefined);
   }

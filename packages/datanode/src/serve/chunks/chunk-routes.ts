@@ -51,7 +51,7 @@ import {
   uploadFromWire,
 } from "../../store/chunks/chunk-wire.js";
 import { WriteCall } from "./write-call.js";
-import { checkRanges } from "../../store/chunks/retention/named-chunks.js";
+import { checkRanges } from "../../store/chunks/retention/chunk-set.js";
 import { tooManyUnderWay } from "../../store/chunks/too-many-under-way.js";
 import type { ChunkFetch } from "../large-files/fetch/chunk-fetch.js";
 import type { ChunkAssembler } from "../coding/chunk-assembler.js";

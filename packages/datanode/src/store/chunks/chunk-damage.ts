@@ -8,7 +8,7 @@ const damagedMax = 65_536;
 /** Chunks known to be damaged. They do not count as stored until they are repaired. */
 export class ChunkDamage {
   readonly #log: Log;
-  readonly #found = new Set<string>();
+  readonly #damagedKeys = new Set<string>();
   #listener: (chunk: ChunkKey) => void = () => undefined;
 
   constructor(log: Log) {
@@ -21,14 +21,14 @@ export class ChunkDamage {
   }
 
   has(keyBytes: Buffer): boolean {
-    return this.#found.size > 0 && this.#found.has(nameOf(keyBytes));
+    return this.#damagedKeys.size > 0 && this.#damagedKeys.has(mapKeyOf(keyBytes));
   }
 
   /** Records and reports a damaged chunk. @returns the error for the reader */
   report(key: ChunkKey, keyBytes: Buffer): QuorumError {
     if (!this.has(keyBytes)) {
-      if (this.#found.size < damagedMax) this.#found.add(nameOf(keyBytes));
-      this.#log.error("chunk.damaged", { ...fieldsOf(key) });
+      if (this.#damagedKeys.size < damagedMax) this.#damagedKeys.add(mapKeyOf(keyBytes));
+      this.#log.error("chunk.damaged", { ...logFieldsOf(key) });
     }
     this.#listener(key);
     return new QuorumError({
@@ -39,16 +39,16 @@ export class ChunkDamage {
 
   /** Call when the chunk was repaired, or turned out to be intact. */
   forget(keyBytes: Buffer): void {
-    this.#found.delete(nameOf(keyBytes));
+    this.#damagedKeys.delete(mapKeyOf(keyBytes));
   }
 }
 
-/** A chunk's name in logs. */
-export function fieldsOf({ owner, upload, index, shard }: ChunkKey) {
+/** The fields that identify a chunk in logs. */
+export function logFieldsOf({ owner, upload, index, shard }: ChunkKey) {
   const fields = { bucket: owner.bucket, path: owner.path, upload: Buffer.from(upload).toString("hex"), index };
   return shard ? { ...fields, shard: `${shard.number} of ${schemeName(shard)}` } : fields;
 }
 
-function nameOf(keyBytes: Buffer): string {
+function mapKeyOf(keyBytes: Buffer): string {
   return keyBytes.toString("latin1");
 }

@@ -20,10 +20,10 @@ import { crc32c } from "@quorumfs/platform";
 const format = 1;
 const magic = Buffer.from("QFSCHUNK");
 const checksumBytes = 4;
-const at = { size: 0, checksum: 4, keyBytes: 8, format: 12, footerChecksum: 16, magic: 20 } as const;
+const tailOffsets = { size: 0, checksum: 4, keyBytes: 8, format: 12, footerChecksum: 16, magic: 20 } as const;
 
 /** The part of a footer that has the same length in every file. */
-export const tailBytes = at.magic + magic.length;
+export const tailBytes = tailOffsets.magic + magic.length;
 
 /** Larger than any key. */
 const keyBytesMax = 4096;
@@ -54,12 +54,15 @@ export function encodeFooter(
   for (const [index, block] of blocks.entries()) bytes.writeUInt32LE(block, index * checksumBytes);
   bytes.set(chunkKey, blocks.length * checksumBytes);
   const tail = bytes.subarray(bytes.length - tailBytes);
-  tail.writeUInt32LE(size, at.size);
-  tail.writeUInt32LE(checksum, at.checksum);
-  tail.writeUInt32LE(chunkKey.length, at.keyBytes);
-  tail.writeUInt32LE(format, at.format);
-  tail.writeUInt32LE(crc32c(bytes.subarray(0, bytes.length - tailBytes + at.footerChecksum)), at.footerChecksum);
-  tail.set(magic, at.magic);
+  tail.writeUInt32LE(size, tailOffsets.size);
+  tail.writeUInt32LE(checksum, tailOffsets.checksum);
+  tail.writeUInt32LE(chunkKey.length, tailOffsets.keyBytes);
+  tail.writeUInt32LE(format, tailOffsets.format);
+  tail.writeUInt32LE(
+    crc32c(bytes.subarray(0, bytes.length - tailBytes + tailOffsets.footerChecksum)),
+    tailOffsets.footerChecksum,
+  );
+  tail.set(magic, tailOffsets.magic);
   return bytes;
 }
 
@@ -67,17 +70,17 @@ export function encodeFooter(
 export function openFooter(chunkKey: Uint8Array, size: number, bytes: Buffer): ChunkFooter | undefined {
   if (bytes.length !== footerBytes({ size, keyBytes: chunkKey.length }) || !isIntact(bytes)) return undefined;
   const tail = bytes.subarray(bytes.length - tailBytes);
-  if (tail.readUInt32LE(at.size) !== size || !keyIn(bytes).equals(chunkKey)) return undefined;
+  if (tail.readUInt32LE(tailOffsets.size) !== size || !keyIn(bytes).equals(chunkKey)) return undefined;
   const blocks = new Uint32Array(blocksIn(size));
   for (let index = 0; index < blocks.length; index += 1) blocks[index] = bytes.readUInt32LE(index * checksumBytes);
-  return { size, checksum: tail.readUInt32LE(at.checksum), blocks };
+  return { size, checksum: tail.readUInt32LE(tailOffsets.checksum), blocks };
 }
 
 /** The length of a footer, given its tail. @returns undefined if the tail is invalid */
 export function footerBytesOf(tail: Buffer): number | undefined {
-  if (tail.length !== tailBytes || !tail.subarray(at.magic).equals(magic)) return undefined;
-  const size = tail.readUInt32LE(at.size);
-  const keyBytes = tail.readUInt32LE(at.keyBytes);
+  if (tail.length !== tailBytes || !tail.subarray(tailOffsets.magic).equals(magic)) return undefined;
+  const size = tail.readUInt32LE(tailOffsets.size);
+  const keyBytes = tail.readUInt32LE(tailOffsets.keyBytes);
   return size <= chunkBytesMax && keyBytes <= keyBytesMax ? footerBytes({ size, keyBytes }) : undefined;
 }
 
@@ -88,12 +91,12 @@ export function keyInFooter(bytes: Buffer): Buffer | undefined {
 
 function isIntact(bytes: Buffer): boolean {
   const tail = bytes.subarray(bytes.length - tailBytes);
-  const checked = bytes.subarray(0, bytes.length - tailBytes + at.footerChecksum);
-  if (footerBytesOf(tail) !== bytes.length || tail.readUInt32LE(at.format) !== format) return false;
-  return crc32c(checked) === tail.readUInt32LE(at.footerChecksum);
+  const checkedBytes = bytes.subarray(0, bytes.length - tailBytes + tailOffsets.footerChecksum);
+  if (footerBytesOf(tail) !== bytes.length || tail.readUInt32LE(tailOffsets.format) !== format) return false;
+  return crc32c(checkedBytes) === tail.readUInt32LE(tailOffsets.footerChecksum);
 }
 
 function keyIn(bytes: Buffer): Buffer {
   const end = bytes.length - tailBytes;
-  return bytes.subarray(end - bytes.readUInt32LE(end + at.keyBytes), end);
+  return bytes.subarray(end - bytes.readUInt32LE(end + tailOffsets.keyBytes), end);
 }

@@ -12,8 +12,8 @@ import { IndexChange, type IndexChangeOptions } from "./index-change.js";
 import { type KeyRange, pageOf, rangeAfter, type RowEntry, wholeTable } from "./row-range.js";
 
 /**
- * Writes, notices and queries together never have this many changes in progress, so only a stuck disk reaches the
- * limit.
+ * Limit on queued changes. Writes, KEEP notices and queries together never have this many in progress, so only a stuck
+ * disk reaches it.
  */
 const waitingMax = 65_536;
 
@@ -45,6 +45,7 @@ export interface ChunkTotals {
 }
 
 interface WaitingChange {
+  /** Applies the change. @returns a function that answers the caller, to be called once the commit is durable */
   readonly run: (change: IndexChange) => () => void;
   readonly reject: (error: QuorumError) => void;
 }
@@ -73,11 +74,11 @@ export class ChunkIndex {
   readonly newUploads = new Set<string>();
   readonly #options: ChunkIndexOptions;
   readonly #changeOptions: IndexChangeOptions;
-  #committing: IndexChange | undefined;
-  readonly #waiting: WaitingChange[] = [];
-  #running = false;
+  #committingChange: IndexChange | undefined;
+  readonly #waitingChanges: WaitingChange[] = [];
+  #isRunning = false;
   #failure: QuorumError | undefined;
-  readonly #idle: (() => void)[] = [];
+  readonly #idleListeners: (() => void)[] = [];
 
   constructor(options: ChunkIndexOptions) {
     const { disk, clock, leaseMs, hasStore, onLateChunk } = options;
@@ -90,16 +91,22 @@ export class ChunkIndex {
       kept: disk.table("chunk-kept"),
       owners: disk.table("chunk-owners"),
     };
-    const leaseFromNow = () => clock.wallMs() + leaseMs;
-    const keptStamp = (uploadKey: Buffer) => (hasStore(bucketPartOf(uploadKey)) ? clock.wallMs() : undefined);
-    this.#changeOptions = { tables: this.tables, newUploads: this.newUploads, leaseFromNow, keptStamp, onLateChunk };
+    const newLeaseEndMs = () => clock.wallMs() + leaseMs;
+    const keptTimestampOf = (uploadKey: Buffer) => (hasStore(bucketPartOf(uploadKey)) ? clock.wallMs() : undefined);
+    this.#changeOptions = {
+      tables: this.tables,
+      newUploads: this.newUploads,
+      newLeaseEndMs,
+      keptTimestampOf,
+      onLateChunk,
+    };
   }
 
   /**
    * Computes the totals; call it once, before the first change. Also restores lost entries of the table of retired
    * chunks.
    */
-  async count(): Promise<void> {
+  async computeTotals(): Promise<void> {
     const { totals, tables } = this;
     for await (const { key, value } of this.scan(tables.chunks, wholeTable)) {
       const row = openChunkRow(key, value);
@@ -112,7 +119,7 @@ export class ChunkIndex {
       if (!row || row.retiredAtMs === 0) continue;
       totals.retiredBytes += row.size;
       if (tables.retired.get(retiredKey(row.retiredAtMs, key))) continue;
-      await this.change((change) => change.enterRetired(key, row.retiredAtMs));
+      await this.change((change) => change.addRetiredEntry(key, row.retiredAtMs));
     }
     for await (const { key, value } of this.scan(tables.leases, wholeTable)) {
       totals.leasedBytes += openLeaseRow(key, value)?.bytes ?? 0;
@@ -135,7 +142,7 @@ export class ChunkIndex {
    * Whether reading this key shows what a restart would find. Rows can be visible while their commit is in progress.
    */
   isDurable(table: Table, key: Uint8Array): boolean {
-    return !this.#failure && this.#committing?.hasWritten(table, key) !== true;
+    return !this.#failure && this.#committingChange?.hasWritten(table, key) !== true;
   }
 
   /** Persists {@link newUploads} in their lease rows, and clears the set. */
@@ -152,7 +159,7 @@ export class ChunkIndex {
    */
   change<Result>(decide: (change: IndexChange) => Result): Promise<Result> {
     if (this.#failure) return Promise.reject(this.#failure);
-    if (this.#waiting.length >= waitingMax) return Promise.reject(overloaded());
+    if (this.#waitingChanges.length >= waitingMax) return Promise.reject(overloaded());
     return new Promise<Result>((resolve, reject) => {
       const run = (change: IndexChange): (() => void) => {
         try {
@@ -163,9 +170,9 @@ export class ChunkIndex {
           return () => reject(rejection);
         }
       };
-      this.#waiting.push({ run, reject });
-      if (this.#running) return;
-      this.#running = true;
+      this.#waitingChanges.push({ run, reject });
+      if (this.#isRunning) return;
+      this.#isRunning = true;
       // Wait for the end of the turn, since changes often come in bursts.
       this.#options.clock.endOfTurn(() => void this.#run());
     });
@@ -173,7 +180,7 @@ export class ChunkIndex {
 
   /** Resolves when no change is in progress. */
   settled(): Promise<void> {
-    return this.#running ? new Promise((resolve) => this.#idle.push(resolve)) : Promise.resolve();
+    return this.#isRunning ? new Promise((resolve) => this.#idleListeners.push(resolve)) : Promise.resolve();
   }
 
   /** Copies of the entries of a range, so that the caller may change the index meanwhile. Yields to the event loop. */
@@ -188,24 +195,24 @@ export class ChunkIndex {
   }
 
   async #run(): Promise<void> {
-    while (this.#waiting.length > 0 && !this.#failure) {
-      const taken = this.#waiting.splice(0, changesPerCommitMax);
-      const change = (this.#committing = new IndexChange(this.#changeOptions));
-      const ends = taken.map(({ run }) => run(change));
+    while (this.#waitingChanges.length > 0 && !this.#failure) {
+      const batch = this.#waitingChanges.splice(0, changesPerCommitMax);
+      const change = (this.#committingChange = new IndexChange(this.#changeOptions));
+      const completions = batch.map(({ run }) => run(change));
       try {
         const { writes } = change;
         if (writes.length > 0) await this.#options.disk.commit(writes);
       } catch (cause) {
         const failure = this.#fail(cause);
-        for (const { reject } of taken) reject(failure);
+        for (const { reject } of batch) reject(failure);
         break;
       }
-      this.#committing = undefined;
+      this.#committingChange = undefined;
       change.addTo(this.totals);
-      for (const end of ends) end();
+      for (const complete of completions) complete();
     }
-    this.#running = false;
-    for (const resolve of this.#idle.splice(0)) resolve();
+    this.#isRunning = false;
+    for (const resolve of this.#idleListeners.splice(0)) resolve();
   }
 
   #fail(cause: unknown): QuorumError {
@@ -216,7 +223,7 @@ export class ChunkIndex {
       cause,
     });
     this.#failure = failure;
-    for (const { reject } of this.#waiting.splice(0)) reject(failure);
+    for (const { reject } of this.#waitingChanges.splice(0)) reject(failure);
     this.#options.onFailure(failure);
     return failure;
   }

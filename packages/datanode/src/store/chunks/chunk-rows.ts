@@ -3,13 +3,13 @@
  * what follows, started from a hash of its key, so that a row under the wrong key counts as damaged.
  *
  *     chunks          chunk   → u32 CRC, u32 size, u32 CRC-32C of the bytes, f64 retired at (wall ms; 0: live), place
- *                     shard   → the same, and before the place: u32 size of its chunk, u32 CRC-32C of each block of that
+ *                     shard   → the same, and before the place: u32 size of the whole chunk, u32 CRC-32C per block
  *     chunk-places    place   → the chunk's key (no CRC: it is compared with the chunk's row)
  *     chunk-retired   time (48 bits, high byte first), chunk → nothing: the chunks that are retired, oldest first
  *     chunk-leases    upload  → u32 CRC, f64 leased until (wall ms), f64 bytes of its chunks that are not retired,
  *                               and one more byte while the upload can be aborted (see `ChunkIndex.newUploads`)
  *     chunk-kept      upload  → u32 CRC; in a bucket with a store, also f64 kept since (wall ms)
- *     chunk-owners    owner   → u32 CRC, ballot of the newest chosen version heard of
+ *     chunk-owners    owner   → u32 CRC, ballot of the newest chosen version that this node knows
  *
  * An upload has a row in `chunk-leases` until a version references it, and in `chunk-kept` from then on. Few uploads
  * are leased at any time, so that table is quick to scan.
@@ -31,6 +31,7 @@ import { isShardKey } from "./chunk-key.js";
 export interface ChunkRow extends ChunkContent {
   /** When the chunk was retired, by the wall clock; 0 if it is not retired. */
   readonly retiredAtMs: number;
+  /** Where the chunk's file is, as `ContentFiles` names it. */
   readonly place: string;
 }
 
@@ -43,71 +44,71 @@ export interface LeaseRow {
 }
 
 const checksumBytes = 4;
-const chunkAt = { size: 4, checksum: 8, retiredAt: 12, place: 20 } as const;
-const leaseAt = { until: 4, bytes: 12, end: 20 } as const;
-const keptAt = { since: 4, end: 12 } as const;
+const chunkOffsets = { size: 4, checksum: 8, retiredAt: 12, place: 20 } as const;
+const leaseOffsets = { until: 4, bytes: 12, end: 20 } as const;
+const keptOffsets = { since: 4, end: 12 } as const;
 const timeBytes = 6;
 /** The largest 48-bit value. */
 const timeMax = 2 ** 48 - 1;
 
 export function encodeChunkRow(key: Uint8Array, row: ChunkRow): Buffer {
   const digest = row.whole ? [row.whole.size, ...row.whole.blocks] : [];
-  const placeAt = chunkAt.place + digest.length * checksumBytes;
+  const placeAt = chunkOffsets.place + digest.length * checksumBytes;
   const bytes = Buffer.allocUnsafe(placeAt + row.place.length);
-  bytes.writeUInt32LE(row.size, chunkAt.size);
-  bytes.writeUInt32LE(row.checksum, chunkAt.checksum);
-  bytes.writeDoubleLE(row.retiredAtMs, chunkAt.retiredAt);
-  for (const [at, word] of digest.entries()) bytes.writeUInt32LE(word, chunkAt.place + at * checksumBytes);
+  bytes.writeUInt32LE(row.size, chunkOffsets.size);
+  bytes.writeUInt32LE(row.checksum, chunkOffsets.checksum);
+  bytes.writeDoubleLE(row.retiredAtMs, chunkOffsets.retiredAt);
+  for (const [at, word] of digest.entries()) bytes.writeUInt32LE(word, chunkOffsets.place + at * checksumBytes);
   bytes.write(row.place, placeAt, "latin1");
-  return sealed(key, bytes);
+  return withChecksum(key, bytes);
 }
 
 /** @returns undefined if it is damaged */
 export function openChunkRow(key: Uint8Array, bytes: Buffer): ChunkRow | undefined {
-  if (bytes.length <= chunkAt.place || !isIntact(key, bytes)) return undefined;
-  const size = bytes.readUInt32LE(chunkAt.size);
-  const checksum = bytes.readUInt32LE(chunkAt.checksum);
-  const retiredAtMs = bytes.readDoubleLE(chunkAt.retiredAt);
-  if (!isShardKey(key)) return { size, checksum, retiredAtMs, place: bytes.toString("latin1", chunkAt.place) };
-  const wholeSize = bytes.readUInt32LE(chunkAt.place);
+  if (bytes.length <= chunkOffsets.place || !isIntact(key, bytes)) return undefined;
+  const size = bytes.readUInt32LE(chunkOffsets.size);
+  const checksum = bytes.readUInt32LE(chunkOffsets.checksum);
+  const retiredAtMs = bytes.readDoubleLE(chunkOffsets.retiredAt);
+  if (!isShardKey(key)) return { size, checksum, retiredAtMs, place: bytes.toString("latin1", chunkOffsets.place) };
+  const wholeSize = bytes.readUInt32LE(chunkOffsets.place);
   const blocks: number[] = [];
-  let at = chunkAt.place + checksumBytes;
+  let at = chunkOffsets.place + checksumBytes;
   for (let left = blocksIn(wholeSize); left > 0; left -= 1, at += checksumBytes) blocks.push(bytes.readUInt32LE(at));
   return { size, checksum, retiredAtMs, whole: { size: wholeSize, blocks }, place: bytes.toString("latin1", at) };
 }
 
 export function encodeLeaseRow(key: Uint8Array, row: LeaseRow): Buffer {
-  const bytes = Buffer.alloc(leaseAt.end + (row.abortable ? 1 : 0));
-  bytes.writeDoubleLE(row.untilMs, leaseAt.until);
-  bytes.writeDoubleLE(row.bytes, leaseAt.bytes);
-  return sealed(key, bytes);
+  const bytes = Buffer.alloc(leaseOffsets.end + (row.abortable ? 1 : 0));
+  bytes.writeDoubleLE(row.untilMs, leaseOffsets.until);
+  bytes.writeDoubleLE(row.bytes, leaseOffsets.bytes);
+  return withChecksum(key, bytes);
 }
 
 /** @returns undefined if it is damaged */
 export function openLeaseRow(key: Uint8Array, value: Uint8Array): LeaseRow | undefined {
   const bytes = asBuffer(value);
-  const abortable = bytes.length === leaseAt.end + 1;
-  if ((bytes.length !== leaseAt.end && !abortable) || !isIntact(key, bytes)) return undefined;
-  const row = { untilMs: bytes.readDoubleLE(leaseAt.until), bytes: bytes.readDoubleLE(leaseAt.bytes) };
+  const abortable = bytes.length === leaseOffsets.end + 1;
+  if ((bytes.length !== leaseOffsets.end && !abortable) || !isIntact(key, bytes)) return undefined;
+  const row = { untilMs: bytes.readDoubleLE(leaseOffsets.until), bytes: bytes.readDoubleLE(leaseOffsets.bytes) };
   return abortable ? { ...row, abortable } : row;
 }
 
 export function encodeKeptRow(key: Uint8Array, sinceMs?: number): Buffer {
-  const bytes = Buffer.allocUnsafe(sinceMs === undefined ? checksumBytes : keptAt.end);
-  if (sinceMs !== undefined) bytes.writeDoubleLE(sinceMs, keptAt.since);
-  return sealed(key, bytes);
+  const bytes = Buffer.allocUnsafe(sinceMs === undefined ? checksumBytes : keptOffsets.end);
+  if (sinceMs !== undefined) bytes.writeDoubleLE(sinceMs, keptOffsets.since);
+  return withChecksum(key, bytes);
 }
 
 /** @returns when a version first referenced the upload, or 0 if the row has no time; undefined if it is damaged */
 export function openKeptRow(key: Uint8Array, bytes: Buffer): number | undefined {
-  if ((bytes.length !== checksumBytes && bytes.length !== keptAt.end) || !isIntact(key, bytes)) return undefined;
-  return bytes.length === keptAt.end ? bytes.readDoubleLE(keptAt.since) : 0;
+  if ((bytes.length !== checksumBytes && bytes.length !== keptOffsets.end) || !isIntact(key, bytes)) return undefined;
+  return bytes.length === keptOffsets.end ? bytes.readDoubleLE(keptOffsets.since) : 0;
 }
 
 export function encodeOwnerRow(key: Uint8Array, version: Ballot): Buffer {
   const bytes = Buffer.allocUnsafe(checksumBytes + ballotBytes);
   writeBallot(bytes, checksumBytes, version);
-  return sealed(key, bytes);
+  return withChecksum(key, bytes);
 }
 
 /** @returns undefined if it is damaged */
@@ -132,7 +133,7 @@ export function placeKey(place: string): Buffer {
   return Buffer.from(place, "latin1");
 }
 
-function sealed(key: Uint8Array, bytes: Buffer): Buffer {
+function withChecksum(key: Uint8Array, bytes: Buffer): Buffer {
   bytes.writeUInt32LE(crc32(bytes.subarray(checksumBytes), keySeed(key)), 0);
   return bytes;
 }

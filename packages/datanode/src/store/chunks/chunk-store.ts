@@ -35,19 +35,19 @@ import {
 } from "./chunk-key.js";
 import { ChunkFileReader } from "./read/chunk-file-reader.js";
 import { openChunkRow, openLeaseRow, openOwnerRow } from "./chunk-rows.js";
-import { DiskRoom } from "./write/disk-room.js";
-import { Leftovers } from "./retention/leftovers.js";
-import { checkRanges } from "./retention/named-chunks.js";
+import { DiskSpace } from "./write/disk-space.js";
+import { LeftoverScan } from "./retention/leftovers.js";
+import { checkRanges } from "./retention/chunk-set.js";
 import { Reaper } from "./retention/reaper.js";
-import { behind, type KeyRange, pageOf, wholeTable } from "./row-range.js";
+import { keyAfter, type KeyRange, pageOf, wholeTable } from "./row-range.js";
 import { ChunkReader } from "./read/chunk-reader.js";
-import { type Aborted, UnfinishedUploads, type UploadPage } from "./retention/unfinished-uploads.js";
-import { type StatTerms, UploadLeases } from "./retention/upload-leases.js";
+import { type AbortResult, UnfinishedUploads, type UploadPage } from "./retention/unfinished-uploads.js";
+import { type StatOptions, UploadLeases } from "./retention/upload-leases.js";
 
 /** Maximum number of chunks in one stat request. */
 export const statChunksMax = 65_536;
 
-/** Entries that a scan reads ahead; a scrub takes seconds for this many. */
+/** How many entries a scan reads ahead. A scrub needs seconds to verify that many chunks. */
 const entriesPerPage = 64;
 
 export interface ChunkStoreOptions {
@@ -75,16 +75,16 @@ export class ChunkStore {
   readonly pieces: LocalPieces;
   readonly #options: ChunkStoreOptions;
   readonly #index: ChunkIndex;
-  readonly #reader: ChunkFileReader;
+  readonly #fileReader: ChunkFileReader;
   readonly #damage: ChunkDamage;
   readonly #leases: UploadLeases;
-  readonly #unfinished: UnfinishedUploads;
+  readonly #unfinishedUploads: UnfinishedUploads;
   readonly #writer: ChunkWriter;
-  readonly #chunks: ChunkReader;
+  readonly #chunkReader: ChunkReader;
   readonly #keeper: ChunkKeeper;
   readonly #reaper: Reaper;
-  readonly #leftovers: Leftovers;
-  readonly #room: DiskRoom;
+  readonly #leftoverScan: LeftoverScan;
+  readonly #diskSpace: DiskSpace;
   #onMissing: (chunk: ChunkKey) => void = () => undefined;
   #onForeign: (chunk: ChunkKey) => void = () => undefined;
   #failure: QuorumError | undefined;
@@ -98,43 +98,43 @@ export class ChunkStore {
       clock,
       leaseMs,
       hasStore,
-      onLateChunk: (ownerKey) => this.#keeper.onLateArrival(ownerKey),
+      onLateChunk: (ownerKey) => this.#keeper.onLateChunk(ownerKey),
       onFailure: (error) => this.#fail(error),
     });
     const reader = new ChunkFileReader(files);
     const damage = new ChunkDamage(log);
-    const room = new DiskRoom({ files, disk, clock, fullBelow });
+    const diskSpace = new DiskSpace({ files, disk, clock, fullBelow });
     const reaper = new Reaper({ index, files, reader, clock, log, retireAfterMs });
-    const onUse = (uploadKey: Buffer) => reaper.used(uploadKey);
+    const onUse = (uploadKey: Buffer) => reaper.recordUse(uploadKey);
     const leases = new UploadLeases({ index, damage, clock, leaseMs, onUse });
     const onDiskError = (error: QuorumError) => this.#fail(error);
     const drop = (select: () => readonly ChunkKey[]) => this.#drop(select);
     const pieces = (this.pieces = new LocalPieces({ index, damage, hasStore, drop }));
-    const onChanged = (chunk: ChunkKey) => pieces.changed(chunk);
-    const parts = { index, files, reader, damage, leases, room };
+    const onChanged = (chunk: ChunkKey) => pieces.notifyChanged(chunk);
+    const parts = { index, files, reader, damage, leases, diskSpace };
     const writer = new ChunkWriter({ ...parts, random, log, onStored: onChanged, onDiskError });
     const onMissing = (chunk: ChunkKey) => this.#onMissing(chunk);
     const onForeign = (chunk: ChunkKey) => this.#onForeign(chunk);
     this.#options = options;
     this.#index = index;
-    this.#reader = reader;
+    this.#fileReader = reader;
     this.#damage = damage;
     this.#leases = leases;
-    this.#unfinished = new UnfinishedUploads({ index, files, reader, leaseMs, clock });
+    this.#unfinishedUploads = new UnfinishedUploads({ index, files, reader, leaseMs, clock });
     this.#writer = writer;
-    this.#chunks = new ChunkReader({ index, reader, damage, onUse });
+    this.#chunkReader = new ChunkReader({ index, reader, damage, onUse });
     this.#keeper = new ChunkKeeper({ index, clock, belongsHere, hasStore, onChanged, onMissing, onForeign });
     this.#reaper = reaper;
-    this.#leftovers = new Leftovers({ index, files, reader, clock, log, underWay: () => writer.settled() });
-    this.#room = room;
+    this.#leftoverScan = new LeftoverScan({ index, files, reader, clock, log, writesSettled: () => writer.settled() });
+    this.#diskSpace = diskSpace;
   }
 
   /** Computes the totals and starts garbage collection. */
   static async open(options: ChunkStoreOptions): Promise<ChunkStore> {
     const store = new ChunkStore(options);
-    await store.#index.count();
+    await store.#index.computeTotals();
     store.#reaper.start();
-    store.#leftovers.start();
+    store.#leftoverScan.start();
     return store;
   }
 
@@ -180,17 +180,17 @@ export class ChunkStore {
     range: { readonly offset: number; readonly length: number },
     pieceBytes = pieceBytesMax,
   ): AsyncGenerator<StoredPiece, void, undefined> {
-    return this.#chunks.read(key, range, pieceBytes);
+    return this.#chunkReader.read(key, range, pieceBytes);
   }
 
   /** Reads the whole chunk. "damaged" is also reported to {@link onDamage}; "gone" means that it does not exist. */
   verify(key: ChunkKey): Promise<"intact" | "damaged" | "gone"> {
-    return this.#chunks.verify(key);
+    return this.#chunkReader.verify(key);
   }
 
   /**
    * The size and checksum of each chunk, in order; undefined if it is not here, or damaged. What is reported is
-   * durable, and so are the renewal and the protection that `terms` ask for.
+   * durable, and so are the renewal and the protection that the options request.
    *
    * @param ranges at most 65,536 chunks
    * @throws QuorumError `invalid_argument`; `unavailable`: the disk failed
@@ -198,7 +198,7 @@ export class ChunkStore {
   async stat(
     owner: FileOwner,
     ranges: readonly ChunkRange[],
-    { renew = false, forVote = false, reliedOn = forVote }: Partial<StatTerms> = {},
+    { renew = false, forVote = false, reliedOn = forVote }: Partial<StatOptions> = {},
   ): Promise<readonly (ChunkContent | undefined)[]> {
     if (renew) this.#checkOpen();
     checkRanges(ranges, statChunksMax);
@@ -212,7 +212,7 @@ export class ChunkStore {
    * @param after `nextAfter` of the previous page; empty for the first
    */
   listUploads(prefix: FileOwner, after: Uint8Array): UploadPage {
-    return this.#unfinished.list(prefix, after);
+    return this.#unfinishedUploads.list(prefix, after);
   }
 
   /**
@@ -220,13 +220,13 @@ export class ChunkStore {
    *
    * @throws QuorumError `unavailable`: the disk failed
    */
-  async abortUpload(owner: FileOwner, upload: Uint8Array): Promise<Aborted> {
+  async abortUpload(owner: FileOwner, upload: Uint8Array): Promise<AbortResult> {
     // Wait for chunks that are being committed, or the abort would miss them.
     await this.#writer.settled();
     this.#checkOpen();
-    const aborted = await this.#unfinished.abort(owner, upload);
-    this.#room.freed();
-    return aborted;
+    const result = await this.#unfinishedUploads.abort(owner, upload);
+    this.#diskSpace.onFilesDeleted();
+    return result;
   }
 
   /**
@@ -263,7 +263,7 @@ export class ChunkStore {
     return this.#drop(() => keys.filter(({ upload, index }) => !this.#options.belongsHere(upload, index)));
   }
 
-  /** @param select called within the deleting change of the index */
+  /** @param select called inside the index change that deletes the chunks */
   async #drop(select: () => readonly ChunkKey[]): Promise<void> {
     this.#checkOpen();
     const { clock, files } = this.#options;
@@ -271,15 +271,15 @@ export class ChunkStore {
     const places = await this.#index.change((change) =>
       select().flatMap((key) => change.drop(chunkKeyBytes(key), nowMs) ?? []),
     );
-    for (const place of places) this.#reader.forget(place);
+    for (const place of places) this.#fileReader.forget(place);
     // If the process crashes here, the files are removed after the next start.
     await files.remove(places);
-    this.#room.freed();
+    this.#diskSpace.onFilesDeleted();
   }
 
   /**
-   * For a file whose bucket was deleted, so that no new version can follow: retires its referenced chunks and its
-   * uploads with expired leases. Resolves when durable.
+   * Retires a file's referenced chunks and its uploads with expired leases. Call it only if the file's bucket was
+   * deleted, so that no new version can follow. Resolves when the change is durable.
    *
    * @throws QuorumError as {@link keep}
    */
@@ -293,11 +293,11 @@ export class ChunkStore {
    * file's chunks.
    */
   wasNamed(owner: FileOwner): boolean {
-    return this.namedVersion(owner) > 0;
+    return this.knownVersionCounter(owner) > 0;
   }
 
   /** The counter of the newest chosen version of the file that this node has heard of; 0 if none. */
-  namedVersion(owner: FileOwner): number {
+  knownVersionCounter(owner: FileOwner): number {
     const ownerKey = ownerKeyBytes(owner);
     const row = this.#index.tables.owners.get(ownerKey);
     const version = row && openOwnerRow(ownerKey, Buffer.from(row));
@@ -310,20 +310,22 @@ export class ChunkStore {
    * `afterIdentityRound`.
    */
   async *lapsedUploads(): AsyncGenerator<{ readonly owner: FileOwner }, void, undefined> {
-    for (const owner of this.#keeper.doubtful) yield { owner };
+    for (const owner of this.#keeper.filesWithUnknownVersion) yield { owner };
     for await (const { key, value } of this.#index.scan(this.#index.tables.leases, wholeTable)) {
       const lease = openLeaseRow(key, value);
       const nowMs = this.#options.clock.wallMs();
       // An upload with no bytes left was already retired after the previous round.
-      const lapsed = lease ? lease.bytes > 0 && isLeaseOver({ kind: "leased", untilMs: lease.untilMs }, nowMs) : true;
-      const upload = lapsed ? uploadKeyOf(key) : undefined;
+      const hasExpired = lease
+        ? lease.bytes > 0 && isLeaseOver({ kind: "leased", untilMs: lease.untilMs }, nowMs)
+        : true;
+      const upload = hasExpired ? uploadKeyOf(key) : undefined;
       if (upload) yield { owner: upload.owner };
     }
   }
 
   /** Files with chunks here, ordered by bucket and path, starting after `after`. */
   async *owners(after?: FileOwner): AsyncGenerator<FileOwner, void, undefined> {
-    const range = after ? { start: behind(ownerKeyBytes(after)) } : wholeTable;
+    const range = after ? { start: keyAfter(ownerKeyBytes(after)) } : wholeTable;
     for await (const { key } of this.#index.scan(this.#index.tables.owners, range)) {
       const owner = ownerKeyOf(key);
       if (owner) yield owner;
@@ -332,7 +334,7 @@ export class ChunkStore {
 
   /** Chunks that are here or should be, in key order, starting after `after`. */
   async *entries(after?: Uint8Array): AsyncGenerator<ChunkEntry, void, undefined> {
-    let range: KeyRange | undefined = after ? { start: behind(after) } : wholeTable;
+    let range: KeyRange | undefined = after ? { start: keyAfter(after) } : wholeTable;
     while (range) {
       const page = pageOf(this.#index.tables.chunks, range, entriesPerPage);
       for (const { key, value } of page) {
@@ -342,7 +344,7 @@ export class ChunkStore {
           yield { key: chunk, position: key, content: row, isRetired: row !== undefined && row.retiredAtMs > 0 };
       }
       const last = page.at(-1);
-      range = last ? { start: behind(last.key) } : undefined;
+      range = last ? { start: keyAfter(last.key) } : undefined;
     }
   }
 
@@ -359,17 +361,17 @@ export class ChunkStore {
 
   /** Whether new content is refused. Cheap enough to call for every operation. */
   get isFull(): boolean {
-    return this.#room.isFull;
+    return this.#diskSpace.isFull;
   }
 
   /** Whether the disk will soon be full. */
-  get isScarce(): boolean {
-    return this.#room.isScarce;
+  get isLowOnSpace(): boolean {
+    return this.#diskSpace.isLowOnSpace;
   }
 
   /** Chunks that were refused because the disk was full, since the start. */
   get fullRefusals(): number {
-    return this.#room.refusals;
+    return this.#diskSpace.refusals;
   }
 
   /** Bytes reserved for writes that are still receiving data. */
@@ -410,10 +412,10 @@ export class ChunkStore {
   }
 
   async #close(): Promise<void> {
-    const closed = stopping();
-    this.#writer.refuse(closed);
-    await Promise.all([this.#reaper.close(), this.#leftovers.close()]);
-    await this.#writer.close(closed);
+    const reason = stoppingError();
+    this.#writer.refuse(reason);
+    await Promise.all([this.#reaper.close(), this.#leftoverScan.close()]);
+    await this.#writer.close(reason);
     await this.#keeper.settled();
     // A failed commit has been reported through `onDiskFailure`.
     await this.#index.persistNewUploads().catch(() => undefined);
@@ -422,7 +424,7 @@ export class ChunkStore {
 
   #checkOpen(): void {
     if (this.#failure) throw this.#failure;
-    if (this.#closing) throw stopping();
+    if (this.#closing) throw stoppingError();
   }
 
   #fail(error: QuorumError): void {
@@ -434,6 +436,6 @@ export class ChunkStore {
   }
 }
 
-function stopping(): QuorumError {
+function stoppingError(): QuorumError {
   return new QuorumError({ code: "unavailable", message: "the node is stopping" });
 }

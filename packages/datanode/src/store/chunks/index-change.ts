@@ -32,9 +32,9 @@ export interface IndexChangeOptions {
   /** See `ChunkIndex.newUploads`. */
   readonly newUploads: Set<string>;
   /** When a lease that begins now will end, by the wall clock. */
-  readonly leaseFromNow: () => number;
+  readonly newLeaseEndMs: () => number;
   /** The timestamp to store when a version first references an upload; undefined if its bucket needs none. */
-  readonly keptStamp: (uploadKey: Buffer) => number | undefined;
+  readonly keptTimestampOf: (uploadKey: Buffer) => number | undefined;
   readonly onLateChunk: (ownerKey: Buffer) => void;
 }
 
@@ -45,7 +45,7 @@ export interface IndexChangeOptions {
 export class IndexChange {
   readonly #options: IndexChangeOptions;
   readonly #tables: ChunkTables;
-  readonly #written = new Map<Table, Map<string, TableWrite>>();
+  readonly #pendingWrites = new Map<Table, Map<string, TableWrite>>();
   readonly #totals: ChunkTotals = { chunks: 0, bytes: 0, shards: 0, shardBytes: 0, retiredBytes: 0, leasedBytes: 0 };
 
   constructor(options: IndexChangeOptions) {
@@ -55,33 +55,33 @@ export class IndexChange {
 
   get writes(): readonly TableWrite[] {
     const writes: TableWrite[] = [];
-    for (const rows of this.#written.values()) for (const write of rows.values()) writes.push(write);
+    for (const rows of this.#pendingWrites.values()) for (const write of rows.values()) writes.push(write);
     return writes;
   }
 
   hasWritten(table: Table, key: Uint8Array): boolean {
-    return this.#written.get(table)?.has(latin1(key)) === true;
+    return this.#pendingWrites.get(table)?.has(latin1(key)) === true;
   }
 
   /** Copies of the first `max` entries of a range. */
   rows(table: Table, range: KeyRange, max: number): RowEntry[] {
     const [start, end] = [latin1(range.start), range.end && latin1(range.end)];
     const pending: TableWrite[] = [];
-    for (const [name, write] of this.#written.get(table) ?? []) {
+    for (const [name, write] of this.#pendingWrites.get(table) ?? []) {
       if (name >= start && (end === undefined || name < end)) pending.push(write);
     }
-    const stored = pageOf(table, range, max + pending.length);
-    if (pending.length === 0) return stored;
-    const rows = stored.filter(({ key }) => !this.hasWritten(table, key));
+    const storedRows = pageOf(table, range, max + pending.length);
+    if (pending.length === 0) return storedRows;
+    const rows = storedRows.filter(({ key }) => !this.hasWritten(table, key));
     for (const { key, value } of pending) if (value) rows.push({ key: asBuffer(key), value: asBuffer(value) });
     return rows.sort((a, b) => Buffer.compare(a.key, b.key)).slice(0, max);
   }
 
   hasAny(table: Table, prefix: Buffer): boolean {
-    const written = this.#written.get(table);
-    const text = latin1(prefix);
-    for (const [name, { value }] of written ?? []) if (value && name.startsWith(text)) return true;
-    for (const { key } of table.range(prefixRange(prefix))) if (!written?.has(latin1(key))) return true;
+    const pendingWrites = this.#pendingWrites.get(table);
+    const prefixText = latin1(prefix);
+    for (const [name, { value }] of pendingWrites ?? []) if (value && name.startsWith(prefixText)) return true;
+    for (const { key } of table.range(prefixRange(prefix))) if (!pendingWrites?.has(latin1(key))) return true;
     return false;
   }
 
@@ -119,8 +119,8 @@ export class IndexChange {
 
   /** When a version first referenced the upload, as {@link openKeptRow}; undefined if none has. */
   keptAtMs(uploadKey: Buffer): number | undefined {
-    const mark = this.#get(this.#tables.kept, uploadKey);
-    return mark && openKeptRow(uploadKey, mark);
+    const keptRow = this.#get(this.#tables.kept, uploadKey);
+    return keptRow && openKeptRow(uploadKey, keptRow);
   }
 
   /**
@@ -140,8 +140,8 @@ export class IndexChange {
     if (standing.kind === "kept") {
       if (before) this.#delete(leases, uploadKey);
       this.#totals.leasedBytes -= bytes;
-      this.#put(kept, uploadKey, encodeKeptRow(uploadKey, this.#options.keptStamp(uploadKey)));
-      this.#touchOwner(uploadKey);
+      this.#put(kept, uploadKey, encodeKeptRow(uploadKey, this.#options.keptTimestampOf(uploadKey)));
+      this.#ensureOwnerRow(uploadKey);
     } else if (standing.abortable && (wasNew || !before)) {
       newUploads.add(name);
       this.#putLease(uploadKey, { untilMs: standing.untilMs, bytes });
@@ -165,30 +165,30 @@ export class IndexChange {
   addChunk(key: Buffer, row: ChunkRow): void {
     const uploadKey = uploadPartOf(key);
     this.#putChunk(key, row);
-    this.#count(key, 1, row.size);
-    this.enterPlace(row.place, key);
-    this.#touchOwner(uploadKey);
-    if (!this.#addLeased(uploadKey, row.size)) this.#noteIfLate(uploadKey);
+    this.#addToTotals(key, 1, row.size);
+    this.addPlace(row.place, key);
+    this.#ensureOwnerRow(uploadKey);
+    if (!this.#addLeasedBytes(uploadKey, row.size)) this.#reportIfLate(uploadKey);
   }
 
   /** Points the chunk at a different file. */
   moveChunk(key: Buffer, before: ChunkRow | "damaged", row: ChunkRow): void {
     this.#putChunk(key, row);
     if (before === "damaged") {
-      this.#count(key, 0, row.size);
-      this.#noteIfLate(uploadPartOf(key));
+      this.#addToTotals(key, 0, row.size);
+      this.#reportIfLate(uploadPartOf(key));
     } else this.#delete(this.#tables.places, placeKey(before.place));
-    this.enterPlace(row.place, key);
+    this.addPlace(row.place, key);
   }
 
   retire(key: Buffer, row: ChunkRow, retiredAtMs: number): void {
     this.#putChunk(key, { ...row, retiredAtMs });
-    this.enterRetired(key, retiredAtMs);
+    this.addRetiredEntry(key, retiredAtMs);
     this.#totals.retiredBytes += row.size;
-    this.#addLeased(uploadPartOf(key), -row.size);
+    this.#addLeasedBytes(uploadPartOf(key), -row.size);
   }
 
-  enterRetired(key: Buffer, retiredAtMs: number): void {
+  addRetiredEntry(key: Buffer, retiredAtMs: number): void {
     this.#put(this.#tables.retired, retiredKey(retiredAtMs, key), noBytes);
   }
 
@@ -196,7 +196,7 @@ export class IndexChange {
     this.#putChunk(key, { ...row, retiredAtMs: 0 });
     this.#delete(this.#tables.retired, retiredKey(row.retiredAtMs, key));
     this.#totals.retiredBytes -= row.size;
-    this.#addLeased(uploadPartOf(key), row.size);
+    this.#addLeasedBytes(uploadPartOf(key), row.size);
   }
 
   /** Deletes the rows of a retired chunk. */
@@ -204,7 +204,7 @@ export class IndexChange {
     this.#delete(this.#tables.retired, retiredKey(row.retiredAtMs, key));
     this.#delete(this.#tables.chunks, key);
     this.#delete(this.#tables.places, placeKey(row.place));
-    this.#count(key, -1, -row.size);
+    this.#addToTotals(key, -1, -row.size);
     this.#totals.retiredBytes -= row.size;
   }
 
@@ -221,21 +221,21 @@ export class IndexChange {
       if (row.retiredAtMs === 0) this.retire(key, row, nowMs);
       this.dropRetired(key, retired);
     }
-    this.tidy(uploadPartOf(key));
+    this.dropUploadIfEmpty(uploadPartOf(key));
     return row === "damaged" ? undefined : row.place;
   }
 
   /** Deletes a damaged chunk row. */
   dropDamaged(key: Buffer): void {
     this.#delete(this.#tables.chunks, key);
-    this.#count(key, -1, 0);
+    this.#addToTotals(key, -1, 0);
   }
 
   dropRetiredEntry(key: Buffer): void {
     this.#delete(this.#tables.retired, key);
   }
 
-  enterPlace(place: string, key: Buffer): void {
+  addPlace(place: string, key: Buffer): void {
     this.#put(this.#tables.places, placeKey(place), key);
   }
 
@@ -244,7 +244,7 @@ export class IndexChange {
   }
 
   /** Deletes an upload's rows if it has no chunks, and then its file's owner row if that has no other uploads. */
-  tidy(uploadKey: Buffer): void {
+  dropUploadIfEmpty(uploadKey: Buffer): void {
     const { chunks, leases, kept, owners } = this.#tables;
     if (this.hasAny(chunks, uploadKey)) return;
     this.#options.newUploads.delete(latin1(uploadKey));
@@ -253,7 +253,7 @@ export class IndexChange {
     if (!this.hasAny(leases, ownerKey) && !this.hasAny(kept, ownerKey)) this.#delete(owners, ownerKey);
   }
 
-  #count(key: Buffer, chunks: number, bytes: number): void {
+  #addToTotals(key: Buffer, chunks: number, bytes: number): void {
     this.#totals.chunks += chunks;
     this.#totals.bytes += bytes;
     if (!isShardKey(key)) return;
@@ -270,14 +270,14 @@ export class IndexChange {
       const abortable = row.abortable === true || this.#options.newUploads.has(latin1(uploadKey));
       return { standing: abortable ? { kind: "leased", untilMs, abortable } : { kind: "leased", untilMs }, bytes };
     }
-    const mark = this.#get(kept, uploadKey);
-    if (mark && openKeptRow(uploadKey, mark) !== undefined) return { standing: { kind: "kept" }, bytes: 0 };
-    return lease || mark || this.hasAny(chunks, uploadKey) ? this.#restore(uploadKey) : undefined;
+    const keptRow = this.#get(kept, uploadKey);
+    if (keptRow && openKeptRow(uploadKey, keptRow) !== undefined) return { standing: { kind: "kept" }, bytes: 0 };
+    return lease || keptRow || this.hasAny(chunks, uploadKey) ? this.#restoreUpload(uploadKey) : undefined;
   }
 
   /** Replaces the damaged or lost row of an upload. */
-  #restore(uploadKey: Buffer): Upload {
-    const untilMs = this.#options.leaseFromNow();
+  #restoreUpload(uploadKey: Buffer): Upload {
+    const untilMs = this.#options.newLeaseEndMs();
     let bytes = 0;
     for (const { key, value } of this.rows(this.#tables.chunks, prefixRange(uploadKey), Infinity)) {
       const row = openChunkRow(key, value);
@@ -300,7 +300,7 @@ export class IndexChange {
   }
 
   /** @returns whether the upload is leased */
-  #addLeased(uploadKey: Buffer, bytes: number): boolean {
+  #addLeasedBytes(uploadKey: Buffer, bytes: number): boolean {
     const lease = this.#lease(uploadKey);
     if (!lease) return false;
     this.#putLease(uploadKey, { ...lease, bytes: lease.bytes + bytes });
@@ -308,12 +308,12 @@ export class IndexChange {
     return true;
   }
 
-  #touchOwner(uploadKey: Buffer): void {
+  #ensureOwnerRow(uploadKey: Buffer): void {
     const ownerKey = ownerPartOf(uploadKey);
     if (!this.#get(this.#tables.owners, ownerKey)) this.setOwner(ownerKey, zeroBallot);
   }
 
-  #noteIfLate(uploadKey: Buffer): void {
+  #reportIfLate(uploadKey: Buffer): void {
     if (this.#get(this.#tables.kept, uploadKey)) this.#options.onLateChunk(ownerPartOf(uploadKey));
   }
 
@@ -322,14 +322,14 @@ export class IndexChange {
   }
 
   #get(table: Table, key: Uint8Array): Buffer | undefined {
-    const write = this.#written.get(table)?.get(latin1(key));
+    const write = this.#pendingWrites.get(table)?.get(latin1(key));
     const bytes = write ? write.value : table.get(key);
     return bytes && asBuffer(bytes);
   }
 
   #put(table: Table, key: Buffer, value: Buffer | undefined): void {
-    let rows = this.#written.get(table);
-    if (!rows) this.#written.set(table, (rows = new Map<string, TableWrite>()));
+    let rows = this.#pendingWrites.get(table);
+    if (!rows) this.#pendingWrites.set(table, (rows = new Map<string, TableWrite>()));
     rows.set(latin1(key), { table, key, value });
   }
 

@@ -80,7 +80,7 @@ export class LocalPieces {
   }
 
   /** Notifies the {@link onChange} listener. Only the chunk store calls this. */
-  changed({ owner, upload, index }: ChunkKey): void {
+  notifyChanged({ owner, upload, index }: ChunkKey): void {
     if (this.#options.hasStore(owner.bucket)) this.#listener({ owner, upload, index });
   }
 

@@ -25,7 +25,7 @@ export function prefixRange(prefix: Buffer): KeyRange {
 }
 
 /** The smallest key that is greater than this one. */
-export function behind(key: Uint8Array): Buffer {
+export function keyAfter(key: Uint8Array): Buffer {
   return Buffer.concat([key, Buffer.of(0)]);
 }
 
@@ -42,5 +42,5 @@ export function pageOf(table: Table, range: KeyRange, max: number): RowEntry[] {
 /** What is left of `range` after a page of at most `max` entries; undefined if that was the last page. */
 export function rangeAfter(range: KeyRange, page: readonly RowEntry[], max: number): KeyRange | undefined {
   const last = page[max - 1];
-  return last && { ...range, start: behind(last.key) };
+  return last && { ...range, start: keyAfter(last.key) };
 }

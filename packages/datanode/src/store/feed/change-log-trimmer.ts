@@ -19,7 +19,7 @@ export interface ChangeLogTrimmerOptions {
 const entriesMaxDefault = 20_000_000;
 const trimEveryMs = 5000;
 const rowsPerCommit = 1000;
-const marker = { previous: 0, path: "", version: 0, deleted: false, modifiedAtMs: 0 } as const;
+const markerRow = { previous: 0, path: "", version: 0, deleted: false, modifiedAtMs: 0 } as const;
 
 export class ChangeLogTrimmer {
   readonly #options: ChangeLogTrimmerOptions;
@@ -45,13 +45,13 @@ export class ChangeLogTrimmer {
     const { changeLog, keepMsOf, clock, entriesMax = entriesMaxDefault } = this.#options;
     for (const { feed } of this.#logs()) {
       const keepMs = keepMsOf(feed);
-      const before = keepMs === undefined ? Infinity : (clock.wallMs() - keepMs) * positionsPerMs;
-      while (await this.#trimSome(feed, { before, rowsMax: rowsPerCommit }));
+      const beforePosition = keepMs === undefined ? Infinity : (clock.wallMs() - keepMs) * positionsPerMs;
+      while (await this.#trimBatch(feed, { beforePosition, rowsMax: rowsPerCommit }));
     }
     while (changeLog.table.count() > entriesMax) {
-      const [oldest] = this.#logs().sort((a, b) => a.first - b.first);
+      const [oldest] = this.#logs().sort((a, b) => a.firstPosition - b.firstPosition);
       const rowsMax = Math.min(rowsPerCommit, changeLog.table.count() - entriesMax);
-      if (!oldest || !(await this.#trimSome(oldest.feed, { before: Infinity, rowsMax }))) return;
+      if (!oldest || !(await this.#trimBatch(oldest.feed, { beforePosition: Infinity, rowsMax }))) return;
     }
   }
 
@@ -65,14 +65,14 @@ export class ChangeLogTrimmer {
   }
 
   /** The stored logs, each with the position of its oldest entry. */
-  #logs(): { readonly feed: FeedId; readonly first: number }[] {
+  #logs(): { readonly feed: FeedId; readonly firstPosition: number }[] {
     const logs = [];
     for (let start: Uint8Array = Buffer.alloc(1); ;) {
       let feed: FeedId | undefined;
       for (const { key, value } of this.#options.changeLog.table.range({ start })) {
         const row = decodeChange(key, value);
         feed = feedOfKey(key);
-        logs.push({ feed, first: row?.path === "" ? Number.MAX_SAFE_INTEGER : (row?.position ?? 0) });
+        logs.push({ feed, firstPosition: row?.path === "" ? Number.MAX_SAFE_INTEGER : (row?.position ?? 0) });
         break;
       }
       if (!feed) return logs;
@@ -80,25 +80,28 @@ export class ChangeLogTrimmer {
     }
   }
 
-  /** @returns false if there was nothing to do */
-  async #trimSome(feed: FeedId, limits: { readonly before: number; readonly rowsMax: number }): Promise<boolean> {
+  /** Deletes up to `rowsMax` of a log's oldest entries in one commit. @returns false if there was nothing to do */
+  async #trimBatch(
+    feed: FeedId,
+    limits: { readonly beforePosition: number; readonly rowsMax: number },
+  ): Promise<boolean> {
     const { changeLog, keepMsOf, disk } = this.#options;
     const { table } = changeLog;
-    const isOn = keepMsOf(feed) !== undefined;
+    const isFeedOn = keepMsOf(feed) !== undefined;
     const rows = [];
     for (const { key, value } of table.range(changeRange(feed))) {
       const row = decodeChange(key, value);
-      const isDue = !row || row.path === "" || row.position < limits.before;
+      const isDue = !row || row.path === "" || row.position < limits.beforePosition;
       rows.push({ key: Buffer.from(key), isDue, isMarker: row?.path === "", isDamaged: !row });
       if (!isDue || rows.length > limits.rowsMax) break;
     }
-    const last = rows.pop();
+    const lastRow = rows.pop();
     const writes: TableWrite[] = rows.map(({ key }) => ({ table, key, value: undefined }));
-    if (last?.isDue && rows.length < limits.rowsMax) {
+    if (lastRow?.isDue && rows.length < limits.rowsMax) {
       // Keep the last row of an active log as a marker, which tells readers whether they have missed anything.
-      if (!isOn) writes.push({ table, key: last.key, value: undefined });
-      else if (!last.isMarker && !last.isDamaged)
-        writes.push({ table, key: last.key, value: encodeChange(last.key, marker) });
+      if (!isFeedOn) writes.push({ table, key: lastRow.key, value: undefined });
+      else if (!lastRow.isMarker && !lastRow.isDamaged)
+        writes.push({ table, key: lastRow.key, value: encodeChange(lastRow.key, markerRow) });
     }
     if (writes.length === 0 || this.#stop.signal.aborted) return false;
     await disk.commit(writes);

@@ -38,6 +38,7 @@ export interface LogRange {
   readonly head: number;
 }
 
+/** The end of a bucket's log, where entries are appended. */
 interface Tail {
   readonly epoch: number;
   head: number;
@@ -69,12 +70,12 @@ export class ChangeLog {
    */
   append(
     file: Pick<FileState, "bucket" | "path" | "record">,
-    before: StoredRecord | undefined,
+    previousRecord: StoredRecord | undefined,
   ): TableWrite | undefined {
     const { record, path } = file;
-    if (!record || record === before) return undefined;
+    if (!record || record === previousRecord) return undefined;
     const feed = this.#options.feedOf(file.bucket);
-    if (!feed || (before && sameBallot(before.version, record.version))) return undefined;
+    if (!feed || (previousRecord && sameBallot(previousRecord.version, record.version))) return undefined;
 
     const tail = this.#tailOf(feed);
     const previous = tail.head;
@@ -99,21 +100,23 @@ export class ChangeLog {
 
   page(feed: FeedId, { prefix, after, head }: LogRange): Omit<ReadChangeLogResponse, "layout"> {
     const entries: ChangeLogEntry[] = [];
-    let [through, rows, gap] = [after, 0, false];
+    let [through, rowsScanned, gap] = [after, 0, false];
     for (const { key, value } of this.table.range(changeRange(feed, after + 1))) {
       const row = decodeChange(key, value);
       if (!row) continue;
       if (row.position > head) break;
-      if (entries.length === pageEntriesMax || rows === pageRowsMax) return { entries, through, gap, more: true };
-      rows += 1;
+      if (entries.length === pageEntriesMax || rowsScanned === pageRowsMax)
+        return { entries, through, gap, more: true };
+      rowsScanned += 1;
       gap ||= row.previous !== through || row.path === "";
       through = row.position;
-      if (row.path !== "" && row.path.startsWith(prefix)) entries.push({ ...row, held: this.#isHeld(feed, row) });
+      if (row.path !== "" && row.path.startsWith(prefix))
+        entries.push({ ...row, held: this.#isCurrentVersion(feed, row) });
     }
     return { entries, through: head, gap: gap || through !== head, more: false };
   }
 
-  #isHeld(feed: FeedId, { path, version }: ChangeRow): boolean {
+  #isCurrentVersion(feed: FeedId, { path, version }: ChangeRow): boolean {
     const key = recordKey(bucketId(feed.bucket), path);
     const bytes = this.#records.get(key.bytes);
     return bytes !== undefined && openRecord(key, asBuffer(bytes))?.versionCounter === version;
@@ -130,12 +133,12 @@ export class ChangeLog {
 
   /** Damaged entries at the end count as one more position, so that readers see a gap there. */
   #storedHead(feed: FeedId): number {
-    let damaged = 0;
+    let damagedPositions = 0;
     for (const { key, value } of this.table.range({ ...changeRange(feed), reverse: true })) {
       const row = decodeChange(key, value);
-      if (row) return row.position + damaged;
-      damaged = 1;
+      if (row) return row.position + damagedPositions;
+      damagedPositions = 1;
     }
-    return damaged;
+    return damagedPositions;
   }
 }

@@ -33,56 +33,57 @@ export interface ChangeRow {
 /** Positions track the wall clock where possible, which gives entries an age and aligns the logs of all nodes. */
 export const positionsPerMs = 1024;
 
-const inKey = { bucket: 0, epoch: 4, position: 8, end: 16 } as const;
-const at = { checksum: 0, deleted: 4, previous: 5, version: 13, modifiedAt: 21, path: 29 } as const;
+const keyOffsets = { bucket: 0, epoch: 4, position: 8, end: 16 } as const;
+const valueOffsets = { checksum: 0, deleted: 4, previous: 5, version: 13, modifiedAt: 21, path: 29 } as const;
 
 /** Big-endian doubles that are not negative sort like their values, up to and including Infinity. */
 export function changeKey({ bucket, epoch }: FeedId, position: number): Buffer {
-  const key = Buffer.allocUnsafe(inKey.end);
-  key.writeUInt32BE(bucket, inKey.bucket);
-  key.writeUInt32BE(epoch, inKey.epoch);
-  key.writeDoubleBE(position, inKey.position);
+  const key = Buffer.allocUnsafe(keyOffsets.end);
+  key.writeUInt32BE(bucket, keyOffsets.bucket);
+  key.writeUInt32BE(epoch, keyOffsets.epoch);
+  key.writeDoubleBE(position, keyOffsets.position);
   return key;
 }
 
 /** The keys of a log from a position on, including those whose position is damaged. */
 export function changeRange(feed: FeedId, from = 0): { readonly start: Buffer; readonly end: Buffer } {
-  const end = Buffer.alloc(inKey.end + 1, 0xff);
+  const end = Buffer.alloc(keyOffsets.end + 1, 0xff);
   const start = changeKey(feed, from);
-  start.copy(end, 0, 0, inKey.position);
+  start.copy(end, 0, 0, keyOffsets.position);
   return { start, end };
 }
 
 export function feedOfKey(key: Uint8Array): FeedId {
   const bytes = asBuffer(key);
-  return { bucket: bytes.readUInt32BE(inKey.bucket), epoch: bytes.readUInt32BE(inKey.epoch) };
+  return { bucket: bytes.readUInt32BE(keyOffsets.bucket), epoch: bytes.readUInt32BE(keyOffsets.epoch) };
 }
 
 export function encodeChange(key: Uint8Array, row: Omit<ChangeRow, "position">): Buffer {
-  const value = Buffer.allocUnsafe(at.path + Buffer.byteLength(row.path));
-  value[at.deleted] = Number(row.deleted);
-  value.writeDoubleLE(row.previous, at.previous);
-  value.writeDoubleLE(row.version, at.version);
-  value.writeDoubleLE(row.modifiedAtMs, at.modifiedAt);
-  value.write(row.path, at.path);
-  value.writeUInt32LE(checksumOf(key, value), at.checksum);
+  const value = Buffer.allocUnsafe(valueOffsets.path + Buffer.byteLength(row.path));
+  value[valueOffsets.deleted] = Number(row.deleted);
+  value.writeDoubleLE(row.previous, valueOffsets.previous);
+  value.writeDoubleLE(row.version, valueOffsets.version);
+  value.writeDoubleLE(row.modifiedAtMs, valueOffsets.modifiedAt);
+  value.write(row.path, valueOffsets.path);
+  value.writeUInt32LE(checksumOf(key, value), valueOffsets.checksum);
   return value;
 }
 
 /** @returns undefined if the row is damaged */
 export function decodeChange(key: Uint8Array, bytes: Uint8Array): ChangeRow | undefined {
   const value = asBuffer(bytes);
-  if (value.length < at.path || value.readUInt32LE(at.checksum) !== checksumOf(key, value)) return undefined;
+  if (value.length < valueOffsets.path || value.readUInt32LE(valueOffsets.checksum) !== checksumOf(key, value))
+    return undefined;
   return {
-    position: asBuffer(key).readDoubleBE(inKey.position),
-    previous: value.readDoubleLE(at.previous),
-    path: value.toString("utf8", at.path),
-    version: value.readDoubleLE(at.version),
-    deleted: value[at.deleted] === 1,
-    modifiedAtMs: value.readDoubleLE(at.modifiedAt),
+    position: asBuffer(key).readDoubleBE(keyOffsets.position),
+    previous: value.readDoubleLE(valueOffsets.previous),
+    path: value.toString("utf8", valueOffsets.path),
+    version: value.readDoubleLE(valueOffsets.version),
+    deleted: value[valueOffsets.deleted] === 1,
+    modifiedAtMs: value.readDoubleLE(valueOffsets.modifiedAt),
   };
 }
 
 function checksumOf(key: Uint8Array, value: Buffer): number {
-  return crc32(value.subarray(at.deleted), keySeed(key));
+  return crc32(value.subarray(valueOffsets.deleted), keySeed(key));
 }

@@ -28,9 +28,9 @@ export class Ceiling {
     const { disk, highestFloor } = options;
     this.#table = disk.table("replica");
     const row = this.#table.get(rowKey);
-    const stored = row && decode(asBuffer(row));
-    this.#isStored = stored !== undefined;
-    this.#counter = stored ?? ceilingOf(highestIn(disk), highestFloor);
+    const storedCounter = row && decode(asBuffer(row));
+    this.#isStored = storedCounter !== undefined;
+    this.#counter = storedCounter ?? ceilingOf(highestPromiseIn(disk), highestFloor);
   }
 
   /** Undefined if the ceiling is lost and an unreadable record prevents rebuilding it. */
@@ -38,8 +38,8 @@ export class Ceiling {
     return this.#counter;
   }
 
-  /** Persists a ceiling that was rebuilt from the records. */
-  mend(): readonly TableWrite[] {
+  /** The writes that persist the ceiling if it was rebuilt from the records; otherwise none. */
+  repair(): readonly TableWrite[] {
     if (this.#isStored || this.#counter === undefined || this.#counter === 0) return noWrites;
     this.#isStored = true;
     return [this.#write(this.#counter)];
@@ -67,7 +67,7 @@ function ceilingOf(highest: number | undefined, highestFloor: number | undefined
 }
 
 /** @returns undefined if any row is unreadable */
-function highestIn(disk: Disk): number | undefined {
+function highestPromiseIn(disk: Disk): number | undefined {
   let highest = 0;
   for (const { key, value } of disk.table("records").range(wholeRange)) {
     const record = openRecord({ seed: keySeed(key) }, asBuffer(value));

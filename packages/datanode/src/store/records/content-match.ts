@@ -6,7 +6,7 @@ import { hasEtag } from "./content-etag.js";
  * Whether a value's content, if present, is intact. Inline bytes must match the value's SHA-256; a manifest must match
  * its own checksum and add up to the value's size.
  */
-export function contentIsWhole({ content, etag, size }: Value): boolean {
+export function isContentIntact({ content, etag, size }: Value): boolean {
   switch (content.kind) {
     case "inline":
       return hasEtag(content.bytes, etag);
@@ -23,8 +23,8 @@ export function contentIsWhole({ content, etag, size }: Value): boolean {
  *
  * @throws QuorumError `invalid_argument`
  */
-export function checkContentIsWhole(value: Value): void {
-  if (contentIsWhole(value)) return;
+export function checkContentIntact(value: Value): void {
+  if (isContentIntact(value)) return;
   throw invalidArgument("the content does not match its checksum; send it again");
 }
 

@@ -101,7 +101,7 @@ export class FileTable {
       unsynced: 0,
       lastBatch: undefined,
     };
-    if (bytes && !record) this.#forget(state);
+    if (bytes && !record) this.#markForgotten(state);
     else if (record && record.bytes.length <= cachedBytesMax) this.#cache.offer(state.name, state);
     return state;
   }
@@ -129,7 +129,7 @@ export class FileTable {
     return promised && { promised, accepted: file.record?.accepted ?? zeroBallot, value: undefined };
   }
 
-  /** Content of the file's value, checked. @returns undefined if it is damaged or lost */
+  /** The verified content of the file's value. @returns undefined if it is damaged or lost */
   contentOf(file: FileState): Content | undefined {
     const { record, key } = file;
     assert(record !== undefined, "only a record that exists can have content");
@@ -143,12 +143,12 @@ export class FileTable {
 
   /** Stores a file's new register, derived from {@link registerOf}. @returns the writes to commit */
   store(file: FileState, register: Register): readonly TableWrite[] {
-    const covering = this.#ceiling.cover(register.promised.counter);
+    const ceilingWrites = this.#ceiling.cover(register.promised.counter);
     const writes =
-      isValued(register) && !isOnlyPromised(file, register)
+      hasValue(register) && !isPromiseOnlyChange(file, register)
         ? this.#storeRecord(file, register)
         : this.#storePromise(file, register.promised);
-    return covering.length === 0 ? writes : [...writes, ...covering];
+    return ceilingWrites.length === 0 ? writes : [...writes, ...ceilingWrites];
   }
 
   /** Drops what was accepted and promised. @returns the writes to commit */
@@ -186,17 +186,17 @@ export class FileTable {
   }
 
   /** Moves a row back to its `owner`, unless the owner has a newer one. @returns the writes to commit */
-  takeBack(owner: FileState, row: MisplacedRow): readonly TableWrite[] {
+  moveToOwner(owner: FileState, row: MisplacedRow): readonly TableWrite[] {
     this.registerOf(owner, { withPromise: true });
     const writes: TableWrite[] = [{ table: row.table, key: row.key, value: undefined }];
-    if (row.table === this.records) this.#takeBackRecord(owner, row, writes);
-    else this.#takeBackPromise(owner, row, writes);
+    if (row.table === this.records) this.#moveRecordToOwner(owner, row, writes);
+    else this.#movePromiseToOwner(owner, row, writes);
     return writes;
   }
 
   /** Evicts a file from the cache. It must have no writes in progress. */
   drop(file: FileState): void {
-    assert(file.unsynced === 0, "a file with unfinished writes cannot be forgotten");
+    assert(file.unsynced === 0, "a file with unfinished writes cannot be evicted");
     this.#cache.delete(file.name);
   }
 
@@ -229,7 +229,7 @@ export class FileTable {
   forget(partitions: ReadonlySet<number>): void {
     this.#cache.deleteWhere((file) => {
       if (!partitions.has(file.partition)) return false;
-      assert(file.unsynced === 0, "a file with unfinished writes cannot be forgotten");
+      assert(file.unsynced === 0, "a file with unfinished writes cannot be evicted");
       return true;
     });
   }
@@ -240,7 +240,7 @@ export class FileTable {
   }
 
   /** Pins a file that is being written in the cache, until {@link onSynced}. */
-  hold(file: FileState): void {
+  pin(file: FileState): void {
     this.#cache.set(file.name, file);
   }
 
@@ -251,26 +251,26 @@ export class FileTable {
     if (isLarge(file) || isUnlikelyToBeReused(file)) this.#cache.delete(file.name);
   }
 
-  #takeBackRecord(owner: FileState, { value, home }: MisplacedRow, writes: TableWrite[]): void {
+  #moveRecordToOwner(owner: FileState, { value, home }: MisplacedRow, writes: TableWrite[]): void {
     const record = openRecord(home, value);
     // A lookup may already have found the misplaced row by its checksum, although it is not under its owner's key yet.
     const hasNewer = owner.record !== undefined && !owner.record.bytes.equals(value);
     if (!record || hasNewer || owner.forgotten) return;
     owner.record = record;
-    this.#changes.unsettled();
+    this.#changes.invalidated();
     writes.push({ table: this.records, key: owner.key.bytes, value });
     if (typeof owner.promise !== "string" && compareBallots(owner.promise, record.promised) <= 0) {
       this.#dropPromise(owner, writes);
     }
   }
 
-  #takeBackPromise(owner: FileState, { value, home }: MisplacedRow, writes: TableWrite[]): void {
+  #movePromiseToOwner(owner: FileState, { value, home }: MisplacedRow, writes: TableWrite[]): void {
     // Leave the count unchanged: a lookup may have found this row for its owner, and a high count only costs lookups.
     const promised = openPromise(home, value);
     const register = this.registerOf(owner, { withPromise: true });
     if (!promised || owner.forgotten) return;
-    const isFound = typeof owner.promise !== "string" && sameBallot(owner.promise, promised);
-    if (!isFound && register && compareBallots(register.promised, promised) >= 0) return;
+    const isAlreadyLoaded = typeof owner.promise !== "string" && sameBallot(owner.promise, promised);
+    if (!isAlreadyLoaded && register && compareBallots(register.promised, promised) >= 0) return;
     writes.push(...this.#storePromise(owner, promised));
   }
 
@@ -288,7 +288,7 @@ export class FileTable {
     if (tableContent || before?.contentInTable === true || file.forgotten) {
       writes.push({ table: this.#contents, key: key.bytes, value: tableContent });
     }
-    if (file.forgotten) this.#changes.unsettled();
+    if (file.forgotten) this.#changes.invalidated();
     file.record = record;
     file.forgotten = undefined;
     file.unsyncedContent = tableContent;
@@ -309,26 +309,26 @@ export class FileTable {
     const row = this.#promiseCount > 0 ? this.promises.get(file.key.bytes) : undefined;
     const promised = row && openPromise(file.key, asBuffer(row));
     file.promise = promised ?? "none";
-    if (row && !promised) this.#forgetPromise(file);
+    if (row && !promised) this.#onDamagedPromise(file);
   }
 
   /** Assumes the highest possible value for an unreadable promise. */
-  #forgetPromise(file: FileState): void {
+  #onDamagedPromise(file: FileState): void {
     const ceiling = this.#ceiling.counter;
     file.promise = highestUnder(ceiling ?? Number.MAX_SAFE_INTEGER);
     if (file.forgotten) return;
-    if (ceiling === undefined) this.#forget(file);
-    else this.#damage(file);
+    if (ceiling === undefined) this.#markForgotten(file);
+    else this.#reportDamage(file);
   }
 
-  #forget(file: FileState): void {
+  #markForgotten(file: FileState): void {
     file.record = undefined;
-    this.#changes.unsettled();
+    this.#changes.invalidated();
     file.forgotten = { ceiling: this.#ceiling.counter };
-    this.#damage(file);
+    this.#reportDamage(file);
   }
 
-  #damage(file: FileState): void {
+  #reportDamage(file: FileState): void {
     // Cache the file, so that the damage is reported once and not on every vote.
     this.keep(file);
     this.#onDamage(file);
@@ -338,8 +338,8 @@ export class FileTable {
 function recordOf(key: RecordKey, register: ValuedRegister): ReturnType<typeof encodeRecord> {
   const { promised, accepted, value } = register;
   const record = value instanceof RecordedValue ? value.record : undefined;
-  const isReady = record && sameBallot(record.promised, promised) && sameBallot(record.accepted, accepted);
-  return isReady ? { record, tableContent: undefined } : encodeRecord(key, register);
+  const isAlreadyEncoded = record && sameBallot(record.promised, promised) && sameBallot(record.accepted, accepted);
+  return isAlreadyEncoded ? { record, tableContent: undefined } : encodeRecord(key, register);
 }
 
 function isRecordOf(key: RecordKey, row: Buffer): boolean {
@@ -355,19 +355,19 @@ function isLarge(file: FileState): boolean {
 }
 
 /**
- * Most files are written only once, and most deleted files stay deleted. Caching them would evict files in use, and keep
- * the garbage collector busy.
+ * Most files are written only once, and most deleted files stay deleted. Caching them would evict files in use, and
+ * keep the garbage collector busy.
  */
 function isUnlikelyToBeReused({ record, promise }: FileState): boolean {
   return record !== undefined && (record.ringSize === 1 || record.isTombstone) && promise === "none";
 }
 
-function isValued(register: Register): register is ValuedRegister {
+function hasValue(register: Register): register is ValuedRegister {
   return register.value !== undefined;
 }
 
 /** Whether only the promise changed. The stored value has no content, so it is compared by identity. */
-function isOnlyPromised(file: FileState, register: ValuedRegister): boolean {
+function isPromiseOnlyChange(file: FileState, register: ValuedRegister): boolean {
   const { record } = file;
   return (
     record !== undefined && sameBallot(register.accepted, record.accepted) && register.value === record.register.value

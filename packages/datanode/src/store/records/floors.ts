@@ -12,22 +12,24 @@ const rowBytes = 12;
 
 export class Floors {
   readonly #table: Table;
-  readonly #durable = new Map<number, number>();
+  readonly #durableFloors = new Map<number, number>();
   #revision = 0;
   /** The floors, including those that are not durable yet. */
-  readonly #written = new Map<number, number>();
+  readonly #writtenFloors = new Map<number, number>();
   /** Partitions whose floor is unreadable. The replica abstains for their files. */
-  readonly #damaged = new Set<number>();
+  readonly #damagedPartitions = new Set<number>();
 
   constructor(disk: Disk) {
     this.#table = disk.table("floors");
     for (const { key, value } of this.#table.range({ start: new Uint8Array(keyBytes) })) {
       const partition = Buffer.from(key).readUInt32BE(0);
       const floor = decode(partition, Buffer.from(value));
-      if (floor !== undefined) this.#durable.set(partition, floor);
-      else for (const damaged of [partition, ...ownersOf(partition, Buffer.from(value))]) this.#damaged.add(damaged);
+      if (floor !== undefined) this.#durableFloors.set(partition, floor);
+      else
+        for (const damaged of [partition, ...originalPartitionsOf(partition, Buffer.from(value))])
+          this.#damagedPartitions.add(damaged);
     }
-    for (const [partition, floor] of this.#durable) this.#written.set(partition, floor);
+    for (const [partition, floor] of this.#durableFloors) this.#writtenFloors.set(partition, floor);
   }
 
   /** Grows whenever {@link all} changes. */
@@ -37,44 +39,44 @@ export class Floors {
 
   /** The floor of each partition, omitting those that are 0. */
   get all(): ReadonlyMap<number, number> {
-    return this.#durable;
+    return this.#durableFloors;
   }
 
   /** Partitions whose floor is damaged. */
   get damaged(): ReadonlySet<number> {
-    return this.#damaged;
+    return this.#damagedPartitions;
   }
 
   /** The highest floor; undefined if any floor is damaged. */
   get highest(): number | undefined {
-    return this.#damaged.size > 0 ? undefined : Math.max(0, ...this.#durable.values());
+    return this.#damagedPartitions.size > 0 ? undefined : Math.max(0, ...this.#durableFloors.values());
   }
 
   /**
    * Replaces each damaged floor with this node's ceiling: every floor was once a promise, so none was higher. This
    * takes effect at once, because a restart before the writes are durable cannot arrive at a lower floor.
    */
-  mend(ceiling: number): readonly TableWrite[] {
+  repair(ceiling: number): readonly TableWrite[] {
     const writes: TableWrite[] = [];
-    for (const partition of this.#damaged) {
+    for (const partition of this.#damagedPartitions) {
       writes.push(this.raise(partition, ceiling));
-      this.#durable.set(partition, ceiling);
+      this.#durableFloors.set(partition, ceiling);
     }
     this.#revision += 1;
-    this.#damaged.clear();
+    this.#damagedPartitions.clear();
     return writes;
   }
 
-  /** @returns undefined if it is damaged */
+  /** The durable floor of a partition. @returns undefined if it is damaged */
   of(partition: number): number | undefined {
-    if (this.#damaged.size > 0 && this.#damaged.has(partition)) return undefined;
-    return this.#durable.get(partition) ?? 0;
+    if (this.#damagedPartitions.size > 0 && this.#damagedPartitions.has(partition)) return undefined;
+    return this.#durableFloors.get(partition) ?? 0;
   }
 
   /** The write that raises a partition's floor to at least `floor`, taking pending writes into account. */
   raise(partition: number, floor: number): TableWrite {
-    const highest = Math.max(floor, this.#written.get(partition) ?? 0);
-    this.#written.set(partition, highest);
+    const highest = Math.max(floor, this.#writtenFloors.get(partition) ?? 0);
+    this.#writtenFloors.set(partition, highest);
     return { table: this.#table, key: keyOf(partition), value: encode(partition, highest) };
   }
 
@@ -86,17 +88,17 @@ export class Floors {
   /** Call once the writes of {@link drop} are durable. */
   onDropped(partitions: Iterable<number>): void {
     for (const partition of partitions) {
-      this.#durable.delete(partition);
-      this.#written.delete(partition);
-      this.#damaged.delete(partition);
+      this.#durableFloors.delete(partition);
+      this.#writtenFloors.delete(partition);
+      this.#damagedPartitions.delete(partition);
     }
     this.#revision += 1;
   }
 
   /** Call once the write of {@link raise} is durable. */
   onDurable(partition: number, floor: number): void {
-    if (floor <= (this.#durable.get(partition) ?? 0)) return;
-    this.#durable.set(partition, floor);
+    if (floor <= (this.#durableFloors.get(partition) ?? 0)) return;
+    this.#durableFloors.set(partition, floor);
     this.#revision += 1;
   }
 }
@@ -107,9 +109,9 @@ export function isFloorRow(key: Buffer, row: Buffer): boolean {
 }
 
 /** Finds the partition that a row belongs to if a bit of its key has flipped. That partition has lost its floor too. */
-function ownersOf(partition: number, row: Buffer): readonly number[] {
-  const near = Array.from({ length: keyBytes * 8 }, (_, bit) => (partition ^ (1 << bit)) >>> 0);
-  return near.filter((owner) => decode(owner, row) !== undefined);
+function originalPartitionsOf(partition: number, row: Buffer): readonly number[] {
+  const candidates = Array.from({ length: keyBytes * 8 }, (_, bit) => (partition ^ (1 << bit)) >>> 0);
+  return candidates.filter((candidate) => decode(candidate, row) !== undefined);
 }
 
 function keyOf(partition: number): Buffer {

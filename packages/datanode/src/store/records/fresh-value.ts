@@ -1,8 +1,8 @@
 import { blockOf, type ReplicaReply, type ReplicaRequest, sameBallot } from "@quorumfs/core";
 
 /**
- * Half of the minimum lease that chunks have when their manifest is created. A coordinator that was paused for longer
- * before the vote must not get the manifest chosen, since the chunks may be gone.
+ * The default age limit of a manifest: half of the minimum lease that its chunks have when it is created. A coordinator
+ * that was paused for longer before the vote must not get the manifest chosen, since the chunks may be gone.
  */
 export const manifestAgeMaxMsDefault = 12 * 3_600_000;
 

@@ -41,7 +41,7 @@ export interface SurveyRequest {
   /** Resumes after this bucket and path. */
   readonly after?: { readonly bucket: BucketId; readonly path: string };
   /** Whether to include a row. Its `key` is the bucket and path as encoded in the record table. */
-  readonly wants: (row: { readonly bucket: BucketId; readonly path: string; readonly key: Uint8Array }) => boolean;
+  readonly filter: (row: { readonly bucket: BucketId; readonly path: string; readonly key: Uint8Array }) => boolean;
 }
 
 /** A summary of a record. */

@@ -5,7 +5,7 @@
 import { Buffer } from "node:buffer";
 import { type BucketId, bucketId, type Table } from "@quorumfs/core";
 import type { DamagedFile } from "./file-table.js";
-import { behindKey, keySeed, pathOfKey, prefixRange, type RecordKey } from "./record-key.js";
+import { rangeAfterKey, keySeed, pathOfKey, prefixRange, type RecordKey } from "./record-key.js";
 
 export interface MisplacedRow {
   readonly table: Table;
@@ -20,41 +20,42 @@ export interface MisplacedRow {
 export type MatchesKey = (key: RecordKey, row: Buffer) => boolean;
 
 /** Rows that belong to another file, but whose key equals this file's name or decodes to it. */
-export function misplacedRows(table: Table, at: DamagedFile, matches: MatchesKey): readonly MisplacedRow[] {
+export function misplacedRows(table: Table, file: DamagedFile, matches: MatchesKey): readonly MisplacedRow[] {
   const rows: MisplacedRow[] = [];
   // Decoding replaced the invalid UTF-8 in the name, so only the part before the first replacement matches the stored
   // key.
-  let range = prefixRange(at.bucket, at.path.split("\ufffd", 1)[0] ?? "");
+  let range = prefixRange(file.bucket, file.path.split("\ufffd", 1)[0] ?? "");
   for (let scanned = 0; scanned < scannedKeysMax; scanned += 1) {
-    const [found] = table.range(range);
-    if (!found) break;
-    const key = Buffer.from(found.key);
-    if (pathOfKey(key) === at.path) {
-      const value = Buffer.from(found.value);
-      const home = homeOf(key, value, matches);
+    const [entry] = table.range(range);
+    if (!entry) break;
+    const key = Buffer.from(entry.key);
+    if (pathOfKey(key) === file.path) {
+      const value = Buffer.from(entry.value);
+      const home = findHomeKey(key, value, matches);
       if (home) rows.push({ table, key, value, home });
-      if (!at.path.includes("\ufffd")) break;
+      if (!file.path.includes("\ufffd")) break;
     }
-    range = behindKey(range, key);
+    range = rangeAfterKey(range, key);
   }
   return rows;
 }
 
-// Limit on keys scanned for an invalid name. It sorts early, unless the damage is more than a flipped bit.
+// Limit on keys scanned for an invalid name. Such a key sorts early in the range, unless more than one bit has flipped.
 const scannedKeysMax = 4096;
 
-function homeOf(key: Buffer, row: Buffer, matches: MatchesKey): MisplacedRow["home"] | undefined {
+/** Flips each bit of the key in turn, to find the key under which the row's checksum matches. */
+function findHomeKey(key: Buffer, row: Buffer, matches: MatchesKey): MisplacedRow["home"] | undefined {
   if (matches({ bytes: key, seed: keySeed(key) }, row)) return undefined;
   const bytes = Buffer.from(key);
   for (let bit = 0; bit < bytes.length * 8; bit += 1) {
     const byte = bit >>> 3;
-    const flipped = 1 << (bit & 7);
-    bytes[byte] = (bytes[byte] ?? 0) ^ flipped;
+    const mask = 1 << (bit & 7);
+    bytes[byte] = (bytes[byte] ?? 0) ^ mask;
     const candidate = { bytes, seed: keySeed(bytes) };
     if (matches(candidate, row) && bytes.readUInt32BE(0) !== 0) {
       return { ...candidate, bucket: bucketId(bytes.readUInt32BE(0)), path: pathOfKey(bytes) };
     }
-    bytes[byte] = (bytes[byte] ?? 0) ^ flipped;
+    bytes[byte] = (bytes[byte] ?? 0) ^ mask;
   }
   return undefined;
 }

@@ -6,7 +6,7 @@ import { Buffer } from "node:buffer";
 import { type Clock, type Disk, partitionOf, type TableWrite } from "@quorumfs/core";
 import { asBuffer } from "./as-buffer.js";
 import type { FileTable } from "./file-table.js";
-import { behindKey, bucketOfKey, type KeyRange, pathOfKey, wholeRange } from "./record-key.js";
+import { rangeAfterKey, bucketOfKey, type KeyRange, pathOfKey, wholeRange } from "./record-key.js";
 
 /** Rows scanned per event loop turn: a millisecond or two. */
 const rowsPerTurn = 512;
@@ -26,11 +26,11 @@ export interface PartitionDropOptions {
 /** Resolves when everything is gone, durably, or when `signal` is aborted. @throws if the disk failed */
 export async function dropRows(options: PartitionDropOptions): Promise<void> {
   const { files } = options;
-  await sweep(options, files.records, (row) => files.dropRecord(row));
-  await sweep(options, files.promises, ({ key }) => files.dropPromiseOf(key));
+  await dropFromTable(options, files.records, (row) => files.dropRecord(row));
+  await dropFromTable(options, files.promises, ({ key }) => files.dropPromiseOf(key));
 }
 
-async function sweep(
+async function dropFromTable(
   { disk, clock, partitionCount, partitions, signal, pause }: PartitionDropOptions,
   table: FileTable["records"],
   drop: (row: { readonly key: Buffer; readonly value: Buffer }) => readonly TableWrite[],
@@ -39,7 +39,7 @@ async function sweep(
   while (range && !signal.aborted) {
     const writes: TableWrite[] = [];
     let rows = 0;
-    let last: Buffer | undefined;
+    let lastKey: Buffer | undefined;
     for (const { key, value } of table.range(range)) {
       const row = { key: asBuffer(key), value: asBuffer(value) };
       if (partitions.has(partitionOf(bucketOfKey(row.key), pathOfKey(row.key), partitionCount))) {
@@ -47,13 +47,13 @@ async function sweep(
       }
       rows += 1;
       if (rows < rowsPerTurn) continue;
-      last = Buffer.from(key);
+      lastKey = Buffer.from(key);
       break;
     }
     if (writes.length > 0) {
       await disk.commit(writes);
       await pause();
     } else await new Promise<void>((resolve) => clock.endOfTurn(resolve));
-    range = last && behindKey(range, last);
+    range = lastKey && rangeAfterKey(range, lastKey);
   }
 }

@@ -25,9 +25,9 @@ import {
 } from "./messages.js";
 import { RangeRows } from "./range-rows.js";
 import {
-  behindKey,
-  behindPath,
-  pastPrefix,
+  rangeAfterKey,
+  rangeAfterPath,
+  rangeAfterPrefix,
   bucketOfKey,
   keySeed,
   type KeyRange,
@@ -59,7 +59,7 @@ export interface RangeReaderOptions {
 }
 
 /** Rows of a common prefix to step over before seeking past it. A seek costs about as much as this many steps. */
-const passedRowsMax = 8;
+const skippedRowsMax = 8;
 
 interface Row {
   readonly bucket: BucketId;
@@ -69,7 +69,7 @@ interface Row {
 }
 
 /** A page being read. */
-interface Draft {
+interface PageDraft {
   readonly bucket: BucketId;
   readonly rollUp: Pick<ListQuery, "prefix" | "delimiter">;
   readonly limit: number;
@@ -92,12 +92,12 @@ export class RangeReader {
       throw invalidArgument(`limit must be from 1 to ${rangeLimitMax}, got ${limit}`);
     }
     const rows = new RangeRows({ bucket, limit, committedOf: (path) => this.#committedOf(bucket, path) });
-    const draft: Draft = { bucket, rollUp: { prefix, delimiter }, limit, rows, bytes: 0 };
+    const draft: PageDraft = { bucket, rollUp: { prefix, delimiter }, limit, rows, bytes: 0 };
     let range: KeyRange | undefined = prefixRange(bucket, prefix);
-    if (after !== "") range = behindPath(range, bucket, after);
+    if (after !== "") range = rangeAfterPath(range, bucket, after);
     for (;;) {
-      const stop = rows.count + stepRecordsMax;
-      while (range && rows.count < stop && !isFull(draft)) range = this.#readStep(range, draft, stop);
+      const stopAtCount = rows.count + stepRecordsMax;
+      while (range && rows.count < stopAtCount && !isFull(draft)) range = this.#readStep(range, draft, stopAtCount);
       if (!range || isFull(draft)) break;
       await this.#endOfTurn();
     }
@@ -116,68 +116,69 @@ export class RangeReader {
   }
 
   async *scan(): AsyncGenerator<readonly ScannedEntry[]> {
-    for await (const found of this.#walk(wholeRange, (row) => this.#scanned(row))) if (found.length > 0) yield found;
+    for await (const batch of this.#walk(wholeRange, (row) => this.#toScannedEntry(row)))
+      if (batch.length > 0) yield batch;
   }
 
-  /** Yields one batch per step; a batch is empty if no record in it was wanted. */
-  survey({ after, wants }: SurveyRequest): AsyncGenerator<readonly SurveyedRecord[]> {
-    const range = after ? behindPath(wholeRange, after.bucket, after.path) : wholeRange;
-    return this.#walk(range, (row) => (wants(row) ? this.#outline(row) : undefined));
+  /** Yields one batch per step; a batch is empty if the filter rejected all of its records. */
+  survey({ after, filter }: SurveyRequest): AsyncGenerator<readonly SurveyedRecord[]> {
+    const range = after ? rangeAfterPath(wholeRange, after.bucket, after.path) : wholeRange;
+    return this.#walk(range, (row) => (filter(row) ? this.#toSummary(row) : undefined));
   }
 
   /** Yields the result of `pick` for the rows of each step. */
-  async *#walk<T>(whole: KeyRange, pick: (row: Row) => T | undefined): AsyncGenerator<readonly T[]> {
-    for (let range = whole; ;) {
-      const found: T[] = [];
+  async *#walk<T>(fullRange: KeyRange, pick: (row: Row) => T | undefined): AsyncGenerator<readonly T[]> {
+    for (let range = fullRange; ;) {
+      const batch: T[] = [];
       let scanned = 0;
       let lastKey: Buffer | undefined;
       for (const row of this.#options.records.range(range)) {
         const key = asBuffer(row.key);
-        const picked = pick({ bucket: bucketOfKey(key), path: pathOfKey(key), key, value: asBuffer(row.value) });
-        if (picked) found.push(picked);
+        const item = pick({ bucket: bucketOfKey(key), path: pathOfKey(key), key, value: asBuffer(row.value) });
+        if (item) batch.push(item);
         scanned += 1;
         if (scanned === stepRecordsMax) {
           lastKey = Buffer.from(key);
           break;
         }
       }
-      yield found.length > 0 ? await this.#durable(found) : found;
+      yield batch.length > 0 ? await this.#whenDurable(batch) : batch;
       if (!lastKey) return;
-      range = behindKey(range, lastKey);
+      range = rangeAfterKey(range, lastKey);
       await this.#endOfTurn();
     }
   }
 
   /**
-   * Adds rows with one cursor, until there are `stop` of them. After the first live file of a common prefix, all others
-   * that share it are skipped.
+   * Adds rows with one cursor, until there are `stopAtCount` of them. After the first live file of a common prefix, all
+   * others that share it are skipped.
    *
    * @returns what is left of the range; undefined at its end
    */
-  #readStep(range: KeyRange, draft: Draft, stop: number): KeyRange | undefined {
+  #readStep(range: KeyRange, draft: PageDraft, stopAtCount: number): KeyRange | undefined {
     const { bucket, rollUp, rows } = draft;
-    let past: KeyRange | undefined;
-    let passedRows = 0;
+    let rangeAfterSkip: KeyRange | undefined;
+    let skippedRows = 0;
     for (const row of this.#options.records.range({ ...range, reuseBuffer: true })) {
       const key = asBuffer(row.key);
-      if (past && Buffer.compare(key, past.start) < 0) {
-        passedRows += 1;
-        if (passedRows === passedRowsMax) return past;
+      if (rangeAfterSkip && Buffer.compare(key, rangeAfterSkip.start) < 0) {
+        skippedRows += 1;
+        if (skippedRows === skippedRowsMax) return rangeAfterSkip;
         continue;
       }
       const record = this.#open(key, asBuffer(row.value));
       const mayRollUp = rollUp.delimiter !== "" && record?.isTombstone === false;
       const commonPrefix = mayRollUp ? commonPrefixOf(pathOfKey(key), rollUp) : undefined;
-      past = commonPrefix === undefined ? undefined : pastPrefix(range, bucket, commonPrefix);
-      passedRows = 0;
-      rows.add(key, record, past !== undefined);
+      rangeAfterSkip = commonPrefix === undefined ? undefined : rangeAfterPrefix(range, bucket, commonPrefix);
+      skippedRows = 0;
+      rows.add(key, record, rangeAfterSkip !== undefined);
       draft.bytes += key.length + entryBytes + (record?.attributesMessageBytes ?? 0);
-      if (rows.count === stop || isFull(draft)) return past ?? behindKey(range, key);
+      if (rows.count === stopAtCount || isFull(draft)) return rangeAfterSkip ?? rangeAfterKey(range, key);
     }
     return undefined;
   }
 
-  #scanned({ bucket, path, key, value }: Row): ScannedEntry {
+  #toScannedEntry({ bucket, path, key, value }: Row): ScannedEntry {
     const record = this.#open(key, value);
     if (!record) return { bucket, entry: { kind: "corrupt", path } };
     const committed = this.#committedOf(bucket, path);
@@ -187,13 +188,13 @@ export class RangeReader {
     };
   }
 
-  #outline({ bucket, path, key, value }: Row): SurveyedRecord {
+  #toSummary({ bucket, path, key, value }: Row): SurveyedRecord {
     const record = this.#open(key, value);
     if (!record) return { kind: "corrupt", bucket, path };
     const { accepted, isTombstone, size, modifiedAtMs } = record;
     const committed = this.#committedOf(bucket, path);
-    const outline = { kind: "record", bucket, path, accepted, committed, isTombstone, size, modifiedAtMs } as const;
-    return record.isVersioned ? { ...outline, isVersioned: true } : outline;
+    const summary = { kind: "record", bucket, path, accepted, committed, isTombstone, size, modifiedAtMs } as const;
+    return record.isVersioned ? { ...summary, isVersioned: true } : summary;
   }
 
   /** @returns undefined if the record is damaged, which is reported */
@@ -207,9 +208,9 @@ export class RangeReader {
     return this.#options.committedOf(bucket, path) ?? zeroBallot;
   }
 
-  async #durable<T>(shown: T): Promise<T> {
+  async #whenDurable<T>(result: T): Promise<T> {
     await this.#options.settled();
-    return shown;
+    return result;
   }
 
   async #endOfTurn(): Promise<void> {
@@ -217,6 +218,6 @@ export class RangeReader {
   }
 }
 
-function isFull({ rows, limit, bytes }: Draft): boolean {
+function isFull({ rows, limit, bytes }: PageDraft): boolean {
   return rows.count >= limit || bytes >= pageBytesMax;
 }

@@ -28,7 +28,7 @@ const restSkippedFlag = 2;
 /**
  * Room for about fifty rows. A page that needs more usually fills up, so the buffer then grows straight to full size.
  */
-const bytesAtFirst = 8 * 1024;
+const initialBytes = 8 * 1024;
 const headroom = 1.25;
 /** Limits each growth step, since a page of large rows ends long before its row limit. */
 const growthBytesMax = 512 * 1024;
@@ -43,7 +43,7 @@ export interface RangeRowsOptions {
 
 export class RangeRows {
   readonly #options: RangeRowsOptions;
-  #bytes = Buffer.allocUnsafe(bytesAtFirst);
+  #bytes = Buffer.allocUnsafe(initialBytes);
   /** Where each row starts, and where the last one ends. */
   readonly #offsets = [0];
   #entries: readonly RangeEntry[] | undefined;
@@ -67,7 +67,7 @@ export class RangeRows {
     const pathBytes = key.length - bucketBytes;
     const flagsAt = start + lengthBytes + pathBytes + ballotBytes;
     const end = flagsAt + 1 + (record?.headerBytes ?? 0);
-    const bytes = this.#grownTo(end);
+    const bytes = this.#ensureCapacity(end);
     bytes[start] = pathBytes & 0xff;
     bytes[start + 1] = pathBytes >>> 8;
     copy(key, bucketBytes, key.length, bytes, start + lengthBytes);
@@ -118,7 +118,7 @@ export class RangeRows {
    * @throws QuorumError `invalid_argument`: the last vote is cut off
    */
   entriesOfVotes(votes: Buffer): readonly RangeEntry[] {
-    const own = this.entries();
+    const localEntries = this.entries();
     const entries: RangeEntry[] = [];
     for (let start = 0, row = 0; start < votes.length; start = voteEnd(votes, start)) {
       if (start + lengthBytes > votes.length || voteEnd(votes, start) > votes.length) {
@@ -127,10 +127,10 @@ export class RangeRows {
       let isEqual = this.#hasVote(row, votes, start);
       if (!isEqual) {
         const path = pathIn(votes, start);
-        while (comparePaths(own[row]?.path ?? path, path) < 0) row += 1;
+        while (comparePaths(localEntries[row]?.path ?? path, path) < 0) row += 1;
         isEqual = this.#hasVote(row, votes, start);
       }
-      const entry = isEqual ? own[row++] : undefined;
+      const entry = isEqual ? localEntries[row++] : undefined;
       entries.push(entry ?? { kind: "corrupt", path: pathIn(votes, start) });
     }
     return entries;
@@ -159,10 +159,10 @@ export class RangeRows {
     return this.#offsets[row] ?? 0;
   }
 
-  #grownTo(length: number): Buffer {
+  #ensureCapacity(length: number): Buffer {
     if (length <= this.#bytes.length) return this.#bytes;
-    const whenFull = length * Math.max(1, this.#options.limit / (this.count + 1)) * headroom;
-    const larger = Buffer.allocUnsafe(Math.ceil(Math.min(whenFull, length + growthBytesMax)));
+    const fullPageBytes = length * Math.max(1, this.#options.limit / (this.count + 1)) * headroom;
+    const larger = Buffer.allocUnsafe(Math.ceil(Math.min(fullPageBytes, length + growthBytesMax)));
     this.#bytes.copy(larger);
     return (this.#bytes = larger);
   }

@@ -1,7 +1,9 @@
 import type { FileState } from "./file-state.js";
 import type { StoredRecord } from "./record.js";
 
-/** A listener for each change of a record, called when it is decided; the disk may not have it yet. */
+/**
+ * A listener for changes to records. It is called as soon as a change is made in memory, possibly before it is on disk.
+ */
 export interface RecordChanges {
   /**
    * @param file has its new record, or none if it was erased
@@ -9,13 +11,13 @@ export interface RecordChanges {
    */
   changed(file: FileState, before: StoredRecord | undefined): void;
   /** Called when a record was lost to damage or restored by a repair, without a call to {@link changed}. */
-  unsettled(): void;
+  invalidated(): void;
   /** Called when these partitions have been fully deleted. */
   emptied(partitions: ReadonlySet<number>): void;
 }
 
 export const noRecordListener: RecordChanges = Object.freeze({
   changed: () => undefined,
-  unsettled: () => undefined,
+  invalidated: () => undefined,
   emptied: () => undefined,
 });

@@ -47,29 +47,29 @@ export const wholeRange: KeyRange = { start: Buffer.alloc(bucketBytes) };
 /** The keys of a bucket whose paths begin with `prefix`. */
 export function prefixRange(bucket: BucketId, prefix: string): KeyRange {
   const start = keyBytes(bucket, prefix);
-  const end = firstKeyBehindPrefix(start);
+  const end = firstKeyAfterPrefix(start);
   return end ? { start, end } : { start };
 }
 
 /** The part of `range` after a path; all of it if the path precedes the range. */
-export function behindPath(range: KeyRange, bucket: BucketId, path: string): KeyRange {
-  return behindKey(range, keyBytes(bucket, path));
+export function rangeAfterPath(range: KeyRange, bucket: BucketId, path: string): KeyRange {
+  return rangeAfterKey(range, keyBytes(bucket, path));
 }
 
 /** The part of `range` after all paths that begin with `prefix`, which must not be empty. */
-export function pastPrefix(range: KeyRange, bucket: BucketId, prefix: string): KeyRange {
+export function rangeAfterPrefix(range: KeyRange, bucket: BucketId, prefix: string): KeyRange {
   const { end } = prefixRange(bucket, prefix);
   assert(end !== undefined, "UTF-8 has no byte 0xff, so there is a key after every prefix");
   return { ...range, start: end };
 }
 
 /** The part of `range` up to and including a path. */
-export function upToPath(range: KeyRange, bucket: BucketId, path: string): KeyRange {
+export function rangeUpToPath(range: KeyRange, bucket: BucketId, path: string): KeyRange {
   const end = nextKey(keyBytes(bucket, path));
   return range.end && Buffer.compare(range.end, end) <= 0 ? range : { ...range, end };
 }
 
-export function behindKey(range: KeyRange, key: Buffer): KeyRange {
+export function rangeAfterKey(range: KeyRange, key: Buffer): KeyRange {
   const next = nextKey(key);
   return Buffer.compare(next, range.start) > 0 ? { ...range, start: next } : range;
 }
@@ -86,7 +86,7 @@ function keyBytes(bucket: BucketId, path: string): Buffer {
   return bytes;
 }
 
-function firstKeyBehindPrefix(prefix: Buffer): Buffer | undefined {
+function firstKeyAfterPrefix(prefix: Buffer): Buffer | undefined {
   for (let length = prefix.length; length > 0; length -= 1) {
     const last = prefix[length - 1] ?? 0xff;
     if (last === 0xff) continue;

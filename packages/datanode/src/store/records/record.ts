@@ -46,7 +46,7 @@ const contentInTableFlag = 4;
 /** Set if the record's attributes include a version block. */
 const versionedFlag = 8;
 
-const at = {
+const offsets = {
   checksum: 0,
   format: 4,
   flags: 5,
@@ -109,19 +109,19 @@ export class StoredRecord {
   }
 
   get promised(): Ballot {
-    return (this.#promised ??= ballotAt(this.bytes, at.promised));
+    return (this.#promised ??= ballotAt(this.bytes, offsets.promised));
   }
 
   get accepted(): Ballot {
-    return (this.#accepted ??= ballotAt(this.bytes, at.accepted));
+    return (this.#accepted ??= ballotAt(this.bytes, offsets.accepted));
   }
 
   get version(): Ballot {
-    return ballotAt(this.bytes, at.version);
+    return ballotAt(this.bytes, offsets.version);
   }
 
   get versionCounter(): number {
-    return this.bytes.readDoubleLE(at.version);
+    return this.bytes.readDoubleLE(offsets.version);
   }
 
   get isTombstone(): boolean {
@@ -134,16 +134,16 @@ export class StoredRecord {
 
   /** Size of the file in bytes. */
   get size(): number {
-    return this.bytes.readDoubleLE(at.size);
+    return this.bytes.readDoubleLE(offsets.size);
   }
 
   /** When the value was written, by the wall clock of its coordinator. */
   get modifiedAtMs(): number {
-    return this.bytes.readDoubleLE(at.modifiedAt);
+    return this.bytes.readDoubleLE(offsets.modifiedAt);
   }
 
   get etag(): Uint8Array {
-    return this.isTombstone ? noBytes : this.bytes.subarray(at.etag, at.etag + etagBytes);
+    return this.isTombstone ? noBytes : this.bytes.subarray(offsets.etag, offsets.etag + etagBytes);
   }
 
   get attributes(): ReadonlyMap<string, string> {
@@ -152,21 +152,21 @@ export class StoredRecord {
 
   /** The record's size, excluding the content. */
   get headerBytes(): number {
-    return this.bytes.readUInt16LE(at.headerBytes);
+    return this.bytes.readUInt16LE(offsets.headerBytes);
   }
 
   get ringSize(): number {
-    return this.bytes[at.marks] ?? 0;
+    return this.bytes[offsets.marks] ?? 0;
   }
 
   /** Validates a record from another node: the header's parts must add up, and its numbers must be safe integers. */
   get isWellFormed(): boolean {
     const { bytes, headerBytes } = this;
-    let offset: number = at.rest;
+    let offset: number = offsets.rest;
     for (let left = this.ringSize; left > 0; left -= 1, offset += markBytes) {
       if (offset + markBytes > headerBytes || !isCount(bytes.readDoubleLE(offset + markIdBytes))) return false;
     }
-    for (let left = bytes.readUInt16LE(at.attributes); left > 0; left -= 1) {
+    for (let left = bytes.readUInt16LE(offsets.attributes); left > 0; left -= 1) {
       if (offset + 4 > headerBytes) return false;
       offset += 4 + bytes.readUInt16LE(offset) + bytes.readUInt16LE(offset + 2);
     }
@@ -175,19 +175,19 @@ export class StoredRecord {
 
   /** Copies the file's SHA-256 (zeros for a tombstone) to `target` at `offset`. */
   copyEtag(target: Buffer, offset: number): void {
-    this.bytes.copy(target, offset, at.etag, at.etag + etagBytes);
+    this.bytes.copy(target, offset, offsets.etag, offsets.etag + etagBytes);
   }
 
   /** The value without its ring, for lists; it shares no memory with the record. */
   listedValue(): Value {
     // V8 keeps an array this small on its heap, and filling it byte by byte needs no view.
     const etag = new Uint8Array(etagBytes);
-    for (let index = 0; index < etagBytes; index += 1) etag[index] = this.bytes[at.etag + index] ?? 0;
+    for (let index = 0; index < etagBytes; index += 1) etag[index] = this.bytes[offsets.etag + index] ?? 0;
     return valueIn(this.bytes, etag, noRing);
   }
 
   get attributeCount(): number {
-    return this.bytes.readUInt16LE(at.attributes);
+    return this.bytes.readUInt16LE(offsets.attributes);
   }
 
   /** Like core's `attributesMessageBytes`, but without decoding the attributes. */
@@ -202,7 +202,8 @@ export class StoredRecord {
 
   /** Copies the encoded accepted ballot to `target` at `offset`. */
   copyAccepted(target: Buffer, offset: number): void {
-    for (let index = 0; index < ballotBytes; index += 1) target[offset + index] = this.bytes[at.accepted + index] ?? 0;
+    for (let index = 0; index < ballotBytes; index += 1)
+      target[offset + index] = this.bytes[offsets.accepted + index] ?? 0;
   }
 
   get contentInTable(): boolean {
@@ -216,25 +217,25 @@ export class StoredRecord {
 
   /** @returns undefined if these are not the bytes that the record was stored with */
   checkedContent(key: RecordKey, bytes: Uint8Array): Content | undefined {
-    if (bytes.length !== this.bytes.readUInt32LE(at.contentBytes)) return undefined;
-    if (contentChecksum(key, bytes) !== this.bytes.readUInt32LE(at.contentChecksum)) return undefined;
+    if (bytes.length !== this.bytes.readUInt32LE(offsets.contentBytes)) return undefined;
+    if (contentChecksum(key, bytes) !== this.bytes.readUInt32LE(offsets.contentChecksum)) return undefined;
     return { kind: this.#has(manifestFlag) ? "manifest" : "inline", bytes };
   }
 
   #has(flag: number): boolean {
-    return ((this.bytes[at.flags] ?? 0) & flag) !== 0;
+    return ((this.bytes[offsets.flags] ?? 0) & flag) !== 0;
   }
 }
 
 /** Checks what was found under `key`. @returns undefined if it is damaged */
 export function openRecord(key: Pick<RecordKey, "seed">, bytes: Buffer): StoredRecord | undefined {
-  if (bytes.length < at.rest) return undefined;
-  const headerBytes = bytes.readUInt16LE(at.headerBytes);
-  if (headerBytes < at.rest || headerBytes > bytes.length) return undefined;
-  const header = bytes.subarray(at.format, headerBytes);
-  if (crc32(header, key.seed) !== bytes.readUInt32LE(at.checksum) || header[0] !== format) return undefined;
+  if (bytes.length < offsets.rest) return undefined;
+  const headerBytes = bytes.readUInt16LE(offsets.headerBytes);
+  if (headerBytes < offsets.rest || headerBytes > bytes.length) return undefined;
+  const header = bytes.subarray(offsets.format, headerBytes);
+  if (crc32(header, key.seed) !== bytes.readUInt32LE(offsets.checksum) || header[0] !== format) return undefined;
   const record = new StoredRecord(bytes);
-  const contentBytes = record.contentInTable ? 0 : bytes.readUInt32LE(at.contentBytes);
+  const contentBytes = record.contentInTable ? 0 : bytes.readUInt32LE(offsets.contentBytes);
   return bytes.length === headerBytes + contentBytes ? record : undefined;
 }
 
@@ -246,31 +247,31 @@ export function encodeRecord(
   const { promised, accepted, value } = register;
   const content = bytesOf(value.content);
   const inTable = content.length > contentInRecordBytesMax;
-  const headerBytes = at.rest + value.ring.length * markBytes + attributesBytes(value.attributes);
+  const headerBytes = offsets.rest + value.ring.length * markBytes + attributesBytes(value.attributes);
   assert(headerBytes <= headerBytesMax, "attributes must be checked before they are stored");
 
   const bytes = Buffer.allocUnsafe(headerBytes + (inTable ? 0 : content.length));
-  bytes[at.format] = format;
-  bytes[at.flags] =
+  bytes[offsets.format] = format;
+  bytes[offsets.flags] =
     (value.kind === "tombstone" ? tombstoneFlag : 0) |
     (value.content.kind === "manifest" ? manifestFlag : 0) |
     (inTable ? contentInTableFlag : 0) |
     (hasBlock(value) ? versionedFlag : 0);
-  bytes.writeUInt16LE(headerBytes, at.headerBytes);
-  writeBallot(bytes, at.promised, promised);
-  writeBallot(bytes, at.accepted, accepted);
-  writeBallot(bytes, at.version, value.version);
-  bytes.writeDoubleLE(value.size, at.size);
-  bytes.writeDoubleLE(value.modifiedAtMs, at.modifiedAt);
-  bytes.writeUInt32LE(content.length, at.contentBytes);
-  bytes.writeUInt32LE(contentChecksum(key, content), at.contentChecksum);
-  if (value.kind === "tombstone") bytes.fill(0, at.etag, at.etag + etagBytes);
-  else bytes.set(value.etag, at.etag);
-  bytes[at.marks] = value.ring.length;
-  bytes[at.unused] = 0;
-  bytes.writeUInt16LE(value.attributes.size, at.attributes);
-  writeAttributes(bytes, writeRing(bytes, at.rest, value.ring), value.attributes);
-  bytes.writeUInt32LE(crc32(bytes.subarray(at.format, headerBytes), key.seed), at.checksum);
+  bytes.writeUInt16LE(headerBytes, offsets.headerBytes);
+  writeBallot(bytes, offsets.promised, promised);
+  writeBallot(bytes, offsets.accepted, accepted);
+  writeBallot(bytes, offsets.version, value.version);
+  bytes.writeDoubleLE(value.size, offsets.size);
+  bytes.writeDoubleLE(value.modifiedAtMs, offsets.modifiedAt);
+  bytes.writeUInt32LE(content.length, offsets.contentBytes);
+  bytes.writeUInt32LE(contentChecksum(key, content), offsets.contentChecksum);
+  if (value.kind === "tombstone") bytes.fill(0, offsets.etag, offsets.etag + etagBytes);
+  else bytes.set(value.etag, offsets.etag);
+  bytes[offsets.marks] = value.ring.length;
+  bytes[offsets.unused] = 0;
+  bytes.writeUInt16LE(value.attributes.size, offsets.attributes);
+  writeAttributes(bytes, writeRing(bytes, offsets.rest, value.ring), value.attributes);
+  bytes.writeUInt32LE(crc32(bytes.subarray(offsets.format, headerBytes), key.seed), offsets.checksum);
   if (!inTable) bytes.set(content, headerBytes);
   return { record: new StoredRecord(bytes), tableContent: inTable ? content : undefined };
 }
@@ -291,13 +292,13 @@ function bytesOf(content: Content): Uint8Array {
 }
 
 function valueIn(bytes: Buffer, etag: Uint8Array, ring: readonly RequestMark[]): Value {
-  const tombstone = ((bytes[at.flags] ?? 0) & tombstoneFlag) !== 0;
+  const tombstone = ((bytes[offsets.flags] ?? 0) & tombstoneFlag) !== 0;
   return {
     kind: tombstone ? "tombstone" : "live",
-    version: ballotAt(bytes, at.version),
-    size: unboxed(bytes.readDoubleLE(at.size)),
+    version: ballotAt(bytes, offsets.version),
+    size: unboxed(bytes.readDoubleLE(offsets.size)),
     etag: tombstone ? noBytes : etag,
-    modifiedAtMs: bytes.readDoubleLE(at.modifiedAt),
+    modifiedAtMs: bytes.readDoubleLE(offsets.modifiedAt),
     content: tombstone ? none : omitted,
     attributes: attributesIn(bytes),
     ring,
@@ -305,10 +306,10 @@ function valueIn(bytes: Buffer, etag: Uint8Array, ring: readonly RequestMark[]):
 }
 
 function ringIn(bytes: Buffer): readonly RequestMark[] {
-  const marks = bytes[at.marks] ?? 0;
+  const marks = bytes[offsets.marks] ?? 0;
   const { buffer, byteOffset } = bytes;
   const ring: RequestMark[] = [];
-  for (let mark = 0, offset: number = at.rest; mark < marks; mark += 1, offset += markBytes) {
+  for (let mark = 0, offset: number = offsets.rest; mark < marks; mark += 1, offset += markBytes) {
     const requestId = new Uint8Array(buffer, byteOffset + offset, markIdBytes);
     ring.push({ requestId, counter: unboxed(bytes.readDoubleLE(offset + markIdBytes)) });
   }
@@ -333,11 +334,11 @@ function attributesBytes(attributes: ReadonlyMap<string, string>): number {
 }
 
 function attributesStart(bytes: Buffer): number {
-  return at.rest + (bytes[at.marks] ?? 0) * markBytes;
+  return offsets.rest + (bytes[offsets.marks] ?? 0) * markBytes;
 }
 
 function attributesIn(bytes: Buffer): ReadonlyMap<string, string> {
-  const count = bytes.readUInt16LE(at.attributes);
+  const count = bytes.readUInt16LE(offsets.attributes);
   if (count === 0) return noAttributes;
   const attributes = new Map<string, string>();
   let offset = attributesStart(bytes);

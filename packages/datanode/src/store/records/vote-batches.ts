@@ -20,14 +20,14 @@ const bytesMax = 64 * 1024 * 1024;
 const turnsMax = 4;
 
 /** Called with the outcome of a batch. */
-export type BatchEnd = (failure: QuorumError | undefined) => void;
+export type BatchListener = (failure: QuorumError | undefined) => void;
 
 export interface VoteBatch {
   readonly writes: TableWrite[];
   readonly files: FileState[];
   /** Erasures among the writes, and the floors that they left. */
   readonly erased: { readonly file: FileState; readonly floor: number }[];
-  readonly ends: BatchEnd[];
+  readonly listeners: BatchListener[];
   bytes: number;
 }
 
@@ -35,7 +35,7 @@ export interface VoteBatchesOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly log: Log;
-  /** Called when all writes of the batch are durable, before its `ends`. */
+  /** Called when all writes of the batch are durable, before its `listeners`. */
   readonly onDurable: (batch: VoteBatch) => void;
   /** Called once if a batch fails to commit; no further writes are accepted. */
   readonly onFailure: (error: QuorumError) => void;
@@ -43,14 +43,14 @@ export interface VoteBatchesOptions {
 
 export class VoteBatches {
   readonly #options: VoteBatchesOptions;
-  #open: VoteBatch | undefined;
+  #openBatch: VoteBatch | undefined;
   /**
    * An array, because the discarded hash tables of a Set would keep batches and their operations alive until a full
    * collection.
    */
   readonly #inFlight: VoteBatch[] = [];
-  #waiting = 0;
-  #bytes = 0;
+  #waitingListeners = 0;
+  #pendingBytes = 0;
   #failure: QuorumError | undefined;
 
   constructor(options: VoteBatchesOptions) {
@@ -64,22 +64,22 @@ export class VoteBatches {
 
   /** The files that unfinished batches write to. */
   get files(): ReadonlySet<FileState> {
-    const files = new Set(this.#open?.files);
+    const files = new Set(this.#openBatch?.files);
     for (const batch of this.#inFlight) for (const file of batch.files) files.add(file);
     return files;
   }
 
   get isFull(): boolean {
-    return this.#waiting >= waitingMax || this.#bytes >= bytesMax;
+    return this.#waitingListeners >= waitingMax || this.#pendingBytes >= bytesMax;
   }
 
   /** Queues a file's new state for the disk. Update the in-memory state first. */
   write(file: FileState, writes: readonly TableWrite[]): VoteBatch {
-    const batch = (this.#open ??= this.#begin());
+    const batch = (this.#openBatch ??= this.#startBatch());
     for (const write of writes) {
       batch.writes.push(write);
       batch.bytes += write.key.length + (write.value?.length ?? 0);
-      this.#bytes += write.key.length + (write.value?.length ?? 0);
+      this.#pendingBytes += write.key.length + (write.value?.length ?? 0);
     }
     if (file.lastBatch !== batch) {
       batch.files.push(file);
@@ -89,10 +89,10 @@ export class VoteBatches {
     return batch;
   }
 
-  /** Calls `end` when the batch is durable, or has failed. */
-  onEnd(batch: VoteBatch, end: BatchEnd): void {
-    this.#waiting += 1;
-    batch.ends.push(end);
+  /** Calls `listener` when the batch is durable, or has failed. */
+  onEnd(batch: VoteBatch, listener: BatchListener): void {
+    this.#waitingListeners += 1;
+    batch.listeners.push(listener);
   }
 
   /**
@@ -102,37 +102,37 @@ export class VoteBatches {
    */
   settled(): Promise<void> {
     if (this.#failure) return Promise.reject(this.#failure);
-    const batches = [...this.#inFlight, ...(this.#open ? [this.#open] : [])];
+    const batches = [...this.#inFlight, ...(this.#openBatch ? [this.#openBatch] : [])];
     return new Promise<void>((resolve, reject) => {
-      let left = batches.length;
-      if (left === 0) resolve();
+      let remainingBatches = batches.length;
+      if (remainingBatches === 0) resolve();
       for (const batch of batches) {
         this.onEnd(batch, (failure) => {
-          left -= 1;
+          remainingBatches -= 1;
           if (failure) reject(failure);
-          else if (left === 0) resolve();
+          else if (remainingBatches === 0) resolve();
         });
       }
     });
   }
 
-  #begin(): VoteBatch {
-    const batch: VoteBatch = { writes: [], files: [], erased: [], ends: [], bytes: 0 };
-    this.#sendWhenQuiet(batch, 1);
+  #startBatch(): VoteBatch {
+    const batch: VoteBatch = { writes: [], files: [], erased: [], listeners: [], bytes: 0 };
+    this.#commitWhenIdle(batch, 1);
     return batch;
   }
 
-  #sendWhenQuiet(batch: VoteBatch, turn: number): void {
+  #commitWhenIdle(batch: VoteBatch, turn: number): void {
     const writesBefore = batch.writes.length;
     this.#options.clock.endOfTurn(() => {
-      if (batch.writes.length > writesBefore && turn < turnsMax) this.#sendWhenQuiet(batch, turn + 1);
-      else this.#send(batch);
+      if (batch.writes.length > writesBefore && turn < turnsMax) this.#commitWhenIdle(batch, turn + 1);
+      else this.#commit(batch);
     });
   }
 
-  #send(batch: VoteBatch): void {
-    assert(batch === this.#open, "a batch must be sent only once");
-    this.#open = undefined;
+  #commit(batch: VoteBatch): void {
+    assert(batch === this.#openBatch, "a batch must be committed only once");
+    this.#openBatch = undefined;
     this.#inFlight.push(batch);
     this.#options.disk.commit(batch.writes).then(
       () => this.#finish(batch, undefined),
@@ -142,17 +142,17 @@ export class VoteBatches {
 
   #finish(batch: VoteBatch, cause: unknown): void {
     this.#inFlight.splice(this.#inFlight.indexOf(batch), 1);
-    this.#bytes -= batch.bytes;
-    this.#waiting -= batch.ends.length;
+    this.#pendingBytes -= batch.bytes;
+    this.#waitingListeners -= batch.listeners.length;
     if (cause !== undefined) this.#fail(cause);
     if (!this.#failure) this.#options.onDurable(batch);
-    for (const end of batch.ends) this.#notify(end);
+    for (const listener of batch.listeners) this.#notify(listener);
   }
 
   /** An exception in one listener must not prevent the other replies. */
-  #notify(end: BatchEnd): void {
+  #notify(listener: BatchListener): void {
     try {
-      end(this.#failure);
+      listener(this.#failure);
     } catch (error) {
       this.#options.log.error("replica.reply-failed", { error });
     }

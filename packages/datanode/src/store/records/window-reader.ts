@@ -20,7 +20,15 @@ import {
 import { ScanPart } from "@quorumfs/proto";
 import { asBuffer } from "./as-buffer.js";
 import type { DamagedFile } from "./file-table.js";
-import { behindKey, behindPath, keySeed, type KeyRange, pathOfKey, prefixRange, upToPath } from "./record-key.js";
+import {
+  rangeAfterKey,
+  rangeAfterPath,
+  keySeed,
+  type KeyRange,
+  pathOfKey,
+  prefixRange,
+  rangeUpToPath,
+} from "./record-key.js";
 import { openRecord, type StoredRecord } from "./record.js";
 import { WindowRows } from "./window-rows.js";
 import { WindowTallies } from "./window-tallies.js";
@@ -50,13 +58,13 @@ export interface WindowReaderOptions {
 }
 
 /** A window being read. */
-interface Draft {
+interface WindowDraft {
   readonly request: WindowRequest;
   readonly tallies: WindowTallies;
   readonly rows: WindowRows;
   readonly copies: RangeEntry[];
   copiesBytes: number;
-  looked: number;
+  scannedRecords: number;
 }
 
 export class WindowReader {
@@ -69,21 +77,21 @@ export class WindowReader {
   async read(request: WindowRequest): Promise<Window> {
     const { bucket, prefix, after, until, parts } = request;
     let range: KeyRange | undefined = prefixRange(bucket, prefix);
-    if (after !== "") range = behindPath(range, bucket, after);
-    if (until !== "") range = upToPath(range, bucket, until);
-    const draft: Draft = {
+    if (after !== "") range = rangeAfterPath(range, bucket, after);
+    if (until !== "") range = rangeUpToPath(range, bucket, until);
+    const draft: WindowDraft = {
       request,
       tallies: new WindowTallies(parts.length),
       rows: new WindowRows(),
       copies: [],
       copiesBytes: 0,
-      looked: 0,
+      scannedRecords: 0,
     };
     let lastKey: Buffer | undefined;
     for (;;) {
       lastKey = this.#step(range, draft);
       if (lastKey === undefined || isFull(draft)) break;
-      range = behindKey(range, lastKey);
+      range = rangeAfterKey(range, lastKey);
       await this.#endOfTurn();
     }
     // Return only durable state.
@@ -96,18 +104,18 @@ export class WindowReader {
     };
   }
 
-  /** @returns the last key that was looked at; undefined at the end of the range */
-  #step(range: KeyRange, draft: Draft): Buffer | undefined {
-    const stop = draft.looked + stepRecordsMax;
+  /** @returns the last key that was scanned; undefined at the end of the range */
+  #step(range: KeyRange, draft: WindowDraft): Buffer | undefined {
+    const stopAtCount = draft.scannedRecords + stepRecordsMax;
     for (const { key, value } of this.#options.records.range({ ...range, reuseBuffer: true })) {
-      this.#look(draft, asBuffer(key), value);
-      draft.looked += 1;
-      if (draft.looked === stop || isFull(draft)) return Buffer.from(key);
+      this.#addRecord(draft, asBuffer(key), value);
+      draft.scannedRecords += 1;
+      if (draft.scannedRecords === stopAtCount || isFull(draft)) return Buffer.from(key);
     }
     return undefined;
   }
 
-  #look(draft: Draft, key: Buffer, bytes: Uint8Array): void {
+  #addRecord(draft: WindowDraft, key: Buffer, bytes: Uint8Array): void {
     const { bucket, parts, sizeMin, sizeMax } = draft.request;
     const partition = partitionOfUtf8(bucket, key, { start: pathStart, partitions: parts.length });
     const part = parts[partition];
@@ -136,14 +144,14 @@ export class WindowReader {
   }
 }
 
-function isFull({ request, looked, rows, copiesBytes }: Draft): boolean {
-  return looked >= request.limit || rows.bytes + copiesBytes >= windowBytesMax;
+function isFull({ request, scannedRecords, rows, copiesBytes }: WindowDraft): boolean {
+  return scannedRecords >= request.limit || rows.bytes + copiesBytes >= windowBytesMax;
 }
 
 function copyOf(path: string, record: StoredRecord | undefined): RangeEntry {
   if (!record) return { kind: "corrupt", path };
   // Drop the attributes, which may be long, except where they distinguish a delete marker from a tombstone.
-  const listed = record.listedValue();
-  const value = { ...listed, attributes: isDeleteMarker(listed) ? markerAttributes : noAttributes };
+  const listedValue = record.listedValue();
+  const value = { ...listedValue, attributes: isDeleteMarker(listedValue) ? markerAttributes : noAttributes };
   return { kind: "record", path, accepted: record.accepted, value, committed: zeroBallot };
 }

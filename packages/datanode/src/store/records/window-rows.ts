@@ -7,23 +7,23 @@ const etagBytes = 32;
 const partitionBytes = 4;
 const lineFeed = 0x0a;
 /** Replaces a line feed within a path; no path contains a NUL. See `splitPaths`. */
-const standIn = 0;
+const escapedLineFeed = 0;
 
 /** Size of a row, excluding its path. */
 const rowBytes = 3 * numberBytes + etagBytes + partitionBytes + 1;
-const rowsAtFirst = 256;
-const pathBytesAtFirst = 16 * 1024;
+const initialRows = 256;
+const initialPathBytes = 16 * 1024;
 
 /** Collects the rows of a window, column by column, in memory that doubles when it is full. */
 export class WindowRows {
   #count = 0;
   #pathsEnd = 0;
-  #paths: Buffer = Buffer.allocUnsafe(pathBytesAtFirst);
-  #versions: Buffer = Buffer.allocUnsafe(rowsAtFirst * numberBytes);
-  #sizes: Buffer = Buffer.allocUnsafe(rowsAtFirst * numberBytes);
-  #modified: Buffer = Buffer.allocUnsafe(rowsAtFirst * numberBytes);
-  #etags: Buffer = Buffer.allocUnsafe(rowsAtFirst * etagBytes);
-  #partitions: Buffer = Buffer.allocUnsafe(rowsAtFirst * partitionBytes);
+  #paths: Buffer = Buffer.allocUnsafe(initialPathBytes);
+  #versions: Buffer = Buffer.allocUnsafe(initialRows * numberBytes);
+  #sizes: Buffer = Buffer.allocUnsafe(initialRows * numberBytes);
+  #modifiedTimes: Buffer = Buffer.allocUnsafe(initialRows * numberBytes);
+  #etags: Buffer = Buffer.allocUnsafe(initialRows * etagBytes);
+  #partitions: Buffer = Buffer.allocUnsafe(initialRows * partitionBytes);
 
   /** Approximate size of the rows in a message. */
   get bytes(): number {
@@ -43,7 +43,7 @@ export class WindowRows {
     this.#addPath(key, pathStart);
     this.#versions.writeDoubleLE(record.versionCounter, index * numberBytes);
     this.#sizes.writeDoubleLE(record.size, index * numberBytes);
-    this.#modified.writeDoubleLE(record.modifiedAtMs, index * numberBytes);
+    this.#modifiedTimes.writeDoubleLE(record.modifiedAtMs, index * numberBytes);
     record.copyEtag(this.#etags, index * etagBytes);
     this.#partitions.writeUInt32LE(partition, index * partitionBytes);
     this.#count += 1;
@@ -56,7 +56,7 @@ export class WindowRows {
       paths: this.#paths.subarray(0, this.#pathsEnd),
       versions: this.#versions.subarray(0, count * numberBytes),
       sizes: this.#sizes.subarray(0, count * numberBytes),
-      modifiedAtMs: this.#modified.subarray(0, count * numberBytes),
+      modifiedAtMs: this.#modifiedTimes.subarray(0, count * numberBytes),
       etags: this.#etags.subarray(0, count * etagBytes),
       partitions: this.#partitions.subarray(0, count * partitionBytes),
     };
@@ -72,14 +72,14 @@ export class WindowRows {
     const from = this.#pathsEnd;
     this.#pathsEnd += key.copy(this.#paths, from, start);
     for (let at = key.indexOf(lineFeed, start); at >= 0; at = key.indexOf(lineFeed, at + 1)) {
-      this.#paths[from + at - start] = standIn;
+      this.#paths[from + at - start] = escapedLineFeed;
     }
   }
 
   #growRows(): void {
     this.#versions = doubled(this.#versions);
     this.#sizes = doubled(this.#sizes);
-    this.#modified = doubled(this.#modified);
+    this.#modifiedTimes = doubled(this.#modifiedTimes);
     this.#etags = doubled(this.#etags);
     this.#partitions = doubled(this.#partitions);
   }

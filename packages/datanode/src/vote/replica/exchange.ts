@@ -12,7 +12,7 @@ import { errorToDetail } from "@quorumfs/rpc";
 import { Hex } from "../../observe/hex.js";
 import { type OperationLog, slowVoteMs } from "../../observe/tracing/operation-log.js";
 import { endVote } from "../../observe/tracing/vote-span.js";
-import { checkContentIsWhole } from "../../store/records/content-match.js";
+import { checkContentIntact } from "../../store/records/content-match.js";
 import type { LocalReplica } from "./local-replica.js";
 import { replyToWire, requestFromWire } from "./wire.js";
 
@@ -31,7 +31,7 @@ export function dispatchVote(options: {
   const { id, target, request, requestId } = requestFromWire(message);
   const have = message.vote?.$case === "read" ? message.vote.value.have : undefined;
   checkOwnBallots(request, from);
-  if (request.kind === "accept") checkContentIsWhole(request.value);
+  if (request.kind === "accept") checkContentIntact(request.value);
   const isTraced = tracer.enabled && message.traceparent !== "";
   const span = isTraced
     ? tracer.start(`vote ${request.kind}`, { role: "server", parent: message.traceparent })

@@ -43,7 +43,7 @@ export class ReplicaRepair {
       const { home } = row;
       this.#log.warn("replica.row-put-back", { from: path, bucket: home.bucket, path: home.path });
       const owner = state.fileOf(home.bucket, home.path);
-      state.write(owner, files.takeBack(owner, row));
+      state.write(owner, files.moveToOwner(owner, row));
     }
     await batches.settled();
     const known = files.find(nameOf(bucket, path));

@@ -89,7 +89,7 @@ export class ReplicaState {
 
   /** Adds writes to the next commit, and keeps the file in memory until they are durable. */
   write(file: FileState, writes: readonly TableWrite[]): VoteBatch {
-    if (file.unsynced === 0) this.files.hold(file);
+    if (file.unsynced === 0) this.files.pin(file);
     return this.batches.write(file, writes);
   }
 
@@ -124,7 +124,7 @@ export class ReplicaState {
       log.error("replica.ceiling-lost");
       return;
     }
-    const writes = [...this.ceiling.mend(), ...this.floors.mend(ceiling)];
+    const writes = [...this.ceiling.repair(), ...this.floors.repair(ceiling)];
     if (writes.length === 0) return;
     disk.commit(writes).catch((thrown: unknown) => this.#onDiskFailure(QuorumError.from(thrown)));
   }

@@ -61,7 +61,7 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
     }
   });
 
-  test("once erased, makes the retry of an earlier put report an unknown outcome instead of being applied", async () => {
+  test("is erased without letting an earlier put apply twice: its retry reports an unknown outcome", async () => {
     await start();
     await cluster.files(0).put("a", "x", { requestId: requestId(1) });
     await cluster.files(0).delete("a", { requestId: requestId(2) });
@@ -72,7 +72,7 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
     await expect(cluster.files(0).get("a")).rejects.toMatchObject({ code: "not_found" });
   });
 
-  test("is not needed for a node that missed the delete to drop the file's chunks", async () => {
+  test("is erased, and a node that missed the delete's KEEP notice still drops the file's chunks", async () => {
     cluster = await SmallCluster.start({ config: { tombstoneGraceMs: graceMs, retireAfterMs: 1000 } });
     const client = new LargeClient(cluster);
     // Wait for the chunk checks that nodes run at startup.

@@ -210,7 +210,7 @@ describe("a partition that moves", () => {
     await expectFilled(cluster, 3);
   });
 
-  test("takes its chunks along: the leaving node hands over those that arrive late, and keeps none", async () => {
+  test("moves with its chunks: the old node hands over those that arrive late, and keeps none", async () => {
     const { cluster, move } = await start();
     const client = new LargeClient(cluster);
     const bytes = noise(300_000, 7);

@@ -59,10 +59,10 @@ class Subject {
       const window = await this.windows.read([{ partition, layout: 1, sources }], after, never);
       windows += 1;
       for (const { path, held } of window.files) {
-        if (found.has(path)) throw new Error(`${path} was told twice`);
+        if (found.has(path)) throw new Error(`${path} was listed twice`);
         found.set(path, [...held.keys()]);
       }
-      after = window.reach;
+      after = window.endsAt;
       if (!after) return { found, windows, last: window };
     }
   }
@@ -129,10 +129,10 @@ describe("windows over the records of several nodes", () => {
     expect(last.floors.get(partition)).toBe(7);
   });
 
-  test("a node that fails is named, and the others' answers still count", async () => {
+  test("reports a node that fails, and still uses the others' answers", async () => {
     const { found, last } = await new Subject({ has: [] }, { has: [1] }, { has: [2], fails: true }).readAll();
     expect([...found.keys()]).toEqual([pathOf(1)]);
-    expect([...last.told].sort()).toEqual([1, 2]);
+    expect([...last.respondents].sort()).toEqual([1, 2]);
     expect([...last.failures.keys()]).toEqual([3]);
   });
 });

@@ -93,7 +93,7 @@ describe("a node that was away (N=3 R=2 W=2)", () => {
     cluster.network.release();
   });
 
-  test("compares its records when it returns, even if it was only considered down", async () => {
+  test("compares its records when it returns, even if it never stopped and was only considered down", async () => {
     await start();
     const third = cluster.nodes[2]?.address;
     cluster.network.gate = ({ to, path }) => to !== third || !path.endsWith("/Exchange");

@@ -121,7 +121,7 @@ function change(replica: LocalReplica, pick: (below: number) => number, counter:
 
 describe("the digests", () => {
   test.each(seeds)(
-    "match the records despite writes, erasures and a slow disk during the count: seed %d",
+    "match the records despite writes, erasures and a slow disk during a rebuild: seed %d",
     async (seed) => {
       const pick = numbers(seed);
       const subject = new Subject();
@@ -145,7 +145,7 @@ describe("the digests", () => {
     },
   );
 
-  test("are unknown until counted; the count yields to clients but still finishes", async () => {
+  test("are unknown until the first rebuild, which yields to clients but still finishes", async () => {
     const subject = new Subject();
     for (let index = 0; index < 100; index += 1) void ask(subject.replica, `old-${index}`, accept(1));
     await settle();
@@ -156,7 +156,7 @@ describe("the digests", () => {
     expect(all(subject.digests)).toEqual(await subject.fresh());
   });
 
-  test("are recounted a minute after a damaged record is found", async () => {
+  test("are rebuilt a minute after a damaged record is found", async () => {
     const subject = await new Subject().counted();
     await ask(subject.replica, "a", accept(1));
     await ask(subject.replica, "b", accept(1));
@@ -173,7 +173,7 @@ describe("the digests", () => {
   });
 
   test.each([1, 7, 64, 1023])(
-    "are counted and updated per partition in a layout of %d partitions",
+    "are computed and updated per partition in a layout of %d partitions",
     async (partitions) => {
       const subject = await new Subject(new MemoryDisk(), partitions).counted();
       const paths = Array.from({ length: 40 }, (_, index) => `file-${index}`);
@@ -230,9 +230,9 @@ describe("stored digests", () => {
     expect(new Subject(before.disk.crash(), partitionCount, 2).digests.isReady).toBe(true);
   });
 
-  test("are not loaded if a damaged record was found and they have not been recounted since", async () => {
+  test("are not loaded if a damaged record was found and they have not been rebuilt since", async () => {
     const before = await new Subject(new MemoryDisk(), partitionCount, 1).counted();
-    before.digests.unsettled();
+    before.digests.invalidated();
     await ask(before.replica, "a", accept(1));
     expect(new Subject(before.disk.crash(), partitionCount, 2).digests.isReady).toBe(false);
     await before.clock.pass(60_000);
@@ -249,7 +249,7 @@ describe("stored digests", () => {
     expect(new Set(all(after.digests)).size).toBe(1);
   });
 
-  test("are recounted soon after the start, in case the disk silently lost records", async () => {
+  test("are rebuilt soon after the start, in case the disk silently lost records", async () => {
     const before = await new Subject(new MemoryDisk(), partitionCount, 1).counted();
     await ask(before.replica, "a", accept(1));
     const after = new Subject(before.disk.crash(), partitionCount, 2);

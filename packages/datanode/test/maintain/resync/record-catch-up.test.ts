@@ -121,7 +121,7 @@ describe("a missing record", () => {
     expect(await ask(subject.replica, "a", next)).toMatchObject({ kind: "state", accepted: ballot(7, 2) });
   });
 
-  test("is fetched in its newer version if the source has moved on", async () => {
+  test("is fetched in its newer version if the source has replaced it", async () => {
     const subject = new Subject();
     subject.has("a", ballot(9), valueOf(9));
     await subject.fetch(lacking("a", ballot(7)));

@@ -15,7 +15,7 @@ function shown({ confirmed, pending }: ReturnType<SeenDifferences["confirm"]>) {
   return { confirmed: confirmed.map(({ partition, subRanges }) => [partition, ...subRanges]), pending };
 }
 
-const later = { atOnce: false };
+const later = { skipConfirmation: false };
 
 describe("a digest difference", () => {
   test("is treated as a write in flight if seen only once", () => {
@@ -38,9 +38,9 @@ describe("a digest difference", () => {
     });
   });
 
-  test("is confirmed immediately with atOnce", () => {
+  test("is confirmed immediately with skipConfirmation", () => {
     const seen = new SeenDifferences();
-    expect(shown(seen.confirm([difference(3, [1])], { atOnce: true }))).toEqual({
+    expect(shown(seen.confirm([difference(3, [1])], { skipConfirmation: true }))).toEqual({
       confirmed: [[3, 1]],
       pending: false,
     });
@@ -49,12 +49,15 @@ describe("a digest difference", () => {
   test("is not pulled again until it changes, if pulling it found nothing", () => {
     const seen = new SeenDifferences();
     seen.markFruitless([difference(3, [1, 2])]);
-    expect(shown(seen.confirm([difference(3, [1, 2])], { atOnce: true }))).toEqual({ confirmed: [], pending: false });
-    const changed = seen.confirm([difference(3, [1, 2], 5)], { atOnce: true });
+    expect(shown(seen.confirm([difference(3, [1, 2])], { skipConfirmation: true }))).toEqual({
+      confirmed: [],
+      pending: false,
+    });
+    const changed = seen.confirm([difference(3, [1, 2], 5)], { skipConfirmation: true });
     expect(shown(changed)).toEqual({ confirmed: [[3, 1, 2]], pending: false });
     seen.markFruitless([difference(3, [1])]);
     seen.forget();
-    expect(shown(seen.confirm([difference(3, [1])], { atOnce: true }))).toEqual({
+    expect(shown(seen.confirm([difference(3, [1])], { skipConfirmation: true }))).toEqual({
       confirmed: [[3, 1]],
       pending: false,
     });

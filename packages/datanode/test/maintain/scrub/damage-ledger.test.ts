@@ -11,8 +11,12 @@ const none = { recordsDamaged: 0, recordsRepaired: 0, chunksDamaged: 0, chunksRe
 test("counts and pending repairs survive a crash", async () => {
   const disk = new MemoryDisk();
   const ledger = open(disk);
-  await Promise.all([ledger.found("record", a), ledger.found("chunk", a), ledger.found("chunk", b)]);
-  await ledger.repaired("chunk", a);
+  await Promise.all([
+    ledger.recordDamage("record", a),
+    ledger.recordDamage("chunk", a),
+    ledger.recordDamage("chunk", b),
+  ]);
+  await ledger.recordRepair("chunk", a);
   const counts = { recordsDamaged: 1, recordsRepaired: 0, chunksDamaged: 2, chunksRepaired: 1 };
   expect(ledger.counts).toEqual(counts);
   const reopened = open(disk.crash());
@@ -25,7 +29,7 @@ test("only durable counts are shown, so a count never decreases", async () => {
   const disk = new MemoryDisk();
   const ledger = open(disk);
   disk.hold();
-  const noting = ledger.found("record", a);
+  const noting = ledger.recordDamage("record", a);
   expect(ledger.counts).toEqual(none);
   expect(open(disk.crash()).counts).toEqual(none);
   disk.release();
@@ -36,15 +40,15 @@ test("only durable counts are shown, so a count never decreases", async () => {
 test("a dropped item is no longer pending but still counts as damaged", async () => {
   const disk = new MemoryDisk();
   const ledger = open(disk);
-  await ledger.found("chunk", a);
-  await ledger.dropped("chunk", a);
+  await ledger.recordDamage("chunk", a);
+  await ledger.recordDrop("chunk", a);
   expect(ledger.counts).toEqual({ ...none, chunksDamaged: 1 });
   expect([...ledger.pending("chunk", 10)]).toEqual([]);
 });
 
 test("a flipped bit in the counts is corrected", async () => {
   const disk = new MemoryDisk();
-  await open(disk).found("chunk", a);
+  await open(disk).recordDamage("chunk", a);
   const [row] = disk.table("upkeep").rows;
   if (!row) throw new Error("no counts were stored");
   row.value[22] = (row.value[22] ?? 0) ^ 0x40;
@@ -53,6 +57,6 @@ test("a flipped bit in the counts is corrected", async () => {
 
 test("pending returns no more keys than requested", async () => {
   const ledger = open(new MemoryDisk());
-  await Promise.all([ledger.found("chunk", a), ledger.found("chunk", b)]);
+  await Promise.all([ledger.recordDamage("chunk", a), ledger.recordDamage("chunk", b)]);
   expect([...ledger.pending("chunk", 1)]).toEqual([a]);
 });

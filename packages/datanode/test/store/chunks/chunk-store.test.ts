@@ -32,7 +32,7 @@ describe("store and read", () => {
     },
   );
 
-  test("the same file results however the bytes are split into writes", async () => {
+  test("the stored file is the same however the bytes are split into writes", async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.integer({ min: 1, max: 300_000 }),

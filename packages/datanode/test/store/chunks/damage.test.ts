@@ -238,7 +238,7 @@ describe("damaged rows", () => {
     expect(node.store.usage()).toMatchObject({ reclaimableBytes: 2 * size });
   });
 
-  test("a damaged row of a kept upload does not cause a deletion until a full lease has passed", async () => {
+  test("a kept upload whose row is damaged is not deleted before a full lease period has passed", async () => {
     const node = await start();
     await node.put(key, bytes);
     await node.store.keep(owner, { counter: 1, node: 1, incarnation: 1 }, [range(1, 0, 1)]);

@@ -91,7 +91,7 @@ describe("a nearly full disk", () => {
     expect(await node.put(keyOf(1, 0), zeros(4 * mib))).toBe("stored");
   });
 
-  test("a damaged chunk is repaired also when the disk is nearly full", async () => {
+  test("a damaged chunk is repaired even when the disk is nearly full", async () => {
     const files = new MemoryContentFiles({ totalBytes: 10 * mib });
     const node = await start({ files });
     await node.put(keyOf(1, 0), bytesOf(0, 1000));

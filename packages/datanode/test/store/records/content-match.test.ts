@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { chunkBytesMax, type Content, type Value } from "@quorumfs/core";
 import { encodeManifest } from "@quorumfs/rpc";
-import { checkContentIsWhole, contentIsWhole } from "../../../src/store/records/content-match.js";
+import { checkContentIntact, isContentIntact } from "../../../src/store/records/content-match.js";
 import { tombstoneOf, valueOf } from "../../vote/replica/fixture.js";
 
 const size = 2 * chunkBytesMax - 5;
@@ -27,8 +27,8 @@ describe("the content check of a value", () => {
     ["a tombstone", tombstoneOf(5)],
   ];
   test.each(whole)("accepts %s", (_name, value) => {
-    expect(contentIsWhole(value)).toBe(true);
-    expect(() => checkContentIsWhole(value)).not.toThrow();
+    expect(isContentIntact(value)).toBe(true);
+    expect(() => checkContentIntact(value)).not.toThrow();
   });
 
   const damaged: readonly (readonly [string, Value])[] = [
@@ -38,7 +38,7 @@ describe("the content check of a value", () => {
     ["an empty manifest", large({ kind: "manifest", bytes: new Uint8Array(0) })],
   ];
   test.each(damaged)("rejects %s", (_name, value) => {
-    expect(contentIsWhole(value)).toBe(false);
-    expect(() => checkContentIsWhole(value)).toThrow(expect.objectContaining({ code: "invalid_argument" }));
+    expect(isContentIntact(value)).toBe(false);
+    expect(() => checkContentIntact(value)).toThrow(expect.objectContaining({ code: "invalid_argument" }));
   });
 });

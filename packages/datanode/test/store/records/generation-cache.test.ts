@@ -52,7 +52,7 @@ test("offer adds entries only while there is room, and evicts nothing", () => {
   expect([1, 2, 3].map((key) => cache.get(key)?.n)).toEqual([1, 2, undefined]);
 });
 
-test("an entry stays while thousands of others pass through", () => {
+test("an entry stays cached while thousands of others are added and removed", () => {
   const cache = new GenerationCache<number, object>({ entriesMax: 10 });
   const lasting = {};
   cache.set(0, lasting);

@@ -18,7 +18,7 @@ type Schedule = (node: fixture.TestStore, count: () => Promise<undefined>) => Pr
 const mutants: readonly { rule: string; find: string; schedule: Schedule }[] = [
   {
     rule: "counting an upload clears its in-memory abortable flag",
-    find: 'if (terms.reliedOn) index.newUploads.delete(uploadKey.toString("latin1"));',
+    find: 'if (options.reliedOn) index.newUploads.delete(uploadKey.toString("latin1"));',
     schedule: (_node, count) => count(),
   },
   {
@@ -36,7 +36,7 @@ const mutants: readonly { rule: string; find: string; schedule: Schedule }[] = [
   },
   {
     rule: "counting an upload that is abortable on disk rewrites its row",
-    find: "if (terms.reliedOn && lease?.abortable) return undefined;",
+    find: "if (options.reliedOn && lease?.abortable) return undefined;",
     schedule: async ({ clock }, count) => {
       await clock.pass(2000);
       return count();

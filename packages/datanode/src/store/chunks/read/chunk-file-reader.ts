@@ -59,8 +59,8 @@ export class ChunkFileReader {
     const bytes = Math.min(size - start, Math.ceil((end - start) / blockBytes) * blockBytes, mode.pieceBytes);
     const data = alignedBuffers.take(bytes);
     const release = once(() => alignedBuffers.giveBack(data));
-    const isWhole = (await this.#read(place, start, data, mode.bypassCache)) === bytes;
-    const checksums = isWhole ? checkedBlocks(data, footer, start) : undefined;
+    const isComplete = (await this.#read(place, start, data, mode.bypassCache)) === bytes;
+    const checksums = isComplete ? checkedBlocks(data, footer, start) : undefined;
     if (checksums) return { offset: start, data, checksums, chunkChecksums: footer.blocks, release };
     release();
     return undefined;
@@ -73,17 +73,21 @@ export class ChunkFileReader {
     this.#footers.delete(place);
     // Check by name: a file that was deleted externally can still be read through an open handle.
     if ((await this.#sizeOf(place)) !== fileBytes) return false;
-    let whole = 0;
+    let combinedChecksum = 0;
     for (let start = 0; start < size;) {
       const piece = await this.piece(chunk, start, size, { pieceBytes: bulkPieceBytesMax, bypassCache });
       if (!piece) return false;
-      for (const [block, of] of piece.checksums.entries()) {
-        whole = combineCrc32c(whole, of, Math.min(blockBytes, piece.data.length - block * blockBytes));
+      for (const [block, blockChecksum] of piece.checksums.entries()) {
+        combinedChecksum = combineCrc32c(
+          combinedChecksum,
+          blockChecksum,
+          Math.min(blockBytes, piece.data.length - block * blockBytes),
+        );
       }
       start += piece.data.length;
       piece.release?.();
     }
-    return whole === checksum;
+    return combinedChecksum === checksum;
   }
 
   /** The chunk key in a file's footer. @returns undefined if the file is damaged or not a chunk */

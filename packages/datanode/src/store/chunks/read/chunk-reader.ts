@@ -43,18 +43,18 @@ export class ChunkReader {
     // Use the page cache at the start of a file and after a seek: the reader is waiting, and may not want the rest.
     const isStreaming = key.index > 0 && start === 0 && end >= bulkPieceBytesMax;
     const mode = { pieceBytes, bypassCache: isStreaming && this.#history.isFirstRead(place) };
-    let next: Promise<StoredPiece> | undefined = this.#piece(chunk, { start, end, mode });
+    let nextPiece: Promise<StoredPiece> | undefined = this.#readPiece(chunk, { start, end, mode });
     try {
-      while (next) {
-        const piece: StoredPiece = await next;
+      while (nextPiece) {
+        const piece: StoredPiece = await nextPiece;
         start += piece.data.length;
-        next = start < end ? this.#piece(chunk, { start, end, mode }) : undefined;
+        nextPiece = start < end ? this.#readPiece(chunk, { start, end, mode }) : undefined;
         // Avoid an unhandled rejection if the read fails before it is awaited.
-        next?.catch(() => undefined);
+        nextPiece?.catch(() => undefined);
         yield piece;
       }
     } finally {
-      next?.then((unwanted) => unwanted.release?.()).catch(() => undefined);
+      nextPiece?.then((unreadPiece) => unreadPiece.release?.()).catch(() => undefined);
     }
   }
 
@@ -69,9 +69,9 @@ export class ChunkReader {
         damage.forget(keyBytes);
         return "intact";
       }
-      const now = index.chunk(keyBytes);
-      if (now === undefined) return "gone";
-      if (!isReplaced(row, now)) {
+      const currentRow = index.chunk(keyBytes);
+      if (currentRow === undefined) return "gone";
+      if (!isReplaced(row, currentRow)) {
         damage.report(key, keyBytes);
         return "damaged";
       }
@@ -100,7 +100,7 @@ export class ChunkReader {
   }
 
   /** Updates `chunk.row` if a repair has replaced the file. */
-  async #piece(
+  async #readPiece(
     chunk: { readonly key: ChunkKey; readonly keyBytes: Buffer; row: ChunkRow },
     { start, end, mode }: { readonly start: number; readonly end: number; readonly mode: ReadMode },
   ): Promise<StoredPiece> {
@@ -117,6 +117,6 @@ export class ChunkReader {
 }
 
 /** Whether a repair replaced the chunk during the read. Retries are finite, since repairs are verified first. */
-function isReplaced(row: ChunkRow | "damaged", now: ChunkRow | "damaged"): boolean {
-  return now !== "damaged" && (row === "damaged" || row.place !== now.place);
+function isReplaced(row: ChunkRow | "damaged", currentRow: ChunkRow | "damaged"): boolean {
+  return currentRow !== "damaged" && (row === "damaged" || row.place !== currentRow.place);
 }

@@ -35,24 +35,24 @@ import {
 import { openChunkRow } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
 import { type KeyRange, prefixRange, rangeAfter, type RowEntry } from "../row-range.js";
-import { NamedChunks } from "./named-chunks.js";
+import { ChunkSet } from "./chunk-set.js";
 
 /** Rows per change: a commit of a few hundred KiB, which takes a few milliseconds. */
 const stepRows = 1024;
 
 /** The most notices in progress at once; refusing more is safe, since notices are hints. */
-const keepsMax = 1024;
+const noticesMax = 1024;
 
 const retryAfterMs = 200;
 
 /**
- * These two limits keep the `#applied` cache to a few MiB. A file with more than `appliedUploadsMax` uploads is not
- * cached, and is scanned in full for every notice.
+ * These two limits keep the `#lastReferenced` cache to a few MiB. A file with more than `cachedUploadsMax` uploads is
+ * not cached, and is scanned in full for every notice.
  */
-const appliedMax = 1024;
-const appliedUploadsMax = 64;
+const cachedFilesMax = 1024;
+const cachedUploadsMax = 64;
 
-const kept: UploadStanding = { kind: "kept" };
+const keptStanding: UploadStanding = { kind: "kept" };
 
 export interface ChunkKeeperOptions {
   readonly index: ChunkIndex;
@@ -71,7 +71,7 @@ interface Notice {
   readonly owner: FileOwner;
   /** Undefined if the file's bucket was deleted. */
   readonly version: Ballot | undefined;
-  readonly named: NamedChunks;
+  readonly referencedChunks: ChunkSet;
   readonly afterIdentityRound: boolean;
   /**
    * The notice covers only one of the file's versions. Such notices may be applied in any order, and retire nothing.
@@ -83,16 +83,16 @@ interface Notice {
 interface Job extends Notice {
   readonly ownerKey: Buffer;
   /** `ownerKey` as a string, for use as a map key. */
-  readonly name: string;
+  readonly mapKey: string;
   readonly hasStore: boolean;
-  /** Reported once the current change is durable. */
+  /** Chunks to report to `onChanged`, `onMissing` and `onForeign` once the current change is durable. */
   readonly changed: ChunkKey[];
   readonly missing: ChunkKey[];
   readonly foreign: ChunkKey[];
 }
 
 /** The chunks of one upload that a notice lists. */
-interface NamedSpan {
+interface ReferencedSpan {
   readonly upload: Uint8Array;
   readonly start: number;
   readonly end: number;
@@ -109,28 +109,28 @@ type Steps = Generator<void, void, IndexChange>;
 export class ChunkKeeper {
   readonly #options: ChunkKeeperOptions;
   /** The notices of one file are applied one after the other. */
-  readonly #turns = new KeyedQueue();
-  readonly #underWay = new Set<Promise<void>>();
+  readonly #fileQueue = new KeyedQueue();
+  readonly #runningJobs = new Set<Promise<void>>();
   /**
    * For recently scanned files, the chunks that their newest version references. All their other chunks are retired or
    * leased, so the next notice scans only the uploads that differ, however many retired chunks earlier appends have
    * left.
    */
-  readonly #applied = new GenerationCache<string, NamedChunks>({ entriesMax: appliedMax });
-  readonly #doubtful = new Map<string, FileOwner>();
+  readonly #lastReferenced = new GenerationCache<string, ChunkSet>({ entriesMax: cachedFilesMax });
+  readonly #filesWithUnknownVersion = new Map<string, FileOwner>();
 
   constructor(options: ChunkKeeperOptions) {
     this.#options = options;
   }
 
   /** Files whose row is damaged or lost. Their notices are ignored until an identity round has found their version. */
-  get doubtful(): readonly FileOwner[] {
-    return [...this.#doubtful.values()];
+  get filesWithUnknownVersion(): readonly FileOwner[] {
+    return [...this.#filesWithUnknownVersion.values()];
   }
 
   /** Called when a chunk arrives for an upload that is already kept. The next notice may have to retire it. */
-  onLateArrival(ownerKey: Buffer): void {
-    this.#applied.delete(ownerKey.toString("latin1"));
+  onLateChunk(ownerKey: Buffer): void {
+    this.#lastReferenced.delete(ownerKey.toString("latin1"));
   }
 
   /** See `ChunkStore.keep`. */
@@ -138,9 +138,9 @@ export class ChunkKeeper {
     owner: FileOwner,
     version: Ballot,
     ranges: readonly ChunkRange[],
-    terms: Pick<Notice, "afterIdentityRound" | "adds">,
+    options: Pick<Notice, "afterIdentityRound" | "adds">,
   ): Promise<void> {
-    return this.#submit({ owner, version, named: new NamedChunks(ranges), ...terms });
+    return this.#submit({ owner, version, referencedChunks: new ChunkSet(ranges), ...options });
   }
 
   /** See `ChunkStore.release`. */
@@ -148,7 +148,7 @@ export class ChunkKeeper {
     return this.#submit({
       owner,
       version: undefined,
-      named: new NamedChunks([]),
+      referencedChunks: new ChunkSet([]),
       afterIdentityRound: true,
       adds: false,
     });
@@ -156,21 +156,21 @@ export class ChunkKeeper {
 
   /** Resolves when no notice is being applied. */
   async settled(): Promise<void> {
-    await Promise.allSettled(this.#underWay);
+    await Promise.allSettled(this.#runningJobs);
   }
 
   async #submit(notice: Notice): Promise<void> {
-    if (this.#underWay.size >= keepsMax) throw overloaded();
+    if (this.#runningJobs.size >= noticesMax) throw overloaded();
     const ownerKey = ownerKeyBytes(notice.owner);
-    const name = ownerKey.toString("latin1");
+    const mapKey = ownerKey.toString("latin1");
     const hasStore = this.#options.hasStore(notice.owner.bucket);
-    const job: Job = { ...notice, ownerKey, name, hasStore, changed: [], missing: [], foreign: [] };
-    const applied = this.#turns.run(job.name, () => this.#run(job));
-    this.#underWay.add(applied);
+    const job: Job = { ...notice, ownerKey, mapKey, hasStore, changed: [], missing: [], foreign: [] };
+    const runningJob = this.#fileQueue.run(job.mapKey, () => this.#run(job));
+    this.#runningJobs.add(runningJob);
     try {
-      await applied;
+      await runningJob;
     } finally {
-      this.#underWay.delete(applied);
+      this.#runningJobs.delete(runningJob);
     }
   }
 
@@ -190,22 +190,22 @@ export class ChunkKeeper {
         for (const chunk of job.missing.splice(0)) onMissing(chunk);
       }
     } catch (thrown) {
-      this.#applied.delete(job.name);
+      this.#lastReferenced.delete(job.mapKey);
       throw thrown;
     }
   }
 
   *#apply(firstChange: IndexChange, job: Job, version: Ballot): Steps {
-    const { ownerKey, named } = job;
+    const { ownerKey, referencedChunks } = job;
     let change = firstChange;
-    const known = this.#knownVersion(change, job);
-    if (known === "unknown" || (!job.adds && !isNews(known, version))) return;
-    if (job.adds) this.#applied.delete(job.name);
+    const knownVersion = this.#knownVersion(change, job);
+    if (knownVersion === "unknown" || (!job.adds && !isNews(knownVersion, version))) return;
+    if (job.adds) this.#lastReferenced.delete(job.mapKey);
     let isRelevant = false;
     let rows = 0;
-    for (const upload of named.uploads) {
+    for (const upload of referencedChunks.uploads) {
       const isNew = !job.hasStore || change.keptAtMs(Buffer.concat([ownerKey, upload])) === undefined;
-      for (const span of named.spansOf(upload)) {
+      for (const span of referencedChunks.spansOf(upload)) {
         for (let start = span.first; start < span.end; start += stepRows) {
           const end = Math.min(span.end, start + stepRows);
           if (this.#protect(change, job, { upload, start, end, isNew })) isRelevant = true;
@@ -216,21 +216,22 @@ export class ChunkKeeper {
         }
       }
     }
-    if (!isRelevant && !known && !change.hasAny(this.#options.index.tables.leases, ownerKey)) return;
-    if (!isNews(known, version)) return;
+    if (!isRelevant && !knownVersion && !change.hasAny(this.#options.index.tables.leases, ownerKey)) return;
+    if (!isNews(knownVersion, version)) return;
     // Skip the write if the version is already known, as it usually is in the periodic checks.
-    if (!known || isZeroBallot(known) || !sameBallot(known, version)) change.setOwner(ownerKey, version);
+    if (!knownVersion || isZeroBallot(knownVersion) || !sameBallot(knownVersion, version))
+      change.setOwner(ownerKey, version);
     if (!job.adds) yield* this.#retireOthers(change, job);
   }
 
   /** The newest version that this node has heard of; undefined if there is none. */
   #knownVersion(change: IndexChange, job: Job): Ballot | "unknown" | undefined {
-    const known = change.owner(job.ownerKey);
-    if (known !== undefined && known !== "damaged") return known;
+    const knownVersion = change.owner(job.ownerKey);
+    if (knownVersion !== undefined && knownVersion !== "damaged") return knownVersion;
     // A file with a referenced upload always has an owner row. If it has such an upload but no row, the row was lost.
-    if (known === undefined && !change.hasAny(this.#options.index.tables.kept, job.ownerKey)) return undefined;
+    if (knownVersion === undefined && !change.hasAny(this.#options.index.tables.kept, job.ownerKey)) return undefined;
     if (job.afterIdentityRound) return zeroBallot;
-    if (this.#doubtful.size < keepsMax) this.#doubtful.set(job.name, job.owner);
+    if (this.#filesWithUnknownVersion.size < noticesMax) this.#filesWithUnknownVersion.set(job.mapKey, job.owner);
     return "unknown";
   }
 
@@ -238,7 +239,7 @@ export class ChunkKeeper {
   #protect(
     change: IndexChange,
     { owner, ownerKey, hasStore, changed, missing, foreign }: Job,
-    { upload, start, end, isNew }: NamedSpan,
+    { upload, start, end, isNew }: ReferencedSpan,
   ): boolean {
     const { index, belongsHere } = this.#options;
     const uploadKey = Buffer.concat([ownerKey, upload]);
@@ -250,16 +251,18 @@ export class ChunkKeeper {
       keys = change.rows(index.tables.chunks, range, Infinity).map(({ key }) => key);
     }
     const indexOf = (key: Buffer) => key.readUInt32BE(uploadKey.length);
-    const here = new Set(keys.map(indexOf));
-    const copies = hasStore ? new Set(keys.filter((key) => !isShardKey(key)).map(indexOf)) : here;
+    const localIndices = new Set(keys.map(indexOf));
+    const copyIndices = hasStore ? new Set(keys.filter((key) => !isShardKey(key)).map(indexOf)) : localIndices;
     const missingBefore = missing.length;
-    for (let at = start; at < end; at += 1) {
-      if (copies.has(at) && !belongsHere(upload, at)) foreign.push({ owner, upload, index: at });
-      if (isNew && !here.has(at) && belongsHere(upload, at)) missing.push({ owner, upload, index: at });
-      if (isNew && hasStore && here.has(at)) changed.push({ owner, upload, index: at });
+    for (let chunkIndex = start; chunkIndex < end; chunkIndex += 1) {
+      if (copyIndices.has(chunkIndex) && !belongsHere(upload, chunkIndex))
+        foreign.push({ owner, upload, index: chunkIndex });
+      if (isNew && !localIndices.has(chunkIndex) && belongsHere(upload, chunkIndex))
+        missing.push({ owner, upload, index: chunkIndex });
+      if (isNew && hasStore && localIndices.has(chunkIndex)) changed.push({ owner, upload, index: chunkIndex });
     }
-    if (here.size === 0 && missing.length === missingBefore) return false;
-    change.updateUpload(uploadKey, () => kept);
+    if (localIndices.size === 0 && missing.length === missingBefore) return false;
+    change.updateUpload(uploadKey, () => keptStanding);
     for (const key of keys) {
       const row = change.chunk(key);
       if (row !== undefined && row !== "damaged" && row.retiredAtMs > 0) change.revive(key, row);
@@ -269,19 +272,21 @@ export class ChunkKeeper {
 
   *#retireOthers(firstChange: IndexChange, job: Job): Steps {
     const { tables } = this.#options.index;
-    const { ownerKey, name, named } = job;
+    const { ownerKey, mapKey, referencedChunks } = job;
     let change = firstChange;
-    this.#doubtful.delete(name);
-    const before = job.afterIdentityRound ? undefined : this.#applied.get(name);
-    const prefixes = before?.changedIn(named).map((upload) => Buffer.concat([ownerKey, upload])) ?? [ownerKey];
+    this.#filesWithUnknownVersion.delete(mapKey);
+    const previousChunks = job.afterIdentityRound ? undefined : this.#lastReferenced.get(mapKey);
+    const prefixes = previousChunks
+      ?.uploadsChangedIn(referencedChunks)
+      .map((upload) => Buffer.concat([ownerKey, upload])) ?? [ownerKey];
     // Set before the scan, so that a chunk which arrives during it clears the entry.
-    if (named.uploads.length <= appliedUploadsMax) this.#applied.set(name, named);
-    else this.#applied.delete(name);
-    const withChunks = new Set<string>();
+    if (referencedChunks.uploads.length <= cachedUploadsMax) this.#lastReferenced.set(mapKey, referencedChunks);
+    else this.#lastReferenced.delete(mapKey);
+    const uploadsWithChunks = new Set<string>();
     for (const prefix of prefixes) {
       for (let range: KeyRange | undefined = prefixRange(prefix); range;) {
         const page = change.rows(tables.chunks, range, stepRows);
-        this.#retire(change, job, { page, withChunks });
+        this.#retire(change, job, { page, uploadsWithChunks });
         range = rangeAfter(range, page, stepRows);
         if (range) change = yield;
       }
@@ -291,8 +296,8 @@ export class ChunkKeeper {
       for (let range: KeyRange | undefined = prefixRange(prefix); range;) {
         const page = change.rows(tables.kept, range, stepRows);
         for (const { key } of page) {
-          const isNamed = named.spansOf(key.subarray(ownerKey.length)).length > 0;
-          if (!isNamed && !withChunks.has(key.toString("latin1"))) change.tidy(key);
+          const isReferenced = referencedChunks.spansOf(key.subarray(ownerKey.length)).length > 0;
+          if (!isReferenced && !uploadsWithChunks.has(key.toString("latin1"))) change.dropUploadIfEmpty(key);
         }
         range = rangeAfter(range, page, stepRows);
         if (range) change = yield;
@@ -300,19 +305,19 @@ export class ChunkKeeper {
     }
   }
 
-  /** @param scan.withChunks collects the uploads that have an unreferenced chunk here */
+  /** @param scan.uploadsWithChunks collects the uploads that have an unreferenced chunk here */
   #retire(
     change: IndexChange,
-    { owner, ownerKey, named, afterIdentityRound, hasStore, changed }: Job,
-    { page, withChunks }: { readonly page: readonly RowEntry[]; readonly withChunks: Set<string> },
+    { owner, ownerKey, referencedChunks, afterIdentityRound, hasStore, changed }: Job,
+    { page, uploadsWithChunks }: { readonly page: readonly RowEntry[]; readonly uploadsWithChunks: Set<string> },
   ): void {
     const nowMs = Math.floor(this.#options.clock.wallMs());
     const uploadEnd = ownerKey.length + uploadIdBytes;
     for (const { key, value } of page) {
       const chunk = { owner, upload: key.subarray(ownerKey.length, uploadEnd), index: key.readUInt32BE(uploadEnd) };
-      if (named.has(chunk.upload, chunk.index)) continue;
+      if (referencedChunks.has(chunk.upload, chunk.index)) continue;
       const row = openChunkRow(key, value);
-      if (row) withChunks.add(key.toString("latin1", 0, uploadEnd));
+      if (row) uploadsWithChunks.add(key.toString("latin1", 0, uploadEnd));
       if (row && row.retiredAtMs > 0) continue;
       const upload = change.upload(uploadPartOf(key));
       if (!upload || fateOf({ named: false, upload, afterIdentityRound, nowMs }) !== "retire") continue;

@@ -11,25 +11,25 @@ const startDelayMs = 10_000;
 const filesPerStep = 256;
 const stepPauseMs = 250;
 
-export interface LeftoversOptions {
+export interface LeftoverScanOptions {
   readonly index: ChunkIndex;
   readonly files: ContentFiles;
   readonly reader: ChunkFileReader;
   readonly clock: Clock;
   readonly log: Log;
   /** Resolves when every file published so far either has its row or never will. */
-  readonly underWay: () => Promise<unknown>;
+  readonly writesSettled: () => Promise<unknown>;
 }
 
 /** One slow pass that removes orphan files left by a crash: their row was never written, or was already deleted. */
-export class Leftovers {
-  readonly #options: LeftoversOptions;
+export class LeftoverScan {
+  readonly #options: LeftoverScanOptions;
   #timer: CancelTimer | undefined;
   #wake: () => void = () => undefined;
   #running: Promise<void> = Promise.resolve();
-  #closed = false;
+  #isClosed = false;
 
-  constructor(options: LeftoversOptions) {
+  constructor(options: LeftoverScanOptions) {
     this.#options = options;
   }
 
@@ -41,7 +41,7 @@ export class Leftovers {
 
   /** Stops after the current step. Idempotent. */
   async close(): Promise<void> {
-    this.#closed = true;
+    this.#isClosed = true;
     this.#timer?.();
     this.#wake();
     await this.#running;
@@ -49,44 +49,44 @@ export class Leftovers {
 
   async #run(): Promise<void> {
     const { files, log } = this.#options;
-    let removed = 0;
-    let step: string[] = [];
+    let removedCount = 0;
+    let batch: string[] = [];
     try {
       for await (const place of files.list()) {
-        if (this.#closed) return;
-        step.push(place);
-        if (step.length < filesPerStep) continue;
-        removed += await this.#clear(step);
-        step = [];
+        if (this.#isClosed) return;
+        batch.push(place);
+        if (batch.length < filesPerStep) continue;
+        removedCount += await this.#removeOrphans(batch);
+        batch = [];
         await this.#pause();
       }
-      removed += await this.#clear(step);
-      if (removed > 0) log.info("chunk.leftovers-removed", { files: removed });
+      removedCount += await this.#removeOrphans(batch);
+      if (removedCount > 0) log.info("chunk.leftovers-removed", { files: removedCount });
     } catch (error) {
       log.warn("chunk.leftovers-failed", { error });
     }
   }
 
-  async #clear(places: readonly string[]): Promise<number> {
-    const { index, files, reader, underWay } = this.#options;
+  async #removeOrphans(places: readonly string[]): Promise<number> {
+    const { index, files, reader, writesSettled } = this.#options;
     const suspects: { readonly place: string; readonly key: Buffer | undefined }[] = [];
     for (const place of places) {
       if (!this.#isIndexed(place)) suspects.push({ place, key: await reader.keyIn(place) });
     }
     if (suspects.length === 0) return 0;
-    await underWay();
+    await writesSettled();
     // This change runs after all earlier ones, so a file that has no row by then never gets one.
     const leftovers = await index.change((change) => {
-      const left: string[] = [];
+      const orphans: string[] = [];
       for (const { place, key } of suspects) {
         if (this.#isIndexed(place)) continue;
-        if (key && this.#isHeldBy(key, place)) change.enterPlace(place, key);
+        if (key && this.#isFileOf(key, place)) change.addPlace(place, key);
         else {
           change.dropPlace(place);
-          left.push(place);
+          orphans.push(place);
         }
       }
-      return left;
+      return orphans;
     });
     await files.remove(leftovers);
     return leftovers.length;
@@ -94,11 +94,11 @@ export class Leftovers {
 
   #isIndexed(place: string): boolean {
     const chunkKey = this.#options.index.tables.places.get(placeKey(place));
-    return chunkKey !== undefined && this.#isHeldBy(chunkKey, place);
+    return chunkKey !== undefined && this.#isFileOf(chunkKey, place);
   }
 
   /** Whether the chunk's row points to this file. A damaged row counts too, since it may have pointed here. */
-  #isHeldBy(chunkKey: Uint8Array, place: string): boolean {
+  #isFileOf(chunkKey: Uint8Array, place: string): boolean {
     const row = this.#options.index.chunk(chunkKey);
     return row === "damaged" || row?.place === place;
   }

@@ -5,20 +5,20 @@ import { uploadPartOf } from "../chunk-key.js";
 import type { ChunkFileReader } from "../read/chunk-file-reader.js";
 import { openLeaseRow, openRetiredKey } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
-import { behind, type KeyRange, pageOf, wholeTable } from "../row-range.js";
+import { keyAfter, type KeyRange, pageOf, wholeTable } from "../row-range.js";
 
 const tickMs = 1000;
 
 /** Chunks deleted per tick: 1 GiB a second, which leaves disk bandwidth for reads and writes. */
-const reapedPerTick = 256;
+const deletedPerTick = 256;
 
 /** Entries scanned per tick. */
-const seenPerTick = 4096;
+const scannedPerTick = 4096;
 
 /** How many retired uploads have their last use remembered. For the others, the delay counts from retirement. */
 const usesMax = 65_536;
 
-const leasesEveryTicks = 30;
+const ticksPerLeaseScan = 30;
 
 export interface ReaperOptions {
   readonly index: ChunkIndex;
@@ -30,24 +30,27 @@ export interface ReaperOptions {
   readonly retireAfterMs: number;
 }
 
-interface Due {
+interface DueChunk {
   readonly entry: Buffer;
   readonly retiredAtMs: number;
   readonly chunkKey: Buffer;
 }
 
-/** Deletes, at a bounded rate, chunks that were retired long enough ago and are no longer read: rows, then files. */
+/**
+ * Deletes chunks that were retired long enough ago and are no longer being read. It works at a bounded rate, and
+ * deletes the rows before the files.
+ */
 export class Reaper {
   readonly #options: ReaperOptions;
   /** When a retired upload was last read or renewed. */
-  readonly #uses = new GenerationCache<string, { readonly atMs: number }>({ entriesMax: usesMax });
+  readonly #lastUses = new GenerationCache<string, { readonly atMs: number }>({ entriesMax: usesMax });
   /** Where the next scan starts. It skips entries that are due but still in use. */
-  #next: KeyRange = wholeTable;
+  #nextScanRange: KeyRange = wholeTable;
   #ticks = 0;
   #lapsedBytes = 0;
   #timer: CancelTimer | undefined;
   #running: Promise<void> = Promise.resolve();
-  #closed = false;
+  #isClosed = false;
 
   constructor(options: ReaperOptions) {
     this.#options = options;
@@ -65,13 +68,13 @@ export class Reaper {
   }
 
   /** Records that a retired chunk of this upload was read or renewed. */
-  used(uploadKey: Buffer): void {
-    this.#uses.set(uploadKey.toString("latin1"), { atMs: this.#options.clock.nowMs() });
+  recordUse(uploadKey: Buffer): void {
+    this.#lastUses.set(uploadKey.toString("latin1"), { atMs: this.#options.clock.nowMs() });
   }
 
   /** Stops after the current tick. Idempotent. */
   async close(): Promise<void> {
-    this.#closed = true;
+    this.#isClosed = true;
     this.#timer?.();
     await this.#running;
   }
@@ -80,50 +83,50 @@ export class Reaper {
     try {
       await this.#options.index.persistNewUploads();
       await this.#reap();
-      if (this.#ticks % leasesEveryTicks === 0) await this.#countLapsed();
+      if (this.#ticks % ticksPerLeaseScan === 0) await this.#countLapsedBytes();
       this.#ticks += 1;
     } catch (error) {
       this.#options.log.warn("chunk.reaping-failed", { error });
     }
-    if (!this.#closed) this.start();
+    if (!this.#isClosed) this.start();
   }
 
   async #reap(): Promise<void> {
-    const due = this.#due();
-    if (due.length === 0) return;
+    const dueChunks = this.#findDueChunks();
+    if (dueChunks.length === 0) return;
     const { index, reader, files, log } = this.#options;
-    const places = await index.change((change) => forget(change, due));
+    const places = await index.change((change) => dropRows(change, dueChunks));
     for (const place of places) reader.forget(place);
     // If the process crashes here, the files are removed after the next start.
     await files.remove(places);
     log.debug("chunk.reaped", { chunks: places.length });
   }
 
-  #due(): readonly Due[] {
+  #findDueChunks(): readonly DueChunk[] {
     const { index, clock, retireAfterMs } = this.#options;
-    const untilMs = clock.wallMs() - retireAfterMs;
-    const due: Due[] = [];
-    const page = pageOf(index.tables.retired, this.#next, seenPerTick);
+    const cutoffMs = clock.wallMs() - retireAfterMs;
+    const dueChunks: DueChunk[] = [];
+    const page = pageOf(index.tables.retired, this.#nextScanRange, scannedPerTick);
     // Start over once nothing more is due.
-    this.#next = wholeTable;
-    for (const [seen, { key: entry }] of page.entries()) {
+    this.#nextScanRange = wholeTable;
+    for (const [position, { key: entry }] of page.entries()) {
       const { retiredAtMs, chunkKey } = openRetiredKey(entry);
-      if (retiredAtMs > untilMs) break;
-      if (!this.#isInUse(chunkKey)) due.push({ entry, retiredAtMs, chunkKey });
-      if (due.length < reapedPerTick && seen < seenPerTick - 1) continue;
-      this.#next = { start: behind(entry) };
+      if (retiredAtMs > cutoffMs) break;
+      if (!this.#isInUse(chunkKey)) dueChunks.push({ entry, retiredAtMs, chunkKey });
+      if (dueChunks.length < deletedPerTick && position < scannedPerTick - 1) continue;
+      this.#nextScanRange = { start: keyAfter(entry) };
       break;
     }
-    return due;
+    return dueChunks;
   }
 
   #isInUse(chunkKey: Buffer): boolean {
     const { clock, retireAfterMs } = this.#options;
-    const use = this.#uses.get(uploadPartOf(chunkKey).toString("latin1"));
+    const use = this.#lastUses.get(uploadPartOf(chunkKey).toString("latin1"));
     return use !== undefined && clock.nowMs() - use.atMs < retireAfterMs;
   }
 
-  async #countLapsed(): Promise<void> {
+  async #countLapsedBytes(): Promise<void> {
     const { index, clock } = this.#options;
     const nowMs = clock.wallMs();
     let bytes = 0;
@@ -136,10 +139,10 @@ export class Reaper {
 }
 
 /** @returns the places of the files that can be deleted */
-function forget(change: IndexChange, due: readonly Due[]): readonly string[] {
+function dropRows(change: IndexChange, dueChunks: readonly DueChunk[]): readonly string[] {
   const places: string[] = [];
   const uploads = new Map<string, Buffer>();
-  for (const { entry, retiredAtMs, chunkKey } of due) {
+  for (const { entry, retiredAtMs, chunkKey } of dueChunks) {
     const row = change.chunk(chunkKey);
     if (row === undefined || row === "damaged" || row.retiredAtMs !== retiredAtMs) {
       // The chunk was revived, or its row is unreadable and it will be repaired or retired again.
@@ -151,6 +154,6 @@ function forget(change: IndexChange, due: readonly Due[]): readonly string[] {
     const uploadKey = uploadPartOf(chunkKey);
     uploads.set(uploadKey.toString("latin1"), uploadKey);
   }
-  for (const uploadKey of uploads.values()) change.tidy(uploadKey);
+  for (const uploadKey of uploads.values()) change.dropUploadIfEmpty(uploadKey);
   return places;
 }

@@ -6,13 +6,13 @@ import { type FileOwner, ownerKeyBytes, uploadKeyBytes, uploadKeyOf } from "../c
 import type { ChunkFileReader } from "../read/chunk-file-reader.js";
 import { openLeaseRow } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
-import { behind, pageOf, prefixRange } from "../row-range.js";
+import { keyAfter, pageOf, prefixRange } from "../row-range.js";
 
 /** With the longest paths, a page is about 1 MiB. */
 const uploadsPerPage = 1000;
 
 /** Chunks that are deleted in one commit. */
-const stepChunks = 256;
+const chunksPerCommit = 256;
 
 export interface UnfinishedUploadsOptions {
   readonly index: ChunkIndex;
@@ -33,7 +33,7 @@ export interface UploadPage {
   readonly nextAfter: Uint8Array;
 }
 
-export interface Aborted {
+export interface AbortResult {
   readonly freedBytes: number;
   /** Bytes that remain until a version references them or their lease ends. */
   readonly keptBytes: number;
@@ -50,31 +50,32 @@ export class UnfinishedUploads {
   list(prefix: FileOwner, after: Uint8Array): UploadPage {
     const { index, leaseMs } = this.#options;
     // Drop the NUL that ends a complete path, to get a prefix.
-    const all = prefixRange(ownerKeyBytes(prefix).subarray(0, -1));
+    const matchingRange = prefixRange(ownerKeyBytes(prefix).subarray(0, -1));
     // Never list outside the prefix, wherever the caller's `after` points.
-    const range = Buffer.compare(after, all.start) < 0 ? all : { ...all, start: behind(after) };
+    const range =
+      Buffer.compare(after, matchingRange.start) < 0 ? matchingRange : { ...matchingRange, start: keyAfter(after) };
     const rows = pageOf(index.tables.leases, range, uploadsPerPage);
     const uploads = rows.flatMap(({ key, value }) => {
-      const [name, lease] = [uploadKeyOf(key), openLeaseRow(key, value)];
-      if (!name || !lease || lease.bytes <= 0) return [];
+      const [uploadName, lease] = [uploadKeyOf(key), openLeaseRow(key, value)];
+      if (!uploadName || !lease || lease.bytes <= 0) return [];
       const activeAtMs = Math.max(0, Math.floor(lease.untilMs - leaseMs));
-      return [{ path: name.owner.path, upload: name.upload, storedBytes: lease.bytes, activeAtMs }];
+      return [{ path: uploadName.owner.path, upload: uploadName.upload, storedBytes: lease.bytes, activeAtMs }];
     });
     return { uploads, nextAfter: rows[uploadsPerPage - 1]?.key ?? new Uint8Array(0) };
   }
 
   /** See `ChunkStore.abortUpload`. */
-  async abort(owner: FileOwner, upload: Uint8Array): Promise<Aborted> {
+  async abort(owner: FileOwner, upload: Uint8Array): Promise<AbortResult> {
     const { index, files, reader } = this.#options;
     const uploadKey = uploadKeyBytes(owner, upload);
     let freedBytes = 0;
     for (;;) {
-      const step = await index.change((change) => this.#dropSome(change, uploadKey));
-      if (!step) return { freedBytes, keptBytes: Math.max(0, index.lease(uploadKey)?.bytes ?? 0) };
-      freedBytes += step.bytes;
-      for (const place of step.places) reader.forget(place);
+      const batch = await index.change((change) => this.#dropBatch(change, uploadKey));
+      if (!batch) return { freedBytes, keptBytes: Math.max(0, index.lease(uploadKey)?.bytes ?? 0) };
+      freedBytes += batch.bytes;
+      for (const place of batch.places) reader.forget(place);
       // If the process crashes here, the files are removed after the next start.
-      await files.remove(step.places);
+      await files.remove(batch.places);
     }
   }
 
@@ -82,13 +83,13 @@ export class UnfinishedUploads {
    * Deletes one batch of chunks. Checks each time that the upload is still abortable, since a coordinator may come to
    * rely on the remaining chunks. Returns undefined to stop.
    */
-  #dropSome(
+  #dropBatch(
     change: IndexChange,
     uploadKey: Buffer,
   ): { readonly places: readonly string[]; readonly bytes: number } | undefined {
     const { index, clock } = this.#options;
     if (!isAbortable(change.upload(uploadKey))) return undefined;
-    const rows = change.rows(index.tables.chunks, prefixRange(uploadKey), stepChunks);
+    const rows = change.rows(index.tables.chunks, prefixRange(uploadKey), chunksPerCommit);
     if (rows.length === 0) return undefined;
     const nowMs = Math.floor(clock.wallMs());
     const places: string[] = [];

@@ -1,6 +1,6 @@
 /**
- * The leases of uploads that no version references yet, and StatChunks, which renews them and protects them from an
- * abort.
+ * Manages the leases of uploads that no version references yet. Also answers StatChunks, which renews a lease and
+ * protects the upload from an abort.
  *
  * Every large write waits for a StatChunks, which usually concerns an upload that arrived a moment ago. Its rows are
  * durable, its lease is new, and only memory says that it is abortable (`ChunkIndex.newUploads`), so the answer needs
@@ -16,10 +16,10 @@ import { type ChunkRow, openLeaseRow } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
 
 /** A renewal that extends a lease by less than this fraction is not worth a write. */
-const slack = 1 / 64;
+const renewalFractionMin = 1 / 64;
 
 /** Chunks that are looked up in one turn of the event loop. */
-const stepChunks = 1024;
+const chunksPerTurn = 1024;
 
 export interface UploadLeasesOptions {
   readonly index: ChunkIndex;
@@ -30,7 +30,7 @@ export interface UploadLeasesOptions {
   readonly onUse: (uploadKey: Buffer) => void;
 }
 
-export interface StatTerms {
+export interface StatOptions {
   /**
    * Restarts the lease, postpones the deletion of retired chunks, and revives those that no version ever referenced.
    */
@@ -41,7 +41,7 @@ export interface StatTerms {
   readonly reliedOn: boolean;
 }
 
-type Found = (ChunkContent | undefined)[];
+type StatResults = (ChunkContent | undefined)[];
 
 export class UploadLeases {
   readonly #options: UploadLeasesOptions;
@@ -75,69 +75,69 @@ export class UploadLeases {
   }
 
   /** See `ChunkStore.stat`. */
-  async stat(owner: FileOwner, ranges: readonly ChunkRange[], terms: StatTerms): Promise<Found> {
+  async stat(owner: FileOwner, ranges: readonly ChunkRange[], options: StatOptions): Promise<StatResults> {
     const { index, clock } = this.#options;
-    const found: Found = [];
-    let turnEnd = stepChunks;
+    const results: StatResults = [];
+    let yieldAtCount = chunksPerTurn;
     for (const { upload, first, count } of ranges) {
       const uploadKey = uploadKeyBytes(owner, upload);
       // Postpone deletion here: a reader also needs the retired shards, but the lookups below find only copies.
-      if (terms.renew && !terms.forVote && index.totals.shards > 0) this.#options.onUse(uploadKey);
+      if (options.renew && !options.forVote && index.totals.shards > 0) this.#options.onUse(uploadKey);
       for (let at = first; at < first + count;) {
-        if (found.length === turnEnd) {
+        if (results.length === yieldAtCount) {
           await new Promise<void>((resolve) => clock.endOfTurn(resolve));
-          turnEnd += stepChunks;
+          yieldAtCount += chunksPerTurn;
         }
-        const end = Math.min(first + count, at + turnEnd - found.length);
+        const end = Math.min(first + count, at + yieldAtCount - results.length);
         const keys: Buffer[] = [];
         for (; at < end; at += 1) keys.push(indexedKeyBytes(uploadKey, at));
-        const step =
-          this.#statAtOnce(uploadKey, keys, terms) ??
-          (await index.change((change) => this.#statInChange(change, { uploadKey, keys }, terms)));
-        found.push(...step);
+        const batchResults =
+          this.#statWithoutCommit(uploadKey, keys, options) ??
+          (await index.change((change) => this.#statInChange(change, { uploadKey, keys }, options)));
+        results.push(...batchResults);
       }
     }
-    return found;
+    return results;
   }
 
   /** @returns undefined if a row has to be written first, or is not durable yet */
-  #statAtOnce(uploadKey: Buffer, keys: readonly Buffer[], terms: StatTerms): Found | undefined {
+  #statWithoutCommit(uploadKey: Buffer, keys: readonly Buffer[], options: StatOptions): StatResults | undefined {
     const { index } = this.#options;
     if (!index.isDurable(index.tables.leases, uploadKey)) return undefined;
     const bytes = index.tables.leases.get(uploadKey);
     if (bytes) {
       const lease = openLeaseRow(uploadKey, bytes);
-      if (terms.renew && this.#isRenewalDue(lease?.untilMs ?? 0)) return undefined;
-      if (terms.reliedOn && lease?.abortable) return undefined;
+      if (options.renew && this.#isRenewalDue(lease?.untilMs ?? 0)) return undefined;
+      if (options.reliedOn && lease?.abortable) return undefined;
     }
-    const found: Found = [];
+    const results: StatResults = [];
     for (const key of keys) {
       const row = index.chunk(key);
       if (isRetired(row) || !index.isDurable(index.tables.chunks, key)) return undefined;
-      found.push(this.#contentOf(key, row));
+      results.push(this.#contentOf(key, row));
     }
-    if (terms.reliedOn) index.newUploads.delete(uploadKey.toString("latin1"));
-    return found;
+    if (options.reliedOn) index.newUploads.delete(uploadKey.toString("latin1"));
+    return results;
   }
 
   #statInChange(
     change: IndexChange,
     { uploadKey, keys }: { readonly uploadKey: Buffer; readonly keys: readonly Buffer[] },
-    terms: StatTerms,
-  ): Found {
+    options: StatOptions,
+  ): StatResults {
     const upload = change.upload(uploadKey);
-    if (terms.renew) {
-      const retired = keys.filter((key) => isRetired(change.chunk(key)));
-      if (retired.length > 0) this.#options.onUse(uploadKey);
-      const isDue = upload?.kind === "leased" && this.#isRenewalDue(upload.untilMs);
-      if (isDue || retired.length > 0) this.renew(change, uploadKey, retired);
+    if (options.renew) {
+      const retiredKeys = keys.filter((key) => isRetired(change.chunk(key)));
+      if (retiredKeys.length > 0) this.#options.onUse(uploadKey);
+      const isRenewalDue = upload?.kind === "leased" && this.#isRenewalDue(upload.untilMs);
+      if (isRenewalDue || retiredKeys.length > 0) this.renew(change, uploadKey, retiredKeys);
     }
-    if (terms.reliedOn) this.protect(change, uploadKey);
+    if (options.reliedOn) this.protect(change, uploadKey);
     // A download may still read the retired chunks of a version. Those that no version ever referenced count as gone.
-    const showsRetired = !terms.forVote && upload?.kind === "kept";
+    const includesRetired = !options.forVote && upload?.kind === "kept";
     return keys.map((key) => {
       const row = change.chunk(key);
-      return isRetired(row) && !showsRetired ? undefined : this.#contentOf(key, row);
+      return isRetired(row) && !includesRetired ? undefined : this.#contentOf(key, row);
     });
   }
 
@@ -148,7 +148,7 @@ export class UploadLeases {
 
   #isRenewalDue(untilMs: number): boolean {
     const { clock, leaseMs } = this.#options;
-    return untilMs < clock.wallMs() + leaseMs * (1 - slack);
+    return untilMs < clock.wallMs() + leaseMs * (1 - renewalFractionMin);
   }
 }
 

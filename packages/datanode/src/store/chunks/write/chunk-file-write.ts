@@ -15,10 +15,12 @@ export interface ChunkFileWriteOptions {
   readonly draft: ContentDraft;
   readonly keyBytes: Uint8Array;
   readonly expected: ChunkContent;
-  /** Waits for this chunk's turn to be made durable. @returns a function that ends the turn */
-  readonly turnToPublish: () => Promise<() => void>;
+  /**
+   * Waits until this chunk may be made durable, since only a few may at once. @returns a function that frees the slot
+   */
+  readonly acquirePublishSlot: () => Promise<() => void>;
   /** Adds the file, which is durable at this place, to the index. */
-  readonly enter: (place: string) => Promise<void>;
+  readonly addToIndex: (place: string) => Promise<void>;
   /** Called if the file cannot be written, or may not be durable. */
   readonly onDiskError: (error: QuorumError) => void;
   /** Called, possibly more than once, when no more bytes will arrive, so that their reserved memory can be released. */
@@ -53,7 +55,7 @@ export class ChunkFileWrite implements ChunkWrite {
     try {
       await this.#writing;
     } catch (error) {
-      const failure = await this.#failed(error);
+      const failure = await this.#handleFailure(error);
       if (this.#state === "open") this.#end();
       throw failure;
     } finally {
@@ -67,7 +69,7 @@ export class ChunkFileWrite implements ChunkWrite {
   }
 
   /** Resolves when the commit under way, if there is one, has succeeded or failed. */
-  async committed(): Promise<void> {
+  async commitSettled(): Promise<void> {
     await this.#committing?.catch(noop);
   }
 
@@ -91,7 +93,7 @@ export class ChunkFileWrite implements ChunkWrite {
 
   async #commit(): Promise<void> {
     this.#checkOpen();
-    const { draft, keyBytes, expected, enter, turnToPublish, onReceived } = this.#options;
+    const { draft, keyBytes, expected, addToIndex, acquirePublishSlot, onReceived } = this.#options;
     const size = this.#size;
     const blocks = this.#blocks;
     const checksum = checksumOfBlocks({ size, blocks });
@@ -102,16 +104,16 @@ export class ChunkFileWrite implements ChunkWrite {
       );
     }
     this.#state = "committing";
-    let endTurn = noop;
+    let releaseSlot = noop;
     try {
-      endTurn = await turnToPublish();
+      releaseSlot = await acquirePublishSlot();
       onReceived();
       await draft.write(encodeFooter(keyBytes, { size, checksum, blocks }));
-      await enter(await draft.publish());
+      await addToIndex(await draft.publish());
     } catch (error) {
-      throw await this.#failed(error);
+      throw await this.#handleFailure(error);
     } finally {
-      endTurn();
+      releaseSlot();
       this.#end();
     }
   }
@@ -125,7 +127,7 @@ export class ChunkFileWrite implements ChunkWrite {
     );
   }
 
-  async #failed(thrown: unknown): Promise<QuorumError> {
+  async #handleFailure(thrown: unknown): Promise<QuorumError> {
     const error = QuorumError.from(thrown);
     await this.#options.draft.discard();
     if (error.code !== "internal") return error;

@@ -11,7 +11,7 @@ import {
   Semaphore,
   sizeOfShard,
 } from "@quorumfs/core";
-import { type ChunkDamage, fieldsOf } from "../chunk-damage.js";
+import { type ChunkDamage, logFieldsOf } from "../chunk-damage.js";
 import { blocksIn, footerBytes } from "../chunk-file.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import { ChunkFileWrite } from "./chunk-file-write.js";
@@ -19,7 +19,7 @@ import { type ChunkKey, chunkKeyBytes, chunkKeyHash, uploadPartOf } from "../chu
 import type { ChunkFileReader } from "../read/chunk-file-reader.js";
 import type { ChunkRow } from "../chunk-rows.js";
 import type { ChunkContent, ChunkWrite } from "../chunk.js";
-import type { DiskRoom } from "./disk-room.js";
+import type { DiskSpace } from "./disk-space.js";
 import { tooManyUnderWay } from "../too-many-under-way.js";
 import type { UploadLeases } from "../retention/upload-leases.js";
 
@@ -42,7 +42,7 @@ export interface ChunkWriterOptions {
   readonly reader: ChunkFileReader;
   readonly damage: ChunkDamage;
   readonly leases: UploadLeases;
-  readonly room: DiskRoom;
+  readonly diskSpace: DiskSpace;
   readonly random: Random;
   readonly log: Log;
   /** Called when a new or repaired copy or shard is durable. */
@@ -51,7 +51,7 @@ export interface ChunkWriterOptions {
 }
 
 /** A chunk as its sender announces it, before the bytes arrive. */
-interface Announced {
+interface IncomingChunk {
   readonly key: ChunkKey;
   readonly keyBytes: Buffer;
   readonly content: ChunkContent;
@@ -62,9 +62,9 @@ interface Announced {
 /** Writes new chunks, and replacements for damaged ones. */
 export class ChunkWriter {
   readonly #options: ChunkWriterOptions;
-  readonly #incoming = new Semaphore({ unitsMax: incomingBytesMax, waitingMax, refusal });
-  readonly #publishing = new Semaphore({ unitsMax: publishingMax, waitingMax, refusal });
-  readonly #underWay = new Set<ChunkFileWrite>();
+  readonly #bufferSpace = new Semaphore({ unitsMax: incomingBytesMax, waitingMax, refusal });
+  readonly #publishSlots = new Semaphore({ unitsMax: publishingMax, waitingMax, refusal });
+  readonly #activeWrites = new Set<ChunkFileWrite>();
 
   constructor(options: ChunkWriterOptions) {
     this.#options = options;
@@ -72,12 +72,12 @@ export class ChunkWriter {
 
   /** Bytes reserved for writes that are still receiving data. */
   get incomingBytes(): number {
-    return this.#incoming.taken;
+    return this.#bufferSpace.taken;
   }
 
   /** Writers waiting for buffer space. */
   get waiting(): number {
-    return this.#incoming.waiting;
+    return this.#bufferSpace.waiting;
   }
 
   /** See `ChunkStore.begin`. */
@@ -87,20 +87,20 @@ export class ChunkWriter {
     signal: CancelSignal,
     sender: { readonly fromClient: boolean },
   ): Promise<"held" | ChunkWrite> {
-    const chunk = { ...announced(key, content), ...sender };
+    const chunk = { ...checkedIncomingChunk(key, content), ...sender };
     if (await this.#isHeld(chunk)) return "held";
     const bytes = content.size + footerBytes({ size: content.size, keyBytes: chunk.keyBytes.length });
-    const { room } = this.#options;
+    const { diskSpace } = this.#options;
     const isShard = key.shard !== undefined;
-    room.check(isShard);
-    const releaseBuffer = await this.#incoming.acquire(unitsOf(content), signal);
+    diskSpace.check(isShard);
+    const releaseBuffer = await this.#bufferSpace.acquire(bufferBytesOf(content), signal);
     try {
       // The same chunk may have arrived from another sender while this one waited.
       if (!(await this.#isHeld(chunk))) {
-        return this.#open(chunk, {
+        return this.#openWrite(chunk, {
           releaseBuffer,
-          releaseSpace: room.reserve(bytes, isShard),
-          enter: (place) => this.#enter(chunk, place),
+          releaseSpace: diskSpace.reserve(bytes, isShard),
+          addToIndex: (place) => this.#addToIndex(chunk, place),
         });
       }
     } catch (error) {
@@ -113,59 +113,60 @@ export class ChunkWriter {
 
   /** See `ChunkStore.replace`. */
   async replace(key: ChunkKey, content: ChunkContent, signal: CancelSignal): Promise<ChunkWrite> {
-    const chunk = announced(key, content);
+    const chunk = checkedIncomingChunk(key, content);
     const row = this.#options.index.chunk(chunk.keyBytes);
-    if (row !== undefined && row !== "damaged") checkSame(row, content);
-    const releaseBuffer = await this.#incoming.acquire(unitsOf(content), signal);
-    const enter = (place: string) => this.#enterReplacement(chunk, place);
-    return this.#open(chunk, { releaseBuffer, releaseSpace: () => undefined, enter });
+    if (row !== undefined && row !== "damaged") checkSameContent(row, content);
+    const releaseBuffer = await this.#bufferSpace.acquire(bufferBytesOf(content), signal);
+    const addToIndex = (place: string) => this.#replaceInIndex(chunk, place);
+    return this.#openWrite(chunk, { releaseBuffer, releaseSpace: () => undefined, addToIndex });
   }
 
   /** Rejects all waiting and future writers. */
   refuse(reason: QuorumError): void {
-    this.#incoming.close(reason);
+    this.#bufferSpace.close(reason);
   }
 
   /** Resolves when every file published so far either has its row or never will. */
   async settled(): Promise<void> {
-    await Promise.all([...this.#underWay].map((write) => write.committed()));
+    await Promise.all([...this.#activeWrites].map((write) => write.commitSettled()));
   }
 
   /** Discards incomplete writes, and waits for those being committed. */
   async close(reason: QuorumError): Promise<void> {
     this.refuse(reason);
-    await Promise.all([...this.#underWay].map((write) => write.discard()));
+    await Promise.all([...this.#activeWrites].map((write) => write.discard()));
     await this.settled();
   }
 
   /** Whether the chunk is durable here. If so, renews its protection as if it had been stored again. */
-  async #isHeld({ key, keyBytes, content, fromClient }: Announced): Promise<boolean> {
+  async #isHeld({ key, keyBytes, content, fromClient }: IncomingChunk): Promise<boolean> {
     const { index, reader, damage, leases } = this.#options;
     const row = index.chunk(keyBytes);
     if (row === undefined || row === "damaged") return false;
-    checkSame(row, content);
+    checkSameContent(row, content);
     if (damage.has(keyBytes)) return false;
     if (!(await reader.footerOf({ keyBytes, row }))) {
       // Report damage, unless the chunk has just been removed or replaced.
-      const now = index.chunk(keyBytes);
-      if (now !== undefined && now !== "damaged" && now.place === row.place) damage.report(key, keyBytes);
+      const currentRow = index.chunk(keyBytes);
+      if (currentRow !== undefined && currentRow !== "damaged" && currentRow.place === row.place)
+        damage.report(key, keyBytes);
       return false;
     }
     return index.change((change) => {
-      const found = change.chunk(keyBytes);
-      if (found === undefined || found === "damaged") return false;
+      const currentRow = change.chunk(keyBytes);
+      if (currentRow === undefined || currentRow === "damaged") return false;
       leases.renew(change, uploadPartOf(keyBytes), [keyBytes]);
       if (!fromClient) leases.protect(change, uploadPartOf(keyBytes));
       return true;
     });
   }
 
-  #open(
-    { keyBytes, content }: Announced,
-    steps: {
+  #openWrite(
+    { keyBytes, content }: IncomingChunk,
+    callbacks: {
       readonly releaseBuffer: () => void;
       readonly releaseSpace: () => void;
-      readonly enter: (place: string) => Promise<void>;
+      readonly addToIndex: (place: string) => Promise<void>;
     },
   ): ChunkWrite {
     const { files, random, onDiskError } = this.#options;
@@ -176,84 +177,84 @@ export class ChunkWriter {
       keyBytes,
       expected: content,
       // Not cancellable: a complete chunk is committed even if its caller disconnects.
-      turnToPublish: () => this.#publishing.acquire(),
-      enter: steps.enter,
+      acquirePublishSlot: () => this.#publishSlots.acquire(),
+      addToIndex: callbacks.addToIndex,
       onDiskError,
-      onReceived: steps.releaseBuffer,
+      onReceived: callbacks.releaseBuffer,
       onEnd: () => {
-        steps.releaseSpace();
-        this.#underWay.delete(write);
+        callbacks.releaseSpace();
+        this.#activeWrites.delete(write);
       },
     });
-    this.#underWay.add(write);
+    this.#activeWrites.add(write);
     return write;
   }
 
   /** Adds a chunk to the index once its file is durable. */
-  async #enter(chunk: Announced, place: string): Promise<void> {
+  async #addToIndex(chunk: IncomingChunk, place: string): Promise<void> {
     const { index, damage, leases, onStored } = this.#options;
     const { key, keyBytes, content } = chunk;
     // Read a shard back before adding its row, because other nodes drop their copies once they see the row.
     if (key.shard) await this.#readBack(chunk, place);
     const wasDamaged = damage.has(keyBytes);
-    const before = await index.change((change): ChunkRow | "damaged" | undefined => {
+    const previousRow = await index.change((change): ChunkRow | "damaged" | undefined => {
       const row = change.chunk(keyBytes);
       leases.extend(change, uploadPartOf(keyBytes));
       if (!chunk.fromClient) leases.protect(change, uploadPartOf(keyBytes));
       if (row === undefined) change.addChunk(keyBytes, { ...content, retiredAtMs: 0, place });
       else if (row === "damaged") change.moveChunk(keyBytes, row, { ...content, retiredAtMs: 0, place });
-      else if (wasDamaged && isSame(row, content)) change.moveChunk(keyBytes, row, { ...row, place });
+      else if (wasDamaged && isSameContent(row, content)) change.moveChunk(keyBytes, row, { ...row, place });
       if (row !== undefined) leases.renew(change, uploadPartOf(keyBytes), [keyBytes]);
       return row;
     });
-    if (before === undefined) return onStored(key);
-    if (before !== "damaged" && !(wasDamaged && isSame(before, content))) {
+    if (previousRow === undefined) return onStored(key);
+    if (previousRow !== "damaged" && !(wasDamaged && isSameContent(previousRow, content))) {
       // Two callers sent the same chunk at the same time, and this one was slower.
-      await this.#remove(place);
-      checkSame(before, content);
+      await this.#removeFile(place);
+      checkSameContent(previousRow, content);
       return;
     }
-    await this.#onReplaced(chunk, before);
+    await this.#onReplaced(chunk, previousRow);
   }
 
   /** @throws QuorumError `corrupt`, after removing the file */
-  async #readBack({ keyBytes, content }: Announced, place: string): Promise<void> {
+  async #readBack({ keyBytes, content }: IncomingChunk, place: string): Promise<void> {
     if (await this.#options.reader.isIntact({ keyBytes, row: { ...content, retiredAtMs: 0, place } })) return;
-    await this.#remove(place);
+    await this.#removeFile(place);
     throw new QuorumError({ code: "corrupt", message: "the new copy of a chunk could not be read back correctly" });
   }
 
-  async #enterReplacement(chunk: Announced, place: string): Promise<void> {
+  async #replaceInIndex(chunk: IncomingChunk, place: string): Promise<void> {
     const { index } = this.#options;
     const { keyBytes, content } = chunk;
     await this.#readBack(chunk, place);
-    const before = await index.change((change): ChunkRow | "damaged" | undefined => {
+    const previousRow = await index.change((change): ChunkRow | "damaged" | undefined => {
       const row = change.chunk(keyBytes);
       if (row !== undefined) {
         change.moveChunk(keyBytes, row, { ...content, retiredAtMs: row === "damaged" ? 0 : row.retiredAtMs, place });
       }
       return row;
     });
-    if (before === undefined) await this.#remove(place);
-    else await this.#onReplaced(chunk, before);
+    if (previousRow === undefined) await this.#removeFile(place);
+    else await this.#onReplaced(chunk, previousRow);
   }
 
-  async #onReplaced({ key, keyBytes }: Announced, before: ChunkRow | "damaged"): Promise<void> {
+  async #onReplaced({ key, keyBytes }: IncomingChunk, previousRow: ChunkRow | "damaged"): Promise<void> {
     const { files, reader, damage, log } = this.#options;
     damage.forget(keyBytes);
     this.#options.onStored(key);
-    log.info("chunk.replaced", { ...fieldsOf(key) });
+    log.info("chunk.replaced", { ...logFieldsOf(key) });
     // The file of a damaged row is unknown; the leftover scan removes it.
-    if (before === "damaged") return;
-    reader.forget(before.place);
+    if (previousRow === "damaged") return;
+    reader.forget(previousRow.place);
     try {
-      await files.quarantine(before.place);
+      await files.quarantine(previousRow.place);
     } catch (error) {
-      log.warn("chunk.quarantine-failed", { ...fieldsOf(key), error });
+      log.warn("chunk.quarantine-failed", { ...logFieldsOf(key), error });
     }
   }
 
-  async #remove(place: string): Promise<void> {
+  async #removeFile(place: string): Promise<void> {
     const { files, reader, log } = this.#options;
     reader.forget(place);
     try {
@@ -266,30 +267,33 @@ export class ChunkWriter {
 }
 
 /** @throws QuorumError `invalid_argument` */
-function announced(key: ChunkKey, content: ChunkContent): Announced {
+function checkedIncomingChunk(key: ChunkKey, content: ChunkContent): IncomingChunk {
   const { size } = content;
   if (size < 1 || size > chunkBytesMax)
     throw invalidArgument(`a chunk must have 1 to ${chunkBytesMax} bytes, got ${size}`);
-  if (!fitsItsChunk(key, content)) throw invalidArgument("the shard does not fit the description of its chunk");
+  if (!isConsistentShard(key, content))
+    throw invalidArgument("the shard does not match the size and checksums given for its chunk");
   return { key, keyBytes: chunkKeyBytes(key), content, fromClient: false };
 }
 
-function fitsItsChunk({ shard }: ChunkKey, { size, whole }: ChunkContent): boolean {
+/** Whether a shard comes with a matching digest of its whole chunk. A full copy must come without one. */
+function isConsistentShard({ shard }: ChunkKey, { size, whole }: ChunkContent): boolean {
   if (!shard || !whole) return !shard && !whole;
   const isValid = whole.size <= chunkBytesMax && whole.blocks.length === blocksIn(whole.size);
   return isValid && size === sizeOfShard(shard, whole.size);
 }
 
 /** A short chunk counts as one block, because it also costs a stream and an open file. */
-function unitsOf({ size }: ChunkContent): number {
+function bufferBytesOf({ size }: ChunkContent): number {
   return Math.max(size, blockBytes);
 }
 
-function isSame(row: ChunkRow, content: ChunkContent): boolean {
+function isSameContent(row: ChunkRow, content: ChunkContent): boolean {
   return row.size === content.size && row.checksum === content.checksum;
 }
 
 /** @throws QuorumError `invalid_argument` */
-function checkSame(row: ChunkRow, content: ChunkContent): void {
-  if (!isSame(row, content)) throw invalidArgument("a different chunk is already stored under this upload and index");
+function checkSameContent(row: ChunkRow, content: ChunkContent): void {
+  if (!isSameContent(row, content))
+    throw invalidArgument("a different chunk is already stored under this upload and index");
 }

@@ -276,19 +276,22 @@ describe("leases", () => {
     expect(node.store.usage()).toEqual(nothing);
   });
 
-  test.each(["a renewal", "the same chunk once more"])("%s revives a swept upload for another lease", async (what) => {
-    const node = await start({ leaseMs });
-    await putAll(node, 1, 2);
-    await node.clock.pass(leaseMs);
-    await node.store.keep(owner, version(1), [], { afterIdentityRound: true });
-    if (what === "a renewal") await node.store.stat(owner, [range(1, 0, 1)], { renew: true });
-    else expect(await node.put(keyOf(1, 0), bytesOf(1, 100))).toBe("held");
-    expect(await node.store.stat(owner, [range(1, 0, 2)])).toMatchObject([{ size: 100 }, undefined]);
-    expect(node.store.usage()).toMatchObject({ uploadingBytes: 100, reclaimableBytes: 100 });
-    await node.store.keep(owner, version(1), [], { afterIdentityRound: true });
-    await node.clock.pass(leaseMs - 1);
-    expect(await node.isHere(keyOf(1, 0))).toBe(true);
-  });
+  test.each(["a renewal", "resending a chunk"])(
+    "%s revives a retired upload for another lease period",
+    async (what) => {
+      const node = await start({ leaseMs });
+      await putAll(node, 1, 2);
+      await node.clock.pass(leaseMs);
+      await node.store.keep(owner, version(1), [], { afterIdentityRound: true });
+      if (what === "a renewal") await node.store.stat(owner, [range(1, 0, 1)], { renew: true });
+      else expect(await node.put(keyOf(1, 0), bytesOf(1, 100))).toBe("held");
+      expect(await node.store.stat(owner, [range(1, 0, 2)])).toMatchObject([{ size: 100 }, undefined]);
+      expect(node.store.usage()).toMatchObject({ uploadingBytes: 100, reclaimableBytes: 100 });
+      await node.store.keep(owner, version(1), [], { afterIdentityRound: true });
+      await node.clock.pass(leaseMs - 1);
+      expect(await node.isHere(keyOf(1, 0))).toBe(true);
+    },
+  );
 
   test("retires the unreferenced chunks of an upload when a version first references it", async () => {
     const node = await start();
@@ -413,10 +416,10 @@ describe("random sequences of operations", () => {
             await node.put(keyOf(step.upload, step.index), bytesOf(step.upload, 10));
             oracle.put(step.upload, step.index, node.clock.wallMs(), leaseMs);
           } else if (step.kind === "keep") {
-            const told = named[step.counter] ?? [];
-            const ranges = told.map(([upload, index]) => range(upload, index, 1));
+            const listed = named[step.counter] ?? [];
+            const ranges = listed.map(([upload, index]) => range(upload, index, 1));
             await node.store.keep(owner, version(step.counter), ranges, { afterIdentityRound: step.settled });
-            const set = new Set(told.map(([upload, index]) => `${upload}/${index}`));
+            const set = new Set(listed.map(([upload, index]) => `${upload}/${index}`));
             oracle.keep(step.counter, set, node.clock.wallMs(), step.settled);
           } else if (step.kind === "pass") {
             await node.clock.pass(step.ms);

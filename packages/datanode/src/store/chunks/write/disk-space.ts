@@ -11,7 +11,7 @@ const retryAfterMs = 1000;
 /** Upper bound on the size of a chunk's file: the footer is smaller than a block. */
 const chunkFileBytesMax = chunkBytesMax + blockBytes;
 
-export interface DiskRoomOptions {
+export interface DiskSpaceOptions {
   readonly files: Pick<ContentFiles, "space">;
   /** Holds the rows and records, possibly on another volume. */
   readonly disk: Pick<Disk, "space">;
@@ -24,26 +24,26 @@ export interface DiskRoomOptions {
  * Tracks whether there is disk space for new content, including space reserved for writes in progress. A node is full
  * once the largest chunk would not fit, and then refuses content of any size, so its behavior matches what it reports.
  */
-export class DiskRoom {
-  readonly #options: DiskRoomOptions;
+export class DiskSpace {
+  readonly #options: DiskSpaceOptions;
   #reservedBytes = 0;
   #refusals = 0;
   #sampledAtMs = -Infinity;
   #spareBytes = Infinity;
   #totalBytes = 0;
-  #recordsFull = false;
+  #isRecordVolumeFull = false;
 
-  constructor(options: DiskRoomOptions) {
+  constructor(options: DiskSpaceOptions) {
     this.#options = options;
   }
 
   get isFull(): boolean {
     this.#sample();
-    return this.#recordsFull || this.#spareBytes - this.#reservedBytes < chunkFileBytesMax;
+    return this.#isRecordVolumeFull || this.#spareBytes - this.#reservedBytes < chunkFileBytesMax;
   }
 
   /** Less than a tenth of the volume is left for new content. */
-  get isScarce(): boolean {
+  get isLowOnSpace(): boolean {
     return this.isFull || this.#spareBytes < this.#totalBytes / 10;
   }
 
@@ -60,11 +60,11 @@ export class DiskRoom {
     const reserveBytes = (this.#totalBytes * this.#options.fullBelow) / 2;
     if (isShard && this.#spareBytes + reserveBytes - this.#reservedBytes >= chunkFileBytesMax) return;
     this.#refusals += 1;
-    throw full();
+    throw diskFullError();
   }
 
   /** Call after deleting files, so that free space is sampled again. */
-  freed(): void {
+  onFilesDeleted(): void {
     this.#sampledAtMs = -Infinity;
   }
 
@@ -77,10 +77,10 @@ export class DiskRoom {
   reserve(bytes: number, isShard = false): () => void {
     this.check(isShard);
     this.#reservedBytes += bytes;
-    let kept = true;
+    let isReserved = true;
     return () => {
-      if (!kept) return;
-      kept = false;
+      if (!isReserved) return;
+      isReserved = false;
       this.#reservedBytes -= bytes;
       this.#spareBytes -= bytes;
       if (this.#spareBytes < exactBelowBytes) this.#sampledAtMs = -Infinity;
@@ -94,17 +94,17 @@ export class DiskRoom {
     this.#sampledAtMs = nowMs;
     const space = files.space();
     this.#totalBytes = space.totalBytes;
-    this.#spareBytes = this.#spareOf(space);
-    this.#recordsFull = this.#spareOf(disk.space()) <= 0;
+    this.#spareBytes = this.#spareBytesOf(space);
+    this.#isRecordVolumeFull = this.#spareBytesOf(disk.space()) <= 0;
   }
 
-  #spareOf({ freeBytes, totalBytes }: ReturnType<Disk["space"]>): number {
+  #spareBytesOf({ freeBytes, totalBytes }: ReturnType<Disk["space"]>): number {
     // A volume that does not report its size never counts as full.
     return totalBytes > 0 ? freeBytes - totalBytes * this.#options.fullBelow : Infinity;
   }
 }
 
-function full(): QuorumError {
+function diskFullError(): QuorumError {
   return new QuorumError({
     code: "resource_exhausted",
     message: "this DataNode's disk is nearly full and accepts no new content; delete files or add DataNodes",

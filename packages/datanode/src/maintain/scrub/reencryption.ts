@@ -15,7 +15,7 @@ const reportEveryMs = 60_000;
 // Pause after a failure such as a full disk.
 const failurePauseMs = 60_000;
 
-export interface OlderDataOptions {
+export interface ReencryptionOptions {
   readonly records: Rewritable;
   readonly chunks: Rewritable;
   readonly keyRing: Pick<KeyRing, "isComplete" | "complete" | "plainStores">;
@@ -24,15 +24,15 @@ export interface OlderDataOptions {
   readonly log: Log;
 }
 
-export class OlderData {
-  readonly #options: OlderDataOptions;
+export class Reencryption {
+  readonly #options: ReencryptionOptions;
   readonly #closing = new AbortController();
   readonly #throttle: BackgroundThrottle;
   #bytes = 0;
   #reportedAtMs: number;
   #running: Promise<void> = Promise.resolve();
 
-  constructor(options: OlderDataOptions) {
+  constructor(options: ReencryptionOptions) {
     this.#options = options;
     this.#throttle = new BackgroundThrottle({ clock: options.clock, isBusy: () => false });
     this.#reportedAtMs = options.clock.nowMs();
@@ -52,12 +52,12 @@ export class OlderData {
 
   async #run(): Promise<void> {
     const { clock, keyRing, log } = this.#options;
-    const sinceMs = clock.nowMs();
+    const startedAtMs = clock.nowMs();
     while (!this.#closing.signal.aborted) {
       try {
         if (!(await this.#encrypt("records")) || !(await this.#encrypt("chunks"))) return;
         keyRing.complete();
-        log.info("encryption.completed", { bytes: this.#bytes, elapsedMs: clock.nowMs() - sinceMs });
+        log.info("encryption.completed", { bytes: this.#bytes, elapsedMs: clock.nowMs() - startedAtMs });
         const directories = keyRing.plainStores();
         if (directories.length > 0) log.warn("encryption.delete-plain-stores", { directories });
         return;

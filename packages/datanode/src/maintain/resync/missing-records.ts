@@ -15,7 +15,7 @@ import type { DigestDifference } from "./compare-digests.js";
 import { pullRecords, type PulledRecord } from "./pull-records.js";
 
 /** A record that another replica has at a higher ballot than this one. */
-export interface LackingRecord {
+export interface MissingRecord {
   readonly bucket: BucketId;
   readonly path: string;
   readonly partition: PartitionId;
@@ -26,8 +26,8 @@ export interface LackingRecord {
   readonly isTombstone: boolean;
 }
 
-export interface Lack {
-  readonly records: readonly LackingRecord[];
+export interface MissingRecords {
+  readonly records: readonly MissingRecord[];
   /** How many records this node lacks, including those that did not fit in `records`. */
   readonly count: number;
   readonly bytes: number;
@@ -46,7 +46,7 @@ const recordsMax = 100_000;
  * @param options.recentOnly checks only the peer's recent changes, if any; the next comparison finds the rest
  * @throws as {@link pullRecords}
  */
-export async function findLacking(options: {
+export async function findMissingRecords(options: {
   readonly differences: readonly DigestDifference[];
   readonly channel: Channel;
   readonly replica: Pick<LocalReplica, "acceptedOf" | "floorsOf">;
@@ -54,36 +54,36 @@ export async function findLacking(options: {
   readonly recentOnly: boolean;
   readonly clock: Clock;
   readonly signal: CancelSignal;
-}): Promise<Lack> {
+}): Promise<MissingRecords> {
   const { differences, channel, replica, store, recentOnly, clock, signal } = options;
   const layouts = new Map(differences.map(({ partition, layout }) => [partition, layout]));
-  const records: LackingRecord[] = [];
+  const records: MissingRecord[] = [];
   let count = 0;
   let bytes = 0;
   let damaged = 0;
   let isPartial = false;
-  const isEnough = () => (isPartial = recentOnly);
+  const shouldStopEarly = () => (isPartial = recentOnly);
   const floors = await replica.floorsOf(layouts.keys());
 
-  const noteIfLacking = (record: PulledRecord) => {
+  const addIfMissing = (record: PulledRecord) => {
     const { bucket, path } = record;
     const partition = filePartition(store.view.layout, bucket, path);
     const layout = layouts.get(partition);
     // Skip buckets that are deleted or being deleted.
     if (record.kind === "corrupt" || layout === undefined || store.view.buckets.get(bucket)?.deleting !== false) return;
-    const own = replica.acceptedOf(bucket, path);
-    if (!own) damaged += 1;
-    if (!own || compareBallots(record.accepted, own) <= 0) return;
+    const localBallot = replica.acceptedOf(bucket, path);
+    if (!localBallot) damaged += 1;
+    if (!localBallot || compareBallots(record.accepted, localBallot) <= 0) return;
     const { accepted, size, isTombstone } = record;
     // The peer missed an ERASE, and will collect this tombstone itself.
-    if (isTombstone && isZeroBallot(own) && accepted.counter <= (floors.get(partition) ?? 0)) return;
+    if (isTombstone && isZeroBallot(localBallot) && accepted.counter <= (floors.get(partition) ?? 0)) return;
     count += 1;
     bytes += size;
     if (records.length < recordsMax) records.push({ bucket, path, partition, layout, accepted, size, isTombstone });
   };
 
-  for await (const page of pullRecords({ channel, partitions: differences, isEnough, clock, signal })) {
-    if (page.kind === "records") for (const record of page.records) noteIfLacking(record);
+  for await (const page of pullRecords({ channel, partitions: differences, shouldStopEarly, clock, signal })) {
+    if (page.kind === "records") for (const record of page.records) addIfMissing(record);
   }
   return { records, count, bytes, damaged, isPartial };
 }

@@ -12,7 +12,7 @@ interface Span {
 }
 
 /** The set of a file's chunks that a list of ranges covers. */
-export class NamedChunks {
+export class ChunkSet {
   /** The spans of each upload, keyed by its id in hexadecimal. They are sorted by index and do not overlap. */
   readonly #spans = new Map<string, readonly Span[]>();
   readonly uploads: readonly Uint8Array[];
@@ -22,22 +22,22 @@ export class NamedChunks {
     checkRanges(ranges, chunksMax);
     const byUpload = new Map<string, { readonly upload: Uint8Array; readonly spans: Span[] }>();
     for (const { upload, first, count } of ranges) {
-      const name = nameOf(upload);
-      const others = byUpload.get(name) ?? { upload, spans: [] };
-      byUpload.set(name, others);
-      others.spans.push({ first, end: first + count });
+      const hexId = hexIdOf(upload);
+      const entry = byUpload.get(hexId) ?? { upload, spans: [] };
+      byUpload.set(hexId, entry);
+      entry.spans.push({ first, end: first + count });
     }
-    for (const [name, { spans }] of byUpload) this.#spans.set(name, joined(spans));
+    for (const [hexId, { spans }] of byUpload) this.#spans.set(hexId, mergeSpans(spans));
     this.uploads = [...byUpload.values()].map(({ upload }) => upload);
   }
 
   spansOf(upload: Uint8Array): readonly Span[] {
-    return this.#spans.get(nameOf(upload)) ?? [];
+    return this.#spans.get(hexIdOf(upload)) ?? [];
   }
 
   /** Uploads whose chunks differ between this set and `next`, including those that only one of them has. */
-  changedIn(next: NamedChunks): readonly Uint8Array[] {
-    const added = next.uploads.filter((upload) => !this.#spans.has(nameOf(upload)));
+  uploadsChangedIn(next: ChunkSet): readonly Uint8Array[] {
+    const added = next.uploads.filter((upload) => !this.#spans.has(hexIdOf(upload)));
     return [...this.uploads, ...added].filter((upload) => {
       const [before, after] = [this.spansOf(upload), next.spansOf(upload)];
       return (
@@ -73,7 +73,7 @@ export function checkRanges(ranges: readonly ChunkRange[], max: number): void {
   if (chunks > max) throw invalidArgument(`a request can name at most ${max} chunks, got ${chunks}`);
 }
 
-function joined(spans: readonly Span[]): readonly Span[] {
+function mergeSpans(spans: readonly Span[]): readonly Span[] {
   const result: Span[] = [];
   for (const span of [...spans].sort((a, b) => a.first - b.first)) {
     const last = result.at(-1);
@@ -84,6 +84,6 @@ function joined(spans: readonly Span[]): readonly Span[] {
   return result;
 }
 
-function nameOf(upload: Uint8Array): string {
+function hexIdOf(upload: Uint8Array): string {
   return Buffer.from(upload.buffer, upload.byteOffset, upload.length).toString("hex");
 }

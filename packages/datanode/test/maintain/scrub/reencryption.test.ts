@@ -1,7 +1,7 @@
 import { expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
 import type { Rewritable } from "@quorumfs/storage";
-import { OlderData } from "../../../src/maintain/scrub/older-data.js";
+import { Reencryption } from "../../../src/maintain/scrub/reencryption.js";
 import { StoreMeter } from "../../../src/observe/store-meter.js";
 import { settle, StepClock } from "../../support/step-clock.js";
 
@@ -33,8 +33,8 @@ function keyRing(isComplete = false) {
 test("encrypts older records, then chunks, at 32 MiB a second, and retries after a failure", async () => {
   const clock = new StepClock();
   const [records, chunks, ring, meter] = [storeOf(4), storeOf(8, 4), keyRing(), new StoreMeter()];
-  const older = new OlderData({ records, chunks, keyRing: ring, meter, clock, log: silentLog });
-  older.start();
+  const reencryption = new Reencryption({ records, chunks, keyRing: ring, meter, clock, log: silentLog });
+  reencryption.start();
   await clock.pass(900);
   expect([records.done, chunks.done]).toEqual([4, 0]);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 0 });
@@ -44,14 +44,14 @@ test("encrypts older records, then chunks, at 32 MiB a second, and retries after
   await clock.pass(62_000);
   expect([chunks.done, ring.completed]).toEqual([8, 1]);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 1 });
-  await older.close();
+  await reencryption.close();
 });
 
 test("a node closed during re-encryption keeps the keys that it still needs", async () => {
   const clock = new StepClock();
   const ring = keyRing();
   const records = storeOf(4);
-  const older = new OlderData({
+  const reencryption = new Reencryption({
     records,
     chunks: storeOf(0),
     keyRing: ring,
@@ -59,9 +59,9 @@ test("a node closed during re-encryption keeps the keys that it still needs", as
     clock,
     log: silentLog,
   });
-  older.start();
+  reencryption.start();
   await settle();
-  await older.close();
+  await reencryption.close();
   expect(records.done).toBeLessThan(4);
   expect(ring.completed).toBe(0);
 });
@@ -69,10 +69,10 @@ test("a node closed during re-encryption keeps the keys that it still needs", as
 test("scans nothing if all data is already encrypted", async () => {
   const [records, meter] = [storeOf(4), new StoreMeter()];
   const clock = new StepClock();
-  const older = new OlderData({ records, chunks: records, keyRing: keyRing(true), meter, clock, log: silentLog });
-  older.start();
+  const reencryption = new Reencryption({ records, chunks: records, keyRing: keyRing(true), meter, clock, log: silentLog });
+  reencryption.start();
   await clock.pass(10_000);
   expect(records.done).toBe(0);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 1 });
-  await older.close();
+  await reencryption.close();
 });
