@@ -4,7 +4,7 @@ import { openTracing, type Tracing } from "@quorumfs/service/tracing";
 import { commandArguments } from "./adapters/mount-process.js";
 import { processTerminal } from "./adapters/terminal.js";
 import { textArguments } from "./adapters/text-arguments.js";
-import { filesMaxHere } from "./adapters/this-process.js";
+import { openFilesMax } from "./adapters/this-process.js";
 import { uploadCheckpoints } from "./adapters/upload-checkpoints.js";
 import { commands } from "./commands/index.js";
 import { runCommandLine } from "./run.js";
@@ -14,7 +14,7 @@ const graceMs = 500;
 
 const stopping = new AbortController();
 const interrupt = new AbortController();
-let stoppedWith = 130;
+let signalExitCode = 130;
 let isExitDelayed = false;
 // Handle every signal that would end the process, so that unfinished files get removed.
 for (const [signal, code] of [
@@ -26,7 +26,7 @@ for (const [signal, code] of [
   process.on(signal, () => {
     // A second signal means that the user does not want to wait.
     if (stopping.signal.aborted) process.exit(code);
-    stoppedWith = code;
+    signalExitCode = code;
     stopping.abort();
     setTimeout(() => interrupt.abort(), graceMs);
     // For work that cannot be aborted, such as waiting for standard input.
@@ -48,7 +48,7 @@ const exitCode = await runCommandLine({
   terminal: processTerminal(),
   clock: systemClock(),
   checkpoints: uploadCheckpoints(process.env),
-  filesMax: filesMaxHere(),
+  filesMax: openFilesMax(),
   connectTo: async (options) => {
     tracing ??= await openTracing({ environment: process.env, serviceName: "quorumfs", version });
     return connect({ ...options, tracer: tracing.tracer });
@@ -59,4 +59,4 @@ const exitCode = await runCommandLine({
 });
 await tracing?.close();
 // Handles that are still open, such as a pipe on standard input, must not keep the process alive.
-process.exit(exitCode === 130 ? stoppedWith : exitCode);
+process.exit(exitCode === 130 ? signalExitCode : exitCode);

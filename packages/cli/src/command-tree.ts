@@ -13,7 +13,7 @@ export interface Position {
   /** The flags that apply here. */
   readonly options: Settings;
   /** The long name of the last word, if it is a flag that needs a value. */
-  readonly openFlag: string | undefined;
+  readonly pendingFlag: string | undefined;
   /** False after `--`. */
   readonly takesFlags: boolean;
   /** An unknown flag precedes the operands, so a word that looks like an operand may be that flag's value. */
@@ -25,16 +25,16 @@ export function locate(commands: readonly Command[], words: readonly string[]): 
   const operands: string[] = [];
   let choices: readonly Command[] | undefined = commands;
   let options: Settings = { ...commonSettings, ...generalOptions };
-  let openFlag: string | undefined;
+  let pendingFlag: string | undefined;
   let takesFlags = true;
   let isAmbiguous = false;
   for (const word of words) {
-    if (openFlag !== undefined) openFlag = undefined;
+    if (pendingFlag !== undefined) pendingFlag = undefined;
     else if (takesFlags && word === "--") takesFlags = false;
     else if (takesFlags && /^-./.test(word)) {
       const name = flagName(options, word);
       if (name === undefined) isAmbiguous ||= operands.length === 0 && !word.includes("=");
-      else if (options[name]?.type !== "boolean") openFlag = name;
+      else if (options[name]?.type !== "boolean") pendingFlag = name;
     } else {
       const next: Command | undefined = choices?.find(({ names }) => operands.length === 0 && names.includes(word));
       if (next) {
@@ -44,10 +44,10 @@ export function locate(commands: readonly Command[], words: readonly string[]): 
       } else operands.push(word);
     }
   }
-  return { path, choices, operands, options, openFlag, takesFlags, isAmbiguous };
+  return { path, choices, operands, options, pendingFlag, takesFlags, isAmbiguous };
 }
 
 function flagName(options: Settings, word: string): string | undefined {
-  const typed = word.replace(/^--?/, "");
-  return Object.keys(options).find((name) => name === typed || [options[name]?.alias].flat().includes(typed));
+  const flag = word.replace(/^--?/, "");
+  return Object.keys(options).find((name) => name === flag || [options[name]?.alias].flat().includes(flag));
 }

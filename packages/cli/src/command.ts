@@ -1,3 +1,4 @@
+/** Turns the declaration of a command, or of a group of commands, into its yargs registration. */
 import { invalidArgument } from "@quorumfs/core";
 import type { Settings } from "@quorumfs/service/settings";
 import type { Argv, InferredOptionTypes } from "yargs";
@@ -10,7 +11,7 @@ export interface Input<Options extends Settings> {
   readonly values: InferredOptionTypes<Options>;
 }
 
-/** What the shell offers for an operand. `either`: a remote or a local path. `text`: nothing. */
+/** What shell completion offers for an operand: for `either`, a remote or a local path; for `text`, nothing. */
 export type OperandKind = "local" | "remote" | "either" | "bucket" | "context" | "text";
 
 export interface CommandSpec<Options extends Settings> {
@@ -27,7 +28,7 @@ export interface CommandSpec<Options extends Settings> {
   readonly details?: string;
   readonly options: Options;
   /** The command only lists, so it stops when its output is closed (`| head`). Other commands finish their work. */
-  readonly endsWithReader?: boolean;
+  readonly stopsWhenOutputCloses?: boolean;
   /** `--quiet` suppresses its table output, because the exit code is all that a script needs. */
   readonly canBeSilent?: boolean;
   readonly examples: readonly (readonly [command: string, what: string])[];
@@ -41,9 +42,9 @@ export interface Registration {
   /** The words before the command's name: `quorumfs`, `quorumfs bucket`. */
   readonly under: string;
   /** Called when the command line turns out to be for this command: `quorumfs bucket create`. */
-  readonly entered: (command: string) => void;
+  readonly onEnter: (command: string) => void;
   /** Called once the command line has been parsed successfully. */
-  readonly chosen: (run: Run) => void;
+  readonly onParsed: (run: Run) => void;
 }
 
 /** A command or a group of commands that can be registered with the parser. */
@@ -66,33 +67,36 @@ export function command<Options extends Settings>(spec: CommandSpec<Options>): C
     names: spec.names,
     options: spec.options,
     operandAt: (index) => kinds[index] ?? (spec.operands.includes("..") ? kinds.at(-1) : undefined),
-    register({ parser, under, entered, chosen }) {
-      const full = `${under} ${name}`;
+    register({ parser, under, onEnter, onParsed }) {
+      const fullName = `${under} ${name}`;
       parser.command(
         [`${name} ${spec.operands}`.trim(), ...aliases],
         spec.describe,
-        (own) => {
-          entered(full);
-          own
+        (subparser) => {
+          onEnter(fullName);
+          subparser
             .usage(
-              [`${full} ${spec.shape}`, spec.describe, ...(spec.details === undefined ? [] : [spec.details])].join(
+              [`${fullName} ${spec.shape}`, spec.describe, ...(spec.details === undefined ? [] : [spec.details])].join(
                 "\n\n",
               ),
             )
             .options({ ...spec.options })
             .example(spec.examples.map(([line, what]) => [line, what]));
           // Operands are strings, even if they look like numbers.
-          for (const word of words) own.string(word).hide(word);
+          for (const word of words) subparser.string(word).hide(word);
         },
         (values) => {
-          const given = Object.fromEntries(Object.entries(values).map(([name, value]) => [name, decoded(value)]));
-          const operands = words.flatMap((word) => given[word]).filter((operand) => typeof operand === "string");
+          const args = Object.fromEntries(Object.entries(values).map(([name, value]) => [name, decodeOperand(value)]));
+          const operands = words.flatMap((word) => args[word]).filter((operand) => typeof operand === "string");
           // Safe: yargs has validated the values against the options that this type is inferred from.
-          const input = { operands, values: given as unknown as InferredOptionTypes<Options> };
-          chosen((context) => {
-            refuseRepeats(spec.options, given);
-            const isSilent = spec.canBeSilent === true && context.config.quiet && given["dry-run"] !== true;
-            const printer = context.printer.with({ needsReader: spec.endsWithReader ?? false, isSilent });
+          const input = { operands, values: args as unknown as InferredOptionTypes<Options> };
+          onParsed((context) => {
+            refuseRepeats(spec.options, args);
+            const isSilent = spec.canBeSilent === true && context.config.quiet && args["dry-run"] !== true;
+            const printer = context.printer.with({
+              failsOnClosedOutput: spec.stopsWhenOutputCloses ?? false,
+              isSilent,
+            });
             return spec.run(input, { ...context, printer });
           });
         },
@@ -108,23 +112,23 @@ function kindOf(placeholder: string): OperandKind {
 }
 
 /** Rejects a repeated flag that is not a list. yargs would turn it into an array, whatever its type. */
-function refuseRepeats(options: Settings, given: Readonly<Record<string, unknown>>): void {
+function refuseRepeats(options: Settings, args: Readonly<Record<string, unknown>>): void {
   for (const [flag, { array, type }] of Object.entries(options)) {
-    if (!array && type !== "array" && Array.isArray(given[flag])) throw invalidArgument(`give --${flag} once`);
+    if (!array && type !== "array" && Array.isArray(args[flag])) throw invalidArgument(`give --${flag} once`);
   }
 }
 
 // yargs drops a lone dash among the operands, and everything after "--". A process argument cannot contain a NUL, so a
 // leading NUL can mark a word as an operand.
-const mark = "\0";
+const operandMarker = "\0";
 
 /** Marks the operands that yargs would otherwise drop or take for flags. */
 export function encodeOperands(args: readonly string[]): readonly string[] {
-  const flagged = beforeDoubleDash(args);
-  const encode = (argument: string): string => mark + argument;
+  const leadingArgs = beforeDoubleDash(args);
+  const encode = (argument: string): string => operandMarker + argument;
   return [
-    ...flagged.map((argument) => (argument === "-" ? encode(argument) : argument)),
-    ...args.slice(flagged.length + 1).map((argument) => (argument.startsWith("-") ? encode(argument) : argument)),
+    ...leadingArgs.map((argument) => (argument === "-" ? encode(argument) : argument)),
+    ...args.slice(leadingArgs.length + 1).map((argument) => (argument.startsWith("-") ? encode(argument) : argument)),
   ];
 }
 
@@ -134,9 +138,9 @@ export function beforeDoubleDash(args: readonly string[]): readonly string[] {
   return end < 0 ? args : args.slice(0, end);
 }
 
-function decoded(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(decoded);
-  return typeof value === "string" && value.startsWith(mark) ? value.slice(mark.length) : value;
+function decodeOperand(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(decodeOperand);
+  return typeof value === "string" && value.startsWith(operandMarker) ? value.slice(operandMarker.length) : value;
 }
 
 /** Defines a group of subcommands, such as `bucket` in `bucket create`. */
@@ -151,12 +155,12 @@ export function group(options: {
     names: [name],
     commands,
     defaultCommand,
-    register({ parser, under, entered, chosen }) {
-      const full = `${under} ${name}`;
-      parser.command(`${name} <command>`, describe, (own) => {
-        entered(full);
-        own.usage(`${full} COMMAND\n\n${describe}`).demandCommand(1, `${name} needs a command`);
-        for (const each of commands) each.register({ parser: own, under: full, entered, chosen });
+    register({ parser, under, onEnter, onParsed }) {
+      const fullName = `${under} ${name}`;
+      parser.command(`${name} <command>`, describe, (subparser) => {
+        onEnter(fullName);
+        subparser.usage(`${fullName} COMMAND\n\n${describe}`).demandCommand(1, `${name} needs a command`);
+        for (const member of commands) member.register({ parser: subparser, under: fullName, onEnter, onParsed });
       });
     },
   };

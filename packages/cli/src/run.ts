@@ -97,14 +97,14 @@ async function withCluster(
   const log = config.verbose ? verboseLog((line) => printer.detail(line)) : notices;
   const startedAtMs = clock.nowMs();
   const timeoutMs = Math.min(connectTimeoutMs, config.timeoutMs);
-  const open: Context["connect"] = async ({ endpoints, context, loginFile }, more) => {
+  const open: Context["connect"] = async ({ endpoints, context, loginFile }, extraOptions) => {
     printer.detail(`connecting to ${endpoints.join(", ")}${context === undefined ? "" : ` (context ${context})`}`);
     const login = loginFile === undefined ? undefined : parseLogin(await readText(loginFile, terminal), loginFile);
-    return connectTo({ endpoints, timeoutMs, log, ...(login && { login }), ...more });
+    return connectTo({ endpoints, timeoutMs, log, ...(login && { login }), ...extraOptions });
   };
   let cluster: Promise<QuorumFs> | undefined;
   let clusterId: Promise<string> | undefined;
-  const connected = (): Promise<QuorumFs> =>
+  const sharedConnection = (): Promise<QuorumFs> =>
     (cluster ??= open(config).catch((error: unknown) => {
       // Forget the failed connection: the SuperNode may be up by the next call.
       cluster = undefined;
@@ -113,10 +113,10 @@ async function withCluster(
   try {
     await run({
       ...options,
-      cluster: connected,
+      cluster: sharedConnection,
       connect: open,
       clusterId: () =>
-        (clusterId ??= connected().then(async (client) => (await client.status({ timeoutMs })).clusterId)),
+        (clusterId ??= sharedConnection().then(async (client) => (await client.status({ timeoutMs })).clusterId)),
     });
   } finally {
     const client = await cluster?.catch(() => undefined);

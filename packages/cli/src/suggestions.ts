@@ -48,22 +48,22 @@ const verbs: readonly (readonly string[])[] = [
   ["use", "switch", "select"],
 ];
 
-/** @returns the commands to suggest instead of `typed`; often none */
+/** @returns the commands to suggest instead of the word that was typed; often none */
 export function suggest(typed: string, choices: readonly Command[], { isInGroup }: { isInGroup: boolean }): string[] {
   const word = typed.toLowerCase();
-  const named = (fits: (name: string) => boolean): string[] =>
-    choices.filter(({ names }) => names.some(fits)).map(({ names }) => names[0]);
+  const commandsWhere = (matches: (name: string) => boolean): string[] =>
+    choices.filter(({ names }) => names.some(matches)).map(({ names }) => names[0]);
   const guesses = [
-    named((name) => name === word),
+    commandsWhere((name) => name === word),
     isInGroup
-      ? named((name) => verbs.some((same) => same.includes(name) && same.includes(word)))
-      : Object.keys(synonyms).filter((ours) => synonyms[ours]?.includes(word)),
+      ? commandsWhere((name) => verbs.some((verbGroup) => verbGroup.includes(name) && verbGroup.includes(word)))
+      : Object.keys(synonyms).filter((command) => synonyms[command]?.includes(word)),
     choices
       .filter(({ commands }) => commands?.some(({ names }) => names.includes(word)))
       .map(({ names }) => `${names[0]} ${word}`),
-    named((name) => isTypo(word, name) || (word.length >= 3 && name.startsWith(word))),
+    commandsWhere((name) => isTypo(word, name) || (word.length >= 3 && name.startsWith(word))),
   ];
-  return guesses.find((found) => found.length > 0)?.slice(0, suggestionsMax) ?? [];
+  return guesses.find((group) => group.length > 0)?.slice(0, suggestionsMax) ?? [];
 }
 
 /**
@@ -71,10 +71,10 @@ export function suggest(typed: string, choices: readonly Command[], { isInGroup 
  * count as a typo.
  */
 function isTypo(word: string, name: string): boolean {
-  let same = 0;
-  while (same < word.length && word[same] === name[same]) same += 1;
-  const [typed, meant] = [word.slice(same), name.slice(same)];
-  if (typed === meant.charAt(1) + meant.charAt(0) + meant.slice(2)) return true;
+  let commonLength = 0;
+  while (commonLength < word.length && word[commonLength] === name[commonLength]) commonLength += 1;
+  const [typedRest, nameRest] = [word.slice(commonLength), name.slice(commonLength)];
+  if (typedRest === nameRest.charAt(1) + nameRest.charAt(0) + nameRest.slice(2)) return true;
   if (Math.max(word.length, name.length) <= 2) return false;
-  return typed.slice(1) === meant || typed === meant.slice(1) || typed.slice(1) === meant.slice(1);
+  return typedRest.slice(1) === nameRest || typedRest === nameRest.slice(1) || typedRest.slice(1) === nameRest.slice(1);
 }

@@ -6,7 +6,7 @@ const eachWord = new RegExp(word, "gi");
 const adjacentWords = new RegExp(String.raw`(?<=^|[ \t])${word}(?:[ \t]*${word})*(?=$|[ \t])`, "gi");
 const base64 = /^[a-z0-9+/]+={0,2}$/i;
 /** Printable ASCII without leading or trailing whitespace, which HTTP would strip. */
-const plain = /^(?![ \t])[\t -~]*(?<![ \t])$/;
+const plainHeaderValue = /^(?![ \t])[\t -~]*(?<![ \t])$/;
 
 /** Decodes encoded words. Malformed ones, and those in an unknown character set, are left unchanged. */
 export function decodeWords(value: string): string {
@@ -19,7 +19,7 @@ export function decodeWords(value: string): string {
 
 /** Encodes text, unless a header can carry it unchanged. */
 export function encodeWord(text: string): string {
-  return plain.test(text) ? text : `=?UTF-8?B?${Buffer.from(text).toString("base64")}?=`;
+  return plainHeaderValue.test(text) ? text : `=?UTF-8?B?${Buffer.from(text).toString("base64")}?=`;
 }
 
 function textOfWord([, charset, encoding, encoded = ""]: RegExpMatchArray): string | undefined {

@@ -66,12 +66,12 @@ async function start(config: ServerConfig): Promise<Running> {
 function overview({ self, superNodes, s3Port }: ServerConfig, directory: DataDirectory): string {
   const scheme = isLoopback(self.host) ? "http" : "https";
   const [first = self] = superNodes;
-  const withConsole = superNodes.includes(self) ? self : first;
+  const consolePeer = superNodes.includes(self) ? self : first;
   return [
     `s3 ${scheme}://${addressOf(self.host, s3Port)}`,
     `authority ${directory.path("s3", "tls", "authority.pem")}`,
-    `console ${scheme}://${addressAt(withConsole, "console")}`,
-    `login quorumfs login ${addressAt(withConsole)} --secret-file ${directory.secretFile}`,
+    `console ${scheme}://${addressAt(consolePeer, "console")}`,
+    `login quorumfs login ${addressAt(consolePeer)} --secret-file ${directory.secretFile}`,
     `ready ${addressAt(self)}\n`,
   ].join("\n");
 }

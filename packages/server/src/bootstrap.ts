@@ -14,8 +14,8 @@ export async function createKeyAndBuckets(
   { firstKey, buckets }: ServerConfig,
   log: Log,
 ): Promise<void> {
-  const known = new Set((await cluster.buckets.list()).map(({ name }) => name));
-  for (const name of new Set(buckets)) if (!known.has(name)) await cluster.buckets.create(name);
+  const existingBuckets = new Set((await cluster.buckets.list()).map(({ name }) => name));
+  for (const name of new Set(buckets)) if (!existingBuckets.has(name)) await cluster.buckets.create(name);
   if (!firstKey) return;
   const pair = { accessKey: firstKey.accessKey, secretKey: firstKey.secretKey.reveal() };
   const keys = await cluster.keys.list();

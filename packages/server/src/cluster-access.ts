@@ -34,13 +34,13 @@ export class ClusterAccess {
   async #connect(): Promise<QuorumFs> {
     const { endpoints, key, directory } = this.#options;
     const login = await firstAnswer(endpoints, async (endpoint) => {
-      const found = await logIn(endpoint, key).catch((cause: unknown) => {
+      const newLogin = await logIn(endpoint, key).catch((cause: unknown) => {
         const { code, message } = QuorumError.from(cause);
         const reason = code === "permission_denied" ? `${endpoint} refuses the secret: ${message}` : message;
         throw new QuorumError({ code, message: reason, cause });
       });
-      if (directory.clusterId === "" || directory.clusterId === found.clusterId) return found;
-      const message = `${endpoint} belongs to cluster ${found.clusterId}, but this machine to ${directory.clusterId}`;
+      if (directory.clusterId === "" || directory.clusterId === newLogin.clusterId) return newLogin;
+      const message = `${endpoint} belongs to cluster ${newLogin.clusterId}, but this machine belongs to ${directory.clusterId}`;
       throw new QuorumError({ code: "permission_denied", message });
     });
     await directory.setClusterId(login.clusterId);

@@ -4,8 +4,8 @@ import { addressAt, endpointsOf, portOffsets, type ServerConfig } from "./config
 import type { Role } from "./flags.js";
 
 export interface LaunchContext {
-  /** This machine founds the cluster now. */
-  readonly founds: boolean;
+  /** Whether this machine is creating a new cluster. */
+  readonly isFounding: boolean;
   readonly secretFile: string;
 }
 
@@ -16,13 +16,13 @@ export function commandLine(role: Role, config: ServerConfig, context: LaunchCon
     "log-dir": config.logDirectory,
     "log-level": config.logLevel,
     "log-format": config.logFormat,
-    ...ownSettings(role, config, context),
+    ...roleSettings(role, config, context),
   };
-  const given = Object.entries(settings).filter(([, value]) => value !== "");
-  return [...given.map(([name, value]) => `--${name}=${value}`), ...config.passedOn[role]];
+  const nonEmptySettings = Object.entries(settings).filter(([, value]) => value !== "");
+  return [...nonEmptySettings.map(([name, value]) => `--${name}=${value}`), ...config.passedOn[role]];
 }
 
-function ownSettings(role: Role, config: ServerConfig, { founds, secretFile }: LaunchContext) {
+function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile }: LaunchContext) {
   const { self, listen, tlsNames } = config;
   const superNodes = endpointsOf(config).join(",");
   switch (role) {
@@ -34,7 +34,7 @@ function ownSettings(role: Role, config: ServerConfig, { founds, secretFile }: L
         "tls-name": tlsNames.join(","),
         "secret-file": secretFile,
         // Only when founding: the number that the cluster has stored may have changed since.
-        replicas: founds ? config.replicas : "",
+        replicas: isFounding ? config.replicas : "",
         "initial-nodes": config.peers.length,
         "console-host": listen,
         "console-port": self.port + portOffsets.console,

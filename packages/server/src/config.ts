@@ -64,21 +64,21 @@ type Values = FlagValues<typeof ownFlags> & Readonly<Record<string, unknown>>;
 /** @throws QuorumError `invalid_argument` */
 export function serverConfigOf(values: Values, machine: Machine): ServerConfig {
   const port = checkPort("--port", values.port, portOffsets.s3Metrics);
-  const listed = listOf(values.peers).map((text) => parsePeer(text, port));
+  const listedPeers = listOf(values.peers).map((text) => parsePeer(text, port));
   const host = values.host?.replace(/^\[(.*)\]$/, "$1").toLowerCase();
   const listen = values.listen ?? (isWildcard(host) ? host : undefined);
-  const named = isWildcard(host) ? undefined : host;
-  if (named !== undefined && isIP(named) === 0 && !/^[\w.-]+$/.test(named)) {
-    throw invalidArgument(`--host takes a name or an address without a port, got ${JSON.stringify(named)}`);
+  const explicitHost = isWildcard(host) ? undefined : host;
+  if (explicitHost !== undefined && isIP(explicitHost) === 0 && !/^[\w.-]+$/.test(explicitHost)) {
+    throw invalidArgument(`--host takes a name or an address without a port, got ${JSON.stringify(explicitHost)}`);
   }
   const self =
-    listed.length === 0
-      ? { host: named ?? (isWildcard(listen) ? machine.name.toLowerCase() : (listen ?? "127.0.0.1")), port }
-      : findSelf(listed, { host: named, port }, machine);
-  const peers = listed.length === 0 ? [self] : listed;
+    listedPeers.length === 0
+      ? { host: explicitHost ?? (isWildcard(listen) ? machine.name.toLowerCase() : (listen ?? "127.0.0.1")), port }
+      : findSelf(listedPeers, { host: explicitHost, port }, machine);
+  const peers = listedPeers.length === 0 ? [self] : listedPeers;
   const { supernodes, replicas = Math.min(3, peers.length), "secret-file": secretFile } = values;
-  const twice = peers.map((peer) => addressAt(peer)).find((address, index, all) => all.indexOf(address) !== index);
-  if (twice !== undefined) throw invalidArgument(`--peers lists ${twice} twice`);
+  const duplicate = peers.map((peer) => addressAt(peer)).find((address, index, all) => all.indexOf(address) !== index);
+  if (duplicate !== undefined) throw invalidArgument(`--peers lists ${duplicate} twice`);
   if (peers.some((peer) => peer !== self) && secretFile === undefined) {
     throw invalidArgument("--peers needs --secret-file: run `quorumfs secret > secret`, and copy it to all machines");
   }
@@ -138,22 +138,22 @@ function parsePeer(text: string, portDefault: number): Peer {
   return { host, port: checkPort(`the port of ${host}`, Number(port ?? portDefault), portOffsets.s3Metrics) };
 }
 
-function findSelf(peers: readonly Peer[], given: { host: string | undefined; port: number }, machine: Machine): Peer {
+function findSelf(peers: readonly Peer[], flags: { host: string | undefined; port: number }, machine: Machine): Peer {
   const firstLabel = (name: string) => name.toLowerCase().split(".")[0];
   const isThisMachine = (host: string): boolean =>
     isIP(host) === 0 ? firstLabel(host) === firstLabel(machine.name) : machine.addresses.includes(host);
   const [self, other] = peers.filter(
-    ({ host, port }) => port === given.port && (given.host === undefined ? isThisMachine(host) : host === given.host),
+    ({ host, port }) => port === flags.port && (flags.host === undefined ? isThisMachine(host) : host === flags.host),
   );
   if (self && (!other || other.host === self.host)) return self;
-  if (given.host !== undefined) return { host: given.host, port: given.port };
+  if (flags.host !== undefined) return { host: flags.host, port: flags.port };
   throw invalidArgument("cannot tell which of --peers is this machine; name it with --host");
 }
 
 function firstKeyOf({ "access-key": accessKey, "secret-key": secretKey }: Values): ServerConfig["firstKey"] {
   if (accessKey === undefined && secretKey === undefined) return undefined;
   if (accessKey === undefined || secretKey === undefined) {
-    throw invalidArgument("--access-key and --secret-key belong together; give both, or neither");
+    throw invalidArgument("--access-key and --secret-key must be given together");
   }
   checkKeyPair({ accessKey, secretKey });
   return { accessKey, secretKey: new Secret(secretKey) };
@@ -164,6 +164,6 @@ function argumentsOf(flags: Settings, values: Values): readonly string[] {
   return Object.entries(flags).flatMap(([name, flag]) => {
     const value = values[name];
     if (value === undefined || isDeepStrictEqual(value, flag.default)) return [];
-    return [value].flat().map((one: unknown) => `--${name}=${String(one)}`);
+    return [value].flat().map((item: unknown) => `--${name}=${String(item)}`);
   });
 }

@@ -47,7 +47,7 @@ export const ownFlags = {
     type: "boolean",
     default: false,
     describe:
-      "When this machine or one of its disks is new, run `quorumfs layout apply` unasked, and raise the copies to --replicas",
+      "When this machine or one of its disks is new, run `quorumfs layout apply` automatically, and raise the copies to --replicas",
   },
   "access-key": {
     type: "string",
@@ -75,22 +75,24 @@ export const ownFlags = {
 } as const;
 
 /** The flags that the server sets itself, or that do not apply to its child processes. */
-const managed: ReadonlySet<string> = new Set([
+const managedFlags: ReadonlySet<string> = new Set([
   ...Object.keys(ownFlags),
   ...["advertise", "join", "supernode", "endpoint", "metrics-host", "metrics-port", "node-id", "initial-nodes"],
   ...["tls", "insecure", "authority-dir", "spare", "lifecycle-day", "count-operations"],
   ...["console-host", "console-port", "console-token", "console-token-file"],
 ]);
 
-function unmanaged(all: Settings, ...further: readonly string[]): Settings {
-  return Object.fromEntries(Object.entries(all).filter(([name]) => !managed.has(name) && !further.includes(name)));
+function withoutManagedFlags(all: Settings, ...alsoExcluded: readonly string[]): Settings {
+  return Object.fromEntries(
+    Object.entries(all).filter(([name]) => !managedFlags.has(name) && !alsoExcluded.includes(name)),
+  );
 }
 
 /** The flags that are passed unchanged to each process. */
 export const passedFlags = {
-  supernode: unmanaged({ ...superNodeFlags, ...consoleFlags }),
-  datanode: unmanaged(dataNodeFlags),
-  s3: unmanaged(gatewayFlags, "processes"),
+  supernode: withoutManagedFlags({ ...superNodeFlags, ...consoleFlags }),
+  datanode: withoutManagedFlags(dataNodeFlags),
+  s3: withoutManagedFlags(gatewayFlags, "processes"),
 };
 
 export type Role = keyof typeof passedFlags;

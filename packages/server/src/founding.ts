@@ -1,5 +1,5 @@
 /**
- * Decides whether a machine founds a cluster. Pure.
+ * Decides whether a machine founds a cluster, that is, creates a new one. Pure.
  *
  * A machine that has lost its disk looks exactly like a new one, so it has to ask. Only the first of the peers founds,
  * and only when every other peer has answered that it is empty and has the same list. A majority would not do: when one
@@ -21,18 +21,18 @@ export interface PeerState {
 /** The outcome of asking a peer. `failure` completes a sentence that begins with its address. */
 export type PeerAnswer = PeerState | { readonly address: string; readonly failure: string };
 
-/** @returns what an empty machine waits for; undefined if it founds the cluster now */
+/** @returns a phrase that completes "waiting for ..."; undefined if this empty machine should found the cluster */
 export function foundingObstacle(self: PeerState, others: readonly PeerAnswer[]): string | undefined {
   const isListed = self.peers.includes(self.address);
   if (!isListed) return `a running cluster: this machine, ${self.address}, is not one of --peers`;
   const states = others.filter((answer) => "peers" in answer);
   const member = states.find(({ isEmpty }) => !isEmpty);
   if (member) return `a SuperNode of the cluster that ${member.address} belongs to`;
-  const faults = others.flatMap((answer) => {
+  const problems = others.flatMap((answer) => {
     if ("failure" in answer) return [`${answer.address} ${answer.failure}`];
     const peers = answer.peers.join(",");
     return peers === self.peers.join(",") ? [] : [`${answer.address} has other --peers: ${peers}`];
   });
-  if (faults.length > 0) return `a running cluster, or all peers to found a new one: ${faults.join("; ")}`;
+  if (problems.length > 0) return `a running cluster, or all peers to found a new one: ${problems.join("; ")}`;
   return self.peers[0] === self.address ? undefined : `${self.peers[0]} to found the cluster`;
 }

@@ -15,19 +15,19 @@ export interface LaunchOptions {
 }
 
 const retryMs = 500;
-/** An enrolled process needs a token only for a new disk or an expired certificate, so it starts without one after this. */
+/** An enrolled process needs a token only for a new disk or an expired certificate, so it waits no longer than this. */
 const optionalTokenWaitMs = 10_000;
 
 /** Waits for a join token if the process cannot start without one. @throws if the signal is aborted meanwhile */
 export async function prepareLaunch(role: Role, options: LaunchOptions, signal: AbortSignal): Promise<Launch> {
   const { config, directory } = options;
   const { secretFile } = directory;
-  const args = commandLine(role, config, { founds: false, secretFile });
+  const args = commandLine(role, config, { isFounding: false, secretFile });
   if (role !== "supernode") return { args, join: await joinWithToken(role, options, signal) };
   if (!directory.isSuperNodeJoining && (directory.isFounding || config.reseeds || directory.has(role, "control"))) {
     // A crash may have interrupted the founding. The founding is complete once the authority is stored.
-    const founds = !config.reseeds && !directory.has(role, "authority", "cluster-id");
-    return { args: commandLine(role, config, { founds, secretFile }), join: "" };
+    const isFounding = !config.reseeds && !directory.has(role, "authority", "cluster-id");
+    return { args: commandLine(role, config, { isFounding, secretFile }), join: "" };
   }
   const join = directory.isEnrolled(role) ? endpointsOf(config).join(",") : await joinWithToken(role, options, signal);
   await directory.setSuperNodeJoining(true);
@@ -39,21 +39,21 @@ async function joinWithToken(role: Role, options: LaunchOptions, stopping: Abort
   const { directory, access, clock } = options;
   const done = new AbortController();
   const signal = AbortSignal.any([stopping, done.signal]);
-  const ask = async (): Promise<string> => {
+  const requestToken = async (): Promise<string> => {
     const cluster = await access.client();
     const { token } = await (role === "supernode" ? cluster.superNodes : cluster.security).createJoinToken({ signal });
     return `${token}@${cluster.superNodes.known().join(",")}`;
   };
-  const keepAsking = async (): Promise<string> => {
+  const requestWithRetries = async (): Promise<string> => {
     for (; !signal.aborted; await pause(clock, retryMs, signal)) {
       // The readiness check gets the same error, and logs it.
-      const join = await ask().catch(noop);
+      const join = await requestToken().catch(noop);
       if (join) return join;
     }
     return "";
   };
   const timeout = directory.isEnrolled(role) ? [pause(clock, optionalTokenWaitMs, signal).then(() => "")] : [];
-  const join = await Promise.race([keepAsking(), ...timeout]);
+  const join = await Promise.race([requestWithRetries(), ...timeout]);
   done.abort();
   stopping.throwIfAborted();
   return join;

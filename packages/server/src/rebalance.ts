@@ -3,7 +3,7 @@ import type { QuorumFs } from "@quorumfs/client";
 import { type Clock, type Log, pause, QuorumError } from "@quorumfs/core";
 import { goneNodes } from "@quorumfs/diagnostics";
 import type { ServerConfig } from "./config.js";
-import { isOn } from "./readiness.js";
+import { runsOnMachine } from "./readiness.js";
 
 const pollMs = 2000;
 
@@ -25,27 +25,30 @@ export async function rebalanceIfNew(cluster: QuorumFs, options: RebalanceOption
   }
 }
 
-/** @returns why it has to be tried again; undefined if there is nothing more to do */
+/** @returns the reason to try again later; undefined if there is nothing more to do */
 async function tryToRebalance(
   cluster: QuorumFs,
   { config, signal, log }: RebalanceOptions,
 ): Promise<string | undefined> {
   const status = await cluster.status({ signal });
   const { shares } = await cluster.layout.show({ signal });
-  const own = status.nodes.filter((node) => isOn(config.self, node) && node.role === "active" && node.state === "up");
-  if (own.every(({ id }) => shares.some(({ node, partitions }) => node === id && partitions > 0))) return undefined;
+  const ownNodes = status.nodes.filter(
+    (node) => runsOnMachine(config.self, node) && node.role === "active" && node.state === "up",
+  );
+  if (ownNodes.every(({ id }) => shares.some(({ node, partitions }) => node === id && partitions > 0)))
+    return undefined;
   if (status.change) return "files are being moved";
   const replicas = status.replicas < config.replicas ? config.replicas : undefined;
   if (!config.rebalances) {
     const command = `quorumfs layout apply${replicas === undefined ? "" : ` --replicas ${replicas}`}`;
     return void log.warn("server.no-share", { reason: `new DataNodes hold no files until you run: ${command}` });
   }
-  // Otherwise files would move twice, or away from a machine that is only restarting.
-  const missing = config.peers.find((peer) => !status.nodes.some((node) => isOn(peer, node)));
-  if (missing) return `${missing.host} has not joined`;
+  // Wait until all machines are up. Otherwise files would move twice, or away from a machine that is only restarting.
+  const missingPeer = config.peers.find((peer) => !status.nodes.some((node) => runsOnMachine(peer, node)));
+  if (missingPeer) return `${missingPeer.host} has not joined`;
   const gone = await goneNodes(cluster, status, { signal });
-  const away = status.nodes.find((node) => node.state !== "up" && !gone.includes(node));
-  if (away) return `DataNode ${away.id} is not up`;
+  const downNode = status.nodes.find((node) => node.state !== "up" && !gone.includes(node));
+  if (downNode) return `DataNode ${downNode.id} is not up`;
   const { baseLayout } = await cluster.layout.plan([], { replicas, signal });
   await cluster.layout.apply([], { replicas, baseLayout, signal });
   return void log.info("server.rebalancing", { replicas: replicas ?? status.replicas });

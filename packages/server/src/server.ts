@@ -30,7 +30,7 @@ export interface ServerOptions {
   readonly log: Log;
 }
 
-const names = { supernode: "SuperNode", datanode: "DataNode", s3: "S3 gateway" } as const;
+const roleNames = { supernode: "SuperNode", datanode: "DataNode", s3: "S3 gateway" } as const;
 
 const retryMs = 500;
 /** Readiness is checked twice: a restarted DataNode shows its old state until its next heartbeat, half a second later. */
@@ -56,7 +56,10 @@ export class Server {
     this.#access = new ClusterAccess({ endpoints: endpointsOf(config), key: secret.key, directory });
   }
 
-  /** Undefined: the machine is ready. It stays so until one of its own processes fails, whatever its peers do. */
+  /**
+   * What the machine is waiting for; undefined if it is ready. It stays ready until one of its own processes fails,
+   * whatever its peers do.
+   */
   get waitingFor(): string | undefined {
     return this.#closing.signal.aborted ? "its processes to stop" : this.#waitingFor;
   }
@@ -113,7 +116,7 @@ export class Server {
         directory.beginFounding();
         return log.info("server.founding", { peers: this.state.peers.join(",") });
       }
-      this.#waitFor(obstacle);
+      this.#reportWaitingFor(obstacle);
       await pause(clock, retryMs, signal);
     }
   }
@@ -171,7 +174,7 @@ export class Server {
         this.#waitingFor = undefined;
         return log.info("server.ready");
       }
-      if (obstacle !== undefined) this.#waitFor(this.#processFailure() ?? obstacle);
+      if (obstacle !== undefined) this.#reportWaitingFor(this.#processFailure() ?? obstacle);
       wasReady = obstacle === undefined;
       await pause(clock, wasReady ? confirmAfterMs : retryMs, signal);
     }
@@ -179,14 +182,14 @@ export class Server {
 
   #processFailure(): string | undefined {
     for (const [role, state] of this.#states) {
-      if (state instanceof QuorumError) return `its ${names[role]}, which has failed: ${state.message}`;
+      if (state instanceof QuorumError) return `its ${roleNames[role]}, which has failed: ${state.message}`;
     }
     return undefined;
   }
 
   #processObstacle(): string | undefined {
     const [role] = [...this.#states].find(([, state]) => state !== "serving" && state !== "left") ?? [];
-    return role && `its ${names[role]} to start`;
+    return role && `its ${roleNames[role]} to start`;
   }
 
   async #obstacle(): Promise<string | undefined> {
@@ -196,8 +199,8 @@ export class Server {
       const cluster = await this.#access.client();
       const status = await cluster.status(shortTimeout);
       if (status.layout === undefined) return `the first DataNodes: ${status.condition}`;
-      const own = { self: config.self, superNode: runs("supernode"), dataNode: runs("datanode") };
-      const obstacle = this.#processObstacle() ?? (await readinessObstacle(cluster, status, own));
+      const localProcesses = { self: config.self, hasSuperNode: runs("supernode"), hasDataNode: runs("datanode") };
+      const obstacle = this.#processObstacle() ?? (await readinessObstacle(cluster, status, localProcesses));
       if (obstacle !== undefined) return obstacle;
       if (!this.#isBootstrapped) await createKeyAndBuckets(cluster, config, log);
       this.#isBootstrapped = true;
@@ -220,7 +223,7 @@ export class Server {
     }
   }
 
-  #waitFor(what: string): void {
+  #reportWaitingFor(what: string): void {
     const { clock, log } = this.#options;
     if (what === this.#waitingFor && clock.nowMs() - this.#loggedAtMs < remindEveryMs) return;
     this.#waitingFor = what;

@@ -33,7 +33,7 @@ test.each([
   ["--host n2:7000", "without a port"],
   ["--replicas 3", "number of machines, 1"],
   ["--supernodes 2", "1, 3 or 5"],
-  ["--access-key app", "belong together"],
+  ["--access-key app", "must be given together"],
   ["--buckets Big", "Big"],
   ["--insecure", "unknown argument"],
 ])("%s is refused", async (line, message) => {
@@ -59,6 +59,8 @@ test("each process gets the settings that are meant for it, and no secret is pri
 
 test("passes --replicas to the SuperNode only when founding, since the number may change later", async () => {
   const config = await configOf("--peers n1,n2,n3,n4 --secret-file s");
-  expect(commandLine("supernode", config, { founds: true, secretFile: "s" })).toContain("--replicas=3");
-  expect(commandLine("supernode", config, { founds: false, secretFile: "s" }).join(" ")).not.toContain("--replicas");
+  expect(commandLine("supernode", config, { isFounding: true, secretFile: "s" })).toContain("--replicas=3");
+  expect(commandLine("supernode", config, { isFounding: false, secretFile: "s" }).join(" ")).not.toContain(
+    "--replicas",
+  );
 });

@@ -13,7 +13,7 @@ function obstacleIn(status, superNodeState = "up") {
     layout: { show: async () => ({ shares }) },
     superNodes: { list: async () => [{ address: "n1:7000", state: superNodeState }] },
   };
-  const own = { self: { host: "n1", port: 7000 }, superNode: true, dataNode: true };
+  const own = { self: { host: "n1", port: 7000 }, hasSuperNode: true, hasDataNode: true };
   return readinessObstacle(cluster, { layout: 1, ...status }, own);
 }
 

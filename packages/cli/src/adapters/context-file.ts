@@ -41,8 +41,8 @@ export async function writeContexts(environment: Environment, contexts: Contexts
 
 /** @throws QuorumError `not_found` */
 export function findContext({ contexts }: Contexts, name: string): NamedCluster {
-  const found = contexts.find((context) => context.name === name);
-  if (found) return found;
+  const match = contexts.find((context) => context.name === name);
+  if (match) return match;
   const names = contexts.map((context) => context.name).join(", ");
   const advice = names === "" ? "add it with quorumfs context add" : `choose one of ${names}`;
   throw new QuorumError({ code: "not_found", message: `context ${name} does not exist; ${advice}` });

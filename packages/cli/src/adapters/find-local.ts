@@ -59,26 +59,29 @@ async function* expand(
 ): AsyncGenerator<LocalEntry, void, undefined> {
   const { base, pattern } = splitPattern(argument);
   // Links to files match, as they would in a shell. Links to directories are entered only with `follow`.
-  const found = await glob([pattern], {
+  const matches = await glob([pattern], {
     cwd: resolve(base),
     dot: true,
     onlyFiles: true,
     expandDirectories: false,
     followSymbolicLinks: follow,
   });
-  if (found.length === 0) {
+  if (matches.length === 0) {
     throw new QuorumError({ code: "not_found", message: `no local file matches ${argument}` });
   }
-  for (const relative of found.filter((path) => filter.accepts(path)).sort())
+  for (const relative of matches.filter((path) => filter.accepts(path)).sort())
     yield await fileEntry(join(base, relative), relative.split(sep).join("/"));
 }
 
 /** Splits a pattern into its leading directories without wildcards, and the rest. */
 function splitPattern(pattern: string): { readonly base: string; readonly pattern: string } {
   const segments = pattern.split("/");
-  const first = segments.findIndex((segment) => isDynamicPattern(segment));
-  const base = segments.slice(0, first).join("/");
-  return { base: base === "" ? (pattern.startsWith("/") ? "/" : ".") : base, pattern: segments.slice(first).join("/") };
+  const firstWildcard = segments.findIndex((segment) => isDynamicPattern(segment));
+  const base = segments.slice(0, firstWildcard).join("/");
+  return {
+    base: base === "" ? (pattern.startsWith("/") ? "/" : ".") : base,
+    pattern: segments.slice(firstWildcard).join("/"),
+  };
 }
 
 /** Undefined if the path does not exist. */

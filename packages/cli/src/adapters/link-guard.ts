@@ -6,7 +6,7 @@ import { isMissing, localError } from "@quorumfs/platform";
 /** Stops writes below a directory from escaping it through a symbolic link. */
 export class LinkGuard {
   readonly #root: string;
-  #lastChecked = ".";
+  #lastCheckedDirectory = ".";
 
   constructor(root: string) {
     this.#root = root;
@@ -15,19 +15,20 @@ export class LinkGuard {
   /** @throws QuorumError if a directory on the way to the file is a symbolic link */
   async check(relative: string): Promise<void> {
     const directory = dirname(relative);
-    if (directory === this.#lastChecked) return;
+    if (directory === this.#lastCheckedDirectory) return;
     let path = this.#root;
     for (const segment of directory.split("/")) {
       path = join(path, segment);
-      if (!(await this.#existsAndIsNoLink(path))) return;
+      if (!(await this.#existsWithoutLink(path))) return;
     }
-    this.#lastChecked = directory;
+    this.#lastCheckedDirectory = directory;
   }
 
-  async #existsAndIsNoLink(path: string): Promise<boolean> {
+  /** Whether the path exists. @throws QuorumError if it is a symbolic link */
+  async #existsWithoutLink(path: string): Promise<boolean> {
     try {
-      const found = await lstat(path);
-      if (!found.isSymbolicLink()) return true;
+      const stats = await lstat(path);
+      if (!stats.isSymbolicLink()) return true;
     } catch (error) {
       if (isMissing(error)) return false;
       throw localError(`cannot access ${path}`, error);

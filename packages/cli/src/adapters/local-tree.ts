@@ -35,32 +35,32 @@ interface Child {
 
 /** All files below a directory. @throws QuorumError if the directory itself cannot be read */
 export async function* walkLocal(walk: Walk): AsyncGenerator<LocalEntry, void, undefined> {
-  const top = await tryStat(walk.root, stat);
-  if (top instanceof QuorumError) throw top;
-  yield* walkDirectory(walk, { path: walk.root, relative: "", identities: [identityOf(top)] });
+  const rootStats = await tryStat(walk.root, stat);
+  if (rootStats instanceof QuorumError) throw rootStats;
+  yield* walkDirectory(walk, { path: walk.root, relative: "", identities: [identityOf(rootStats)] });
 }
 
 async function* walkDirectory(walk: Walk, directory: Directory): AsyncGenerator<LocalEntry, void, undefined> {
   const children = await childrenOf(walk, directory);
   for (let at = 0; at < children.length; at += statsAtOnce) {
     const batch = children.slice(at, at + statsAtOnce);
-    const stats = batch.map(async (child) => ({
+    const statCalls = batch.map(async (child) => ({
       child,
-      found: await tryStat(pathOf(directory, child), statFor(walk)),
+      stats: await tryStat(pathOf(directory, child), statFor(walk)),
     }));
-    for (const { child, found } of await Promise.all(stats)) yield* entriesOf(walk, directory, child, found);
+    for (const { child, stats } of await Promise.all(statCalls)) yield* entriesOf(walk, directory, child, stats);
   }
 }
 
 async function childrenOf(walk: Walk, { path, relative }: Directory): Promise<readonly Child[]> {
-  let found: Dirent<Buffer>[];
+  let dirents: Dirent<Buffer>[];
   try {
-    found = await readdir(path, { encoding: "buffer", withFileTypes: true });
+    dirents = await readdir(path, { encoding: "buffer", withFileTypes: true });
   } catch (error) {
     throw localError(`cannot read ${path}`, error);
   }
   const children: Child[] = [];
-  for (const entry of found) {
+  for (const entry of dirents) {
     const isLink = entry.isSymbolicLink();
     if (isLink && walk.links === "skip") continue;
     const isDirectory =
@@ -75,15 +75,15 @@ async function childrenOf(walk: Walk, { path, relative }: Directory): Promise<re
 const slash = Buffer.from("/");
 
 async function leadsToDirectory(directory: string, { name }: Dirent<Buffer>): Promise<boolean> {
-  const found = await tryStat(join(directory, name.toString("utf8")), stat);
-  return !(found instanceof QuorumError) && found.isDirectory();
+  const stats = await tryStat(join(directory, name.toString("utf8")), stat);
+  return !(stats instanceof QuorumError) && stats.isDirectory();
 }
 
 async function* entriesOf(
   walk: Walk,
   directory: Directory,
   child: Child,
-  found: Stats | QuorumError,
+  stats: Stats | QuorumError,
 ): AsyncGenerator<LocalEntry, void, undefined> {
   const path = pathOf(directory, child);
   const relative = directory.relative + child.key.toString("utf8");
@@ -93,18 +93,18 @@ async function* entriesOf(
       relative: undefined,
       problem: invalidArgument(`${path} cannot be stored: its name is not UTF-8`),
     };
-  } else if (found instanceof QuorumError) {
-    yield { kind: "problem", relative, problem: found };
+  } else if (stats instanceof QuorumError) {
+    yield { kind: "problem", relative, problem: stats };
   } else if (!child.isDirectory) {
-    yield entryOf({ path, relative }, found);
-  } else if (directory.identities.includes(identityOf(found))) {
+    yield entryOf({ path, relative }, stats);
+  } else if (directory.identities.includes(identityOf(stats))) {
     yield {
       kind: "problem",
       relative,
       problem: invalidArgument(`${path} is a symbolic link to a directory that contains it`),
     };
   } else {
-    const identities = [...directory.identities, identityOf(found)];
+    const identities = [...directory.identities, identityOf(stats)];
     try {
       yield* walkDirectory(walk, { path, relative, identities });
     } catch (error) {
@@ -113,13 +113,13 @@ async function* entriesOf(
   }
 }
 
-function entryOf({ path, relative }: { path: string; relative: string }, found: Stats): LocalEntry {
-  if (found.isFile()) {
-    return { kind: "file", file: { path, relative, size: found.size, mode: found.mode, modifiedMs: found.mtimeMs } };
+function entryOf({ path, relative }: { path: string; relative: string }, stats: Stats): LocalEntry {
+  if (stats.isFile()) {
+    return { kind: "file", file: { path, relative, size: stats.size, mode: stats.mode, modifiedMs: stats.mtimeMs } };
   }
-  const isSpecial = !found.isSymbolicLink();
-  const fault = isSpecial ? "is not a regular file" : "is a symbolic link; add --links follow or --links skip";
-  return { kind: "problem", relative, problem: invalidArgument(`${path} ${fault}`), isSpecial };
+  const isSpecial = !stats.isSymbolicLink();
+  const reason = isSpecial ? "is not a regular file" : "is a symbolic link; add --links follow or --links skip";
+  return { kind: "problem", relative, problem: invalidArgument(`${path} ${reason}`), isSpecial };
 }
 
 async function tryStat(path: string, statCall: (path: string) => Promise<Stats>): Promise<Stats | QuorumError> {

@@ -35,18 +35,18 @@ export async function useCluster(cluster: Cluster, environment: Environment): Pr
   if (!canStoreContexts(environment)) return undefined;
   const { endpoints } = cluster;
   const { contexts, current } = await readContexts(environment);
-  const matching = contexts.filter(
+  const matchingContexts = contexts.filter(
     (context) => context.loginFile === undefined && context.endpoints.some((one) => endpoints.includes(one)),
   );
-  const addedByUser = matching.filter((context) => !isAddedByLogin(context));
-  const chosen = addedByUser.find((context) => context.name === current) ?? addedByUser[0];
-  const name = chosen?.name ?? contextName(cluster);
+  const addedByUser = matchingContexts.filter((context) => !isAddedByLogin(context));
+  const reusedContext = addedByUser.find((context) => context.name === current) ?? addedByUser[0];
+  const name = reusedContext?.name ?? contextName(cluster);
   // Drop contexts that an earlier login added for these addresses, even for another cluster: they are outdated.
   const others = contexts.filter(
-    (context) => context.name !== name && !(isAddedByLogin(context) && matching.includes(context)),
+    (context) => context.name !== name && !(isAddedByLogin(context) && matchingContexts.includes(context)),
   );
-  const used = { name, endpoints: [...new Set([...endpoints, ...(chosen?.endpoints ?? [])])] };
-  await writeContexts(environment, { current: name, contexts: [...others, used] });
+  const newContext = { name, endpoints: [...new Set([...endpoints, ...(reusedContext?.endpoints ?? [])])] };
+  await writeContexts(environment, { current: name, contexts: [...others, newContext] });
   return name;
 }
 
@@ -58,7 +58,7 @@ export async function useCluster(cluster: Cluster, environment: Environment): Pr
 export async function forgetLogin(endpoints: readonly string[], environment: Environment): Promise<boolean> {
   const login = await loginAt(endpoints);
   // Remove the logins at the given endpoints even if they are damaged.
-  const removed = await Promise.all(endpoints.map(removeLogin));
+  const wasRemoved = await Promise.all(endpoints.map(removeLogin));
   if (login) {
     await removeLogins(login, { except: [] });
     const name = contextName(login);
@@ -68,30 +68,30 @@ export async function forgetLogin(endpoints: readonly string[], environment: Env
       await writeContexts(environment, { current: current === name ? undefined : current, contexts: others });
     }
   }
-  return removed.includes(true);
+  return wasRemoved.includes(true);
 }
 
 /** Adds newly joined SuperNodes to the stored login and the context that a command has used. */
 export async function followSuperNodes(
   client: QuorumFs,
-  used: ClusterAddress,
+  address: ClusterAddress,
   environment: Environment,
 ): Promise<void> {
-  if (used.loginFile !== undefined || environment["QUORUMFS_LOGIN"]) return;
-  const login = await loginAt(used.endpoints);
+  if (address.loginFile !== undefined || environment["QUORUMFS_LOGIN"]) return;
+  const login = await loginAt(address.endpoints);
   if (!login) return;
-  const known = client.superNodes.known();
-  const learned = known.filter((endpoint) => !used.endpoints.includes(endpoint));
-  const added: string[] = [];
-  for (const endpoint of learned.filter((one) => !login.endpoints.includes(one))) {
+  const knownEndpoints = client.superNodes.known();
+  const newEndpoints = knownEndpoints.filter((endpoint) => !address.endpoints.includes(endpoint));
+  const addedEndpoints: string[] = [];
+  for (const endpoint of newEndpoints.filter((one) => !login.endpoints.includes(one))) {
     // Skip addresses whose login belongs to another cluster: only `quorumfs login` may replace those.
-    if (((await loginAt([endpoint])) ?? login).clusterId === login.clusterId) added.push(endpoint);
+    if (((await loginAt([endpoint])) ?? login).clusterId === login.clusterId) addedEndpoints.push(endpoint);
   }
-  if (added.length > 0) await storeLogin({ ...login, endpoints: [...login.endpoints, ...added] });
-  if (used.context === undefined || learned.length === 0) return;
+  if (addedEndpoints.length > 0) await storeLogin({ ...login, endpoints: [...login.endpoints, ...addedEndpoints] });
+  if (address.context === undefined || newEndpoints.length === 0) return;
   const stored = await readContexts(environment);
   const contexts = stored.contexts.map((context) =>
-    context.name === used.context ? { ...context, endpoints: known } : context,
+    context.name === address.context ? { ...context, endpoints: knownEndpoints } : context,
   );
   await writeContexts(environment, { ...stored, contexts });
 }

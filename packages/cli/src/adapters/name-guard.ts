@@ -17,10 +17,12 @@ export class NameGuard {
   /** @throws QuorumError `invalid_argument` if another file already has that name, and any error of `write` */
   write<T>(path: string, write: () => Promise<T>): Promise<T> {
     return this.#queue.run(path.normalize().toLowerCase(), async () => {
-      const found = await this.#nameOnDisk(path);
+      const existingName = await this.#nameOnDisk(path);
       // Some file systems store accents in a different Unicode normal form; that is still the same name.
-      if (found !== undefined && found.normalize() !== basename(path).normalize()) {
-        throw invalidArgument(`cannot write ${path}: ${found} is already there, and this file system ignores case`);
+      if (existingName !== undefined && existingName.normalize() !== basename(path).normalize()) {
+        throw invalidArgument(
+          `cannot write ${path}: ${existingName} is already there, and this file system ignores case`,
+        );
       }
       return write();
     });

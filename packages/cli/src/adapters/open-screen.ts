@@ -4,8 +4,8 @@ import type { Screen } from "../terminal.js";
 
 // xterm private modes, which all current terminals support: 1049 alternate screen, 25 cursor, 7 line wrap, 2026
 // synchronized output.
-const enter = "\x1b[?1049h\x1b[?25l\x1b[?7l";
-const leave = "\x1b[?7h\x1b[?25h\x1b[?1049l";
+const enterSequence = "\x1b[?1049h\x1b[?25l\x1b[?7l";
+const leaveSequence = "\x1b[?7h\x1b[?25h\x1b[?1049l";
 
 interface Keypress {
   readonly name?: string;
@@ -22,11 +22,11 @@ export function openScreen(): Screen | undefined {
   /** Synchronous, because it also runs during exit, when queued writes are no longer flushed. */
   const restore = (): void => {
     stdin.setRawMode(false);
-    writeSync(stdout.fd, leave);
+    writeSync(stdout.fd, leaveSequence);
   };
   const takeOver = (): void => {
     stdin.setRawMode(true);
-    stdout.write(enter);
+    stdout.write(enterSequence);
   };
   process.once("exit", restore);
   emitKeypressEvents(stdin);
@@ -39,8 +39,8 @@ export function openScreen(): Screen | undefined {
     },
     draw: (lines) => {
       if (!isOpen || stdout.writableNeedDrain) return;
-      const shown = lines.slice(0, screen.size.rows).map((line) => `${line}\x1b[K`);
-      stdout.write(`\x1b[?2026h\x1b[H${shown.join("\r\n")}\x1b[J\x1b[?2026l`);
+      const visibleLines = lines.slice(0, screen.size.rows).map((line) => `${line}\x1b[K`);
+      stdout.write(`\x1b[?2026h\x1b[H${visibleLines.join("\r\n")}\x1b[J\x1b[?2026l`);
     },
     onKey: (listener) => {
       const onKeypress = (_text: string | undefined, key: Keypress): void => {

@@ -45,14 +45,14 @@ export async function parseCommandLine(line: CommandLine): Promise<Parsed> {
   const configPath = flags.config ?? (environment[environmentName("config")] || undefined);
   const fromFile = configPath === undefined ? {} : readConfigFile(configPath, commonSettings);
   const fromEnvironment = settingsFromEnvironment(commonSettings, environment);
-  let chosen: Run | undefined;
-  let entered = "quorumfs";
+  let chosenRun: Run | undefined;
+  let commandName = "quorumfs";
   const parser = parserFor(line, {
-    entered: (command) => (entered = command),
-    chosen: (run) => (chosen = run),
+    onEnter: (command) => (commandName = command),
+    onParsed: (run) => (chosenRun = run),
   }).config({ ...fromFile, ...fromEnvironment });
   const { text, values, failure } = await parse(parser, args);
-  if (failure !== undefined) throw usageError(failure, entered);
+  if (failure !== undefined) throw usageError(failure, commandName);
   if (text !== "") return { kind: "text", text };
   // Safe: yargs has validated the values against the settings that this type is inferred from.
   const common = commonConfigOf(values as InferredOptionTypes<typeof commonSettings>);
@@ -60,8 +60,8 @@ export async function parseCommandLine(line: CommandLine): Promise<Parsed> {
   const choice = layers.find((layer) => (layer.endpoint ?? layer.context) !== undefined);
   const config = { ...common, ...(await chosenCluster(choice, environment)) };
   if (values["print-config"] === true) return { kind: "config", config };
-  if (chosen) return { kind: "run", run: chosen, config: { ...config, isClusterNamed: choice !== undefined } };
-  throw usageError("missing command", entered);
+  if (chosenRun) return { kind: "run", run: chosenRun, config: { ...config, isClusterNamed: choice !== undefined } };
+  throw usageError("missing command", commandName);
 }
 
 /**
@@ -79,7 +79,7 @@ async function parseCompletion(line: CommandLine, request: CompletionRequest): P
   if (parsed?.kind !== "config") return { kind: "text", text: "" };
   return {
     kind: "run",
-    run: (given) => complete(given, line.commands, request),
+    run: (context) => complete(context, line.commands, request),
     config: { ...parsed.config, timeoutMs: completionTimeoutMs, quiet: true, verbose: false },
   };
 }
@@ -97,21 +97,24 @@ function withKnownCommand({ commands, args }: Pick<CommandLine, "commands" | "ar
     choices,
     operands: [word],
     isAmbiguous,
-    openFlag,
+    pendingFlag,
   } = locate(commands, args);
   if (!choices || isAmbiguous || word === "help") return args;
-  const under = ["quorumfs", ...path.map(({ names }) => names[0])].join(" ");
+  const parentCommand = ["quorumfs", ...path.map(({ names }) => names[0])].join(" ");
   if (word !== undefined) {
     const guesses = suggest(word, choices, { isInGroup: path.length > 0 });
     throw usageError(
       `unknown command ${JSON.stringify(word)}${guesses.length > 0 ? `; did you mean ${guesses.join(" or ")}?` : ""}`,
-      under,
+      parentCommand,
     );
   }
   const group = path.at(-1);
-  if (!group || openFlag || args.some((arg) => /^(-h|--help|-V|--version)$/.test(arg))) return args;
+  if (!group || pendingFlag || args.some((arg) => /^(-h|--help|-V|--version)$/.test(arg))) return args;
   if (group.defaultCommand !== undefined) return [...args, group.defaultCommand];
-  throw usageError(`${group.names[0]} needs a command: ${choices.map(({ names }) => names[0]).join(", ")}`, under);
+  throw usageError(
+    `${group.names[0]} needs a command: ${choices.map(({ names }) => names[0]).join(", ")}`,
+    parentCommand,
+  );
 }
 
 /** How a layer of settings names a cluster. */
@@ -134,9 +137,9 @@ async function chosenCluster(
     throw invalidArgument("both an endpoint and a context are set; choose one");
   if (endpoint !== undefined) return undefined;
   const stored = await readContexts(environment);
-  const wanted = typeof context === "string" ? context : stored.current;
-  if (wanted !== undefined) {
-    const { name, ...address } = findContext(stored, wanted);
+  const contextName = typeof context === "string" ? context : stored.current;
+  if (contextName !== undefined) {
+    const { name, ...address } = findContext(stored, contextName);
     return { ...address, context: name };
   }
   const login = await loginInEnvironment(environment);
@@ -147,7 +150,7 @@ async function chosenCluster(
 
 function parserFor(
   { version, commands, args, environment }: CommandLine,
-  callbacks: Pick<Registration, "entered" | "chosen">,
+  callbacks: Pick<Registration, "onEnter" | "onParsed">,
 ): Argv {
   const parser = yargs()
     .scriptName("quorumfs")

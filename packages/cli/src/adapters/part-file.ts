@@ -1,4 +1,4 @@
-/** Downloads are written to a part file, `.NAME.MARK.part`, next to the target, and then renamed. */
+/** Downloads are written to a part file, `.NAME.TAG.part`, next to the target, and then renamed. */
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { type FileHandle, lstat, open, readlink, realpath, rename, unlink } from "node:fs/promises";
@@ -6,16 +6,16 @@ import { basename, dirname, isAbsolute, join } from "node:path";
 import type { QuorumError } from "@quorumfs/core";
 import { isMissing, isNodeError, localError } from "@quorumfs/platform";
 
-// File names are at most 255 bytes; this leaves room for the dot, the mark and `.part`.
+// File names are at most 255 bytes; this leaves room for the dot, the tag and `.part`.
 const nameBytesMax = 200;
 const nameDigestDigits = 16;
 
 /** The part file's path, unique for each target: the end of a long name is replaced by a digest of the whole name. */
-export function partPathOf(path: string, mark: string): string {
-  return join(dirname(path), `.${shortened(basename(path))}.${mark}.part`);
+export function partPathOf(path: string, tag: string): string {
+  return join(dirname(path), `.${shortenName(basename(path))}.${tag}.part`);
 }
 
-function shortened(name: string): string {
+function shortenName(name: string): string {
   if (Buffer.byteLength(name) <= nameBytesMax) return name;
   const digest = createHash("sha256").update(name).digest("hex").slice(0, nameDigestDigits);
   let beginning = name;

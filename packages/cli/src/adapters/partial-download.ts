@@ -12,20 +12,20 @@ import { withWriteError, resolveLink, partPathOf, directoryInTheWay, putInPlace,
 import { restoreMetadata } from "./restore-metadata.js";
 import type { FileMetadata } from "../transfer/file-metadata.js";
 
-const markDigits = 16;
+const tagDigits = 16;
 const readBytes = 1024 * 1024;
 
 /** The part of a file that has been downloaded so far. It survives an interruption. */
 export class PartialDownload {
   readonly #path: string;
-  readonly #part: string;
+  readonly #partPath: string;
   readonly #handle: FileHandle;
   readonly #unlock: () => void;
   #bytes: number;
 
   private constructor(options: { path: string; part: string; handle: FileHandle; unlock: () => void; bytes: number }) {
     this.#path = options.path;
-    this.#part = options.part;
+    this.#partPath = options.part;
     this.#handle = options.handle;
     this.#unlock = options.unlock;
     this.#bytes = options.bytes;
@@ -43,7 +43,7 @@ export class PartialDownload {
         throw invalidArgument(`${target} is not a regular file; --resume works only with regular files`);
       }
       await mkdir(dirname(path), { recursive: true });
-      const part = partPathOf(path, isContentHash(etag) ? etag.slice(0, markDigits) : etag.slice(-markDigits));
+      const part = partPathOf(path, isContentHash(etag) ? etag.slice(0, tagDigits) : etag.slice(-tagDigits));
       const unlock = lock(path, `${part}.lock`);
       let handle: FileHandle | undefined;
       try {
@@ -92,14 +92,14 @@ export class PartialDownload {
       const existing = await statOf(this.#path);
       if (existing?.isDirectory()) throw directoryInTheWay(this.#path);
       if (existing) await this.#handle.chmod(existing.mode);
-      await restoreMetadata(this.#part, metadata);
+      await restoreMetadata(this.#partPath, metadata);
       await this.#handle.sync();
-      await putInPlace(this.#part, this.#path);
+      await putInPlace(this.#partPath, this.#path);
     });
   }
 
   async discard(): Promise<void> {
-    await unlink(this.#part).catch(() => undefined);
+    await unlink(this.#partPath).catch(() => undefined);
   }
 
   async close(): Promise<void> {

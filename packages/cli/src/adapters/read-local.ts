@@ -15,30 +15,30 @@ const headBytes = 4096;
  * Reads one consistent state of a local file, or fails. For a growing file, such as a log, that is its content when it
  * was opened. The caller must close it.
  */
-export class LocalReading {
+export class LocalFileReader {
   readonly path: string;
   /** Undefined for a pipe or a device. */
   readonly size: number | undefined;
   readonly #handle: FileHandle;
-  readonly #opened: Stats;
+  readonly #statsAtOpen: Stats;
   #failure: QuorumError | undefined;
 
-  private constructor(path: string, handle: FileHandle, opened: Stats, size: number | undefined) {
+  private constructor(path: string, handle: FileHandle, stats: Stats, size: number | undefined) {
     this.path = path;
     this.#handle = handle;
-    this.#opened = opened;
+    this.#statsAtOpen = stats;
     this.size = size;
   }
 
   /** @throws QuorumError */
-  static async open(path: string): Promise<LocalReading> {
+  static async open(path: string): Promise<LocalFileReader> {
     try {
       const handle = await open(path);
       try {
-        const opened = await handle.stat();
-        if (opened.isDirectory()) throw invalidArgument(`${path} is a directory`);
-        const isSized = opened.isFile() && !(opened.size === 0 && (await hasHiddenSize(handle)));
-        return new LocalReading(path, handle, opened, isSized ? opened.size : undefined);
+        const stats = await handle.stat();
+        if (stats.isDirectory()) throw invalidArgument(`${path} is a directory`);
+        const hasKnownSize = stats.isFile() && !(stats.size === 0 && (await hasHiddenSize(handle)));
+        return new LocalFileReader(path, handle, stats, hasKnownSize ? stats.size : undefined);
       } catch (error) {
         await handle.close();
         throw error;
@@ -49,11 +49,11 @@ export class LocalReading {
   }
 
   get mode(): number {
-    return this.#opened.mode;
+    return this.#statsAtOpen.mode;
   }
 
   get modifiedMs(): number {
-    return this.#opened.mtimeMs;
+    return this.#statsAtOpen.mtimeMs;
   }
 
   /** The error that ended the read early, if any. */
@@ -87,10 +87,11 @@ export class LocalReading {
       yield bytes;
     }
     if (this.size === undefined) return;
-    if (position < size) throw this.#changed("it shrank");
-    const now = await this.#handle.stat();
-    const isSame = now.size === size && now.mtimeMs === this.#opened.mtimeMs;
-    if (!isSame && !(now.size > size && (await this.#beginsWith(head)))) throw this.#changed("it was written to");
+    if (position < size) throw this.#changedError("it shrank");
+    const currentStats = await this.#handle.stat();
+    const isSame = currentStats.size === size && currentStats.mtimeMs === this.#statsAtOpen.mtimeMs;
+    if (!isSame && !(currentStats.size > size && (await this.#beginsWith(head))))
+      throw this.#changedError("it was written to");
   }
 
   async #read(bytesMax: number): Promise<Uint8Array> {
@@ -101,12 +102,12 @@ export class LocalReading {
   }
 
   async #beginsWith(head: Uint8Array = Buffer.alloc(0)): Promise<boolean> {
-    const now = Buffer.alloc(head.length);
-    await this.#handle.read(now, 0, now.length, 0);
-    return now.equals(head);
+    const currentHead = Buffer.alloc(head.length);
+    await this.#handle.read(currentHead, 0, currentHead.length, 0);
+    return currentHead.equals(head);
   }
 
-  #changed(how: string): QuorumError {
+  #changedError(how: string): QuorumError {
     const message = `${this.path} changed while it was being read (${how}); try again when nothing is writing to it`;
     return new QuorumError({ code: "precondition_failed", message });
   }
@@ -124,12 +125,12 @@ async function hasHiddenSize(handle: FileHandle): Promise<boolean> {
 
 /** The SHA-256 of a local file in hexadecimal, which is what its etag would be. @throws QuorumError */
 export async function hashLocal(path: string): Promise<string> {
-  const reading = await LocalReading.open(path);
+  const reader = await LocalFileReader.open(path);
   try {
     const hash = createHash("sha256");
-    for await (const bytes of reading.bytes()) hash.update(bytes);
+    for await (const bytes of reader.bytes()) hash.update(bytes);
     return hash.digest("hex");
   } finally {
-    await reading.close();
+    await reader.close();
   }
 }

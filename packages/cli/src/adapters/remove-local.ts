@@ -14,8 +14,8 @@ export async function removeLocal(
   { path, size, modifiedMs }: { readonly path: string; readonly size: number; readonly modifiedMs: number },
 ): Promise<void> {
   try {
-    const now = await stat(path);
-    if (now.size !== size || now.mtimeMs !== modifiedMs) {
+    const stats = await stat(path);
+    if (stats.size !== size || stats.mtimeMs !== modifiedMs) {
       throw new QuorumError({
         code: "precondition_failed",
         message: `${path} was changed by another process in the meantime and was not deleted; run the command again`,
@@ -26,8 +26,8 @@ export async function removeLocal(
     if (isMissing(error)) return;
     throw localError(`cannot delete ${path}`, error);
   }
-  const top = join(resolve(root), sep);
-  for (let directory = dirname(resolve(path)); directory.startsWith(top); directory = dirname(directory)) {
+  const rootPrefix = join(resolve(root), sep);
+  for (let directory = dirname(resolve(path)); directory.startsWith(rootPrefix); directory = dirname(directory)) {
     try {
       await rmdir(directory);
     } catch {

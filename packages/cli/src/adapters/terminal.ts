@@ -27,7 +27,7 @@ export function processTerminal(): Terminal {
         if (isClosed) return reject(new OutputClosed());
         if (isFile) return resolve(writeToFile(data));
         if (process.stdout.isTTY) display?.hide();
-        process.stdout.write(data, (error) => (error ? reject(translate(error)) : resolve()));
+        process.stdout.write(data, (error) => (error ? reject(toOutputError(error)) : resolve()));
       }),
     writeError: (line) => {
       display?.hide();
@@ -39,10 +39,10 @@ export function processTerminal(): Terminal {
     input: () => process.stdin,
     progress: (line) => {
       if (!process.stderr.isTTY) return () => undefined;
-      const own = progressDisplay((columns) => printable(line(columns)));
-      display = own;
+      const newDisplay = progressDisplay((columns) => printable(line(columns)));
+      display = newDisplay;
       return () => {
-        own.stop();
+        newDisplay.stop();
         display = undefined;
       };
     },
@@ -65,16 +65,16 @@ async function ask(question: string, hidden: boolean): Promise<string> {
       done();
     },
   });
-  const dialogue = createInterface({ input: process.stdin, output, terminal: true });
+  const prompt = createInterface({ input: process.stdin, output, terminal: true });
   // readline intercepts Ctrl-C; pass it on to the process's handler.
-  dialogue.on("SIGINT", () => process.kill(process.pid, "SIGINT"));
+  prompt.on("SIGINT", () => process.kill(process.pid, "SIGINT"));
   try {
-    const closed = new Promise<string>((resolve) => dialogue.once("close", () => resolve("")));
-    const answer = dialogue.question(question);
+    const closed = new Promise<string>((resolve) => prompt.once("close", () => resolve("")));
+    const answer = prompt.question(question);
     isMuted = hidden;
     return (await Promise.race([answer, closed])).trim();
   } finally {
-    dialogue.close();
+    prompt.close();
     if (hidden) process.stderr.write("\n");
   }
 }
@@ -93,11 +93,11 @@ function writeToFile(data: string | Uint8Array): void {
   try {
     for (let at = 0; at < bytes.length;) at += writeSync(process.stdout.fd, bytes, at);
   } catch (error) {
-    throw translate(error);
+    throw toOutputError(error);
   }
 }
 
-function translate(error: unknown): Error {
+function toOutputError(error: unknown): Error {
   return isNodeError(error) && error.code === "EPIPE"
     ? new OutputClosed()
     : localError("cannot write to standard output", error);

@@ -8,15 +8,15 @@ import { readFileSync } from "node:fs";
  * @param commandLine returns the raw arguments, each terminated by NUL
  */
 export function textArguments(
-  given: readonly string[] = process.argv.slice(2),
+  args: readonly string[] = process.argv.slice(2),
   commandLine: () => Buffer = () => readFileSync("/proc/self/cmdline"),
 ): readonly string[] {
-  if (!given.some((argument) => argument.includes("\ufffd"))) return given;
-  const raw = argumentsOf(commandLine).slice(-given.length);
-  return given.map((argument, index) => {
-    const bytes = raw[index];
-    const isText = bytes === undefined || Buffer.from(argument).equals(bytes);
-    return isText ? argument : argument.replaceAll("\ufffd", "\udfff");
+  if (!args.some((argument) => argument.includes("\ufffd"))) return args;
+  const rawArgs = argumentsOf(commandLine).slice(-args.length);
+  return args.map((argument, index) => {
+    const bytes = rawArgs[index];
+    const isValidUtf8 = bytes === undefined || Buffer.from(argument).equals(bytes);
+    return isValidUtf8 ? argument : argument.replaceAll("\ufffd", "\udfff");
   });
 }
 
@@ -27,11 +27,11 @@ function argumentsOf(commandLine: () => Buffer): readonly Buffer[] {
   } catch {
     return [];
   }
-  const found: Buffer[] = [];
+  const rawArguments: Buffer[] = [];
   for (let start = 0; start < bytes.length;) {
     const end = bytes.indexOf(0, start);
-    found.push(bytes.subarray(start, end < 0 ? undefined : end));
+    rawArguments.push(bytes.subarray(start, end < 0 ? undefined : end));
     start = end < 0 ? bytes.length : end + 1;
   }
-  return found;
+  return rawArguments;
 }

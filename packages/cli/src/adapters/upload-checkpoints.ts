@@ -12,7 +12,7 @@ import type { UploadKey, UploadCheckpoint, UploadCheckpoints } from "../transfer
 // DataNodes discard uploads that have been idle this long (--upload-lease), so an older checkpoint is useless.
 const leaseMs = 24 * 60 * 60 * 1000;
 // How often the checkpoint is refreshed. An upload can outlast the lease, because each chunk renews it.
-const touchMs = 10 * 60 * 1000;
+const touchEveryMs = 10 * 60 * 1000;
 
 /** @param home returns the user's home directory, and throws if there is none */
 export function uploadCheckpoints(
@@ -55,9 +55,9 @@ class CheckpointFile implements UploadCheckpoint {
   readonly mayHaveRun: boolean;
   readonly #path: string;
   readonly #key: UploadKey;
-  #touchedMs = Date.now();
+  #touchedAtMs = Date.now();
 
-  constructor(path: string, key: UploadKey, earlier: Earlier | undefined) {
+  constructor(path: string, key: UploadKey, earlier: EarlierUpload | undefined) {
     this.#path = path;
     this.#key = key;
     this.requestId = earlier?.requestId ?? randomBytes(16).toString("hex");
@@ -85,8 +85,8 @@ class CheckpointFile implements UploadCheckpoint {
 
   progressed(): void {
     const nowMs = Date.now();
-    if (nowMs - this.#touchedMs < touchMs) return;
-    this.#touchedMs = nowMs;
+    if (nowMs - this.#touchedAtMs < touchEveryMs) return;
+    this.#touchedAtMs = nowMs;
     try {
       utimesSync(this.#path, nowMs / 1000, nowMs / 1000);
     } catch {
@@ -102,12 +102,12 @@ class CheckpointFile implements UploadCheckpoint {
 }
 
 /** The checkpoint of an earlier upload. */
-interface Earlier {
+interface EarlierUpload {
   readonly requestId: string;
   readonly mayHaveRun: boolean;
 }
 
-async function read(path: string, key: UploadKey): Promise<Earlier | undefined> {
+async function read(path: string, key: UploadKey): Promise<EarlierUpload | undefined> {
   try {
     if (Date.now() - (await stat(path)).mtimeMs > leaseMs) return undefined;
     const content: unknown = JSON.parse(await readFile(path, "utf8"));
@@ -134,7 +134,7 @@ async function dropStale(directory: string): Promise<void> {
   const nowMs = Date.now();
   for (const name of await readdir(directory).catch(() => [])) {
     const path = join(directory, name);
-    const found = await stat(path).catch(() => undefined);
-    if (found && nowMs - found.mtimeMs > leaseMs) await unlink(path).catch(() => undefined);
+    const stats = await stat(path).catch(() => undefined);
+    if (stats && nowMs - stats.mtimeMs > leaseMs) await unlink(path).catch(() => undefined);
   }
 }

@@ -11,9 +11,9 @@ import { restoreMetadata } from "./restore-metadata.js";
 import type { FileMetadata } from "../transfer/file-metadata.js";
 
 // Temporary files in use. They are removed on exit, because a second Ctrl-C ends the process immediately.
-const unfinished = new Set<string>();
+const temporaryFiles = new Set<string>();
 process.on("exit", () => {
-  for (const path of unfinished) {
+  for (const path of temporaryFiles) {
     try {
       unlinkSync(path);
     } catch {
@@ -49,10 +49,10 @@ export async function writeLocal(
   const existing = await statOf(path);
   if (existing && !existing.isFile() && !existing.isDirectory()) return writeInPlace(path, content);
   const isUnconditional = options.replacing === undefined;
-  const place = isUnconditional ? await withWriteError(path, () => resolveLink(path)) : path;
+  const targetPath = isUnconditional ? await withWriteError(path, () => resolveLink(path)) : path;
   let draft: LocalDraft;
   try {
-    draft = await LocalDraft.create(place, existing, options.metadata?.mode);
+    draft = await LocalDraft.create(targetPath, existing, options.metadata?.mode);
   } catch (error) {
     if (isUnconditional && existing?.isFile() && isReadOnlyDirectory(error)) return writeInPlace(path, content);
     throw error;
@@ -113,11 +113,11 @@ class LocalDraft {
       if (existing?.isDirectory()) throw directoryInTheWay(path);
       await mkdir(dirname(path), { recursive: true });
       const temporary = partPathOf(path, randomUUID());
-      unfinished.add(temporary);
+      temporaryFiles.add(temporary);
       try {
         return new LocalDraft(path, temporary, await open(temporary, "wx", mode), existing?.mode);
       } catch (error) {
-        unfinished.delete(temporary);
+        temporaryFiles.delete(temporary);
         throw error;
       }
     });
@@ -135,15 +135,15 @@ class LocalDraft {
       await this.#closeHandle();
       if (replacing !== undefined) await requireUnchanged(this.#path, replacing);
       await putInPlace(this.#temporary, this.#path);
-      unfinished.delete(this.#temporary);
+      temporaryFiles.delete(this.#temporary);
     });
   }
 
   async close(): Promise<void> {
     await this.#closeHandle();
-    if (!unfinished.has(this.#temporary)) return;
+    if (!temporaryFiles.has(this.#temporary)) return;
     await unlink(this.#temporary).catch(() => undefined);
-    unfinished.delete(this.#temporary);
+    temporaryFiles.delete(this.#temporary);
   }
 
   async #closeHandle(): Promise<void> {
@@ -154,11 +154,11 @@ class LocalDraft {
 }
 
 async function requireUnchanged(path: string, expected: LocalState | "nothing"): Promise<void> {
-  const now = await statOf(path);
+  const stats = await statOf(path);
   const isSame =
-    expected === "nothing" || !now
-      ? expected === "nothing" && !now
-      : now.size === expected.size && now.mtimeMs === expected.modifiedMs;
+    expected === "nothing" || !stats
+      ? expected === "nothing" && !stats
+      : stats.size === expected.size && stats.mtimeMs === expected.modifiedMs;
   if (isSame) return;
   throw new QuorumError({
     code: "precondition_failed",

@@ -59,13 +59,13 @@ export async function create(
     `snapshot ${id}: ${countText(files, "file")} (${formatBytes(bytes)}) in ${countText(result.buckets.length, "bucket")}; ` +
       `${copied} copied, ${formatBytes(addedBytes)} added${unreadable > 0 ? `; ${unreadable} could not be read` : ""}`,
   );
-  if (unreadable > 0) throw reported("corrupt", partialSuccess);
+  if (unreadable > 0) throw reportedError("corrupt", partialSuccess);
 }
 
 export async function list(context: Context, values: Arguments): Promise<void> {
   const { printer } = context;
-  const damaged: QuorumError[] = [];
-  const snapshots = await withRun(context, values, ({ place }) => listSnapshots(place, (error) => damaged.push(error)));
+  const errors: QuorumError[] = [];
+  const snapshots = await withRun(context, values, ({ place }) => listSnapshots(place, (error) => errors.push(error)));
   const [header = "", ...lines] = tableText(
     ["ID", "STARTED", "CLUSTER", "BUCKETS", "FILES", "SIZE", "SECRETS"],
     snapshots.map(({ id, startedAt, clusterId, selection, buckets, files, unreadable, bytes, secrets }) => [
@@ -81,8 +81,8 @@ export async function list(context: Context, values: Arguments): Promise<void> {
   const rows = printer.rows({ header, line: () => lines.shift() ?? "" });
   for (const snapshot of snapshots) await rows.add(snapshot);
   await rows.end();
-  for (const error of damaged) printer.problem(error);
-  if (damaged.length > 0) throw reported("corrupt");
+  for (const error of errors) printer.problem(error);
+  if (errors.length > 0) throw reportedError("corrupt");
 }
 
 export async function verify(context: Context, values: Arguments<"snapshot" | "secrets-key">): Promise<void> {
@@ -101,14 +101,14 @@ export async function verify(context: Context, values: Arguments<"snapshot" | "s
   const options = { snapshot: values.snapshot, secretsKey: await secretsKeyOf(values), onDamage };
   const result = await withRun(context, values, (run) => verifySnapshots(run, options));
   const { snapshots, files, damagedFiles, readBytes } = result;
-  const checked = `${countText(files, "file")} in ${countText(snapshots, "snapshot")}`;
+  const checkedText = `${countText(files, "file")} in ${countText(snapshots, "snapshot")}`;
   await rows.end({
     value: { summary: { intact: isIntact, ...result } },
     text: isIntact
-      ? `intact: ${checked}; ${formatBytes(readBytes)} read`
-      : `damaged: ${damagedFiles} of ${checked}; \`quorumfs backup create --full\` makes an intact snapshot`,
+      ? `intact: ${checkedText}; ${formatBytes(readBytes)} read`
+      : `damaged: ${damagedFiles} of ${checkedText}; \`quorumfs backup create --full\` makes an intact snapshot`,
   });
-  if (!isIntact) throw reported("corrupt");
+  if (!isIntact) throw reportedError("corrupt");
 }
 
 export async function restore(
@@ -116,9 +116,9 @@ export async function restore(
   values: Arguments<"part" | "snapshot" | "to" | "secrets-key", "overwrite" | "dry-run" | "files"> & KeysFlag,
 ): Promise<void> {
   const { snapshot, to, overwrite, keys, files, "dry-run": dryRun } = values;
-  const named = values.part === undefined ? undefined : splitRemote(values.part);
-  if (to !== undefined && !named) throw invalidArgument("--to needs the bucket to restore: PLACE BUCKET --to NAME");
-  const part = named && { bucket: named.bucket, path: named.rest, to: checkBucketName(to ?? named.bucket) };
+  const remote = values.part === undefined ? undefined : splitRemote(values.part);
+  if (to !== undefined && !remote) throw invalidArgument("--to needs the bucket to restore: PLACE BUCKET --to NAME");
+  const part = remote && { bucket: remote.bucket, path: remote.rest, to: checkBucketName(to ?? remote.bucket) };
   const options = { snapshot, part, files, keys, overwrite, dryRun, secretsKey: await secretsKeyOf(values) };
   const result = await withRun(context, values, async (run) => restoreSnapshot(run, await context.cluster(), options));
   const { restored, bytes, unchanged, conflicts, damaged } = result;
@@ -131,7 +131,10 @@ export async function restore(
   ];
   await context.printer.one({ ...result, dryRun }, lines.join("\n"));
   if (conflicts + damaged === 0) return;
-  throw reported(damaged > 0 ? "corrupt" : "precondition_failed", restored > 0 && !dryRun ? partialSuccess : undefined);
+  throw reportedError(
+    damaged > 0 ? "corrupt" : "precondition_failed",
+    restored > 0 && !dryRun ? partialSuccess : undefined,
+  );
 }
 
 export async function prune(
@@ -183,9 +186,9 @@ async function withRun<Result>(
   const meter = new TransferMeter(clock);
   meter.expect(undefined);
   meter.closeTotal();
-  const whole = meter.begin(undefined);
+  const fileMeter = meter.begin(undefined);
   const endDisplay = printer.progress((columns) => {
-    whole.progress({ ...progress, resumedBytes: progress.skippedBytes });
+    fileMeter.progress({ ...progress, resumedBytes: progress.skippedBytes });
     const files = `  ${countText(progress.files, "file")}`;
     return progressLine(meter.read(), columns - files.length) + files;
   });
@@ -201,6 +204,6 @@ async function secretsKeyOf({ "secrets-key": source }: Arguments<"secrets-key">)
   return source === undefined ? undefined : readKey(source);
 }
 
-function reported(code: ErrorCode, exitCode?: number): Reported {
+function reportedError(code: ErrorCode, exitCode?: number): Reported {
   return new Reported(new QuorumError({ code, message: "some files have problems" }), exitCode);
 }

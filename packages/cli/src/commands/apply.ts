@@ -4,7 +4,7 @@ import { operationOptions } from "../context.js";
 import type { Step } from "../declare/step.js";
 
 /** Loaded on demand, so that other commands do not wait for the YAML library. */
-const declarations = () => import("../declare/declaration.js");
+const loadDeclarationModule = () => import("../declare/declaration.js");
 
 export const apply = command({
   names: ["apply"],
@@ -30,7 +30,7 @@ export const apply = command({
     ["$0 apply buckets.yaml", "Make these changes"],
   ],
   async run({ operands: [file = ""], values: { "dry-run": dryRun, prune } }, context) {
-    const { plan, readDeclaration } = await declarations();
+    const { plan, readDeclaration } = await loadDeclarationModule();
     const declaration = await readDeclaration(await readText(file, context.terminal), { ...context, file });
     const steps = await plan(declaration, { fs: await context.cluster(), options: operationOptions(context), prune });
     const rows = context.printer.rows<Outcome>({ line: (outcome) => outcomeText(outcome, dryRun) });
@@ -39,7 +39,7 @@ export const apply = command({
         const { action, kind, name, fields = [], entry } = step;
         const pair = dryRun
           ? undefined
-          : await step.run().catch((thrown: unknown) => Promise.reject(entry.blame(thrown)));
+          : await step.run().catch((thrown: unknown) => Promise.reject(entry.withLocation(thrown)));
         await rows.add({ action, kind, name, fields, ...(pair ?? {}) });
       }
     } finally {
@@ -70,7 +70,7 @@ export const exportCommand = command({
     ["$0 export --no-keys", "Only the buckets"],
   ],
   async run({ values }, context) {
-    const { describe } = await declarations();
+    const { describe } = await loadDeclarationModule();
     const cluster = { fs: await context.cluster(), options: operationOptions(context) };
     const { value, yaml } = await describe(cluster, { withKeys: values.keys });
     await context.printer.one(value, yaml);

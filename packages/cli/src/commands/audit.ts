@@ -41,7 +41,7 @@ const show = command({
       requiresArg: true,
     },
   },
-  endsWithReader: true,
+  stopsWhenOutputCloses: true,
   examples: [
     ["$0 audit show --bucket builds --path release/", "The latest changes to some files"],
     ["$0 audit show --outcome permission_denied --since 1d", "Who was refused today"],
@@ -82,12 +82,12 @@ const show = command({
     if (count === 0) printer.note("quorumfs: no matching entries; only buckets with `quorumfs bucket audit` have any");
     if (!failure) return;
     printer.problem(failure);
-    throw new Reported(failure, partialAnswer);
+    throw new Reported(failure, partialAnswerExitCode);
   },
 });
 
 /** The exit code when only some nodes answered. */
-const partialAnswer = 9;
+const partialAnswerExitCode = 9;
 
 function countOf(limit: number | undefined, since: string | undefined): number | undefined {
   if (limit === undefined) return since === undefined ? countDefault : undefined;
@@ -99,8 +99,8 @@ function countOf(limit: number | undefined, since: string | undefined): number |
 function entryLine(entry: AuditEntry): string {
   const { at, operation, bucket, path, outcome, note } = entry;
   if (note !== undefined) {
-    const about = bucket === undefined ? "" : `bucket ${bucket}: `;
-    return `${timeText(at)}  ${`(DataNode ${entry.node})`.padEnd(callerChars)}  ${printable(`${about}${note}`)}`;
+    const subject = bucket === undefined ? "" : `bucket ${bucket}: `;
+    return `${timeText(at)}  ${`(DataNode ${entry.node})`.padEnd(callerChars)}  ${printable(`${subject}${note}`)}`;
   }
   const details = [
     ...(entry.version === undefined ? [] : [`version ${entry.version}`]),
@@ -128,9 +128,9 @@ const verify = command({
   names: ["verify"],
   operands: "",
   shape: "",
-  describe: "Check whether anybody has edited or cut the audit logs, or one is missing",
+  describe: "Check whether an audit log has been edited or truncated, or is missing",
   details:
-    "Reads the whole log of each DataNode, and compares it with what the SuperNode was told every 10 seconds while it was written. " +
+    "Reads the whole log of each DataNode, and compares it with what the node reported to the SuperNode every 10 seconds. " +
     "Exit code 7: something was changed or is missing.",
   options: {},
   examples: [["$0 audit verify", "Once a day, say"]],
@@ -164,24 +164,24 @@ const accept = command({
   },
 });
 
-type Checked = Exclude<AuditCheck, { readonly error: QuorumError }>;
+type CompletedCheck = Exclude<AuditCheck, { readonly error: QuorumError }>;
 
 async function showChecks({ printer }: Context, checks: readonly AuditCheck[]): Promise<void> {
-  const checked = checks.filter((check): check is Checked => check.error === undefined);
+  const completedChecks = checks.filter((check): check is CompletedCheck => check.error === undefined);
   if (printer.format === "table") {
-    const lines = checked.flatMap(({ node, findings, accepted = [] }) => [
+    const lines = completedChecks.flatMap(({ node, findings, accepted = [] }) => [
       ...accepted.map((finding) => acceptedLine(node, finding)),
       ...findings.map((finding) => findingLine(node, finding)),
     ]);
-    if (checked.length > 0) await printer.one({}, [checkTable(checked), ...lines].join("\n"));
+    if (completedChecks.length > 0) await printer.one({}, [checkTable(completedChecks), ...lines].join("\n"));
   } else {
-    const rows = printer.rows<Checked>({ line: () => "" });
-    for (const check of checked) await rows.add(check);
+    const rows = printer.rows<CompletedCheck>({ line: () => "" });
+    for (const check of completedChecks) await rows.add(check);
     await rows.end();
   }
   const failures = checks.flatMap(({ error }) => (error ? [error] : []));
   for (const error of failures) printer.problem(error);
-  if (checked.some(({ findings }) => findings.length > 0)) {
+  if (completedChecks.some(({ findings }) => findings.length > 0)) {
     const message =
       "the audit log is not as it was written; once you know why, run `quorumfs audit accept ID --reason TEXT`";
     const error = new QuorumError({ code: "corrupt", message });
@@ -189,13 +189,13 @@ async function showChecks({ printer }: Context, checks: readonly AuditCheck[]): 
     throw new Reported(error);
   }
   const [first] = failures;
-  if (first) throw new Reported(first, checked.length > 0 ? partialAnswer : undefined);
+  if (first) throw new Reported(first, completedChecks.length > 0 ? partialAnswerExitCode : undefined);
 }
 
-function checkTable(checked: readonly Checked[]): string {
+function checkTable(completedChecks: readonly CompletedCheck[]): string {
   return tableText(
     ["NODE", "ENTRIES", "SINCE", "PROVED UNTIL", "RESULT"],
-    checked.map(({ node, entries, since, provedUntil, findings, accepted }) => [
+    completedChecks.map(({ node, entries, since, provedUntil, findings, accepted }) => [
       node,
       entries,
       since ? timeText(since) : "-",

@@ -8,7 +8,7 @@ const s3Options = {
   "s3-region": { ...text, describe: "Its region", defaultDescription: "AWS_REGION or us-east-1" },
 } as const;
 
-const aboutPlace = "PLACE is a directory, or s3://BUCKET[/PREFIX] with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.";
+const placeHelp = "PLACE is a directory, or s3://BUCKET[/PREFIX] with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.";
 
 // Loaded on demand, so that its libraries do not slow down the start of other commands.
 const load = () => import("../backup/run-backup.js");
@@ -19,7 +19,7 @@ const create = command({
   shape: "PLACE [BUCKET...]",
   completes: ["local", "bucket"],
   describe: "Add a snapshot of all buckets and access keys, or of some buckets",
-  details: `${aboutPlace}\nOnly what has changed is copied. An interrupted run continues when you run it again.`,
+  details: `${placeHelp}\nOnly what has changed is copied. An interrupted run continues when you run it again.`,
   options: {
     "secrets-key": { ...text, describe: "Keep the secrets of access keys, encrypted with the key in this file" },
     "plain-secrets": { ...toggle, describe: "Keep them unencrypted" },
@@ -42,9 +42,9 @@ const list = command({
   shape: "PLACE",
   completes: ["local"],
   describe: "List the snapshots, newest first",
-  details: aboutPlace,
+  details: placeHelp,
   options: s3Options,
-  endsWithReader: true,
+  stopsWhenOutputCloses: true,
   examples: [["$0 backup list /mnt/backup", "Show the id, time and size of each"]],
   run: async ({ operands: [place = ""], values }, context) => (await load()).list(context, { ...values, place }),
 });
@@ -55,7 +55,7 @@ const verify = command({
   shape: "PLACE",
   completes: ["local"],
   describe: "Check every byte of a backup, and name the files that are damaged",
-  details: `${aboutPlace}\nIt needs no cluster, and exits with 7 if it finds damage.`,
+  details: `${placeHelp}\nIt needs no cluster, and exits with 7 if it finds damage.`,
   options: {
     snapshot: { ...text, describe: "Id of the snapshot to check", defaultDescription: "all" },
     "secrets-key": { ...text, describe: "Also check that the key in this file opens the secrets" },
@@ -71,12 +71,12 @@ const restore = command({
   shape: "PLACE [BUCKET[/PATH]]",
   completes: ["local", "remote"],
   describe: "Bring back a snapshot, or one bucket, directory or file of it",
-  details: `${aboutPlace}\nNothing is deleted, and a file that differs is reported and left alone unless you add --overwrite.`,
+  details: `${placeHelp}\nNothing is deleted, and a file that differs is reported and left alone unless you add --overwrite.`,
   options: {
     snapshot: { ...text, describe: "Id of the snapshot", defaultDescription: "the newest that has the bucket" },
     to: { ...text, describe: "Restore the bucket under this name" },
     overwrite: { ...toggle, describe: "Replace files that differ, even newer ones" },
-    "dry-run": { ...toggle, describe: "Only say what would be done; -v names each file" },
+    "dry-run": { ...toggle, describe: "Only show what would be done; -v names each file" },
     keys: {
       type: "boolean",
       describe: "Restore missing access keys",
@@ -102,11 +102,11 @@ const prune = command({
   shape: "PLACE [SNAPSHOT...]",
   completes: ["local", "text"],
   describe: "Remove snapshots, and the data that no other snapshot needs",
-  details: `${aboutPlace}\nWithout ids or --keep flags, it removes only what interrupted runs have left.`,
+  details: `${placeHelp}\nWithout ids or --keep flags, it removes only what interrupted runs have left.`,
   options: {
     "keep-last": { type: "number", requiresArg: true, describe: "Keep this many of the newest snapshots" },
     "keep-within": { ...text, describe: "Keep those that are at most this old, and the newest" },
-    "dry-run": { ...toggle, describe: "Only say what would be removed" },
+    "dry-run": { ...toggle, describe: "Only show what would be removed" },
     ...s3Options,
   },
   canBeSilent: true,

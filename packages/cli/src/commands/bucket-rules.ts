@@ -45,9 +45,9 @@ export function removeRules(options: {
     async run({ operands: [bucket = "", ...ids], values: { all } }, context) {
       if (all === ids.length > 0) throw invalidArgument("give either the ids of rules, or --all");
       await changeRules(context, { bucket, kind }, (rules) => {
-        const unknown = ids.find((id) => !rules.some((rule) => rule.id === id));
-        if (unknown === undefined) return all ? [] : rules.filter(({ id }) => !ids.includes(id));
-        const message = `bucket ${bucket} has no rule ${JSON.stringify(unknown)}`;
+        const unknownId = ids.find((id) => !rules.some((rule) => rule.id === id));
+        if (unknownId === undefined) return all ? [] : rules.filter(({ id }) => !ids.includes(id));
+        const message = `bucket ${bucket} has no rule ${JSON.stringify(unknownId)}`;
         throw new QuorumError({ code: "not_found", message });
       });
       await show(context, bucket);

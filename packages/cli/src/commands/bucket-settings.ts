@@ -65,14 +65,14 @@ export const set = command({
     if (block === "on" && acls === "honor") throw invalidArgument("--block-public on contradicts --public-acls honor");
     const store = storeChangeOf(values);
     const cluster = await context.cluster();
-    const known = await cluster.buckets.settings(name, operationOptions(context));
-    const { revision, settings } = known;
+    const currentInfo = await cluster.buckets.settings(name, operationOptions(context));
+    const { revision, settings } = currentInfo;
     const change: { -readonly [Kind in keyof BucketSettingsChange]: BucketSettingsChange[Kind] } = protectionOf(values);
     if (file !== undefined) change.policy = file === "none" ? null : await readText(file, context.terminal);
     if (access !== undefined) {
       const policy = file === undefined ? settings.policy : (change.policy ?? undefined);
-      const wanted = { bucket: name, actions: publicActions[access], prefixes: prefixes ?? [""] };
-      change.policy = withPublicAccess(policy, wanted) ?? null;
+      const publicAccess = { bucket: name, actions: publicActions[access], prefixes: prefixes ?? [""] };
+      change.policy = withPublicAccess(policy, publicAccess) ?? null;
       if (settings.acl) change.acl = null;
     }
     if (block !== undefined) change.publicAccessBlock = block === "on" ? publicAccessBlock(true) : null;
@@ -87,16 +87,18 @@ export const set = command({
     if (!hasSettings && !store) throw invalidArgument("name a setting to change, such as --public read");
     if (store) await confirmStore(context, { name, change: store, yes: values.yes });
     const options = { ...operationOptions(context), ifRevision: revision };
-    const changed = hasSettings ? await cluster.buckets.setSettings(name, change, options) : known;
+    const updatedInfo = hasSettings ? await cluster.buckets.setSettings(name, change, options) : currentInfo;
     if (store) await cluster.buckets.setStore(name, store, operationOptions(context));
-    await print(context, name, changed);
+    await print(context, name, updatedInfo);
   },
 });
 
 function corsRuleFor(origins: readonly string[]): CorsRule {
-  const odd = origins.find((origin) => origin !== "*" && !/^[a-z][a-z\d+.-]*:\/\/[^/]+$/.test(origin));
-  if (odd !== undefined) {
-    throw invalidArgument(`origin ${JSON.stringify(odd)} is not valid; write it like https://app.example.com, or *`);
+  const invalidOrigin = origins.find((origin) => origin !== "*" && !/^[a-z][a-z\d+.-]*:\/\/[^/]+$/.test(origin));
+  if (invalidOrigin !== undefined) {
+    throw invalidArgument(
+      `origin ${JSON.stringify(invalidOrigin)} is not valid; write it like https://app.example.com, or *`,
+    );
   }
   return { origins, methods: ["GET", "HEAD", "PUT", "POST", "DELETE"], headers: ["*"], exposeHeaders: ["*", "ETag"] };
 }
@@ -138,20 +140,25 @@ async function print(context: Context, name: string, info: BucketSettingsInfo): 
   const bucket = await (await context.cluster()).buckets.info(name, operationOptions(context));
   const { policy, acl, publicAccessBlock: block, cors, tags = {} } = info.settings;
   const { grants, honorsAcls } = grantsOf(info.settings, { bucket: name, honorsAcls: false });
-  const blocks = Object.entries(block ?? {}).flatMap(([flag, isOn]) => (isOn ? [flag] : []));
-  const aclUse = honorsAcls ? "honored" : block ? "ignored" : "ignored, except by gateways with --public-acls honor";
+  const blockFlags = Object.entries(block ?? {}).flatMap(([flag, isOn]) => (isOn ? [flag] : []));
+  const aclStatus = honorsAcls ? "honored" : block ? "ignored" : "ignored, except by gateways with --public-acls honor";
   const facts: [string, readonly string[]][] = [
     ["allows", grants.length > 0 ? grants.map(grantText) : [policy ? "nothing: the policy is blocked" : "nothing"]],
-    ["ACLs", [`${aclUse}; the bucket's own is ${acl ?? "private"}`]],
-    ["public block", blocks.length > 0 ? [blocks.join(", ")] : []],
+    ["ACLs", [`${aclStatus}; the bucket's own is ${acl ?? "private"}`]],
+    ["public block", blockFlags.length > 0 ? [blockFlags.join(", ")] : []],
     ["CORS", cors?.map(({ methods, origins }) => `${methods.join(", ")} from ${origins.join(", ")}`) ?? []],
     ["tags", Object.entries(tags).map(([key, value]) => `${key}=${value}`)],
-    ...[...storeFacts(bucket), ...protectionFacts(bucket)].map(([what, is]): [string, string[]] => [what, [is]]),
+    ...[...storeFacts(bucket), ...protectionFacts(bucket)].map(([label, value]): [string, string[]] => [
+      label,
+      [value],
+    ]),
     ["lifecycle", info.settings.lifecycle ? [`see \`quorumfs lifecycle list ${name}\``] : []],
     ["notifications", info.settings.notifications ? [`see \`quorumfs notify list ${name}\``] : []],
   ];
-  const lines = facts.flatMap(([what, all]) =>
-    (all.length > 0 ? all : ["none"]).map((is, index) => `  ${(index === 0 ? what : "").padEnd(13)} ${printable(is)}`),
+  const lines = facts.flatMap(([label, values]) =>
+    (values.length > 0 ? values : ["none"]).map(
+      (value, index) => `  ${(index === 0 ? label : "").padEnd(13)} ${printable(value)}`,
+    ),
   );
   return context.printer.one({ name, ...info, full: bucket.full, store: bucket.store }, [name, ...lines].join("\n"));
 }

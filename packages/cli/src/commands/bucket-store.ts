@@ -25,32 +25,37 @@ export async function confirmStore(
   const bucket = await buckets.info(name, operationOptions(context));
   const plan = await buckets.planStore(name, change, operationOptions(context));
   if (!convertsFiles(bucket, change)) return;
-  const isForPeople = printer.format === "table";
-  if (isForPeople) {
-    await printer.one({}, [...describeStorePlan(plan), ...(await existingText(context, name, plan)), ""].join("\n"));
+  const isTableOutput = printer.format === "table";
+  if (isTableOutput) {
+    await printer.one(
+      {},
+      [...describeStorePlan(plan), ...(await sizeEstimateLines(context, name, plan)), ""].join("\n"),
+    );
   }
   if (yes) return;
-  const answer = isForPeople ? await terminal.confirm(`Convert the files of ${name}?`) : undefined;
+  const answer = isTableOutput ? await terminal.confirm(`Convert the files of ${name}?`) : undefined;
   if (answer === undefined) throw invalidArgument(`this converts the files of ${name}; add --yes to confirm that`);
   if (!answer) throw new QuorumError({ code: "cancelled", message: "nothing was changed" });
 }
 
-async function existingText(
+async function sizeEstimateLines(
   context: Context,
   bucket: string,
   { before, after }: StorePlan,
 ): Promise<readonly string[]> {
   if (before.scheme === after.scheme) return [];
   const cluster = await context.cluster();
-  const tooLong = new AbortController();
-  const cancel = context.clock.after(countWithinMs, () => tooLong.abort());
-  const signal = AbortSignal.any([context.signal, tooLong.signal]);
+  const timeout = new AbortController();
+  const cancel = context.clock.after(countWithinMs, () => timeout.abort());
+  const signal = AbortSignal.any([context.signal, timeout.signal]);
   const query = cluster.state({ ...operationOptions(context), signal, bucket, sizeMin, totalsOnly: true });
   // Ignore a failure, since the estimate is only informational.
   const totals = await query.totals().catch(() => undefined);
   cancel();
   const bytes = (totals?.bytes ?? 0) + (totals?.olderBytes ?? 0);
   if (bytes === 0) return [];
-  const [now, then] = [before, after].map(({ cost }) => formatBytes(Math.round(bytes * cost)));
-  return [`its ${formatBytes(bytes)} of large files will take about ${then} on the disks instead of ${now}`];
+  const [sizeBefore, sizeAfter] = [before, after].map(({ cost }) => formatBytes(Math.round(bytes * cost)));
+  return [
+    `its ${formatBytes(bytes)} of large files will take about ${sizeAfter} on the disks instead of ${sizeBefore}`,
+  ];
 }

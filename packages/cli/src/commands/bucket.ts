@@ -79,9 +79,14 @@ const create = command({
       ...(read === undefined ? {} : { readQuorum: read }),
       ...(write === undefined ? {} : { writeQuorum: write }),
     };
-    const wanted = { ...quorums, durability };
+    const fixedSettings = { ...quorums, durability };
     try {
-      const settings = { ...wanted, ...protection, ...(audit !== undefined && { audit }), ...(store && { store }) };
+      const settings = {
+        ...fixedSettings,
+        ...protection,
+        ...(audit !== undefined && { audit }),
+        ...(store && { store }),
+      };
       const bucket = await cluster.buckets.create(name, { ...operationOptions(context), ...settings });
       await context.printer.one(bucket, bucketBlock(bucket, await planOf(context, bucket)));
     } catch (thrown) {
@@ -92,7 +97,7 @@ const create = command({
         // The bucket was refused for another reason, such as an unfinished upgrade.
         throw QuorumError.from(failure).code === "not_found" ? thrown : failure;
       });
-      requireSame(bucket, wanted);
+      requireSameFixedSettings(bucket, fixedSettings);
       if (!isDeepStrictEqual({ ...bucket, ...protection }, { ...bucket }) || !hasStore(bucket, store)) {
         const message = `bucket ${name} already exists, with other settings; change them with: quorumfs bucket set ${name}`;
         throw new QuorumError({ code: "precondition_failed", message });
@@ -103,9 +108,9 @@ const create = command({
   },
 });
 
-function hasStore(bucket: BucketInfo, wanted: BucketStoreChange = {}): boolean {
+function hasStore(bucket: BucketInfo, requested: BucketStoreChange = {}): boolean {
   const { store } = bucket;
-  return !convertsFiles(bucket, wanted) && (!store || (wanted.afterMs ?? store.afterMs) === store.afterMs);
+  return !convertsFiles(bucket, requested) && (!store || (requested.afterMs ?? store.afterMs) === store.afterMs);
 }
 
 /** The cost and fault tolerance of a bucket's schemes. Undefined if it has none, or if the output is JSON. */
@@ -115,19 +120,19 @@ async function planOf(context: Context, { name, store }: BucketInfo): Promise<St
 }
 
 /** @throws QuorumError `precondition_failed` */
-function requireAudit({ name, audit }: BucketInfo, wanted: AuditSetting = audit): void {
-  if (audit === wanted) return;
+function requireAudit({ name, audit }: BucketInfo, requested: AuditSetting = audit): void {
+  if (audit === requested) return;
   throw new QuorumError({
     code: "precondition_failed",
-    message: `bucket ${name} already exists, with audit ${audit}; change that with: quorumfs bucket audit ${name} ${wanted}`,
+    message: `bucket ${name} already exists, with audit ${audit}; change that with: quorumfs bucket audit ${name} ${requested}`,
   });
 }
 
 /** @throws QuorumError `precondition_failed` */
-function requireSame(bucket: BucketInfo, wanted: Partial<BucketInfo>): void {
+function requireSameFixedSettings(bucket: BucketInfo, requested: Partial<BucketInfo>): void {
   const { name, readQuorum, writeQuorum, durability } = bucket;
-  const { readQuorum: read = readQuorum, writeQuorum: write = writeQuorum } = wanted;
-  if (read === readQuorum && write === writeQuorum && wanted.durability === durability) return;
+  const { readQuorum: read = readQuorum, writeQuorum: write = writeQuorum } = requested;
+  if (read === readQuorum && write === writeQuorum && requested.durability === durability) return;
   throw new QuorumError({
     code: "precondition_failed",
     message: `bucket ${name} already exists, with R=${readQuorum}, W=${writeQuorum} and durability ${durability}; these cannot be changed`,
@@ -204,11 +209,12 @@ const audit = command({
   canBeSilent: true,
   examples: [["$0 bucket audit builds writes", "From now on; needs the right operate"]],
   async run({ operands: [name = "", setting = ""] }, context) {
-    const wanted = auditSettings.find((known) => known === setting);
-    if (!wanted) throw invalidArgument(`the audit setting must be off, writes or all, got ${JSON.stringify(setting)}`);
+    const newSetting = auditSettings.find((candidate) => candidate === setting);
+    if (!newSetting)
+      throw invalidArgument(`the audit setting must be off, writes or all, got ${JSON.stringify(setting)}`);
     const cluster = await context.cluster();
-    const changed = await cluster.buckets.setAudit(name, wanted, operationOptions(context));
-    await context.printer.one(changed, `${name}: audit ${changed.audit}`);
+    const updatedBucket = await cluster.buckets.setAudit(name, newSetting, operationOptions(context));
+    await context.printer.one(updatedBucket, `${name}: audit ${updatedBucket.audit}`);
   },
 });
 
@@ -252,10 +258,10 @@ function bucketBlock(bucket: BucketInfo, plan: StorePlan | undefined): string {
     ["audit", auditTexts[bucket.audit]],
     ...protectionFacts(bucket),
   ];
-  return [name, ...facts.map(([what, is]) => `  ${what.padEnd(13)} ${is}`)].join("\n");
+  return [name, ...facts.map(([label, value]) => `  ${label.padEnd(13)} ${value}`)].join("\n");
 }
 
-function planFacts({ after, classes }: StorePlan): [what: string, is: string][] {
+function planFacts({ after, classes }: StorePlan): [label: string, value: string][] {
   const limit = recordsLimitText(after);
   const lines = [
     describeProtection(after),

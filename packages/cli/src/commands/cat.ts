@@ -4,7 +4,7 @@ import { literalOption } from "../options/shared-options.js";
 import { versionChoiceOf, versionOptions } from "../options/version-options.js";
 import { downloadToOutput } from "../transfer/download.js";
 import { findEach, type Selection } from "../transfer/remote-files.js";
-import { findChosen } from "../transfer/remote-versions.js";
+import { findChosenVersions } from "../transfer/remote-versions.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 
 // The content goes to standard output, so no progress is shown.
@@ -23,7 +23,7 @@ export const cat = command({
   ],
   async run({ operands, values }, context) {
     const choice = versionChoiceOf(context, values);
-    const find = (_: unknown, selection: Selection) => findChosen(context, selection, choice);
+    const find = (_: unknown, selection: Selection) => findChosenVersions(context, selection, choice);
     // Print the files sequentially, in the order of the arguments.
     const sequential = { ...context, config: { ...context.config, parallel: 1 } };
     await forEachFile(sequential, findEach(context, operands, { recursive: false, literal: values.literal, find }), {

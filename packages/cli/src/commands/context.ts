@@ -40,9 +40,12 @@ const add = command({
     const loginFile = values.login && resolve(values.login);
     const defaults = loginFile ? parseLogin(await readText(loginFile, terminal), loginFile) : config;
     const endpoints = addresses.length > 0 ? addresses.flatMap((text) => text.split(",")) : defaults.endpoints;
-    const added = { name, endpoints: endpoints.map(parseEndpoint), ...(loginFile && { loginFile }) };
-    await writeContexts(environment, { current: values.use ? name : stored.current, contexts: [...others, added] });
-    await printer.one(added, `${values.use ? "now using" : "added"} context ${textOf(added)}`);
+    const newContext = { name, endpoints: endpoints.map(parseEndpoint), ...(loginFile && { loginFile }) };
+    await writeContexts(environment, {
+      current: values.use ? name : stored.current,
+      contexts: [...others, newContext],
+    });
+    await printer.one(newContext, `${values.use ? "now using" : "added"} context ${textOf(newContext)}`);
   },
 });
 
@@ -57,9 +60,9 @@ const use = command({
   examples: [["$0 context use prod", "Switch clusters; for a single command, add --context prod to it"]],
   async run({ operands: [name = ""] }, { environment, printer }) {
     const stored = await readContexts(environment);
-    const chosen = findContext(stored, name);
+    const selectedContext = findContext(stored, name);
     await writeContexts(environment, { ...stored, current: name });
-    await printer.one(chosen, `now using context ${textOf(chosen)}`);
+    await printer.one(selectedContext, `now using context ${textOf(selectedContext)}`);
     const override = ["QUORUMFS_ENDPOINT", "QUORUMFS_CONTEXT"].find((variable) => environment[variable]);
     if (override) printer.note(`quorumfs: ${override} is set in this shell, and overrides the current context`);
   },
@@ -90,7 +93,7 @@ const list = command({
     const { contexts } = await readContexts(environment);
     if (printer.format !== "table") {
       const rows = printer.rows({ line: () => "" });
-      for (const each of contexts) await rows.add({ ...each, current: each.name === config.context });
+      for (const entry of contexts) await rows.add({ ...entry, current: entry.name === config.context });
       return rows.end();
     }
     if (contexts.length === 0) return printer.one({}, "no contexts; add one with quorumfs context add NAME HOST:PORT");
@@ -126,10 +129,10 @@ const remove = command({
   examples: [["$0 context remove staging", "The cluster and its login are not affected"]],
   async run({ operands: [name = ""] }, { environment, printer }) {
     const stored = await readContexts(environment);
-    const removed = findContext(stored, name);
+    const removedContext = findContext(stored, name);
     await writeContexts(environment, {
       current: stored.current === name ? undefined : stored.current,
-      contexts: stored.contexts.filter((other) => other !== removed),
+      contexts: stored.contexts.filter((other) => other !== removedContext),
     });
     await printer.one({ name, removed: true }, `context ${name} removed`);
   },

@@ -28,7 +28,8 @@ export const diff = command({
     const places = { source: await placeOf(from), target: await placeOf(to) };
     const options = { links: values.links, filter: await filterOf(context, values, await localRootOf(places)) };
     const [source, target] = [await singleFile(context, from), await singleFile(context, to)];
-    if (!source !== !target)
+    const isOnlyOneAFile = (source === undefined) !== (target === undefined);
+    if (isOnlyOneAFile)
       throw invalidArgument(`${source ? from : to} is a file, but ${source ? to : from} is a directory`);
     const pairs: Iterable<Pair> | AsyncIterable<Pair> = source
       ? [{ kind: "pair", source, target }]

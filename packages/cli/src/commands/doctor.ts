@@ -1,6 +1,6 @@
 import { QuorumError } from "@quorumfs/core";
 import { examine, type Finding, type FindingLevel, gatherFacts, summaryOf, summaryText } from "@quorumfs/diagnostics";
-import { runtimeVersionHere } from "../adapters/this-process.js";
+import { nodeJsVersion } from "../adapters/this-process.js";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { type Paint, paintWith, type Style } from "../output/paint.js";
@@ -48,16 +48,16 @@ export const doctor = command({
 async function diagnose(context: Context, withDisks: boolean): Promise<readonly Finding[]> {
   const { config, clock, printer, version } = context;
   const endpoint = config.endpoints.join(" or ");
-  let waiting: readonly string[] = ["SuperNode"];
-  const endDisplay = printer.progress(() => `waiting for: ${waiting.join(", ")}`);
+  let pendingChecks: readonly string[] = ["SuperNode"];
+  const endDisplay = printer.progress(() => `waiting for: ${pendingChecks.join(", ")}`);
   try {
     const { timeoutMs, signal } = operationOptions(context);
     const facts = await gatherFacts({
       cluster: await context.cluster(),
-      here: { endpoint, version, runtimeVersion: runtimeVersionHere(), nowMs: clock.wallMs() },
+      here: { endpoint, version, runtimeVersion: nodeJsVersion(), nowMs: clock.wallMs() },
       withDisks,
       call: { timeoutMs: Math.min(timeoutMs, callTimeoutMs), signal },
-      onWaiting: (questions) => (waiting = questions),
+      onWaiting: (checks) => (pendingChecks = checks),
     });
     return examine(facts);
   } catch (thrown) {

@@ -28,7 +28,7 @@ export const du = command({
     ...filterOptions,
     ...literalOption,
   },
-  endsWithReader: true,
+  stopsWhenOutputCloses: true,
   examples: [
     ["$0 du", "The size of each bucket"],
     ["$0 du files -d 1", "The size of each top-level directory"],
@@ -51,20 +51,20 @@ export const du = command({
 /** Yields each directory after its contents. Its files are adjacent in a listing, so one sum per level is enough. */
 async function* addUp(root: string, hits: AsyncIterable<SearchHit>, depth: number): AsyncGenerator<Usage> {
   const total = { name: root, files: 0, bytes: 0 };
-  const open: Usage[] = [];
+  const openDirectories: Usage[] = [];
   for await (const { file, relative } of hits) {
-    const finished = open.findIndex(({ name }) => !file.name.startsWith(name));
-    if (finished >= 0) yield* open.splice(finished).reverse();
-    for (const segment of relative.split("/").slice(0, -1).slice(open.length, depth)) {
-      const parent = open.at(-1)?.name ?? file.name.slice(0, -relative.length);
-      open.push({ name: `${parent}${segment}/`, files: 0, bytes: 0 });
+    const firstFinishedIndex = openDirectories.findIndex(({ name }) => !file.name.startsWith(name));
+    if (firstFinishedIndex >= 0) yield* openDirectories.splice(firstFinishedIndex).reverse();
+    for (const segment of relative.split("/").slice(0, -1).slice(openDirectories.length, depth)) {
+      const parent = openDirectories.at(-1)?.name ?? file.name.slice(0, -relative.length);
+      openDirectories.push({ name: `${parent}${segment}/`, files: 0, bytes: 0 });
     }
-    for (const usage of [total, ...open]) {
+    for (const usage of [total, ...openDirectories]) {
       usage.files += 1;
       usage.bytes += file.size;
     }
   }
-  yield* open.reverse();
+  yield* openDirectories.reverse();
   yield total;
 }
 

@@ -14,7 +14,7 @@ const countMax = 10_000;
 // A person is watching, so wait for an unreachable SuperNode until the command is stopped.
 const outageMaxMs = 24 * 60 * 60 * 1000;
 
-const areas = [...new Set(Object.keys(eventKinds).map((kind) => kind.slice(0, kind.indexOf("."))))];
+const kindGroups = [...new Set(Object.keys(eventKinds).map((kind) => kind.slice(0, kind.indexOf("."))))];
 
 export const events = command({
   names: ["events"],
@@ -65,7 +65,7 @@ export const events = command({
   async run({ values }, context) {
     const { follow, kind, node, severity, since, limit } = values;
     const filter = filterOf({ kind, node, severity });
-    const wanted = {
+    const query = {
       ...operationOptions(context),
       ...filter,
       count: countOf(limit, since),
@@ -73,32 +73,36 @@ export const events = command({
     };
     const cluster = await context.cluster();
     // Read before listing, so that no event is missed between the listing and the watch.
-    const newest = (await cluster.events({ ...operationOptions(context), limit: 1 })).events[0]?.id ?? 0;
-    const known = await readEvents(cluster, wanted);
-    if (!follow) return show(context, known);
-    await followEvents(context, { known, filter, after: Math.max(newest, known.at(-1)?.id ?? 0) });
+    const newestId = (await cluster.events({ ...operationOptions(context), limit: 1 })).events[0]?.id ?? 0;
+    const pastEvents = await readEvents(cluster, query);
+    if (!follow) return show(context, pastEvents);
+    await followEvents(context, { pastEvents, filter, after: Math.max(newestId, pastEvents.at(-1)?.id ?? 0) });
   },
 });
 
-async function show({ printer, terminal }: Context, known: readonly ClusterEvent[]): Promise<void> {
+async function show({ printer, terminal }: Context, pastEvents: readonly ClusterEvent[]): Promise<void> {
   const paint = paintWith(terminal.hasColours);
-  if (known.length === 0) printer.note("quorumfs: no matching events");
+  if (pastEvents.length === 0) printer.note("quorumfs: no matching events");
   const rows = printer.rows<ClusterEvent>({ line: (event) => eventLine(event, paint) });
-  for (const event of known) await rows.add(event);
+  for (const event of pastEvents) await rows.add(event);
   await rows.end();
 }
 
 async function followEvents(
   context: Context,
-  options: { readonly known: readonly ClusterEvent[]; readonly filter: EventFilterOptions; readonly after: number },
+  options: {
+    readonly pastEvents: readonly ClusterEvent[];
+    readonly filter: EventFilterOptions;
+    readonly after: number;
+  },
 ): Promise<void> {
   const { terminal, stopping } = context;
-  const { known, filter, after } = options;
+  const { pastEvents, filter, after } = options;
   const paint = paintWith(terminal.hasColours);
   // Print JSON as lines, because this output never ends and an array would never be closed.
   const printer = new Printer(terminal, context.printer.format === "json" ? "jsonl" : context.printer.format);
   const rows = printer.rows<ClusterEvent>({ line: (event) => eventLine(event, paint) });
-  for (const event of known) await rows.add(event);
+  for (const event of pastEvents) await rows.add(event);
   await printer.flush();
   const cluster = await context.cluster();
   for await (const event of cluster.watchEvents({ ...filter, after, timeoutMs: outageMaxMs, signal: stopping })) {
@@ -122,7 +126,7 @@ function filterOf(flags: {
 
 /** Rejects unknown kinds, because a typo would otherwise silently match nothing. */
 function checkKind(kind: string): string {
-  if (Object.hasOwn(eventKinds, kind) || areas.includes(kind)) return kind;
+  if (Object.hasOwn(eventKinds, kind) || kindGroups.includes(kind)) return kind;
   throw invalidArgument(`unknown kind of event ${JSON.stringify(kind)}; known kinds: ${kindsText()}`);
 }
 
@@ -140,10 +144,10 @@ function countOf(limit: number | undefined, since: string | undefined): number {
 /** `node.joined, suspected, down; repair.started, completed` */
 function kindsText(): string {
   const kinds = Object.keys(eventKinds);
-  return areas
+  return kindGroups
     .map(
-      (area) =>
-        `${area}.${kinds.flatMap((kind) => (kind.startsWith(`${area}.`) ? [kind.slice(area.length + 1)] : [])).join(", ")}`,
+      (group) =>
+        `${group}.${kinds.flatMap((kind) => (kind.startsWith(`${group}.`) ? [kind.slice(group.length + 1)] : [])).join(", ")}`,
     )
     .join("; ");
 }

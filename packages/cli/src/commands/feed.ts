@@ -55,8 +55,8 @@ const cursor = command({
   examples: [["$0 feed cursor files > job.cursor", "Before a full pass over the bucket"]],
   async run({ operands: [remote = ""] }, context) {
     const { bucket, rest: prefix } = splitRemote(remote);
-    const now = await (await context.cluster()).watchCursor(bucket, { ...operationOptions(context), prefix });
-    await context.printer.one({ cursor: now }, now);
+    const currentCursor = await (await context.cluster()).watchCursor(bucket, { ...operationOptions(context), prefix });
+    await context.printer.one({ cursor: currentCursor }, currentCursor);
   },
 });
 
@@ -74,6 +74,6 @@ async function setFeed(context: Context, name: string, keepMs: number): Promise<
 function lineOf({ name, feedKeepMs }: BucketInfo): string {
   if (feedKeepMs === undefined) return `${name}: off until it is first watched`;
   if (feedKeepMs === 0) return `${name}: off`;
-  const unit = ["d", "h", "m"].find((each) => feedKeepMs % parseDuration(`1${each}`) === 0) ?? "s";
+  const unit = ["d", "h", "m"].find((candidate) => feedKeepMs % parseDuration(`1${candidate}`) === 0) ?? "s";
   return `${name}: on, keeps changes for ${feedKeepMs / parseDuration(`1${unit}`)}${unit}`;
 }

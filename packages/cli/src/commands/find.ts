@@ -33,7 +33,7 @@ export const find = command({
     ...filterOptions,
     ...literalOption,
   },
-  endsWithReader: true,
+  stopsWhenOutputCloses: true,
   examples: [
     ["$0 find files --name '*.log' --older-than 30d", "Old logs"],
     ["$0 find --min-size 1GiB -l", "Large files in all buckets"],

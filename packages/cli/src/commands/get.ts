@@ -15,9 +15,9 @@ import { download, downloadResumably, downloadToOutput, makeMarkedDirectory } fr
 import { dryRunOption } from "../transfer/dry-run.js";
 import { preserveOption } from "../transfer/file-metadata.js";
 import { forEachFile } from "../transfer/for-each-file.js";
-import { checkDirectoryMarker, isDirectoryMarker, placeBelow } from "../transfer/local-place.js";
+import { checkDirectoryMarker, isDirectoryMarker, localPathBelow } from "../transfer/local-place.js";
 import { type RemoteFile, type Selection, selectRemote, splitRemote } from "../transfer/remote-files.js";
-import { findChosen } from "../transfer/remote-versions.js";
+import { findChosenVersions } from "../transfer/remote-versions.js";
 
 export const get = command({
   names: ["get", "download"],
@@ -54,21 +54,22 @@ export const get = command({
     ["$0 get files/disk.img --resume", "Download a large file, continuing after interruptions"],
     ["$0 get files/disk.img - --range 0-511", "Show the first 512 bytes"],
   ],
-  async run({ operands: [remote = "", local], values }, given) {
+  async run({ operands: [remote = "", local], values }, baseContext) {
     const { recursive, range: rangeText, resume, explain, literal, preserve = recursive } = values;
-    const context = { ...given, explain };
+    const context = { ...baseContext, explain };
     const selection = await selectRemote(context, remote, {
       recursive,
       literal,
       filter: await filterOf(context, values),
     });
-    const files = findChosen(context, selection, versionChoiceOf(context, values));
-    const many = selection.isMany;
+    const files = findChosenVersions(context, selection, versionChoiceOf(context, values));
+    const isMany = selection.isMany;
     const range = rangeText === undefined ? undefined : parseByteRange(rangeText);
-    if (range && many) throw invalidArgument("--range works with a single file only");
+    if (range && isMany) throw invalidArgument("--range works with a single file only");
     if (resume && (range || local === "-"))
       throw invalidArgument("--resume cannot be used with --range or standard output");
-    if (local === "-" && many) throw invalidArgument("cannot write several files to standard output; use quorumfs cat");
+    if (local === "-" && isMany)
+      throw invalidArgument("cannot write several files to standard output; use quorumfs cat");
     const isDryRun = values["dry-run"];
     if (local === "-" && !isDryRun) return toOutput(context, files, range);
     const targetOf = local === "-" ? () => "-" : await localTargets(selection, local);
@@ -80,13 +81,14 @@ export const get = command({
         bytesOf: ({ size }) => size,
         act: async (file, meter) => {
           const path = targetOf(file);
-          const own = { ...context, versionId: file.versionId };
+          const fileContext = { ...context, versionId: file.versionId };
           const fetch = (): Promise<FileInfo> => {
-            if (many && isDirectoryMarker(file.relative)) return makeMarkedDirectory(own, { name: file.name, path });
+            if (isMany && isDirectoryMarker(file.relative))
+              return makeMarkedDirectory(fileContext, { name: file.name, path });
             const downloadFile = resume ? downloadResumably : download;
-            return downloadFile(own, { name: file.name, path, meter, preserve, ...(range ? { range } : {}) });
+            return downloadFile(fileContext, { name: file.name, path, meter, preserve, ...(range ? { range } : {}) });
           };
-          const info = await (many ? guard.write(path, fetch) : fetch());
+          const info = await (isMany ? guard.write(path, fetch) : fetch());
           await rows.add({ ...info, local: path });
         },
       });
@@ -115,13 +117,13 @@ async function printDownloads(
   });
   try {
     await forEachFile(context, files, {
-      act: async (found) => {
-        const local = targetOf(found);
+      act: async (remoteFile) => {
+        const local = targetOf(remoteFile);
         const { file } = await (
           await context.cluster()
-        ).stat(found.name, readOptions({ ...context, versionId: found.versionId }));
+        ).stat(remoteFile.name, readOptions({ ...context, versionId: remoteFile.versionId }));
         const bytes = range ? locateRange(range, file.size).length : file.size;
-        if (selection.isMany && isDirectoryMarker(found.relative)) checkDirectoryMarker(file);
+        if (selection.isMany && isDirectoryMarker(remoteFile.relative)) checkDirectoryMarker(file);
         else if (local !== "-" && (await isDirectory(local))) throw directoryInTheWay(local);
         await rows.add({ ...file, local, bytes, dryRun: true });
       },
@@ -147,7 +149,7 @@ async function toOutput(
 async function localTargets(selection: Selection, local: string | undefined): Promise<(file: RemoteFile) => string> {
   if (selection.isMany) {
     const directory = local ?? defaultDirectory(selection);
-    return (file) => placeBelow(directory, file);
+    return (file) => localPathBelow(directory, file);
   }
   if (local === undefined) return (file) => pathWithSameName("", file);
   if (local.endsWith("/") || (await isDirectory(local))) return (file) => pathWithSameName(local, file);
@@ -160,7 +162,7 @@ async function localTargets(selection: Selection, local: string | undefined): Pr
  * @throws QuorumError `invalid_argument` if that is not a valid local file name
  */
 function pathWithSameName(directory: string, file: RemoteFile): string {
-  if (!isDirectoryMarker(file.relative)) return placeBelow(directory, file);
+  if (!isDirectoryMarker(file.relative)) return localPathBelow(directory, file);
   throw invalidArgument(`${file.name} ends with a slash; to download what is under it, add -r; else give a local name`);
 }
 
@@ -169,8 +171,8 @@ function defaultDirectory({ name, glob }: Selection): string {
   const { bucket, rest } = splitRemote(name);
   if (glob) return ".";
   if (rest === "") return bucket;
-  const own = basename(rest);
-  if (own !== "" && own !== "." && own !== "..") return own;
+  const directoryName = basename(rest);
+  if (directoryName !== "" && directoryName !== "." && directoryName !== "..") return directoryName;
   throw invalidArgument(`${name} has no name for a local directory; add one: quorumfs get -r BUCKET/PATH DIRECTORY`);
 }
 

@@ -38,7 +38,7 @@ const create = command({
     expires: expiresOption,
     "access-key": {
       type: "string",
-      describe: "Take over this access key instead of making a new one",
+      describe: "Import this access key instead of generating a new one",
       requiresArg: true,
     },
     "secret-key-file": {
@@ -57,10 +57,11 @@ const create = command({
     if (accessKey === undefined && file !== undefined) {
       throw invalidArgument("--secret-key-file needs the --access-key that the secret belongs to");
     }
-    const given = accessKey === undefined ? {} : { pair: { accessKey, secretKey: await secretOf(context, file) } };
+    const importOptions =
+      accessKey === undefined ? {} : { pair: { accessKey, secretKey: await secretOf(context, file) } };
     const expiresAt = parseExpiry(values.expires ?? "never", context.clock);
     const cluster = await context.cluster();
-    const key = await cluster.keys.create(name, { ...operationOptions(context), allow, expiresAt, ...given });
+    const key = await cluster.keys.create(name, { ...operationOptions(context), allow, expiresAt, ...importOptions });
     // The user supplied the secret, and may not want it in a log.
     await printNew(context, accessKey === undefined ? key : { ...key, secretKey: "" });
   },
@@ -190,9 +191,9 @@ const revoke = command({
   names: ["revoke"],
   operands: "<name>",
   shape: "NAME",
-  describe: "Void all secrets and certificates of an access key at once, for good",
+  describe: "Permanently revoke all secrets and certificates of an access key at once",
   details:
-    "For a secret that has leaked. What is under way with it ends within seconds, also while the SuperNode is down. The key keeps\n" +
+    "For a secret that has leaked. Requests that use it end within seconds, even while the SuperNode is down. The key keeps\n" +
     "its name and rules; key rotate gives it a new secret.",
   options: {},
   canBeSilent: true,
@@ -203,7 +204,9 @@ const revoke = command({
     await context.printer.one({ name, revoked: true, unreached }, `access key ${name} revoked`);
     if (unreached.length === 0) return;
     const names = unreached.map((node) => (node === 0 ? "the SuperNode" : `node ${node}`)).join(", ");
-    context.printer.note(`Not reached: ${names}. They hear of it from the others, or when they are back.`);
+    context.printer.note(
+      `Not reached: ${names}. They will learn of the revocation from other nodes, or when they are back.`,
+    );
   },
 });
 
@@ -229,8 +232,8 @@ const rotate = command({
     const cluster = await context.cluster();
     const key = await cluster.keys.rotate(name, { ...operationOptions(context), graceMs });
     await printNew(context, key);
-    const [, old] = key.pairs;
-    if (old?.expiresAt) context.printer.note(`The old secret works until ${timeText(old.expiresAt)}.`);
+    const [, oldPair] = key.pairs;
+    if (oldPair?.expiresAt) context.printer.note(`The old secret works until ${timeText(oldPair.expiresAt)}.`);
   },
 });
 
@@ -250,7 +253,7 @@ function keyBlock(key: AccessKeyInfo & Partial<NewAccessKey>): string {
     ...key.allow.map((rule) => ["allowed", printable(rule)] as const),
     ...(expiresAt ? [["expires", timeText(expiresAt)] as const] : []),
   ];
-  return [name, ...facts.map(([what, is]) => `  ${what.padEnd(13)} ${is}`)].join("\n");
+  return [name, ...facts.map(([label, value]) => `  ${label.padEnd(13)} ${value}`)].join("\n");
 }
 
 export const key = group({

@@ -55,9 +55,9 @@ const plan = command({
   ],
   async run({ values }, context) {
     const nodes = await (await context.cluster()).nodes(operationOptions(context));
-    const planned = await showPlan(context, changesOf(values, nodes), values.replicas);
-    if (values.moves && context.printer.format === "table" && planned.moves.length > 0) {
-      await context.printer.one({}, `\n${movesText(planned)}`);
+    const layoutPlan = await showPlan(context, changesOf(values, nodes), values.replicas);
+    if (values.moves && context.printer.format === "table" && layoutPlan.moves.length > 0) {
+      await context.printer.one({}, `\n${movesText(layoutPlan)}`);
     }
   },
 });

@@ -57,7 +57,7 @@ const add = command({
     if (Object.keys(actions).length === 0) throw invalidArgument("say what the rule does, such as --expire 90d");
     const tags = new Map(tag?.map(parseTag));
     if (tags.size < (tag?.length ?? 0)) throw invalidArgument("give each key in --tag once");
-    const content = {
+    const ruleFields = {
       ...(prefix !== "" && { prefix }),
       ...(tags.size > 0 && { tags: Object.fromEntries(tags) }),
       ...(larger !== undefined && { largerThan: parseBytes(larger) }),
@@ -65,26 +65,26 @@ const add = command({
       ...actions,
     };
     if (values["dry-run"]) {
-      return runPass(context, bucket, { dryRun: true, rules: [{ id: values.id ?? "new", ...content }] });
+      return runPass(context, bucket, { dryRun: true, rules: [{ id: values.id ?? "new", ...ruleFields }] });
     }
     await changeRules(context, { bucket, kind: "lifecycle" }, (rules) => [
       ...rules.filter(({ id }) => id !== values.id),
-      { id: values.id ?? unusedId(rules), ...content },
+      { id: values.id ?? unusedId(rules), ...ruleFields },
     ]);
     await show(context, bucket);
   },
 });
 
-function expiryOf(given: string): Pick<LifecycleRule, "expireDays" | "expireAtMs"> {
-  if (!given.includes("-")) return { expireDays: daysOf("expire", given) };
-  const expireAtMs = parseTimeMs(`${given}T00:00:00Z`);
-  if (!Number.isNaN(expireAtMs) && dayText(expireAtMs) === given) return { expireAtMs };
-  throw invalidArgument(`--expire ${JSON.stringify(given)} is not a date like 2030-01-01`);
+function expiryOf(value: string): Pick<LifecycleRule, "expireDays" | "expireAtMs"> {
+  if (!value.includes("-")) return { expireDays: daysOf("expire", value) };
+  const expireAtMs = parseTimeMs(`${value}T00:00:00Z`);
+  if (!Number.isNaN(expireAtMs) && dayText(expireAtMs) === value) return { expireAtMs };
+  throw invalidArgument(`--expire ${JSON.stringify(value)} is not a date like 2030-01-01`);
 }
 
-function daysOf(flag: string, given: string): number {
-  if (/^[1-9]\d*d$/.test(given)) return Number.parseInt(given, 10);
-  throw invalidArgument(`--${flag} takes whole days, like 30d; got ${JSON.stringify(given)}`);
+function daysOf(flag: string, value: string): number {
+  if (/^[1-9]\d*d$/.test(value)) return Number.parseInt(value, 10);
+  throw invalidArgument(`--${flag} takes whole days, like 30d; got ${JSON.stringify(value)}`);
 }
 
 const list = command({
@@ -158,7 +158,7 @@ function actionsText(rule: LifecycleRule): string {
 async function runPass(
   context: Context,
   bucket: string,
-  how: { readonly dryRun: boolean; readonly rules?: readonly LifecycleRule[] },
+  passOptions: { readonly dryRun: boolean; readonly rules?: readonly LifecycleRule[] },
 ): Promise<void> {
   const { printer } = context;
   const rows = printer.rows<Omit<LifecycleAction, "error">>({ line: actionLine, under: "actions" });
@@ -167,15 +167,15 @@ async function runPass(
     if (error) printer.problem((failure = error));
     return rows.add(action);
   };
-  const options = { ...operationOptions(context), ...how, signal: context.stopping, onAction };
+  const options = { ...operationOptions(context), ...passOptions, signal: context.stopping, onAction };
   const pass = await (await context.cluster()).lifecycle.run(bucket, options);
-  await rows.end({ value: { pass }, text: passText(pass, how.dryRun ? "would remove" : "removed") });
+  await rows.end({ value: { pass }, text: passText(pass, passOptions.dryRun ? "would remove" : "removed") });
   if (failure) throw new Reported(failure, 9);
 }
 
 function actionLine({ outcome, kind, name, id, size, rule }: Omit<LifecycleAction, "error">): string {
-  const what = `${printable(name)}${id === undefined ? "" : `  ${id}`}`;
-  return `${outcome.padEnd(7)}  ${kind.padEnd(7)}  ${formatBytes(size).padStart(10)}  ${what}  (${printable(rule)})`;
+  const subject = `${printable(name)}${id === undefined ? "" : `  ${id}`}`;
+  return `${outcome.padEnd(7)}  ${kind.padEnd(7)}  ${formatBytes(size).padStart(10)}  ${subject}  (${printable(rule)})`;
 }
 
 function passText(pass: LifecyclePass, verb: string): string {

@@ -8,7 +8,7 @@ import { bypassOption, versionIdOption } from "../options/version-options.js";
 import { lockText, printable } from "../output/wording.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 import { selectRemote } from "../transfer/remote-files.js";
-import { findChosen } from "../transfer/remote-versions.js";
+import { findChosenVersions } from "../transfer/remote-versions.js";
 
 export const lock = command({
   names: ["lock"],
@@ -50,26 +50,28 @@ export const lock = command({
   async run({ operands: [remote = ""], values }, context) {
     const { until, mode, hold } = values;
     if (until === undefined && hold === undefined) throw invalidArgument("give --until or --hold");
-    const end = until === undefined || until === "none" ? undefined : parseEnd(until, context.clock);
-    if (mode && !end) throw invalidArgument("--mode needs a time in --until");
+    const retainUntil = until === undefined || until === "none" ? undefined : parseEnd(until, context.clock);
+    if (mode && !retainUntil) throw invalidArgument("--mode needs a time in --until");
     const cluster = await context.cluster();
     const selection = await selectRemote(context, remote, values);
     const rows = context.printer.rows<FileInfo>({
       line: (file) => `${printable(file.name)}  version ${file.versionId}  ${lockText(file.lock)}`,
     });
     try {
-      await forEachFile(context, findChosen(context, selection, { versionId: values["version-id"] }), {
+      await forEachFile(context, findChosenVersions(context, selection, { versionId: values["version-id"] }), {
         act: async ({ name, versionId }) => {
           const { file } = await cluster.stat(name, { ...operationOptions(context), versionId });
-          const retention = end ? { mode: mode ?? file.lock?.retention?.mode ?? "governance", until: end } : null;
-          const locked = await cluster.lock(name, {
+          const retention = retainUntil
+            ? { mode: mode ?? file.lock?.retention?.mode ?? "governance", until: retainUntil }
+            : null;
+          const result = await cluster.lock(name, {
             ...operationOptions(context),
             versionId: file.versionId,
             ...(until !== undefined && { retention }),
             ...(hold && { legalHold: hold === "on" }),
             bypassGovernance: values["bypass-governance"],
           });
-          await rows.add(locked.file);
+          await rows.add(result.file);
         },
       });
     } finally {

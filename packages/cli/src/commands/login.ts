@@ -19,7 +19,7 @@ export const login = command({
     "Asks for an access key and its secret, checks that the server belongs to the cluster of that key, and stores the login in\n" +
     "~/.config/quorumfs/logins. The SuperNode writes one for the administrator, admin-login.json, which --file takes.\n" +
     "The login covers all SuperNodes of the cluster, and further commands go there; see quorumfs context.\n\n" +
-    `Where nobody can be asked, ${keyVariable} and ${secretVariable} hold the key.`,
+    `Without a terminal, the key is read from ${keyVariable} and ${secretVariable}.`,
   options: {
     file: {
       type: "string",
@@ -52,24 +52,31 @@ export const login = command({
     if (clusterSecretFile !== undefined && (file ?? accessKey ?? secretFile) !== undefined) {
       throw invalidArgument("--secret-file cannot be used together with --file, --access-key or --secret-key-file");
     }
-    const given = address === undefined ? (config.isClusterNamed ? config.endpoints : undefined) : endpointsOf(address);
-    const asked = given ?? config.endpoints;
-    let found: Login;
-    if (file !== undefined) found = parseLogin(await readText(file, terminal), file === "-" ? "standard input" : file);
-    else if (clusterSecretFile !== undefined) found = await logInWithSecret(asked, clusterSecretFile, context);
-    else found = await logInAtAny(asked, await askForKey({ accessKey, secretFile }, context));
+    const explicitEndpoints =
+      address === undefined ? (config.isClusterNamed ? config.endpoints : undefined) : endpointsOf(address);
+    const loginEndpoints = explicitEndpoints ?? config.endpoints;
+    let newLogin: Login;
+    if (file !== undefined)
+      newLogin = parseLogin(await readText(file, terminal), file === "-" ? "standard input" : file);
+    else if (clusterSecretFile !== undefined)
+      newLogin = await logInWithSecret(loginEndpoints, clusterSecretFile, context);
+    else newLogin = await logInAtAny(loginEndpoints, await askForKey({ accessKey, secretFile }, context));
     // This checks the login, and fetches the addresses of the other SuperNodes.
-    const client = await connect({ endpoints: given ?? found.endpoints, login: found, timeoutMs: config.timeoutMs });
+    const client = await connect({
+      endpoints: explicitEndpoints ?? newLogin.endpoints,
+      login: newLogin,
+      timeoutMs: config.timeoutMs,
+    });
     const endpoints = client.superNodes.known();
     await client.close();
-    const { clusterId } = found;
-    const files = await saveLogin({ ...found, endpoints });
-    const current = values.use ? await useCluster({ clusterId, endpoints }, environment) : undefined;
+    const { clusterId } = newLogin;
+    const files = await saveLogin({ ...newLogin, endpoints });
+    const contextName = values.use ? await useCluster({ clusterId, endpoints }, environment) : undefined;
     await printer.one(
-      { endpoints, clusterId, files, context: current },
+      { endpoints, clusterId, files, context: contextName },
       `logged in to cluster ${clusterId} at ${endpoints.join(", ")}`,
     );
-    if (current !== undefined && current !== config.context) printer.note(`now using context ${current}`);
+    if (contextName !== undefined && contextName !== config.context) printer.note(`now using context ${contextName}`);
   },
 });
 
@@ -119,15 +126,15 @@ async function logInWithSecret(endpoints: readonly string[], file: string, conte
 }
 
 async function askForKey(
-  given: { readonly accessKey: string | undefined; readonly secretFile: string | undefined },
+  flags: { readonly accessKey: string | undefined; readonly secretFile: string | undefined },
   { environment, terminal }: Context,
 ): Promise<KeyPair> {
   const accessKey =
-    given.accessKey ?? environment[keyVariable] ?? (await terminal.ask("Access key: ", { hidden: false }));
+    flags.accessKey ?? environment[keyVariable] ?? (await terminal.ask("Access key: ", { hidden: false }));
   const secretKey =
-    given.secretFile === undefined
+    flags.secretFile === undefined
       ? (environment[secretVariable] ?? (await terminal.ask("Secret key: ", { hidden: true })))
-      : await readSecret(given.secretFile, terminal);
+      : await readSecret(flags.secretFile, terminal);
   if (!accessKey || !secretKey) {
     throw invalidArgument(
       `an access key and its secret are needed; set ${keyVariable} and ${secretVariable}, or use --file`,

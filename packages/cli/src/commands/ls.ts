@@ -30,7 +30,7 @@ export const ls = command({
     ...literalOption,
     ...allOption,
   },
-  endsWithReader: true,
+  stopsWhenOutputCloses: true,
   examples: [
     ["$0 ls", "List the buckets"],
     ["$0 ls files", "List a bucket"],
@@ -68,17 +68,17 @@ async function* entriesOf(query: Query): AsyncGenerator<Entry> {
   const { name, glob } = await selectRemote(query.context, query.operand, query);
   const { bucket, rest } = splitRemote(name);
   const base = glob?.base ?? directoryOf(rest);
-  let found = rest === "";
-  for await (const entry of glob ? matching(query, bucket, glob) : within(query, bucket, rest)) {
-    found = true;
+  let hasEntries = rest === "";
+  for await (const entry of glob ? entriesMatching(query, bucket, glob) : entriesUnder(query, bucket, rest)) {
+    hasEntries = true;
     const { kind, path } = entry;
     const relative = path.slice(path.startsWith(base) ? base.length : path.lastIndexOf("/") + 1);
     if (kind === "prefix" ? query.filter.enters(relative) : query.filter.accepts(relative)) yield entry;
   }
-  if (!found) throw noFilesFound(query.operand, glob !== undefined);
+  if (!hasEntries) throw noFilesFound(query.operand, glob !== undefined);
 }
 
-async function* matching({ context, versions }: Query, bucket: string, glob: RemoteGlob): AsyncGenerator<Entry> {
+async function* entriesMatching({ context, versions }: Query, bucket: string, glob: RemoteGlob): AsyncGenerator<Entry> {
   if (versions) {
     for await (const entry of versionsUnder(context, bucket, { prefix: glob.prefix })) {
       if (glob.matches(entry.path)) yield entry;
@@ -91,22 +91,22 @@ async function* matching({ context, versions }: Query, bucket: string, glob: Rem
 }
 
 /** A path can be both a file and a directory, since directories are only common prefixes. */
-async function* within(query: Query, bucket: string, path: string): AsyncGenerator<Entry> {
+async function* entriesUnder(query: Query, bucket: string, path: string): AsyncGenerator<Entry> {
   const { context, recursive } = query;
   const cluster = await context.cluster();
   const options = operationOptions(context);
   const mayBeFile = path !== "" && !path.endsWith("/");
-  const below = { prefix: directoryOf(path), ...(!recursive && { delimiter: "/" }) };
+  const listOptions = { prefix: directoryOf(path), ...(!recursive && { delimiter: "/" }) };
   if (query.versions) {
     if (mayBeFile) yield* versionsOf(context, `${bucket}/${path}`);
-    yield* versionsUnder(context, bucket, below);
+    yield* versionsUnder(context, bucket, listOptions);
     return;
   }
   if (mayBeFile) {
     const file = await fileNamed(context, bucket, path);
     if (file) yield { kind: "file", ...file };
   }
-  yield* cluster.list(bucket, { ...options, ...below });
+  yield* cluster.list(bucket, { ...options, ...listOptions });
 }
 
 function lineOf(entry: Entry): string {

@@ -64,7 +64,7 @@ export const mount = command({
     // Write pinning is off, because it works badly when several mounts write the same files.
     await using cluster = await context.connect(config, { chunkCache, pinWrites: false });
     const log = mountLog(context);
-    const mounted = await startMount({
+    const activeMount = await startMount({
       cluster,
       source,
       bucket,
@@ -86,8 +86,8 @@ export const mount = command({
     log.info("mount.started", { source, directory });
     announceReady();
     const stopped = new Promise((stop) => stopping.addEventListener("abort", stop));
-    if (!stopping.aborted) await Promise.race([mounted.unmounted, stopped]);
-    await mounted.close();
+    if (!stopping.aborted) await Promise.race([activeMount.unmounted, stopped]);
+    await activeMount.close();
     log.info("mount.ended", { directory });
   },
 });

@@ -19,9 +19,9 @@ export const mv = command({
     ["$0 mv 'files/logs/*.gz' archive/logs/", "Move files that match a pattern"],
   ],
   async run(input, context) {
-    const bare = input.operands.slice(0, -1).find((source) => mayLackPath(source) && !isLocalPath(source));
-    if (bare !== undefined)
-      throw invalidArgument(`${bare} has no path; to move the whole bucket, write -r ${bare.slice(0, -1)}`);
+    const bareBucket = input.operands.slice(0, -1).find((source) => mayLackPath(source) && !isLocalPath(source));
+    if (bareBucket !== undefined)
+      throw invalidArgument(`${bareBucket} has no path; to move the whole bucket, write -r ${bareBucket.slice(0, -1)}`);
     await copyFiles(context, input, "move");
   },
 });

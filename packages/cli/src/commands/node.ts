@@ -134,11 +134,11 @@ async function change(
   const changes = changesFor(nodes);
   checkNodes(changes, nodes);
   for (const siblings of byMachine(nodes)) {
-    const named = siblings.filter(({ id }) => changes.some(({ node }) => node === id)).length;
+    const namedCount = siblings.filter(({ id }) => changes.some(({ node }) => node === id)).length;
     // Warn if only some of a machine's DataNodes are named, except with --disks, where that is the usual case.
-    if (named === 0 || named === siblings.length || siblings[0].disk !== undefined) continue;
+    if (namedCount === 0 || namedCount === siblings.length || siblings[0].disk !== undefined) continue;
     context.printer.note(
-      `quorumfs: this changes only ${named} of the ${siblings.length} DataNodes of machine ${siblings[0].machine}; ` +
+      `quorumfs: this changes only ${namedCount} of the ${siblings.length} DataNodes of machine ${siblings[0].machine}; ` +
         "name the machine to change all of them",
     );
   }
@@ -150,13 +150,13 @@ async function change(
     );
   }
   if (plan) return void (await showPlan(context, changes));
-  const lost = changes.filter(({ role }) => role === "lost").map(({ node }) => node);
+  const lostIds = changes.filter(({ role }) => role === "lost").map(({ node }) => node);
   const caution =
-    lost.length === 0
+    lostIds.length === 0
       ? {}
       : {
           caution:
-            `this confirms that node ${lost.join(", ")} will never run again: writes that only lost nodes have are lost, and ` +
+            `this confirms that node ${lostIds.join(", ")} will never run again: writes that only lost nodes have are lost, and ` +
             "a node that comes back with that id is refused",
         };
   await applyChange(context, { changes, ...caution, yes, detach });
@@ -165,8 +165,8 @@ async function change(
 /** Reports what the SuperNode would reject, with advice. @throws QuorumError `not_found`, `precondition_failed` */
 function checkNodes(changes: readonly NodeChange[], nodes: readonly NodeInfo[]): void {
   const find = (id: number): NodeInfo => {
-    const found = nodes.find((node) => node.id === id);
-    if (found) return found;
+    const match = nodes.find((node) => node.id === id);
+    if (match) return match;
     throw new QuorumError({
       code: "not_found",
       message: `there is no DataNode ${id}; the cluster has ${nodes.map((node) => node.id).join(", ")}`,

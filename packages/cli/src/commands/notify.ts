@@ -36,8 +36,8 @@ const serve = command({
     await save(progress);
     const cluster = await context.cluster();
     const { notificationTargets: targets } = cluster;
-    const isKnown = (await targets.list(operationOptions(context))).includes(target);
-    if (!isKnown) await targets.add(target, operationOptions(context));
+    const isRegistered = (await targets.list(operationOptions(context))).includes(target);
+    if (!isRegistered) await targets.add(target, operationOptions(context));
     printer.note(`quorumfs: serving ${targetArn({ target })}`);
     const { Notifier } = await import("@quorumfs/connectors");
     await new Notifier({
@@ -76,10 +76,10 @@ const add = command({
     id: { ...text, describe: "The name of the rule, which replaces a rule of that name; default: rule-N" },
   },
   canBeSilent: true,
-  examples: [["$0 notify add files/photos/ hook --event put --suffix .jpg", "Tell the target hook of new photos"]],
+  examples: [["$0 notify add files/photos/ hook --event put --suffix .jpg", "Notify the target hook of new photos"]],
   async run({ operands: [remote = "", target = ""], values: { event, suffix, id } }, context) {
     const { bucket, rest: prefix } = splitRemote(remote);
-    const content = {
+    const ruleFields = {
       target,
       events: event ? [events[event]] : Object.values(events),
       ...(prefix && { prefix }),
@@ -87,7 +87,7 @@ const add = command({
     };
     await changeRules(context, { bucket, kind: "notifications" }, (rules) => [
       ...rules.filter((rule) => rule.id !== id),
-      { id: id ?? unusedId(rules), ...content },
+      { id: id ?? unusedId(rules), ...ruleFields },
     ]);
     await show(context, bucket);
   },

@@ -1,6 +1,6 @@
 import type { PutOptions, PutResult } from "@quorumfs/client";
 import { formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
-import { LocalReading } from "../adapters/read-local.js";
+import { LocalFileReader } from "../adapters/read-local.js";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { explainOption, literalTargetOption } from "../options/shared-options.js";
@@ -17,7 +17,7 @@ import type { FileMeter } from "../transfer/transfer-meter.js";
 import { isOneFile, type UploadItem, uploadsOf } from "../transfer/upload-plan.js";
 import { checkpointBytesMin, isResumable, upload } from "../transfer/upload.js";
 
-interface Sent extends PutResult {
+interface UploadResult extends PutResult {
   readonly resumedBytes?: number;
 }
 
@@ -66,8 +66,8 @@ export const put = command({
     ["$0 put lock files/lock --if-absent", "Upload only if the file does not exist"],
     ["$0 put state.json files/state.json --if-version 7", "Replace the file only if it is at version 7"],
   ],
-  async run({ operands, values }, given) {
-    const context = { ...given, explain: values.explain };
+  async run({ operands, values }, baseContext) {
+    const context = { ...baseContext, explain: values.explain };
     const target = operands.at(-1);
     const sources = operands.slice(0, -1);
     if (target === undefined || sources.length === 0) {
@@ -82,7 +82,7 @@ export const put = command({
     requireOneFile({ conditions, isMany: !isSingle });
     const options = { ...conditions, ifAbsent: values["if-absent"], attributes: attributesOf(values.attribute ?? []) };
     if (append) checkAppendFlags({ isSingle, resume, ...options });
-    const send = async (path: string | undefined, name: string, meter: FileMeter): Promise<Sent> => {
+    const send = async (path: string | undefined, name: string, meter: FileMeter): Promise<UploadResult> => {
       if (append) return appendTo(context, { path, name, meter });
       if (path === undefined)
         return fromStandardInput(context, { name, meter, options, canBeEmpty: values["allow-empty"] });
@@ -111,11 +111,11 @@ export const put = command({
     });
     if (values["dry-run"]) {
       await requireBucket(context, splitRemote(target).bucket);
-      return requireAny(context, await printUploads(context, { uploads, options, append }));
+      return requireSomeFiles(context, await printUploads(context, { uploads, options, append }));
     }
     const rows = context.printer.rows({ line: isSingle ? fileBlock : fileLine });
     try {
-      const done = await forEachFile(context, uploads, {
+      const doneCount = await forEachFile(context, uploads, {
         bytesOf: (item) => (item.kind === "file" ? item.size : 0),
         act: async (item, meter) => {
           if (item.kind === "problem") throw item.problem;
@@ -125,14 +125,14 @@ export const put = command({
           await rows.add({ ...file, ...vote, ...(path === undefined ? {} : { local: path }) });
         },
       });
-      requireAny(context, done);
+      requireSomeFiles(context, doneCount);
     } finally {
       await rows.end();
     }
   },
 });
 
-function requireAny({ stopping }: Context, files: number): void {
+function requireSomeFiles({ stopping }: Context, files: number): void {
   if (files === 0 && !stopping.aborted) throw invalidArgument("found no files to upload");
 }
 
@@ -166,7 +166,7 @@ async function printUploads(
         if (item.kind === "problem") throw item.problem;
         const { path: local, name, size } = item;
         // Open the file, so that an unreadable one fails as in a real run. Skip pipes, which would lose data.
-        if (local !== undefined && size !== undefined) await (await LocalReading.open(local)).close();
+        if (local !== undefined && size !== undefined) await (await LocalFileReader.open(local)).close();
         const existing = await checkTarget(context, name, options);
         await rows.add({ name, local, size, replaces: existing?.version, dryRun: true });
       },
@@ -185,14 +185,14 @@ async function fromStandardInput(
 ): Promise<PutResult> {
   const cluster = await context.cluster();
   const input = await pipedInput(context, { name, canBeEmpty });
-  let safeBytes = 0;
+  let durableBytes = 0;
   try {
     return await cluster.put(name, input, {
       ...operationOptions(context),
       ...options,
       ...(options.requestId === undefined ? {} : { resume: true }),
       onProgress: (progress) => {
-        safeBytes = progress.bytes;
+        durableBytes = progress.bytes;
         meter.progress(progress);
       },
     });
@@ -200,7 +200,7 @@ async function fromStandardInput(
     const error = QuorumError.from(thrown);
     const { requestId } = error.details;
     if (
-      safeBytes >= checkpointBytesMin &&
+      durableBytes >= checkpointBytesMin &&
       requestId !== undefined &&
       isResumable(error, { resume: options.requestId !== undefined })
     ) {
@@ -222,14 +222,14 @@ async function appendTo(
     onProgress: (progress: Parameters<FileMeter["progress"]>[0]) => meter.progress(progress),
   };
   if (path === undefined) return cluster.append(name, context.terminal.input(), options);
-  const reading = await LocalReading.open(path);
+  const reader = await LocalFileReader.open(path);
   try {
-    const { size } = reading;
-    return await cluster.append(name, reading.bytes(), { ...options, ...(size === undefined ? {} : { size }) });
+    const { size } = reader;
+    return await cluster.append(name, reader.bytes(), { ...options, ...(size === undefined ? {} : { size }) });
   } catch (thrown) {
-    throw reading.failure ?? thrown;
+    throw reader.failure ?? thrown;
   } finally {
-    await reading.close();
+    await reader.close();
   }
 }
 
@@ -240,12 +240,13 @@ function checkAppendFlags(
   >,
 ): void {
   const { isSingle, resume, ifAbsent, attributes = {}, ...conditions } = options;
-  const hasMore =
+  const hasConflictingFlags =
     resume ||
     ifAbsent ||
-    [...Object.values(conditions), ...Object.keys(attributes)].some((given) => given !== undefined);
+    [...Object.values(conditions), ...Object.keys(attributes)].some((value) => value !== undefined);
   if (!isSingle) throw invalidArgument("--append works with a single file only");
-  if (hasMore) throw invalidArgument("--append cannot be used with conditions, attributes, --repeat or --resume");
+  if (hasConflictingFlags)
+    throw invalidArgument("--append cannot be used with conditions, attributes, --repeat or --resume");
 }
 
 function attributesOf(pairs: readonly string[]): Readonly<Record<string, string>> {

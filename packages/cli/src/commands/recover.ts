@@ -12,23 +12,23 @@ const start = command({
   names: ["start"],
   operands: "[id..]",
   shape: "[ID...]",
-  describe: "Give up DataNodes for ever, and serve the files that the others have",
+  describe: "Give up DataNodes permanently, and serve the files that the others have",
   details:
     "Name every DataNode or machine that is gone, unless it is already declared lost. All others must be up. Shows what is at\n" +
     "risk, and asks for confirmation. If the nodes can be started again, do that instead: then nothing is lost.",
   options: { plan: { type: "boolean", default: false, describe: "Only show what is at risk" }, yes },
   examples: [
-    ["$0 recover start 1 2 --plan", "What going on without nodes 1 and 2 would cost"],
-    ["$0 recover start n1 n2", "Go on without the machines n1 and n2"],
+    ["$0 recover start 1 2 --plan", "Show what would be lost without nodes 1 and 2"],
+    ["$0 recover start n1 n2", "Continue without the machines n1 and n2"],
   ],
   async run({ operands, values }, context) {
     const { printer } = context;
     const cluster = await context.cluster();
     const options = operationOptions(context);
-    const lost = roleChanges(operands, "lost", await cluster.nodes(options)).map(({ node }) => node);
-    const plan = await cluster.recovery.plan(lost, options);
-    const coded = (await cluster.buckets.list(options)).filter(({ store }) => store).map(({ name }) => name);
-    if (values.plan || printer.format === "table") await printer.one({ plan }, planText(plan, coded));
+    const lostIds = roleChanges(operands, "lost", await cluster.nodes(options)).map(({ node }) => node);
+    const plan = await cluster.recovery.plan(lostIds, options);
+    const codedBuckets = (await cluster.buckets.list(options)).filter(({ store }) => store).map(({ name }) => name);
+    if (values.plan || printer.format === "table") await printer.one({ plan }, planText(plan, codedBuckets));
     if (values.plan) return;
     if (!values.yes) await confirm(context, `Give up ${nodesText(plan)} for ever?`);
     const change = await cluster.recovery.start(plan, options);
@@ -51,7 +51,7 @@ const report = command({
     "possibly old  a newer version, or a delete, may have been acknowledged\n\n" +
     "A file drops out of the report when it is written again.",
   options: { certain: { type: "boolean", default: false, describe: "Only count the files that are possibly old" } },
-  endsWithReader: true,
+  stopsWhenOutputCloses: true,
   examples: [
     ["$0 recover report --certain", "What is known to be lost"],
     ["$0 recover report -o json > losses.json", "Keep the whole report"],
@@ -67,8 +67,10 @@ const report = command({
       if (!certain || loss.kind !== "possibly_old") await rows.add(loss);
     }
     const counts = Object.entries(totals).map(([kind, count]) => `${count} ${kindText(kind)}`);
-    const rest = atRisk ? unknownText(atRisk) : "No recovery is unfinished, so only unreadable files were looked for.";
-    await rows.end({ value: { totals, atRisk }, text: `${counts.join(", ")}\n${rest}` });
+    const footer = atRisk
+      ? untraceableLossText(atRisk)
+      : "No recovery is unfinished, so only unreadable files were looked for.";
+    await rows.end({ value: { totals, atRisk }, text: `${counts.join(", ")}\n${footer}` });
   },
 });
 
@@ -98,7 +100,7 @@ async function confirm({ printer, terminal }: Context, question: string): Promis
 }
 
 /** @param coded the names of the erasure-coded buckets */
-function planText(plan: RecoveryPlan, coded: readonly string[]): string {
+function planText(plan: RecoveryPlan, codedBuckets: readonly string[]): string {
   const { partitions, partitionsWithoutQuorum, partitionsWithoutSurvivor, replicas } = plan;
   const risks = sharesAtRisk(plan);
   return [
@@ -109,13 +111,13 @@ function planText(plan: RecoveryPlan, coded: readonly string[]): string {
     ...(risks.length === 0
       ? ["Every acknowledged write has a surviving record."]
       : ["Writes that only the lost nodes had stored are gone. That can affect:", ...risks]),
-    ...coded.map((name) => `Erasure-coded files in ${name} are unreadable if too few of their shards are left.`),
+    ...codedBuckets.map((name) => `Erasure-coded files in ${name} are unreadable if too few of their shards are left.`),
     `Afterwards, each file has ${replicas === 1 ? "1 copy" : `${replicas} copies`}.`,
     "If quorumfs replicate runs, stop it first: it would copy the losses to its target.",
   ].join("\n");
 }
 
-function unknownText(risk: RecoveryRisk): string {
+function untraceableLossText(risk: RecoveryRisk): string {
   const risks = sharesAtRisk(risk);
   if (risks.length === 0) return "No file can be gone without a trace.";
   return ["Files that only the lost nodes had stored can be gone without a trace. That can affect:", ...risks].join(
@@ -123,12 +125,12 @@ function unknownText(risk: RecoveryRisk): string {
   );
 }
 
-function sharesAtRisk({ buckets, partitions: all }: RecoveryRisk): readonly string[] {
+function sharesAtRisk({ buckets, partitions: partitionsTotal }: RecoveryRisk): readonly string[] {
   return buckets
     .filter(({ partitions }) => partitions > 0)
     .map(
       ({ name, partitions }) =>
-        `  ${name}: ${partitions === all ? "any path" : `${Math.ceil((100 * partitions) / all)} % of all paths`}`,
+        `  ${name}: ${partitions === partitionsTotal ? "any path" : `${Math.ceil((100 * partitions) / partitionsTotal)} % of all paths`}`,
     );
 }
 
@@ -151,6 +153,6 @@ function kindText(kind: string): string {
 
 export const recover = group({
   name: "recover",
-  describe: "Go on after losing more DataNodes than the quorums allow",
+  describe: "Continue after losing more DataNodes than the quorums allow",
   commands: [start, report, finish],
 });

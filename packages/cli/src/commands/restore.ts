@@ -50,23 +50,24 @@ export const restore = command({
       throw invalidArgument("--version-id works with a single file only, and without --delete");
     }
     await requireVersioning(context, selection, { mustBeOn: values.delete });
-    const isWanted = asOfMs === undefined ? (one: VersionInfo) => one.versionId === versionId : createdBy(asOfMs);
-    let [existed, newer] = [0, 0];
+    const matches =
+      asOfMs === undefined ? (version: VersionInfo) => version.versionId === versionId : createdBy(asOfMs);
+    let [existedCount, newerCount] = [0, 0];
     async function* steps(): AsyncGenerator<Step> {
-      for await (const { latest, wanted } of findHistories(context, selection, isWanted)) {
-        const source = wanted?.isDeleteMarker ? undefined : wanted;
-        if (source) existed += 1;
+      for await (const { latest, match } of findHistories(context, selection, matches)) {
+        const source = match?.isDeleteMarker ? undefined : match;
+        if (source) existedCount += 1;
         if (source ? isSame(source, latest) : latest.isDeleteMarker) continue;
         if (source || values.delete) yield { latest, source };
-        else newer += 1;
+        else newerCount += 1;
       }
-      if (existed > 0 || values.delete) return;
+      if (existedCount > 0 || values.delete) return;
       if (versionId === undefined) throw noVersionAtThatTime(selection);
       throw new QuorumError({ code: "not_found", message: `${remote} has no version ${versionId} with content` });
     }
     await apply(context, steps(), { dryRun: values["dry-run"] });
-    if (newer > 0)
-      context.printer.note(`quorumfs: ${countText(newer, "file")} did not exist then; --delete deletes them`);
+    if (newerCount > 0)
+      context.printer.note(`quorumfs: ${countText(newerCount, "file")} did not exist then; --delete deletes them`);
   },
 });
 
@@ -85,10 +86,10 @@ export const undelete = command({
     const selection = await selectRemote(context, remote, { ...values, filter: await filterOf(context, values) });
     await requireVersioning(context, selection, { mustBeOn: false });
     async function* steps(): AsyncGenerator<Step> {
-      for await (const { latest, wanted } of findHistories(context, selection, (one) => !one.isDeleteMarker)) {
-        if (latest.isDeleteMarker && wanted) yield { latest, source: wanted };
+      for await (const { latest, match } of findHistories(context, selection, (version) => !version.isDeleteMarker)) {
+        if (latest.isDeleteMarker && match) yield { latest, source: match };
         else if (selection.isMany) continue;
-        else if (wanted) throw new QuorumError({ code: "precondition_failed", message: `${remote} is not deleted` });
+        else if (match) throw new QuorumError({ code: "precondition_failed", message: `${remote} is not deleted` });
         else throw new QuorumError({ code: "not_found", message: `${remote} has no version to bring back` });
       }
     }
@@ -124,7 +125,7 @@ async function apply(context: Context, steps: AsyncIterable<Step>, { dryRun }: {
   const cluster = await context.cluster();
   const rows = context.printer.rows({ line: lineOf });
   try {
-    const done = await forEachFile(context, steps, {
+    const doneCount = await forEachFile(context, steps, {
       act: async ({ latest: { name, version, isDeleteMarker }, source }) => {
         const from = source && { versionId: source.versionId, modifiedAt: source.modifiedAt };
         const row: Row = { name, action: source ? "restore" : "delete", from };
@@ -140,7 +141,7 @@ async function apply(context: Context, steps: AsyncIterable<Step>, { dryRun }: {
         await rows.add({ ...row, versionId });
       },
     });
-    if (done === 0 && !context.config.quiet) context.printer.note("quorumfs: nothing to restore");
+    if (doneCount === 0 && !context.config.quiet) context.printer.note("quorumfs: nothing to restore");
   } finally {
     await rows.end();
   }

@@ -50,29 +50,32 @@ export const rm = command({
     ["$0 rm files/lock --if-version 7", "Delete the file only if it is at version 7"],
     ["$0 rm docs/a.txt --version-id 41", "Purge one version"],
   ],
-  async run({ operands, values }, given) {
+  async run({ operands, values }, baseContext) {
     const { recursive, force, explain, literal } = values;
     const isDryRun = values["dry-run"];
     const isConfirmed = values.yes || isDryRun;
-    const context = { ...given, explain };
+    const context = { ...baseContext, explain };
     const conditions = conditionsOf(values);
     const [first = "", ...others] = operands;
-    const select = { recursive, literal, filter: await filterOf(context, values) };
-    const only = others.length === 0 ? await selectRemote(context, first, select) : undefined;
-    const many = only?.isMany ?? true;
-    requireOneFile({ conditions, isMany: many });
-    const { "version-id": chosenId, "all-versions": isAll, "bypass-governance": bypassGovernance } = values;
-    if (chosenId !== undefined && (many || isAll)) {
+    const selectOptions = { recursive, literal, filter: await filterOf(context, values) };
+    const singleSelection = others.length === 0 ? await selectRemote(context, first, selectOptions) : undefined;
+    const isMany = singleSelection?.isMany ?? true;
+    requireOneFile({ conditions, isMany });
+    const { "version-id": chosenId, "all-versions": allVersions, "bypass-governance": bypassGovernance } = values;
+    if (chosenId !== undefined && (isMany || allVersions)) {
       throw invalidArgument("--version-id works with a single file only, and without --all-versions");
     }
-    if (isAll && Object.keys(conditions).length > 0) throw invalidArgument("--all-versions takes no condition");
-    if (bypassGovernance && chosenId === undefined && !isAll) {
+    if (allVersions && Object.keys(conditions).length > 0) throw invalidArgument("--all-versions takes no condition");
+    if (bypassGovernance && chosenId === undefined && !allVersions) {
       throw invalidArgument("--bypass-governance needs --version-id or --all-versions");
     }
     const buckets = recursive ? operands.filter((operand) => !operand.includes("/") || mayLackPath(operand)) : [];
     const isFiltered = (values.include ?? values.exclude ?? values["ignore-file"]) !== undefined;
     if (!isConfirmed) await confirmBuckets(context, buckets, { isFiltered });
-    const found = findEach(context, only ? [only] : operands, { ...select, ...(isAll && { find: findAllVersions }) });
+    const files = findEach(context, singleSelection ? [singleSelection] : operands, {
+      ...selectOptions,
+      ...(allVersions && { find: findAllVersions }),
+    });
     const rows = context.printer.rows({ line: lineOf });
     const exists = async (name: string, versionId: string | undefined): Promise<boolean> => {
       const current = await checkTarget(context, name, conditions);
@@ -81,7 +84,7 @@ export const rm = command({
       return false;
     };
     try {
-      await forEachFile(context, isConfirmed || buckets.length > 0 ? found : confirmMany(context, found), {
+      await forEachFile(context, isConfirmed || buckets.length > 0 ? files : confirmMany(context, files), {
         act: async (file) => {
           if (file instanceof QuorumError) {
             if (force && isNotFound(file)) return;
@@ -107,7 +110,7 @@ export const rm = command({
             await rows.add({ name, ...purged, ...result });
           } catch (thrown) {
             // Another client may have deleted the file since it was listed.
-            if (!(isNotFound(thrown) && (force || many))) throw thrown;
+            if (!(isNotFound(thrown) && (force || isMany))) throw thrown;
             if (!force && !recursive) throw thrown;
           }
         },
@@ -119,9 +122,10 @@ export const rm = command({
 });
 
 function lineOf({ name, version, purged }: { name: string; version?: number; purged?: string; dryRun?: true }): string {
-  const shown = printable(name);
-  if (version === undefined) return purged ? `would purge  ${shown}  version ${purged}` : `would delete  ${shown}`;
-  return purged ? `${shown}: version ${purged} purged` : `${shown} deleted, version ${version}`;
+  const printableName = printable(name);
+  if (version === undefined)
+    return purged ? `would purge  ${printableName}  version ${purged}` : `would delete  ${printableName}`;
+  return purged ? `${printableName}: version ${purged} purged` : `${printableName} deleted, version ${version}`;
 }
 
 function isNotFound(thrown: unknown): boolean {

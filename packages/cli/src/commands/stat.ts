@@ -5,7 +5,7 @@ import { versionChoiceOf, versionOptions } from "../options/version-options.js";
 import { fileBlock } from "../output/wording.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 import { selectRemote } from "../transfer/remote-files.js";
-import { findChosen } from "../transfer/remote-versions.js";
+import { findChosenVersions } from "../transfer/remote-versions.js";
 
 export const stat = command({
   names: ["stat"],
@@ -18,16 +18,16 @@ export const stat = command({
     ["$0 stat files/notes.txt --explain", "The same, and how the cluster answered"],
     ["$0 stat files/notes.txt -o json | jq '.[0].version'", "Its version, in a script"],
   ],
-  async run({ operands, values }, given) {
+  async run({ operands, values }, baseContext) {
     const { explain, literal } = values;
-    const choice = versionChoiceOf(given, values);
-    const context = { ...given, explain };
+    const choice = versionChoiceOf(baseContext, values);
+    const context = { ...baseContext, explain };
     const rows = context.printer.rows({ line: fileBlock });
     try {
       await forEachFile(context, operands, {
         act: async (operand) => {
           const selection = await selectRemote(context, operand, { recursive: false, literal });
-          for await (const { name, versionId } of findChosen(context, selection, choice)) {
+          for await (const { name, versionId } of findChosenVersions(context, selection, choice)) {
             const { file, ...vote } = await (
               await context.cluster()
             ).stat(name, readOptions({ ...context, versionId }));

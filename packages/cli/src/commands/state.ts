@@ -39,7 +39,7 @@ export const state = command({
       requiresArg: true,
     },
   },
-  endsWithReader: true,
+  stopsWhenOutputCloses: true,
   examples: [
     ["$0 state", "The whole file system"],
     ["$0 state --totals", "How much is stored, and whether every file has all its copies"],
@@ -51,14 +51,14 @@ export const state = command({
     const cluster = await context.cluster();
     const filter = filterOf(target, values);
     const { limit, after } = values;
-    const place = after === undefined ? {} : { after };
-    const counting = cluster.state({ ...filter, ...place, totalsOnly: true, signal: context.signal });
-    const totals = await withProgress(context, counting, () => counting.totals());
+    const startAfter = after === undefined ? {} : { after };
+    const totalsQuery = cluster.state({ ...filter, ...startAfter, totalsOnly: true, signal: context.signal });
+    const totals = await withProgress(context, totalsQuery, () => totalsQuery.totals());
     if (values.totals) return await context.printer.one({ totals }, totalsText(totals));
 
     const query = cluster.state({
       ...filter,
-      ...place,
+      ...startAfter,
       ...(limit === undefined ? {} : { limit }),
       signal: context.signal,
     });
@@ -117,8 +117,8 @@ async function withProgress<T>(context: Context, query: StateQuery, run: () => P
 }
 
 function lineOf({ name, version, size, holders, behind }: FileState): string {
-  const late = behind.length === 0 ? "" : `  behind or damaged: ${nodesText(behind)}`;
-  return `${formatBytes(size).padStart(10)}  ${`version ${version}`.padEnd(18)}  on ${nodesText(holders)}${late}  ${printable(name)}`;
+  const behindText = behind.length === 0 ? "" : `  behind or damaged: ${nodesText(behind)}`;
+  return `${formatBytes(size).padStart(10)}  ${`version ${version}`.padEnd(18)}  on ${nodesText(holders)}${behindText}  ${printable(name)}`;
 }
 
 function totalsText(summary: StateSummary): string {
@@ -134,11 +134,11 @@ function totalsText(summary: StateSummary): string {
 }
 
 function endText(next: string | undefined): string {
-  return next === undefined ? "" : `\nmore: --after ${quoted(next)}`;
+  return next === undefined ? "" : `\nmore: --after ${shellQuote(next)}`;
 }
 
 /** Quotes a name for the shell. Names with unprintable characters need bash, ksh or zsh. */
-function quoted(name: string): string {
+function shellQuote(name: string): string {
   if (/^[\w./-]+$/.test(name)) return name;
   if (printable(name) === name) return `'${name.replaceAll("'", String.raw`'\''`)}'`;
   return `$'${printable(name.replace(/[\\']/g, "\\$&"))}'`;

@@ -25,11 +25,11 @@ export const status = command({
     const { condition, clusterId, version, startedAt, replicas, layout, change, nodes, buckets } = state;
     const facts = `cluster ${clusterId}  N = ${replicas}  layout ${layout ?? "none yet"}`;
     const superNode = `SuperNode ${version} since ${timeText(startedAt)}`;
-    const moving = change ? `\n${changeText(change)}` : "";
+    const changeLine = change ? `\n${changeText(change)}` : "";
     const protection = protectionTable(state);
     await context.printer.one(
       state,
-      `${condition}\n${facts}\n${superNode}${moving}\n\n${nodeTable(nodes)}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
+      `${condition}\n${facts}\n${superNode}${changeLine}\n\n${nodeTable(nodes)}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
     );
   },
 });
@@ -43,12 +43,12 @@ function protectionTable({ protection, coding, nodes }: ClusterStatus): string |
   const rawBytes = nodes.reduce((sum, { role, capacityBytes }) => sum + (role === "active" ? capacityBytes : 0), 0);
   const table = tableText(
     ["STORE", "COST", "USABLE", "SURVIVES", "BUCKETS"],
-    protection.map((one) => [
-      schemeText(one),
-      costText(one.cost),
-      `${formatBytes(one.usableBytes)} of ${formatBytes(rawBytes)}`,
-      failuresText(one.survives),
-      one.buckets.join(", "),
+    protection.map((scheme) => [
+      schemeText(scheme),
+      costText(scheme.cost),
+      `${formatBytes(scheme.usableBytes)} of ${formatBytes(rawBytes)}`,
+      failuresText(scheme.survives),
+      scheme.buckets.join(", "),
     ]),
   );
   const work = describeCoding(coding);

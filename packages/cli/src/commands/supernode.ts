@@ -73,11 +73,11 @@ const token = command({
   async run({ values }, context) {
     const { superNodes } = await context.cluster();
     const options = operationOptions(context);
-    const made = await superNodes.createJoinToken({ ...options, validMs: parseDuration(values.valid) });
-    const leader = (await superNodes.list(options)).find((one) => one.leader);
-    const join = `${made.token}@${leader?.address}`;
-    await context.printer.one({ join, expiresAt: made.expiresAt }, join);
-    context.printer.note(`Start the SuperNode with --join and this text before ${timeText(made.expiresAt)}.`);
+    const joinToken = await superNodes.createJoinToken({ ...options, validMs: parseDuration(values.valid) });
+    const leader = (await superNodes.list(options)).find((superNode) => superNode.leader);
+    const join = `${joinToken.token}@${leader?.address}`;
+    await context.printer.one({ join, expiresAt: joinToken.expiresAt }, join);
+    context.printer.note(`Start the SuperNode with --join and this text before ${timeText(joinToken.expiresAt)}.`);
   },
 });
 
@@ -98,9 +98,9 @@ async function printSuperNodes(context: Context): Promise<void> {
 function toleranceText(superNodes: readonly SuperNodeInfo[]): string {
   const voters = superNodes.filter(({ role }) => role === "voter");
   if (voters.length < 3) return "It takes three voting SuperNodes to survive the loss of one.";
-  const up = voters.filter(({ state }) => state === "up").length;
-  const mayFail = up - Math.floor(voters.length / 2) - 1;
-  return `${up} of ${voters.length} voters are up; ${mayFail > 0 ? mayFail : "no more"} may fail.`;
+  const upCount = voters.filter(({ state }) => state === "up").length;
+  const failuresTolerated = upCount - Math.floor(voters.length / 2) - 1;
+  return `${upCount} of ${voters.length} voters are up; ${failuresTolerated > 0 ? failuresTolerated : "no more"} may fail.`;
 }
 
 export const supernode = group({

@@ -75,7 +75,7 @@ class Summary {
   readonly #counts = { upload: 0, download: 0, copy: 0, delete: 0, skip: 0 };
   #bytes = 0;
   /** Skipped files that got a new mode or time. */
-  #updated = 0;
+  #updatedCount = 0;
 
   constructor(isDryRun: boolean) {
     this.#isDryRun = isDryRun;
@@ -83,14 +83,14 @@ class Summary {
 
   add({ action, bytes }: MirrorAction): void {
     this.#counts[action === "update" ? "skip" : action] += 1;
-    if (action === "update") this.#updated += 1;
+    if (action === "update") this.#updatedCount += 1;
     else if (action !== "skip" && action !== "delete") this.#bytes += bytes;
   }
 
   get value(): object {
     return {
       ...this.#counts,
-      ...(this.#updated > 0 && { update: this.#updated }),
+      ...(this.#updatedCount > 0 && { update: this.#updatedCount }),
       bytes: this.#bytes,
       dryRun: this.#isDryRun,
     };
@@ -103,7 +103,7 @@ class Summary {
       ...(download > 0 ? [`download ${download}`] : []),
       ...(copy > 0 ? [`copy ${copy}`] : []),
       `delete ${deleted}`,
-      `skip ${skip}${this.#updated > 0 ? ` (${this.#updated} with a new mode or time)` : ""}`,
+      `skip ${skip}${this.#updatedCount > 0 ? ` (${this.#updatedCount} with a new mode or time)` : ""}`,
     ];
     return `${counts.join(", ")}: ${formatBytes(this.#bytes)}${this.#isDryRun ? " (nothing was changed)" : ""}`;
   }

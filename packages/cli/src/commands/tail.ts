@@ -27,7 +27,7 @@ export const tail = command({
     },
     interval: { type: "string", default: "250ms", describe: "How often -f checks the file", requiresArg: true },
   },
-  endsWithReader: true,
+  stopsWhenOutputCloses: true,
   examples: [
     ["$0 tail -n 100 files/app.log", "The last 100 lines"],
     ["$0 tail -f files/app.log", "Follow a log that is written with put --append"],
@@ -47,16 +47,16 @@ export const tail = command({
  * in its bucket.
  */
 async function follow({ clock, stopping, printer }: Context, file: FileTail, intervalMs: number): Promise<void> {
-  let reported: QuorumError["code"] | undefined;
+  let lastReportedCode: QuorumError["code"] | undefined;
   while (!stopping.aborted) {
     try {
       await file.print();
-      reported = undefined;
+      lastReportedCode = undefined;
     } catch (error) {
       if (!(error instanceof QuorumError && (error.retryable || error.code === "not_found"))) throw error;
       if (error.code === "not_found") file.rewind();
-      if (error.code !== reported) printer.note(`quorumfs: ${error.message}; waiting`);
-      reported = error.code;
+      if (error.code !== lastReportedCode) printer.note(`quorumfs: ${error.message}; waiting`);
+      lastReportedCode = error.code;
     }
     await pause(clock, intervalMs, stopping);
   }

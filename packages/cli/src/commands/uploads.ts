@@ -22,7 +22,7 @@ const list = command({
   shape: "[BUCKET[/PREFIX]]",
   describe: "List uploads that are in progress or were interrupted, including S3 multipart uploads",
   options: idleOption,
-  endsWithReader: true,
+  stopsWhenOutputCloses: true,
   examples: [
     ["$0 uploads list", "In all buckets"],
     ["$0 uploads list files/backups/ --idle 1h", "Those that seem to be abandoned"],
@@ -65,21 +65,21 @@ const abort = command({
     if (!recursive && (remote === undefined || splitRemote(remote).rest === "")) {
       throw invalidArgument("name a file as BUCKET/PATH, or add -r to abort all uploads below a prefix");
     }
-    const found = await find(context, remote, idle);
-    const chosen = found.uploads.filter(
+    const listing = await find(context, remote, idle);
+    const selectedUploads = listing.uploads.filter(
       ({ name, uploadId }) => (recursive || name === remote) && (id === undefined || uploadId === id.toLowerCase()),
     );
     const cluster = await context.cluster();
-    const unreachable = [...found.unreachable];
+    const unreachable = [...listing.unreachable];
     const rows = context.printer.rows<AbortedRow>({ line: abortedLine });
-    for (const { name, uploadId } of chosen) {
+    for (const { name, uploadId } of selectedUploads) {
       const aborted = await cluster.uploads.abort(name, { ...operationOptions(context), uploadId });
       unreachable.push(...aborted.unreachable);
       await rows.add({ name, uploadId, ...aborted });
     }
     await rows.end();
     reportUnreachable(context, unreachable);
-    if (chosen.length === 0 && !recursive) {
+    if (selectedUploads.length === 0 && !recursive) {
       throw new QuorumError({ code: "not_found", message: `${remote} has no such unfinished upload` });
     }
   },
@@ -93,13 +93,13 @@ async function find(
   idle: string | undefined,
 ): Promise<{ readonly uploads: readonly UnfinishedUpload[]; readonly unreachable: readonly NodeFailure[] }> {
   const activeUntilMs = idle === undefined ? Infinity : parseMoment("idle", idle, context.clock);
-  const given = remote === undefined ? undefined : splitRemote(remote);
+  const location = remote === undefined ? undefined : splitRemote(remote);
   const cluster = await context.cluster();
   const options = operationOptions(context);
-  const buckets = given ? [given.bucket] : (await cluster.buckets.list(options)).map(({ name }) => name);
+  const buckets = location ? [location.bucket] : (await cluster.buckets.list(options)).map(({ name }) => name);
   const lists = [];
   for (const bucket of buckets)
-    lists.push(await cluster.uploads.list(bucket, { ...options, prefix: given?.rest ?? "" }));
+    lists.push(await cluster.uploads.list(bucket, { ...options, prefix: location?.rest ?? "" }));
   return {
     uploads: lists.flatMap(({ uploads }) => uploads).filter(({ activeAt }) => activeAt.getTime() <= activeUntilMs),
     unreachable: lists.flatMap(({ unreachable }) => unreachable),
@@ -120,9 +120,9 @@ function uploadTable(uploads: readonly UnfinishedUpload[]): string {
 }
 
 function abortedLine({ name, uploadId, freedBytes, keptBytes }: AbortedRow): string {
-  const kept =
+  const keptText =
     keptBytes > 0 ? `; ${formatBytes(keptBytes)} stay until the lease ends, because a vote may need them` : "";
-  return `${printable(name)}  upload ${uploadId}  freed ${formatBytes(freedBytes)}${kept}`;
+  return `${printable(name)}  upload ${uploadId}  freed ${formatBytes(freedBytes)}${keptText}`;
 }
 
 /** Reports each unreachable node once, and ends the command as a partial success. */

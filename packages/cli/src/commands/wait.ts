@@ -41,15 +41,15 @@ Exit codes: 0 all are in sync, 4 timed out and some are not, 5 timed out and the
     let inSyncPolls = 0;
     while (!stopping.aborted) {
       // Give the last poll time for an answer too, or a healthy SuperNode would be blamed.
-      const seen = await poll(context, Math.max(pollEveryMs, Math.min(pollTimeoutMs, untilMs - clock.nowMs())));
-      inSyncPolls = seen.kind === "in_sync" ? inSyncPolls + 1 : 0;
-      if (seen.kind === "in_sync") {
-        if (inSyncPolls >= pollsInARow) return printer.one({ inSync: true, nodes: seen.nodes }, inSyncText(seen));
+      const result = await poll(context, Math.max(pollEveryMs, Math.min(pollTimeoutMs, untilMs - clock.nowMs())));
+      inSyncPolls = result.kind === "in_sync" ? inSyncPolls + 1 : 0;
+      if (result.kind === "in_sync") {
+        if (inSyncPolls >= pollsInARow) return printer.one({ inSync: true, nodes: result.nodes }, inSyncText(result));
       } else {
-        const text = seen.obstacles.map(({ what }) => what).join("; ");
-        if (text !== lastReported) printer.note(`quorumfs: waiting: ${obstaclesText(seen.obstacles)}`);
+        const text = result.obstacles.map(({ what }) => what).join("; ");
+        if (text !== lastReported) printer.note(`quorumfs: waiting: ${obstaclesText(result.obstacles)}`);
         lastReported = text;
-        if (clock.nowMs() >= untilMs) throw timeoutError(seen.obstacles, seen.cause);
+        if (clock.nowMs() >= untilMs) throw timeoutError(result.obstacles, result.cause);
       }
       await pause(clock, pollEveryMs, stopping);
     }
@@ -61,10 +61,10 @@ async function poll(context: Context, timeoutMs: number): Promise<Poll> {
   try {
     const cluster = await context.cluster();
     const status = await cluster.status(call);
-    const gone = await goneNodes(cluster, status, call);
-    const counted = status.nodes.filter((node) => !gone.includes(node));
+    const goneList = await goneNodes(cluster, status, call);
+    const countedNodes = status.nodes.filter((node) => !goneList.includes(node));
     const obstacles = [
-      ...counted.flatMap((node) => obstacleOf(node) ?? []),
+      ...countedNodes.flatMap((node) => obstacleOf(node) ?? []),
       ...changeObstacle(status),
       ...codingObstacle(status),
     ];
@@ -72,8 +72,8 @@ async function poll(context: Context, timeoutMs: number): Promise<Poll> {
     if (!status.ready) return { kind: "waiting", obstacles: [{ what: status.condition }] };
     return {
       kind: "in_sync",
-      nodes: counted.map(({ id }) => id),
-      gone: gone.map(({ id }) => id),
+      nodes: countedNodes.map(({ id }) => id),
+      gone: goneList.map(({ id }) => id),
     };
   } catch (thrown) {
     const cause = QuorumError.from(thrown);
@@ -94,8 +94,8 @@ function codingObstacle({ coding, nodes }: ClusterStatus): readonly Obstacle[] {
   const detail = describeCoding({ ...coding, scanning: false, waitingBytes: 0 }).join(", ");
   if (degraded.length > 0) return [{ what: "shards need repair", detail }];
   if (convertingBytes + leavingBytes > 0) return [{ what: "chunks are being converted", detail }];
-  const isKnown = !scanning && nodes.every(({ load }) => !load || load.coding);
-  return isKnown ? [] : [{ what: "DataNodes are checking their chunks" }];
+  const hasAllReports = !scanning && nodes.every(({ load }) => !load || load.coding);
+  return hasAllReports ? [] : [{ what: "DataNodes are checking their chunks" }];
 }
 
 function obstaclesText(obstacles: readonly Obstacle[]): string {
@@ -103,8 +103,9 @@ function obstaclesText(obstacles: readonly Obstacle[]): string {
 }
 
 function inSyncText({ nodes, gone }: Poll & { kind: "in_sync" }): string {
-  const rest = gone.length === 0 ? "" : `; not counted, because they are down and hold no files: ${nodesText(gone)}`;
-  return `up and in sync: DataNodes ${nodesText(nodes)}${rest}`;
+  const goneText =
+    gone.length === 0 ? "" : `; not counted, because they are down and hold no files: ${nodesText(gone)}`;
+  return `up and in sync: DataNodes ${nodesText(nodes)}${goneText}`;
 }
 
 function timeoutError(obstacles: readonly Obstacle[], cause: QuorumError | undefined): QuorumError {

@@ -51,7 +51,7 @@ export const watch = command({
     },
     ...webhookOptions,
   },
-  endsWithReader: true,
+  stopsWhenOutputCloses: true,
   examples: [
     ["$0 watch files/logs/", "Follow a directory"],
     ["$0 watch files --cursor-file job.cursor --once -o jsonl", "What has changed since the last run"],
@@ -73,23 +73,23 @@ export const watch = command({
       prefix,
       since,
       signal,
-      onRetry: outage.failed,
+      onRetry: outage.onFailure,
       ...(once && { follow: false, timeoutMs: config.timeoutMs }),
     };
 
-    let reached: string | undefined;
+    let lastCursor: string | undefined;
     try {
       for await (const { changes, cursor } of (await context.cluster()).watch(bucket, options).batches()) {
-        outage.ended();
-        if (reached === undefined && !once) printer.note(`quorumfs: watching ${remote}`);
+        outage.onSuccess();
+        if (lastCursor === undefined && !once) printer.note(`quorumfs: watching ${remote}`);
         await webhook?.deliver(changes);
         for (const change of changes) await rows.add(change);
         await printer.flush();
-        if (cursor !== reached) await file?.write(cursor);
-        reached = cursor;
+        if (cursor !== lastCursor) await file?.write(cursor);
+        lastCursor = cursor;
       }
     } finally {
-      if (!file && reached !== undefined) printer.note(`quorumfs: to resume, add --since ${reached}`);
+      if (!file && lastCursor !== undefined) printer.note(`quorumfs: to resume, add --since ${lastCursor}`);
     }
   },
 });
@@ -113,25 +113,27 @@ function lineOf(change: FileChange): string {
 
 export function cursorFile(path: string) {
   const file = privateFile(path, { bytesMax: smallFileBytesMax });
-  const failTo = (verb: string) => (error: unknown) => Promise.reject(localError(`cannot ${verb} ${path}`, error));
+  const failWith = (verb: string) => (error: unknown) => Promise.reject(localError(`cannot ${verb} ${path}`, error));
   return {
-    read: () => file.read().then((text) => text?.trim() || undefined, failTo("read")),
-    write: (cursor: string) => file.write(`${cursor}\n`).catch(failTo("write")),
+    read: () => file.read().then((text) => text?.trim() || undefined, failWith("read")),
+    write: (cursor: string) => file.write(`${cursor}\n`).catch(failWith("write")),
   };
 }
 
+/** Prints one notice when an outage has lasted `outageNoticeMs`, and another when it ends. */
 function outageNotices({ clock, printer }: Context) {
-  let dueMs: number | undefined;
+  // Undefined outside an outage, and Infinity once the notice has been printed.
+  let noticeDueMs: number | undefined;
   return {
-    failed: (error: QuorumError): void => {
-      dueMs ??= clock.nowMs() + outageNoticeMs;
-      if (clock.nowMs() < dueMs) return;
-      dueMs = Infinity;
+    onFailure: (error: QuorumError): void => {
+      noticeDueMs ??= clock.nowMs() + outageNoticeMs;
+      if (clock.nowMs() < noticeDueMs) return;
+      noticeDueMs = Infinity;
       printer.note(`quorumfs: ${error.message}; still trying`);
     },
-    ended: (): void => {
-      if (dueMs === Infinity) printer.note("quorumfs: watching again");
-      dueMs = undefined;
+    onSuccess: (): void => {
+      if (noticeDueMs === Infinity) printer.note("quorumfs: watching again");
+      noticeDueMs = undefined;
     },
   };
 }

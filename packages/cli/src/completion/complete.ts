@@ -1,3 +1,4 @@
+/** Computes the candidates for shell completion: commands, flags, contexts, buckets and remote paths. */
 import { readContexts } from "../adapters/context-file.js";
 import type { Command, OperandKind } from "../command.js";
 import { locate } from "../command-tree.js";
@@ -30,17 +31,20 @@ export function completionRequest([flag, ...rest]: readonly string[]): Completio
       current: rest.at(-1) ?? "",
       openQuote: undefined,
       // These scripts expand the candidates, so leave out any that contain special characters.
-      format: (found) => (found === "files" ? [] : found.filter((word) => escapeWord(word, undefined) === word)),
+      format: (matches) => (matches === "files" ? [] : matches.filter((word) => escapeWord(word, undefined) === word)),
     };
   }
   if (flag !== completeFlag) return undefined;
-  const [line = "", replaced] = rest;
-  const typed = splitLine(line);
+  const [line = "", replacedText] = rest;
+  const typedLine = splitLine(line);
   // zsh takes whole words and quotes them. bash inserts raw text, and replaces only what follows the last `:`, `=` or quote.
-  const kept = splitLine(line.slice(0, line.length - (replaced?.length ?? 0))).current;
+  const keptPrefix = splitLine(line.slice(0, line.length - (replacedText?.length ?? 0))).current;
   const insertion = (word: string): string =>
-    replaced === undefined ? word : escapeWord(word.slice(kept.length), typed.openQuote);
-  return { ...typed, format: (found) => (found === "files" ? ["files"] : ["words", ...found.map(insertion)]) };
+    replacedText === undefined ? word : escapeWord(word.slice(keptPrefix.length), typedLine.openQuote);
+  return {
+    ...typedLine,
+    format: (matches) => (matches === "files" ? ["files"] : ["words", ...matches.map(insertion)]),
+  };
 }
 
 /** Answers a completion script. If the cluster fails to answer, there are fewer candidates and no error. */
@@ -49,9 +53,9 @@ export async function complete(
   commands: readonly Command[],
   request: CompletionRequest,
 ): Promise<void> {
-  const found = await candidates(context, commands, request.words.slice(1), request.current);
+  const matches = await candidates(context, commands, request.words.slice(1), request.current);
   const fits = (word: string): boolean => word.startsWith(request.current) && printable(word) === word;
-  const lines = request.format(found === "files" ? found : found.filter(fits));
+  const lines = request.format(matches === "files" ? matches : matches.filter(fits));
   await context.terminal.write(lines.map((line) => `${line}\n`).join(""));
 }
 
@@ -61,18 +65,18 @@ async function candidates(
   words: readonly string[],
   current: string,
 ): Promise<Candidates> {
-  const { path, choices, operands, options, openFlag, takesFlags } = locate(commands, words);
-  if (openFlag !== undefined) {
-    return options[openFlag]?.choices?.map(String) ?? ofKind(context, kindOfFlag(openFlag), current);
+  const { path, choices, operands, options, pendingFlag, takesFlags } = locate(commands, words);
+  if (pendingFlag !== undefined) {
+    return options[pendingFlag]?.choices?.map(String) ?? candidatesOfKind(context, kindOfFlag(pendingFlag), current);
   }
   if (takesFlags && current.startsWith("-")) {
     const [, flag, value = ""] = /^(--[^=]+)=(.*)$/.exec(current) ?? [];
     if (flag === undefined) return Object.keys(options).map((name) => `--${name}`);
     const values = await candidates(context, commands, [...words, flag], value);
-    return values === "files" ? values : values.map((each) => `${flag}=${each}`);
+    return values === "files" ? values : values.map((candidate) => `${flag}=${candidate}`);
   }
   if (choices) return operands.length === 0 ? choices.map(({ names }) => names[0]) : [];
-  return ofKind(context, path.at(-1)?.operandAt?.(operands.length) ?? "text", current);
+  return candidatesOfKind(context, path.at(-1)?.operandAt?.(operands.length) ?? "text", current);
 }
 
 function kindOfFlag(name: string): OperandKind {
@@ -80,7 +84,7 @@ function kindOfFlag(name: string): OperandKind {
   return /(^config|login|file)$/.test(name) ? "local" : "text";
 }
 
-async function ofKind(context: Context, kind: OperandKind, current: string): Promise<Candidates> {
+async function candidatesOfKind(context: Context, kind: OperandKind, current: string): Promise<Candidates> {
   switch (kind) {
     case "text":
       return [];
@@ -96,7 +100,7 @@ async function ofKind(context: Context, kind: OperandKind, current: string): Pro
     case "remote":
       return remoteNames(context, current).catch(() => []);
     case "either": {
-      const remote = /^[./~$]/.test(current) ? [] : await ofKind(context, "remote", current);
+      const remote = /^[./~$]/.test(current) ? [] : await candidatesOfKind(context, "remote", current);
       return remote.length > 0 ? remote : "files";
     }
   }

@@ -19,8 +19,8 @@ export function splitLine(line: string): TypedLine {
       continue;
     }
     current ??= "";
-    const escapes = char === "\\" && (!openQuote || (openQuote === '"' && /["$`\\]/.test(line.charAt(at + 1))));
-    if (escapes) current += line.charAt((at += 1));
+    const isEscape = char === "\\" && (!openQuote || (openQuote === '"' && /["$`\\]/.test(line.charAt(at + 1))));
+    if (isEscape) current += line.charAt((at += 1));
     else if (char === openQuote) openQuote = undefined;
     else if (!openQuote && (char === "'" || char === '"')) openQuote = char;
     else current += char;

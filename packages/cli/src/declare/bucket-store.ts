@@ -13,7 +13,9 @@ export function readStore(entry: Entry): DeclaredStore {
   return {
     ...(scheme && { scheme: readScheme(scheme) }),
     ...(after && { afterMs: after.check(() => parseDuration(after.word())) }),
-    ...(classes && { classes: Object.fromEntries(classes.entries().map(([name, one]) => [name, readScheme(one)])) }),
+    ...(classes && {
+      classes: Object.fromEntries(classes.entries().map(([name, schemeEntry]) => [name, readScheme(schemeEntry)])),
+    }),
   };
 }
 
@@ -27,8 +29,8 @@ export function storeChange(
   current: DeclaredStore = { scheme: "default", classes: {} },
 ): BucketStoreChange | undefined {
   if (isDeepStrictEqual({ ...current, ...declared }, current)) return undefined;
-  const removed = Object.fromEntries(Object.keys(current.classes ?? {}).map((name) => [name, null]));
-  return { ...declared, ...(declared.classes && { classes: { ...removed, ...declared.classes } }) };
+  const removedClasses = Object.fromEntries(Object.keys(current.classes ?? {}).map((name) => [name, null]));
+  return { ...declared, ...(declared.classes && { classes: { ...removedClasses, ...declared.classes } }) };
 }
 
 /** The inverse of {@link readStore}. */
@@ -38,6 +40,6 @@ export function declaredStore({ scheme, afterMs, classes }: BucketStoreInfo): ob
 
 /** Formats a duration without rounding, in the largest unit that divides it. */
 export function exactDuration(ms: number): string {
-  const unit = ["d", "h", "m", "s"].find((one) => ms % parseDuration(`1${one}`) === 0) ?? "ms";
+  const unit = ["d", "h", "m", "s"].find((candidate) => ms % parseDuration(`1${candidate}`) === 0) ?? "ms";
   return `${ms / parseDuration(`1${unit}`)}${unit}`;
 }

@@ -21,10 +21,10 @@ import {
 import { protectionOf, publicActions, versioningText } from "../options/bucket-options.js";
 import { declaredStore, type DeclaredStore, exactDuration, readStore, storeChange } from "./bucket-store.js";
 import type { Entry } from "./entry.js";
-import type { Planning, Step } from "./step.js";
+import type { PlanContext, Step } from "./step.js";
 
 /** Settings that a file gives in the same form as the SDK. */
-const documents = [
+const documentSettings = [
   "policy",
   "acl",
   "publicAccessBlock",
@@ -35,10 +35,10 @@ const documents = [
   "notifications",
 ] as const;
 /** Settings that cannot change once the bucket exists. */
-const fixed = ["readQuorum", "writeQuorum", "durability"] as const;
+const fixedSettings = ["readQuorum", "writeQuorum", "durability"] as const;
 const fieldNames = [
   "name",
-  ...fixed,
+  ...fixedSettings,
   "store",
   "audit",
   "feed",
@@ -46,7 +46,7 @@ const fieldNames = [
   "lock",
   "quota",
   "public",
-  ...documents,
+  ...documentSettings,
 ] as const;
 const fieldOfSetting: Readonly<Record<string, string>> = { objectLock: "lock", quotaBytes: "quota" };
 
@@ -54,7 +54,7 @@ export interface DeclaredBucket {
   readonly entry: Entry;
   readonly fields: Partial<Record<(typeof fieldNames)[number], Entry>>;
   readonly name: string;
-  readonly creation: Pick<CreateBucketOptions, (typeof fixed)[number]>;
+  readonly creation: Pick<CreateBucketOptions, (typeof fixedSettings)[number]>;
   readonly store: DeclaredStore | undefined;
   readonly audit: AuditSetting | undefined;
   readonly feedKeepMs: number | undefined;
@@ -65,17 +65,18 @@ export interface DeclaredBucket {
 /** @throws QuorumError `invalid_argument` */
 export function readBucket(entry: Entry): DeclaredBucket {
   const fields = entry.fields(fieldNames);
-  const { name: named, readQuorum, writeQuorum, durability, store, audit, feed } = fields;
-  if (!named) throw entry.error("a bucket needs a name");
-  const name = named.check(() => checkBucketName(named.text()));
+  const { name: nameEntry, readQuorum, writeQuorum, durability, store, audit, feed } = fields;
+  if (!nameEntry) throw entry.error("a bucket needs a name");
+  const name = nameEntry.check(() => checkBucketName(nameEntry.text()));
   const settings: BucketSettingsChange = {};
-  for (const kind of documents) if (fields[kind]) Object.assign(settings, readDocument(fields[kind], { kind, name }));
+  for (const kind of documentSettings)
+    if (fields[kind]) Object.assign(settings, readDocument(fields[kind], { kind, name }));
   const versioning = fields.versioning?.oneOf(["on", "suspended"]);
   for (const flag of ["versioning", "lock", "quota"] as const) {
-    const given = fields[flag];
+    const fieldEntry = fields[flag];
     const read = () =>
-      checkSettingsChange(protectionOf({ [flag]: given?.word(), ...(versioning && { versioning }) }), name);
-    Object.assign(settings, given?.check(read));
+      checkSettingsChange(protectionOf({ [flag]: fieldEntry?.word(), ...(versioning && { versioning }) }), name);
+    Object.assign(settings, fieldEntry?.check(read));
   }
   return {
     entry,
@@ -109,13 +110,16 @@ function readDocument(entry: Entry, { kind, name }: Record<"kind" | "name", stri
 export async function planBucket(
   declared: DeclaredBucket,
   bucket: BucketInfo | undefined,
-  { fs, options, prune }: Planning,
+  { fs, options, prune }: PlanContext,
 ): Promise<Step[]> {
   const { entry, fields, name, creation, audit, feedKeepMs } = declared;
-  for (const field of fixed) {
-    const given = fields[field];
-    if (!bucket || !given || creation[field] === bucket[field]) continue;
-    throw given.error(`bucket ${name} has ${field} ${bucket[field]}, which cannot be changed`, "precondition_failed");
+  for (const field of fixedSettings) {
+    const fieldEntry = fields[field];
+    if (!bucket || !fieldEntry || creation[field] === bucket[field]) continue;
+    throw fieldEntry.error(
+      `bucket ${name} has ${field} ${bucket[field]}, which cannot be changed`,
+      "precondition_failed",
+    );
   }
   const { settings: before, revision } = bucket
     ? await fs.buckets.settings(name, options)
@@ -125,23 +129,28 @@ export async function planBucket(
   changeSettings(before, change, name);
   const store = declared.store && storeChange(declared.store, bucket?.store);
   if (store) await fs.buckets.planStore(name, store, { ...options, ...creation });
-  const changed = Object.keys(change).map((kind) => fieldOfSetting[kind] ?? kind);
-  const setAudit = audit !== undefined && audit !== (bucket?.audit ?? "off");
-  const setFeed = feedKeepMs !== undefined && feedKeepMs !== bucket?.feedKeepMs;
-  const all = [...changed, ...(store ? ["store"] : []), ...(setAudit ? ["audit"] : []), ...(setFeed ? ["feed"] : [])];
-  if (bucket && all.length === 0) return [];
+  const changedSettings = Object.keys(change).map((kind) => fieldOfSetting[kind] ?? kind);
+  const changesAudit = audit !== undefined && audit !== (bucket?.audit ?? "off");
+  const changesFeed = feedKeepMs !== undefined && feedKeepMs !== bucket?.feedKeepMs;
+  const changedFields = [
+    ...changedSettings,
+    ...(store ? ["store"] : []),
+    ...(changesAudit ? ["audit"] : []),
+    ...(changesFeed ? ["feed"] : []),
+  ];
+  if (bucket && changedFields.length === 0) return [];
   const run = async (): Promise<void> => {
     if (!bucket)
       await fs.buckets.create(name, { ...options, ...creation, ...protectionIn(change), ...(audit && { audit }) });
-    else if (setAudit) await fs.buckets.setAudit(name, audit, options);
+    else if (changesAudit) await fs.buckets.setAudit(name, audit, options);
     if (store) await fs.buckets.setStore(name, store, options);
     // Notifications need the feed: it is turned on before they are set, and off after they are removed.
-    if (setFeed && feedKeepMs > 0) await fs.buckets.setFeed(name, feedKeepMs, options);
-    const unchanged = revision === undefined ? {} : { ifRevision: revision };
-    if (changed.length > 0) await fs.buckets.setSettings(name, change, { ...options, ...unchanged });
-    if (setFeed && feedKeepMs === 0) await fs.buckets.setFeed(name, 0, options);
+    if (changesFeed && feedKeepMs > 0) await fs.buckets.setFeed(name, feedKeepMs, options);
+    const condition = revision === undefined ? {} : { ifRevision: revision };
+    if (changedSettings.length > 0) await fs.buckets.setSettings(name, change, { ...options, ...condition });
+    if (changesFeed && feedKeepMs === 0) await fs.buckets.setFeed(name, 0, options);
   };
-  return [{ action: bucket ? "change" : "create", kind: "bucket", name, fields: all, entry, run }];
+  return [{ action: bucket ? "change" : "create", kind: "bucket", name, fields: changedFields, entry, run }];
 }
 
 /** The settings that a bucket is created with, so that no file is written to it without them. */
@@ -155,24 +164,27 @@ function settingsChange(
   before: BucketSettings,
   prune: boolean,
 ): BucketSettingsChange {
-  const removed: BucketSettingsChange = Object.fromEntries(
-    prune ? [...documents, "quotaBytes"].map((kind) => [kind, null]) : [],
+  const prunedSettings: BucketSettingsChange = Object.fromEntries(
+    prune ? [...documentSettings, "quotaBytes"].map((kind) => [kind, null]) : [],
   );
-  const wanted = { ...before, ...removed, ...settings };
+  const desiredSettings = { ...before, ...prunedSettings, ...settings };
   if (access !== undefined) {
     // Acts like `bucket set --public`, but an `acl` or `publicAccessBlock` in the file takes precedence.
-    const opened = { bucket: name, actions: publicActions[access], prefixes: [""] };
-    wanted.policy = withPublicAccess(wanted.policy ?? undefined, opened) ?? null;
-    wanted.acl = settings.acl ?? null;
+    const publicAccess = { bucket: name, actions: publicActions[access], prefixes: [""] };
+    desiredSettings.policy = withPublicAccess(desiredSettings.policy ?? undefined, publicAccess) ?? null;
+    desiredSettings.acl = settings.acl ?? null;
     if (access === "none" && settings.publicAccessBlock === undefined) {
-      wanted.publicAccessBlock = { ...(wanted.publicAccessBlock ?? publicAccessBlock(false)), ignorePublicAcls: true };
+      desiredSettings.publicAccessBlock = {
+        ...(desiredSettings.publicAccessBlock ?? publicAccessBlock(false)),
+        ignorePublicAcls: true,
+      };
     }
   }
   const current = new Map<string, unknown>(Object.entries(before));
   const normalized = (kind: string, value: unknown): unknown =>
     kind === "policy" && typeof value === "string" ? JSON.parse(value) : (value ?? null);
   return Object.fromEntries(
-    Object.entries(wanted).filter(
+    Object.entries(desiredSettings).filter(
       ([kind, value]) => !isDeepStrictEqual(normalized(kind, value), normalized(kind, current.get(kind))),
     ),
   );
@@ -196,7 +208,9 @@ export function declaredBucket(bucket: BucketInfo, settings: BucketSettings): ob
     ...(quotaBytes && {
       quota: parseBytes(formatBytes(quotaBytes)) === quotaBytes ? formatBytes(quotaBytes) : quotaBytes,
     }),
-    ...Object.fromEntries(documents.flatMap((kind) => (settings[kind] === undefined ? [] : [[kind, settings[kind]]]))),
+    ...Object.fromEntries(
+      documentSettings.flatMap((kind) => (settings[kind] === undefined ? [] : [[kind, settings[kind]]])),
+    ),
     ...(policy !== undefined && { policy: JSON.parse(policy) as unknown }),
   };
 }

@@ -7,21 +7,21 @@ import { stringify } from "yaml";
 import { declaredBucket, type DeclaredBucket, planBucket, readBucket } from "./buckets.js";
 import { Entry } from "./entry.js";
 import { declaredKey, type DeclaredKey, isInternalKey, mayPrune, planKey, readKey, type Sources } from "./keys.js";
-import type { Planning, Step } from "./step.js";
+import type { PlanContext, Step } from "./step.js";
 
-interface Named {
+interface NamedEntry {
   readonly entry: Entry;
   readonly name: string;
 }
 
-interface Section<Item extends Named> {
+interface Section<Item extends NamedEntry> {
   readonly entry: Entry;
   readonly items: readonly Item[];
 }
 
 /** A section that the file lacks is undefined, and nothing of its kind is touched. */
 export interface Declaration {
-  readonly targets: Section<Named> | undefined;
+  readonly targets: Section<NamedEntry> | undefined;
   readonly buckets: Section<DeclaredBucket> | undefined;
   readonly keys: Section<DeclaredKey> | undefined;
 }
@@ -40,22 +40,22 @@ export async function readDeclaration(text: string, sources: Sources): Promise<D
   };
 }
 
-async function readSection<Item extends Named>(
+async function readSection<Item extends NamedEntry>(
   entry: Entry | undefined,
   read: (item: Entry) => Item | Promise<Item>,
 ): Promise<Section<Item> | undefined> {
   if (!entry) return undefined;
   const items: Item[] = [];
-  for (const one of entry.items()) {
-    const item = await read(one);
-    if (items.some(({ name }) => name === item.name)) throw one.error(`${item.name} is declared twice`);
+  for (const itemEntry of entry.items()) {
+    const item = await read(itemEntry);
+    if (items.some(({ name }) => name === item.name)) throw itemEntry.error(`${item.name} is declared twice`);
     items.push(item);
   }
   return { entry, items };
 }
 
 /** The steps that make the cluster match, in the order in which they must run. Changes nothing. */
-export async function plan({ targets, buckets, keys }: Declaration, planning: Planning): Promise<Step[]> {
+export async function plan({ targets, buckets, keys }: Declaration, planning: PlanContext): Promise<Step[]> {
   const { fs, options, prune } = planning;
   const current = {
     targets: targets ? (await fs.notificationTargets.list(options)).map((name) => ({ name })) : [],
@@ -63,14 +63,14 @@ export async function plan({ targets, buckets, keys }: Declaration, planning: Pl
     keys: keys ? await fs.keys.list(options) : [],
   };
   const target = "notification target";
-  const planTarget = ({ name, entry }: Named, known: unknown): Step[] =>
-    known
+  const planTarget = ({ name, entry }: NamedEntry, existing: unknown): Step[] =>
+    existing
       ? []
       : [{ action: "create", kind: target, name, entry, run: () => fs.notificationTargets.add(name, options) }];
   const steps = [
     ...(await planSection(targets, current.targets, planTarget)),
-    ...(await planSection(buckets, current.buckets, (one, bucket) => planBucket(one, bucket, planning))),
-    ...(await planSection(keys, current.keys, (one, key) => planKey(one, key, planning))),
+    ...(await planSection(buckets, current.buckets, (item, bucket) => planBucket(item, bucket, planning))),
+    ...(await planSection(keys, current.keys, (item, key) => planKey(item, key, planning))),
   ];
   if (!prune) return steps;
   const userBuckets = current.buckets.filter(({ name }) => !isInternalBucket(name));
@@ -82,18 +82,18 @@ export async function plan({ targets, buckets, keys }: Declaration, planning: Pl
   ];
 }
 
-async function planSection<Item extends Named, Existing extends { readonly name: string }>(
+async function planSection<Item extends NamedEntry, Existing extends { readonly name: string }>(
   section: Section<Item> | undefined,
   current: readonly Existing[],
   planOne: (item: Item, existing: Existing | undefined) => Step[] | Promise<Step[]>,
 ): Promise<Step[]> {
-  const existing = new Map(current.map((one) => [one.name, one]));
+  const existing = new Map(current.map((item) => [item.name, item]));
   const steps: Step[] = [];
   for (const item of section?.items ?? []) {
     try {
       steps.push(...(await planOne(item, existing.get(item.name))));
     } catch (thrown) {
-      throw item.entry.blame(thrown);
+      throw item.entry.withLocation(thrown);
     }
   }
   return steps;
@@ -101,7 +101,7 @@ async function planSection<Item extends Named, Existing extends { readonly name:
 
 function deletions(
   kind: Step["kind"],
-  section: Section<Named> | undefined,
+  section: Section<NamedEntry> | undefined,
   current: readonly { readonly name: string }[],
   remove: (name: string) => Promise<void>,
 ): Step[] {
@@ -113,7 +113,7 @@ function deletions(
 
 /** Describes a cluster in the form that {@link readDeclaration} reads. It contains no secrets. */
 export async function describe(
-  { fs, options }: Omit<Planning, "prune">,
+  { fs, options }: Omit<PlanContext, "prune">,
   { withKeys }: { readonly withKeys: boolean },
 ): Promise<{ readonly value: object; readonly yaml: string }> {
   const buckets = [];

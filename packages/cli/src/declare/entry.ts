@@ -34,7 +34,7 @@ export class Entry {
   fields<Name extends string>(names: readonly Name[]): Partial<Record<Name, Entry>> {
     const fields: Partial<Record<Name, Entry>> = {};
     for (const [key, entry] of this.entries()) {
-      const name = names.find((known) => known === key);
+      const name = names.find((candidate) => candidate === key);
       if (name === undefined) throw entry.error(`unknown field ${JSON.stringify(key)}; use ${names.join(", ")}`);
       fields[name] = entry;
     }
@@ -42,7 +42,7 @@ export class Entry {
   }
 
   entries(): (readonly [string, Entry])[] {
-    if (!this.isMap) throw this.#mustBe("a map of names and values");
+    if (!this.isMap) throw this.#typeError("a map of names and values");
     return Object.entries(this.value ?? {}).map(([key, value]) => [key, this.#child(key, value)]);
   }
 
@@ -51,36 +51,36 @@ export class Entry {
   }
 
   items(): Entry[] {
-    if (!Array.isArray(this.value)) throw this.#mustBe("a list");
+    if (!Array.isArray(this.value)) throw this.#typeError("a list");
     return this.value.map((item, index) => this.#child(index, item));
   }
 
   text(): string {
     if (typeof this.value === "string") return this.value;
-    throw this.#mustBe("text; put quotes around numbers");
+    throw this.#typeError("text; put quotes around numbers");
   }
 
   /** A word or a number, as a flag would take it. Helm, which reads YAML 1.1, turns `on` and `off` into booleans. */
   word(): string {
     if (typeof this.value === "boolean") return this.value ? "on" : "off";
     if (typeof this.value === "string" || typeof this.value === "number") return String(this.value);
-    throw this.#mustBe("a single value");
+    throw this.#typeError("a single value");
   }
 
   oneOf<Word extends string>(words: readonly Word[]): Word {
-    const word = words.find((known) => known === this.word());
-    if (word === undefined) throw this.#mustBe(`one of ${words.join(", ")}`);
+    const word = words.find((candidate) => candidate === this.word());
+    if (word === undefined) throw this.#typeError(`one of ${words.join(", ")}`);
     return word;
   }
 
   count(): number {
     if (typeof this.value === "number" && Number.isInteger(this.value) && this.value > 0) return this.value;
-    throw this.#mustBe("a whole number from 1");
+    throw this.#typeError("a whole number from 1");
   }
 
   flag(): boolean {
     if (typeof this.value === "boolean") return this.value;
-    throw this.#mustBe("true or false");
+    throw this.#typeError("true or false");
   }
 
   /** Runs a check, and adds this entry's line to what it throws. */
@@ -88,22 +88,22 @@ export class Entry {
     try {
       return action();
     } catch (thrown) {
-      throw this.blame(thrown);
+      throw this.withLocation(thrown);
     }
   }
 
   /** Adds this entry's line to an error. */
-  blame(thrown: unknown): QuorumError {
+  withLocation(thrown: unknown): QuorumError {
     if (thrown instanceof LocatedError) return thrown;
     const { code, message, details } = QuorumError.from(thrown);
     return new LocatedError({ code, message: `${this.#locationOf(this.#path)}: ${message}`, details, cause: thrown });
   }
 
   error(message: string, code: QuorumError["code"] = "invalid_argument"): QuorumError {
-    return this.blame(new QuorumError({ code, message }));
+    return this.withLocation(new QuorumError({ code, message }));
   }
 
-  #mustBe(what: string): QuorumError {
+  #typeError(what: string): QuorumError {
     const last = this.#path.at(-1) ?? "the file";
     return this.error(`${typeof last === "number" ? `each item of ${this.#path.at(-2)}` : last} must be ${what}`);
   }

@@ -13,7 +13,7 @@ import { readSecret } from "../adapters/read-text.js";
 import type { Context } from "../context.js";
 import { parseExpiry } from "../options/moment.js";
 import type { Entry } from "./entry.js";
-import type { Planning, Step } from "./step.js";
+import type { PlanContext, Step } from "./step.js";
 
 const fieldOfOption = { allow: "allow", expiresAt: "expires", pair: "secretKey" } as const;
 
@@ -31,16 +31,17 @@ export type Sources = Pick<Context, "environment" | "terminal" | "clock"> & { re
 /** @throws QuorumError `invalid_argument`, and what reading a local file throws */
 export async function readKey(entry: Entry, sources: Sources): Promise<DeclaredKey> {
   const fields = entry.fields(["name", "allow", "accessKey", "secretKey", "expires", "enabled"]);
-  const { name: named, allow: rules, accessKey, secretKey, expires, enabled } = fields;
-  if (!named) throw entry.error("a key needs a name");
-  const name = named.check(() => checkKeyName(named.text()));
+  const { name: nameEntry, allow: rules, accessKey, secretKey, expires, enabled } = fields;
+  if (!nameEntry) throw entry.error("a key needs a name");
+  const name = nameEntry.check(() => checkKeyName(nameEntry.text()));
   if (!rules || rules.items().length === 0) throw entry.error(`key ${name} needs allow, such as ["read,write:BUCKET"]`);
   for (const rule of rules.items()) {
     const parsed = rule.check(() => parseAccessRule(rule.text()));
     if (name === anonymousName) rule.check(() => checkAnonymousRules([parsed]));
   }
-  const unexpected = name === anonymousName && (accessKey ?? secretKey ?? expires);
-  if (unexpected) throw unexpected.error(`${name} is for requests without a key, so it has no secret and no expiry`);
+  const forbiddenField = name === anonymousName && (accessKey ?? secretKey ?? expires);
+  if (forbiddenField)
+    throw forbiddenField.error(`${name} is for requests without a key, so it has no secret and no expiry`);
   if (accessKey && !secretKey) throw accessKey.error("accessKey needs its secretKey");
   if (secretKey && !secretKey.isMap) {
     throw secretKey.error("keep the secret out of this file: write {env: VARIABLE} or {file: PATH}");
@@ -62,12 +63,12 @@ export async function readKey(entry: Entry, sources: Sources): Promise<DeclaredK
   };
 }
 
-async function readValue(entry: Entry, { environment, terminal, file: own }: Sources): Promise<string> {
+async function readValue(entry: Entry, { environment, terminal, file: declarationFile }: Sources): Promise<string> {
   if (!entry.isMap) return entry.text();
   const { env, file } = entry.fields(["env", "file"]);
   if (file && !env) {
-    return readSecret(resolve(dirname(own), file.text()), terminal).catch((thrown: unknown) => {
-      throw file.blame(thrown);
+    return readSecret(resolve(dirname(declarationFile), file.text()), terminal).catch((thrown: unknown) => {
+      throw file.withLocation(thrown);
     });
   }
   if (!env || file) throw entry.error("give either env or file");
@@ -79,23 +80,23 @@ async function readValue(entry: Entry, { environment, terminal, file: own }: Sou
 export async function planKey(
   { entry, name, allow, pair, expiresAt, enabled }: DeclaredKey,
   key: AccessKeyInfo | undefined,
-  { fs, options }: Planning,
+  { fs, options }: PlanContext,
 ): Promise<Step[]> {
-  const wanted = { ...options, allow, expiresAt, ...(pair && { pair }) };
+  const keyOptions = { ...options, allow, expiresAt, ...(pair && { pair }) };
   const isToggled = enabled !== undefined && enabled !== (key?.enabled ?? true);
   const toggle = async () => isToggled && fs.keys[enabled ? "enable" : "disable"](name, options);
   if (!key) {
     const run: Step["run"] = async () => {
-      const { accessKey, secretKey } = await fs.keys.create(name, wanted);
+      const { accessKey, secretKey } = await fs.keys.create(name, keyOptions);
       await toggle();
       return pair || secretKey === "" ? undefined : { accessKey, secretKey };
     };
     return [{ action: "create", kind: "key", name, entry, run }];
   }
-  const { changed } = await fs.keys.set(name, { ...wanted, dryRun: true });
+  const { changed } = await fs.keys.set(name, { ...keyOptions, dryRun: true });
   const fields = [...changed.map((option) => fieldOfOption[option]), ...(isToggled ? ["enabled"] : [])];
   const run = async (): Promise<void> => {
-    await fs.keys.set(name, wanted);
+    await fs.keys.set(name, keyOptions);
     await toggle();
   };
   return fields.length === 0 ? [] : [{ action: "change", kind: "key", name, fields, entry, run }];

@@ -1,7 +1,7 @@
 import type { OperationOptions, QuorumFs } from "@quorumfs/client";
 import type { Entry } from "./entry.js";
 
-export interface Planning {
+export interface PlanContext {
   readonly fs: QuorumFs;
   readonly options: OperationOptions;
   /** Removes what the file does not name. */

@@ -1,8 +1,11 @@
+/**
+ * The steps that `layout apply` and the `node` commands share: show the plan, confirm, apply, and follow the change.
+ */
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import { hasLayoutChangeEnded, type LayoutChange, type LayoutPlan, type NodeChange } from "@quorumfs/client";
 import { type Context, operationOptions } from "../context.js";
 import { changeText, endText, planText } from "./layout-text.js";
-import { checkDone, followChange, reported } from "./follow.js";
+import { checkDone, followChange, reportPartialSuccess } from "./follow.js";
 
 export const applyFlags = {
   yes: {
@@ -45,21 +48,24 @@ export async function showPlan(
 export async function applyChange(context: Context, request: ChangeRequest): Promise<void> {
   const { changes, replicas, caution, yes, detach } = request;
   const { printer } = context;
-  const isForPeople = printer.format === "table";
-  if (!yes && !isForPeople) throw confirmationNeeded(`-o ${printer.format} cannot ask for confirmation`);
+  const isTableOutput = printer.format === "table";
+  if (!yes && !isTableOutput) throw confirmationNeeded(`-o ${printer.format} cannot ask for confirmation`);
   const cluster = await context.cluster();
   const options = { ...operationOptions(context), replicas };
   const plan = await cluster.layout.plan(changes, options);
-  if (isForPeople) await printer.one({}, planText(plan, await cluster.nodes(operationOptions(context))));
+  if (isTableOutput) await printer.one({}, planText(plan, await cluster.nodes(operationOptions(context))));
   if (plan.moves.length === 0 && !plan.shardMoves && changes.length === 0 && replicas === undefined)
-    return isForPeople ? undefined : printer.one({ plan }, "");
+    return isTableOutput ? undefined : printer.one({ plan }, "");
   if (caution !== undefined) printer.note(caution);
-  if (!yes) await ask(context);
-  const begun = await cluster.layout.apply(changes, { ...options, baseLayout: plan.baseLayout });
-  if (!begun || detach)
-    return printer.one({ plan, change: begun }, begun ? changeText(begun) : "done; nothing had to move");
-  const ended = await followToEnd(context, begun, plan);
-  if (ended.id !== begun.id) await requireRoles(context, changes);
+  if (!yes) await confirmApply(context);
+  const startedChange = await cluster.layout.apply(changes, { ...options, baseLayout: plan.baseLayout });
+  if (!startedChange || detach)
+    return printer.one(
+      { plan, change: startedChange },
+      startedChange ? changeText(startedChange) : "done; nothing had to move",
+    );
+  const finalChange = await followToEnd(context, startedChange, plan);
+  if (finalChange.id !== startedChange.id) await requireRoles(context, changes);
 }
 
 /**
@@ -69,22 +75,26 @@ export async function applyChange(context: Context, request: ChangeRequest): Pro
  * @param plan included in JSON output
  * @throws QuorumError, Reported
  */
-export async function followToEnd(context: Context, begun: LayoutChange, plan?: LayoutPlan): Promise<LayoutChange> {
+export async function followToEnd(
+  context: Context,
+  startedChange: LayoutChange,
+  plan?: LayoutPlan,
+): Promise<LayoutChange> {
   const { printer } = context;
   const onUpdate = async (change: LayoutChange): Promise<void> => {
     if (printer.format === "jsonl") await printer.one({ change }, "");
   };
-  let ended = await followChange(context, begun, onUpdate);
-  while (ended.state === "superseded") {
-    const next = await successorOf(context, ended);
+  let finalChange = await followChange(context, startedChange, onUpdate);
+  while (finalChange.state === "superseded") {
+    const next = await successorOf(context, finalChange);
     if (!next) break;
-    printer.note(`quorumfs: change ${next.id} has replaced change ${ended.id}: ${next.reason}`);
-    ended = hasLayoutChangeEnded(next) ? next : await followChange(context, next, onUpdate);
+    printer.note(`quorumfs: change ${next.id} has replaced change ${finalChange.id}: ${next.reason}`);
+    finalChange = hasLayoutChangeEnded(next) ? next : await followChange(context, next, onUpdate);
   }
-  const shown = plan ? { plan, change: ended } : { change: ended };
-  if (ended.state === "done" || printer.format !== "table") await printer.one(shown, endText(ended));
-  checkDone(context, ended);
-  return ended;
+  const result = plan ? { plan, change: finalChange } : { change: finalChange };
+  if (finalChange.state === "done" || printer.format !== "table") await printer.one(result, endText(finalChange));
+  checkDone(context, finalChange);
+  return finalChange;
 }
 
 async function successorOf(context: Context, { id }: LayoutChange): Promise<LayoutChange | undefined> {
@@ -100,20 +110,20 @@ async function requireRoles(context: Context, changes: readonly NodeChange[]): P
   if (changes.length === 0) return;
   const nodes = await (await context.cluster()).nodes(operationOptions(context));
   for (const { node, role } of changes) {
-    const now = nodes.find(({ id }) => id === node)?.role;
+    const currentRole = nodes.find(({ id }) => id === node)?.role;
     // A node that is no longer a member has handed over its data.
-    if (now === role || (now === undefined && role !== "active")) continue;
-    const message = `a later change reversed this one: node ${node} is ${now ?? "no longer a member"}, not ${role}`;
-    throw reported(context, new QuorumError({ code: "precondition_failed", message }));
+    if (currentRole === role || (currentRole === undefined && role !== "active")) continue;
+    const message = `a later change reversed this one: node ${node} is ${currentRole ?? "no longer a member"}, not ${role}`;
+    throw reportPartialSuccess(context, new QuorumError({ code: "precondition_failed", message }));
   }
 }
 
-async function ask(context: Context): Promise<void> {
+async function confirmApply(context: Context): Promise<void> {
   const answer = await context.terminal.confirm("Apply this?");
   if (answer === undefined) throw confirmationNeeded("there is no terminal to ask for confirmation");
   if (!answer) throw new QuorumError({ code: "cancelled", message: "nothing was changed" });
 }
 
-function confirmationNeeded(why: string): QuorumError {
-  return invalidArgument(`${why}; check the change with quorumfs layout plan, then add --yes`);
+function confirmationNeeded(reason: string): QuorumError {
+  return invalidArgument(`${reason}; check the change with quorumfs layout plan, then add --yes`);
 }

@@ -57,7 +57,7 @@ export function changesOf(
     }
     return replacementChanges({ old, replacement, role: "leaving" }, nodes);
   });
-  return onlyOnce([
+  return requireDistinctNodes([
     ...roleChanges(drain, "draining", nodes),
     ...roleChanges(activate, "active", nodes),
     ...roleChanges(remove, "leaving", nodes),
@@ -67,7 +67,7 @@ export function changesOf(
   ]);
 }
 
-function onlyOnce(changes: readonly NodeChange[]): readonly NodeChange[] {
+function requireDistinctNodes(changes: readonly NodeChange[]): readonly NodeChange[] {
   const seen = new Set<number>();
   for (const { node } of changes) {
     if (seen.has(node)) throw invalidArgument(`node ${node} is named more than once`);

@@ -9,24 +9,24 @@ import { endText } from "./layout-text.js";
 /**
  * Shows the progress of the current change until it ends. Ctrl-C stops the display, not the change.
  *
- * @param begun the change's initial state
+ * @param startedChange the change's initial state
  * @param onUpdate called with every state of the change
  * @returns the final state
  */
 export async function followChange(
   context: Context,
-  begun: LayoutChange,
+  startedChange: LayoutChange,
   onUpdate: (change: LayoutChange) => Promise<void>,
 ): Promise<LayoutChange> {
   const { printer, clock, stopping } = context;
   const cluster = await context.cluster();
   const progress = new ChangeProgress(new TransferMeter(clock));
-  let last = begun;
+  let latestState = startedChange;
   let reportedObstacles: readonly string[] = [];
   const endDisplay = printer.progress((columns) => progress.line(columns));
   try {
     for await (const change of cluster.layout.watch({ ...operationOptions(context), signal: stopping })) {
-      last = change;
+      latestState = change;
       progress.update(change);
       for (const obstacle of change.obstacles)
         if (!reportedObstacles.includes(obstacle)) printer.note(`quorumfs: ${obstacle}`);
@@ -43,20 +43,20 @@ export async function followChange(
   } finally {
     endDisplay();
   }
-  if (hasLayoutChangeEnded(last)) return last;
+  if (hasLayoutChangeEnded(latestState)) return latestState;
   // The change ended before the watch began.
-  const id = last.id;
-  return (await cluster.layout.history(operationOptions(context))).find((change) => change.id === id) ?? last;
+  const id = latestState.id;
+  return (await cluster.layout.history(operationOptions(context))).find((change) => change.id === id) ?? latestState;
 }
 
 /** @throws Reported if the change did not complete */
 export function checkDone(context: Context, change: LayoutChange): void {
   if (change.state === "done") return;
-  throw reported(context, new QuorumError({ code: "precondition_failed", message: endText(change) }));
+  throw reportPartialSuccess(context, new QuorumError({ code: "precondition_failed", message: endText(change) }));
 }
 
 /** Reports a partial success. */
-export function reported(context: Context, error: QuorumError): Reported {
+export function reportPartialSuccess(context: Context, error: QuorumError): Reported {
   context.printer.problem(error);
   return new Reported(error, 9);
 }
@@ -64,7 +64,7 @@ export function reported(context: Context, error: QuorumError): Reported {
 /** Estimates the transfer rate of a change from the number of partitions that have moved. */
 class ChangeProgress {
   readonly #meter: TransferMeter;
-  #file: ReturnType<TransferMeter["begin"]> | undefined;
+  #fileMeter: ReturnType<TransferMeter["begin"]> | undefined;
   #change: LayoutChange | undefined;
   #bytesBefore = 0;
 
@@ -76,8 +76,8 @@ class ChangeProgress {
     const bytes = movedBytes(change);
     // Bytes moved before the watch began do not count toward the rate.
     if (!this.#change || this.#change.id !== change.id) this.#bytesBefore = bytes;
-    this.#file ??= this.#meter.begin(undefined);
-    this.#file.progress({ bytes, resumedBytes: this.#bytesBefore });
+    this.#fileMeter ??= this.#meter.begin(undefined);
+    this.#fileMeter.progress({ bytes, resumedBytes: this.#bytesBefore });
     this.#change = change;
   }
 

@@ -11,18 +11,18 @@ export function layoutText(layout: LayoutInfo, nodes: readonly NodeInfo[]): stri
   const table = tableText(
     ["NODE", "ZONE", "STATE", "ROLE", "PARTITIONS", "PREFERRED", "SHARE", "OFF BY", "RECORDS", "STORED"],
     layout.shares.map(({ node, partitions, preferred, idealPartitions }) => {
-      const known = nodes.find(({ id }) => id === node);
+      const info = nodes.find(({ id }) => id === node);
       return [
         node,
-        known?.zone || "-",
-        known?.state ?? "-",
-        known?.role ?? "-",
+        info?.zone || "-",
+        info?.state ?? "-",
+        info?.role ?? "-",
         partitions,
         preferred,
         idealPartitions.toFixed(1),
         idealPartitions === 0 ? "-" : percentText((partitions - idealPartitions) / idealPartitions),
-        known?.load?.records ?? "-",
-        known?.load ? formatBytes(known.load.chunkBytes) : "-",
+        info?.load?.records ?? "-",
+        info?.load ? formatBytes(info.load.chunkBytes) : "-",
       ];
     }),
   );
@@ -34,9 +34,11 @@ export function layoutText(layout: LayoutInfo, nodes: readonly NodeInfo[]): stri
 /** What a change would do. */
 export function planText(plan: LayoutPlan, nodes: readonly NodeInfo[]): string {
   const { summary, columns, rows, warnings } = describePlan(plan, nodes);
-  const warned = warnings.map((warning) => `warning: ${warning}`);
-  if (rows.length === 0) return [...summary, ...warned].join("\n");
-  return [...summary, "", tableText(columns, rows), ...(warned.length === 0 ? [] : ["", ...warned])].join("\n");
+  const warningLines = warnings.map((warning) => `warning: ${warning}`);
+  if (rows.length === 0) return [...summary, ...warningLines].join("\n");
+  return [...summary, "", tableText(columns, rows), ...(warningLines.length === 0 ? [] : ["", ...warningLines])].join(
+    "\n",
+  );
 }
 
 /** Describes the change in progress, or says that there is none. */

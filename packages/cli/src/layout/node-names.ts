@@ -31,8 +31,10 @@ export function replacementChanges(
   { old, replacement, role }: { readonly old: string; readonly replacement: string; readonly role: NodeChange["role"] },
   nodes: readonly NodeInfo[],
 ): readonly NodeChange[] {
-  const leaving = idsOf(old, nodes);
-  return idsOf(replacement, nodes).flatMap((replacedBy, turn, successors) =>
-    leaving.filter((_, index) => index % successors.length === turn).map((node) => ({ node, role, replacedBy })),
+  const leavingIds = idsOf(old, nodes);
+  return idsOf(replacement, nodes).flatMap((replacedBy, successorIndex, successors) =>
+    leavingIds
+      .filter((_, index) => index % successors.length === successorIndex)
+      .map((node) => ({ node, role, replacedBy })),
   );
 }

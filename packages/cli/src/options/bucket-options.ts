@@ -66,7 +66,7 @@ export function quotaText({ quotaBytes, full }: BucketInfo): string {
   return quotaBytes === undefined ? "none" : `${formatBytes(quotaBytes)}${full ? " (full)" : ""}`;
 }
 
-export function protectionFacts(bucket: BucketInfo): [what: string, is: string][] {
+export function protectionFacts(bucket: BucketInfo): [label: string, value: string][] {
   return [
     ["versioning", versioningText(bucket)],
     ["Object Lock", bucket.objectLock ? `on; ${retentionText(bucket.objectLock.defaultRetention)}` : "off"],

@@ -10,8 +10,8 @@ export type ByteRange =
 export function parseByteRange(text: string): ByteRange {
   const [, first = "", last = ""] = /^(\d*)-(\d*)$/.exec(text.trim()) ?? [];
   const [start, end] = [Number(first), Number(last)];
-  const isPossible = (first !== "" || last !== "") && Number.isSafeInteger(start) && Number.isSafeInteger(end);
-  if (!isPossible) throw badRange(text, "is not a range of bytes");
+  const isValid = (first !== "" || last !== "") && Number.isSafeInteger(start) && Number.isSafeInteger(end);
+  if (!isValid) throw badRange(text, "is not a range of bytes");
   if (first === "") {
     if (end === 0) throw badRange(text, "is empty");
     return { kind: "last", count: end };
@@ -33,8 +33,8 @@ export function locateRange(range: ByteRange, size: number): { readonly offset: 
   throw invalidArgument(`the range starts at byte ${offset}, past the end of the file (${size} bytes)`);
 }
 
-function badRange(text: string, fault: string): QuorumError {
+function badRange(text: string, reason: string): QuorumError {
   return invalidArgument(
-    `--range ${text} ${fault}; use START-END, START- or -LAST in bytes, inclusive: 0-99, 100-, -100`,
+    `--range ${text} ${reason}; use START-END, START- or -LAST in bytes, inclusive: 0-99, 100-, -100`,
   );
 }

@@ -34,7 +34,7 @@ export function storeChangeOf(values: {
   const { store, after, class: classes } = values;
   if ((store ?? after ?? classes) === undefined) return undefined;
   return {
-    ...(store !== undefined && { scheme: checked(store) }),
+    ...(store !== undefined && { scheme: normalizeScheme(store) }),
     ...(after !== undefined && { afterMs: Math.round(parseDuration(after)) }),
     ...(classes && { classes: Object.fromEntries(classes.map(parseClass)) }),
   };
@@ -42,18 +42,18 @@ export function storeChangeOf(values: {
 
 function parseClass(pair: string): [name: string, scheme: string | null] {
   const [, name, scheme] = /^([^=]+)=(.+)$/.exec(pair) ?? [];
-  if (name && scheme) return [name, scheme === "none" ? null : checked(scheme)];
+  if (name && scheme) return [name, scheme === "none" ? null : normalizeScheme(scheme)];
   throw invalidArgument(`write --class as NAME=SCHEME, such as STANDARD_IA=4+2, got ${JSON.stringify(pair)}`);
 }
 
-function checked(scheme: string): string {
+function normalizeScheme(scheme: string): string {
   return scheme === "default" ? scheme : schemeName(parseScheme(scheme));
 }
 
 /** Whether the change would give any file another scheme. */
 export function convertsFiles({ store }: BucketInfo, { scheme, classes = {} }: BucketStoreChange): boolean {
   if (scheme !== undefined && scheme !== (store?.scheme ?? "default")) return true;
-  return Object.entries(classes).some(([name, wanted]) => wanted !== (store?.classes[name] ?? null));
+  return Object.entries(classes).some(([name, classScheme]) => classScheme !== (store?.classes[name] ?? null));
 }
 
 /** `4+2`, `default, STANDARD_IA=8+3`. */
@@ -61,7 +61,7 @@ export function storeText({ store }: BucketInfo): string {
   return [store?.scheme ?? "default", ...Object.entries(store?.classes ?? {}).map((pair) => pair.join("="))].join(", ");
 }
 
-export function storeFacts(bucket: BucketInfo): [what: string, is: string][] {
+export function storeFacts(bucket: BucketInfo): [label: string, value: string][] {
   const { store } = bucket;
   return store ? [["store", `${storeText(bucket)}; ${afterText(store.afterMs)}`]] : [];
 }

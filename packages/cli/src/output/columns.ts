@@ -17,20 +17,20 @@ export function cut(text: string, columns: number): string {
   if (columns <= 0) return "";
   if (stringWidth(text) <= columns) return text;
   let width = 1;
-  let shown = "";
+  let keptText = "";
   for (const { segment } of graphemes(text)) {
     width += stringWidth(segment);
     if (width > columns) break;
-    shown += segment;
+    keptText += segment;
   }
-  return `${shown}…`;
+  return `${keptText}…`;
 }
 
 /** Truncates or pads text to exactly this width. */
-export function fitted(text: string, columns: number, align: "left" | "right" = "left"): string {
-  const shown = cut(text, columns);
-  const rest = " ".repeat(Math.max(0, columns - stringWidth(shown)));
-  return align === "left" ? `${shown}${rest}` : `${rest}${shown}`;
+export function fitToWidth(text: string, columns: number, align: "left" | "right" = "left"): string {
+  const truncated = cut(text, columns);
+  const padding = " ".repeat(Math.max(0, columns - stringWidth(truncated)));
+  return align === "left" ? `${truncated}${padding}` : `${padding}${truncated}`;
 }
 
 export interface Column<Row> {
@@ -55,37 +55,37 @@ export function columnLines<Row>(options: {
     const texts = rows.map((row) => column.text(row));
     return { ...column, texts, width: Math.max(...[column.title, ...texts].map((text) => stringWidth(text))) };
   });
-  const shown = droppedToFit(measured, width);
-  const last = shown.at(-1);
-  const room = width - (widthOf(shown) - (last?.width ?? 0));
+  const visibleColumns = columnsThatFit(measured, width);
+  const last = visibleColumns.at(-1);
+  const lastColumnWidthMax = width - (widthOf(visibleColumns) - (last?.width ?? 0));
   const line = (cells: readonly { text: string; style: Style | undefined }[]): string =>
     cells
       .map(({ text, style }, index) => {
-        const column = shown[index];
-        const columns = column === last ? Math.min(room, column?.width ?? 0) : (column?.width ?? 0);
-        const cell = fitted(text, columns, column?.align);
+        const column = visibleColumns[index];
+        const columns = column === last ? Math.min(lastColumnWidthMax, column?.width ?? 0) : (column?.width ?? 0);
+        const cell = fitToWidth(text, columns, column?.align);
         return paint(style, column === last ? cell.trimEnd() : cell);
       })
       .join(gap);
   return [
-    line(shown.map(({ title }) => ({ text: title, style: "bold" }))),
+    line(visibleColumns.map(({ title }) => ({ text: title, style: "bold" }))),
     ...rows.map((row, index) =>
-      line(shown.map(({ texts, style }) => ({ text: texts[index] ?? "", style: style?.(row) }))),
+      line(visibleColumns.map(({ texts, style }) => ({ text: texts[index] ?? "", style: style?.(row) }))),
     ),
   ];
 }
 
-function droppedToFit<C extends { readonly width: number; readonly isOptional?: boolean }>(
+function columnsThatFit<C extends { readonly width: number; readonly isOptional?: boolean }>(
   columns: readonly C[],
   width: number,
 ) {
-  const shown = [...columns];
-  while (widthOf(shown) > width) {
-    const dropped = shown.findLastIndex(({ isOptional }) => isOptional);
-    if (dropped < 0) break;
-    shown.splice(dropped, 1);
+  const visibleColumns = [...columns];
+  while (widthOf(visibleColumns) > width) {
+    const optionalIndex = visibleColumns.findLastIndex(({ isOptional }) => isOptional);
+    if (optionalIndex < 0) break;
+    visibleColumns.splice(optionalIndex, 1);
   }
-  return shown;
+  return visibleColumns;
 }
 
 function widthOf(columns: readonly { readonly width: number }[]): number {

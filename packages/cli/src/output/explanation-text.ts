@@ -98,13 +98,14 @@ function chunksTable(holders: readonly ChunkHolder[]): string {
   return tableText(
     ["NODE", "ADDRESS", "ZONE", ...(hasShards ? ["COPIES", "SHARDS"] : ["CHUNKS"]), "MISSING"],
     holders.map(({ node, address, zone, wanted, held, shardsWanted = 0, shardsHeld = 0, failure }) => {
-      const share = (has: number, of: number) => (of === 0 ? "-" : `${failure === undefined ? has : "?"} of ${of}`);
+      const fractionText = (count: number, total: number) =>
+        total === 0 ? "-" : `${failure === undefined ? count : "?"} of ${total}`;
       return [
         node,
         address,
         zone || "-",
-        share(held - shardsHeld, wanted - shardsWanted),
-        ...(hasShards ? [share(shardsHeld, shardsWanted)] : []),
+        fractionText(held - shardsHeld, wanted - shardsWanted),
+        ...(hasShards ? [fractionText(shardsHeld, shardsWanted)] : []),
         failure === undefined ? String(wanted - held) : printable(failure),
       ];
     }),

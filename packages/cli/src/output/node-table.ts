@@ -60,8 +60,8 @@ export function nodeTable(all: readonly NodeInfo[], { perProcess = false } = {})
 /** `up` if all agree, otherwise `3 up, 1 down`. */
 function summary(words: readonly string[]): string {
   const distinct = [...new Set(words)];
-  const counted = (word: string) => `${words.filter((one) => one === word).length} ${word}`;
-  return (distinct.length === 1 ? distinct : distinct.map(counted)).join(", ");
+  const withCount = (word: string) => `${words.filter((other) => other === word).length} ${word}`;
+  return (distinct.length === 1 ? distinct : distinct.map(withCount)).join(", ");
 }
 
 /** The nodes that are behind the other replicas, or are taking over or giving up partitions. */
@@ -86,7 +86,7 @@ function syncCells(sync: SyncInfo | undefined): readonly string[] {
   ];
 }
 
-const spaceHeads = [
+const spaceHeaders = [
   "RECORDS",
   "CHUNKS",
   "STORED",
@@ -101,7 +101,7 @@ const spaceHeads = [
 
 function spaceTable(rows: readonly Row[]): string {
   return tableText(
-    ["NODE", ...spaceHeads],
+    ["NODE", ...spaceHeaders],
     [
       ...rows.map(({ name, nodes }) => [name, ...spaceCells(loadOf(nodes))]),
       ["all", ...spaceCells(loadOf(rows.flatMap(({ nodes }) => nodes)))],
@@ -125,7 +125,7 @@ function activityCells(load: NodeLoadInfo | undefined): readonly string[] {
 }
 
 function spaceCells(space: NodeLoadInfo | undefined): readonly string[] {
-  if (!space) return spaceHeads.map(() => "-");
+  if (!space) return spaceHeaders.map(() => "-");
   return [
     String(space.records),
     String(space.chunks),

@@ -27,7 +27,7 @@ export interface Rows<Row> {
 
 export interface PrinterOptions {
   /** If false, output to a closed pipe is dropped instead of throwing `OutputClosed`. Default: true. */
-  readonly needsReader?: boolean;
+  readonly failsOnClosedOutput?: boolean;
   /** Drops results, unless they were asked for as JSON. */
   readonly isSilent?: boolean;
   /** Shows no progress. */
@@ -40,14 +40,14 @@ export class Printer {
   readonly #terminal: Terminal;
   readonly format: OutputFormat;
   readonly #options: PrinterOptions;
-  #pending = "";
+  #pendingText = "";
   #writing: Promise<void> | undefined;
   #failure: { readonly error: unknown } | undefined;
 
   constructor(terminal: Terminal, format: OutputFormat, options: PrinterOptions = {}) {
     this.#terminal = terminal;
     this.format = format;
-    this.#options = { needsReader: true, ...options };
+    this.#options = { failsOnClosedOutput: true, ...options };
   }
 
   with(options: PrinterOptions): Printer {
@@ -66,7 +66,7 @@ export class Printer {
   }
 
   #lines<Row>({ first }: RowsOptions<Row>): Rows<Row> {
-    if (first) this.#pending += `${JSON.stringify(first.value)}\n`;
+    if (first) this.#pendingText += `${JSON.stringify(first.value)}\n`;
     return {
       add: (row) => this.#print(`${JSON.stringify(row)}\n`),
       end: (extra) => this.#finish(extra ? `${JSON.stringify(extra.value)}\n` : ""),
@@ -74,13 +74,13 @@ export class Printer {
   }
 
   #tableRows<Row>({ line, header, first }: RowsOptions<Row>): Rows<Row> {
-    if (first) this.#pending += `${first.text}\n`;
+    if (first) this.#pendingText += `${first.text}\n`;
     let isFirst = true;
     return {
       add: (row) => {
-        const above = isFirst && header !== undefined ? `${header}\n` : "";
+        const headerLine = isFirst && header !== undefined ? `${header}\n` : "";
         isFirst = false;
-        return this.#print(`${above}${line(row)}\n`);
+        return this.#print(`${headerLine}${line(row)}\n`);
       },
       end: (extra) => this.#finish(extra && extra.text !== "" ? `${extra.text}\n` : ""),
     };
@@ -155,19 +155,19 @@ export class Printer {
 
   /** Batches text that arrives during a write, so slow results appear line by line and fast ones in chunks. */
   async #print(text: string): Promise<void> {
-    this.#pending += text;
+    this.#pendingText += text;
     if (this.#failure) throw this.#failure.error;
-    if (this.#pending.length >= chunkChars) return this.flush();
+    if (this.#pendingText.length >= chunkChars) return this.flush();
     this.#writing ??= this.#write();
   }
 
   async #finish(text: string): Promise<void> {
-    this.#pending += text;
+    this.#pendingText += text;
     await this.flush();
   }
 
   async flush(): Promise<void> {
-    if (this.#pending !== "") this.#writing ??= this.#write();
+    if (this.#pendingText !== "") this.#writing ??= this.#write();
     await this.#writing;
     if (this.#failure) throw this.#failure.error;
   }
@@ -176,14 +176,14 @@ export class Printer {
   async #write(): Promise<void> {
     const isSilent = this.#options.isSilent && this.format === "table";
     try {
-      while (this.#pending !== "") {
-        const text = this.#pending;
-        this.#pending = "";
+      while (this.#pendingText !== "") {
+        const text = this.#pendingText;
+        this.#pendingText = "";
         // In JSON, these characters occur only inside strings, where escaping them does not change the value.
         await (isSilent ? undefined : this.#terminal.write(printableLines(text)));
       }
     } catch (error) {
-      if (this.#options.needsReader || !(error instanceof OutputClosed)) this.#failure = { error };
+      if (this.#options.failsOnClosedOutput || !(error instanceof OutputClosed)) this.#failure = { error };
     } finally {
       this.#writing = undefined;
     }

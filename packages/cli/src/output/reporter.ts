@@ -1,3 +1,4 @@
+/** Prints the messages of a connector (backup, replication, webhooks) through the command's printer. */
 import type { Reporter } from "@quorumfs/connectors";
 import type { Printer } from "./printer.js";
 

@@ -5,20 +5,20 @@ const retryNoticeAfterMs = 2000;
 const retryNoticeEveryMs = 5000;
 
 /** A log that prints nothing, except the reason for retries once a command has been waiting for a while. */
-export function retryNotices(clock: Clock, say: (line: string) => void): Log {
+export function retryNotices(clock: Clock, print: (line: string) => void): Log {
   const startedAtMs = clock.nowMs();
-  let saidAtMs = -Infinity;
+  let lastNoticeAtMs = -Infinity;
   const log: Log = {
     debug(event: string, fields?: LogFields) {
       const nowMs = clock.nowMs();
       if (
         event !== "operation.retried" ||
         nowMs - startedAtMs < retryNoticeAfterMs ||
-        nowMs - saidAtMs < retryNoticeEveryMs
+        nowMs - lastNoticeAtMs < retryNoticeEveryMs
       )
         return;
-      saidAtMs = nowMs;
-      say(`quorumfs: still trying to ${String(fields?.operation)}: ${String(fields?.error)}`);
+      lastNoticeAtMs = nowMs;
+      print(`quorumfs: still trying to ${String(fields?.operation)}: ${String(fields?.error)}`);
     },
     info: () => undefined,
     warn: () => undefined,
@@ -29,9 +29,9 @@ export function retryNotices(clock: Clock, say: (line: string) => void): Log {
 }
 
 /** Turns everything that the SDK logs, such as retries and lost connections, into lines for `--verbose`. */
-export function verboseLog(say: (line: string) => void): Log {
+export function verboseLog(print: (line: string) => void): Log {
   const write = (event: string, fields: LogFields = {}): void =>
-    say([event, ...Object.entries(fields).map(([name, value]) => `${name}=${JSON.stringify(value)}`)].join(" "));
+    print([event, ...Object.entries(fields).map(([name, value]) => `${name}=${JSON.stringify(value)}`)].join(" "));
   const log: Log = { debug: write, info: write, warn: write, error: write, child: () => log };
   return log;
 }

@@ -2,7 +2,7 @@ import Table from "cli-table3";
 import { printable } from "./wording.js";
 
 // Columns without borders, which are easy to paste, grep and pipe.
-const plain = {
+const noBorders = {
   top: "",
   "top-mid": "",
   "top-left": "",
@@ -24,7 +24,7 @@ const plain = {
 export function tableText(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
   const table = new Table({
     head: [...head],
-    chars: plain,
+    chars: noBorders,
     style: { head: [], border: [], "padding-left": 0, "padding-right": 0 },
   });
   table.push(...rows.map((row) => row.map((cell) => printable(String(cell)))));

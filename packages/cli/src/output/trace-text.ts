@@ -22,12 +22,12 @@ function lineOf(step: TraceStep): string {
 }
 
 function stepText({ kind, node, tookMs, ballot, detail }: TraceStep): string {
-  const at = node === undefined ? "" : ` ${node}`;
+  const nodeSuffix = node === undefined ? "" : ` ${node}`;
   const took = `${tookMs.toFixed(1)} ms`;
-  const told = detail === "" ? "" : `: ${detail}`;
+  const detailSuffix = detail === "" ? "" : `: ${detail}`;
   switch (kind) {
     case "attempt":
-      return `asks DataNode${at}${told}`;
+      return `asks DataNode${nodeSuffix}${detailSuffix}`;
     case "admitted":
       return "admitted";
     case "queued":
@@ -35,17 +35,17 @@ function stepText({ kind, node, tookMs, ballot, detail }: TraceStep): string {
     case "round":
       return `round of ${detail}${ballot ? `, ballot ${ballotText(ballot)}` : ""}`;
     case "asked":
-      return `  asks replica${at}`;
+      return `  asks replica${nodeSuffix}`;
     case "answered":
       return detail === ""
-        ? `DataNode${at} answered after ${took}`
-        : `  replica${at} after ${took}${told}${ballot ? `, ballot ${ballotText(ballot)}` : ""}`;
+        ? `DataNode${nodeSuffix} answered after ${took}`
+        : `  replica${nodeSuffix} after ${took}${detailSuffix}${ballot ? `, ballot ${ballotText(ballot)}` : ""}`;
     case "nacked":
-      return `  replica${at} refused after ${took}${told}`;
+      return `  replica${nodeSuffix} refused after ${took}${detailSuffix}`;
     case "failed":
-      return `  no valid answer from replica${at} after ${took}${told}`;
+      return `  no valid answer from replica${nodeSuffix} after ${took}${detailSuffix}`;
     case "hedged":
-      return `hedge${at}${told}`;
+      return `hedge${nodeSuffix}${detailSuffix}`;
     case "waited":
       return `waited ${took}${detail === "" ? "" : ` ${detail}`}`;
     case "transfer":

@@ -28,7 +28,9 @@ export function fileBlock(file: FileInfo & VoteInfo): string {
     ["durability", file.durability],
     ...Object.entries(file.attributes).map(([key, value]): [string, string] => [`attribute ${printable(key)}`, value]),
   ];
-  return [printable(file.name), ...facts.map(([what, is]) => `  ${what.padEnd(13)} ${printable(is)}`)].join("\n");
+  return [printable(file.name), ...facts.map(([label, value]) => `  ${label.padEnd(13)} ${printable(value)}`)].join(
+    "\n",
+  );
 }
 
 /** A file on one line, for commands that handle many files. */
@@ -64,27 +66,27 @@ export function lockText({ retention, legalHold }: FileLock = { legalHold: false
 }
 
 // Control characters, on which terminals act, and invisible marks that reorder or hide what is next to them.
-const misleading = /[\u0000-\u001f\u007f-\u009f\u00ad\u200b-\u200f\u202a-\u202e\u2060-\u2069\ufeff]/gu;
+const misleadingCharacters = /[\u0000-\u001f\u007f-\u009f\u00ad\u200b-\u200f\u202a-\u202e\u2060-\u2069\ufeff]/gu;
 
 /** Escapes characters that could mislead a reader in a terminal. */
 export function printable(text: string): string {
-  return text.replace(misleading, escaped);
+  return text.replace(misleadingCharacters, escapeCharacter);
 }
 
 // Matches our own colour codes.
-const style = /\x1b\[\d*m/y;
+const colourCode = /\x1b\[\d*m/y;
 
 /**
  * Like {@link printable}, but keeps newlines and colour codes. Applied to all output as a safety net, in case a caller
  * forgot to escape something.
  */
 export function printableLines(text: string): string {
-  return text.replace(misleading, (mark, index: number) => {
-    style.lastIndex = index;
-    return mark === "\n" || style.test(text) ? mark : escaped(mark);
+  return text.replace(misleadingCharacters, (character, index: number) => {
+    colourCode.lastIndex = index;
+    return character === "\n" || colourCode.test(text) ? character : escapeCharacter(character);
   });
 }
 
-function escaped(mark: string): string {
-  return `\\u${mark.charCodeAt(0).toString(16).padStart(4, "0")}`;
+function escapeCharacter(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
 }

@@ -1,3 +1,4 @@
+/** The Prometheus metrics of `quorumfs replicate`. */
 import type { ReplicationStatus } from "@quorumfs/connectors";
 import { silentLog } from "@quorumfs/core";
 import { type HttpServing, metricsRoute, parsePortOrOff, serveHttp } from "@quorumfs/service/http";

@@ -35,12 +35,14 @@ export async function compare(
       return { status: "only-target", path: pair.target.relative, targetSize: pair.target.size };
     case "pair": {
       const { source, target } = pair;
-      const known = { path: source.relative, sourceSize: source.size };
+      const sourceFields = { path: source.relative, sourceSize: source.size };
       if (!target)
-        return (await isMarkerOfDirectory(places.target, source)) ? undefined : { status: "only-source", ...known };
+        return (await isMarkerOfDirectory(places.target, source))
+          ? undefined
+          : { status: "only-source", ...sourceFields };
       return {
         status: (await areIdentical(context, source, target)) ? "same" : "different",
-        ...known,
+        ...sourceFields,
         targetSize: target.size,
       };
     }

@@ -55,10 +55,10 @@ export interface MirrorAction {
   readonly bytes: number;
 }
 
-interface Guarded extends Mirror {
-  readonly guard?: LinkGuard;
+interface GuardedMirror extends Mirror {
+  readonly linkGuard?: LinkGuard;
   /** Detects name collisions in a local target. */
-  readonly names: NameGuard;
+  readonly nameGuard: NameGuard;
 }
 
 type Difference = { readonly source: TreeFile; readonly target: TreeFile | undefined };
@@ -67,17 +67,17 @@ type Difference = { readonly source: TreeFile; readonly target: TreeFile | undef
 export async function mirror(context: Context, job: Mirror): Promise<void> {
   const { deletesExtras, source, target, links } = job;
   const isGuarded = target.kind === "local" && links !== "follow";
-  const options: Guarded = {
+  const options: GuardedMirror = {
     ...job,
-    names: new NameGuard(),
-    ...(isGuarded && { guard: new LinkGuard(target.root) }),
+    nameGuard: new NameGuard(),
+    ...(isGuarded && { linkGuard: new LinkGuard(target.root) }),
   };
   let doneBefore = 0;
   const extras = new Extras({
     onSpecial: ({ message }) => context.printer.note(`quorumfs: ${message}; skipped`),
     shouldKeep: (file) => isMarkerOfDirectory(source, file),
   });
-  const blocked: Difference[] = [];
+  const blockedPairs: Difference[] = [];
   const pairs = pairsOf(filesOf(context, source, options), filesOf(context, target, options));
   try {
     doneBefore = await forEachFile(context, extras.filterOut(pairs), {
@@ -89,7 +89,7 @@ export async function mirror(context: Context, job: Mirror): Promise<void> {
         } catch (error) {
           if (!deletesExtras || !isInTheWay(error)) throw error;
           // The file that blocks this one may be about to be deleted, so retry afterwards.
-          blocked.push(pair);
+          blockedPairs.push(pair);
         }
       },
     });
@@ -104,7 +104,7 @@ export async function mirror(context: Context, job: Mirror): Promise<void> {
     doneBefore,
     act: (file) => remove(context, options, file),
   });
-  await forEachFile(context, blocked, {
+  await forEachFile(context, blockedPairs, {
     doneBefore,
     bytesOf: (pair) => pair.source.size,
     act: (pair, meter) => syncFile(context, options, pair, meter),
@@ -122,7 +122,7 @@ interface ExtrasOptions {
 /** Collects the files that only the target has. */
 class Extras {
   readonly files: TreeFile[] = [];
-  #overflow = 0;
+  #overflowCount = 0;
   #isSourceEmpty = true;
   readonly #options: ExtrasOptions;
 
@@ -140,7 +140,7 @@ class Extras {
         yield pair;
       } else if (await this.#options.shouldKeep(pair.target)) continue;
       else if (this.files.length < deletionsMax) this.files.push(pair.target);
-      else this.#overflow += 1;
+      else this.#overflowCount += 1;
     }
   }
 
@@ -159,10 +159,10 @@ class Extras {
 
   /** @throws QuorumError if there were more deletions than one run can hold */
   requireNoOverflow(): void {
-    if (this.#overflow === 0) return;
+    if (this.#overflowCount === 0) return;
     throw new QuorumError({
       code: "resource_exhausted",
-      message: `${this.#overflow} files are still to be deleted, more than one run can handle; run the command again`,
+      message: `${this.#overflowCount} files are still to be deleted, more than one run can handle; run the command again`,
     });
   }
 }
@@ -170,7 +170,7 @@ class Extras {
 /** Brings one target file up to date. */
 async function syncFile(
   context: Context,
-  options: Guarded,
+  options: GuardedMirror,
   { source, target }: Difference,
   meter: FileMeter,
 ): Promise<void> {
@@ -180,17 +180,17 @@ async function syncFile(
     return syncDirectory(options, source, action);
   }
   if (target && (await haveSameContent(context, source, target))) {
-    const wanted = metadataIn(source);
-    const isStale = preserve && metadataDiffers(wanted, metadataIn(target));
-    const isUpdated = isStale && (isDryRun || (await updateMetadata(context, target, wanted)));
+    const sourceMetadata = metadataIn(source);
+    const isStale = preserve && metadataDiffers(sourceMetadata, metadataIn(target));
+    const isUpdated = isStale && (isDryRun || (await updateMetadata(context, target, sourceMetadata)));
     return onAction({ action: isUpdated ? "update" : "skip", ...action });
   }
   if (isDryRun) return onAction({ action: verbOf(source, options.target), ...action });
-  await options.guard?.check(source.relative);
+  await options.linkGuard?.check(source.relative);
   const { to } = action;
   const isLocal = options.target.kind === "local";
-  const copying = (): Promise<void> => copy(context, { source, target, to, isLocal, meter, preserve });
-  await (isLocal ? options.names.write(to, copying) : copying());
+  const runCopy = (): Promise<void> => copy(context, { source, target, to, isLocal, meter, preserve });
+  await (isLocal ? options.nameGuard.write(to, runCopy) : runCopy());
   await onAction({ action: verbOf(source, options.target), ...action });
 }
 
@@ -214,14 +214,14 @@ async function updateMetadata(context: Context, target: TreeFile, metadata: File
 }
 
 async function syncDirectory(
-  { guard, isDryRun, onAction }: Guarded,
+  { linkGuard, isDryRun, onAction }: GuardedMirror,
   source: TreeFile,
   action: Omit<MirrorAction, "action">,
 ): Promise<void> {
   checkDirectoryMarker({ name: addressOf(source), size: source.size });
   if (await isDirectory(action.to)) return onAction({ action: "skip", ...action });
   if (!isDryRun) {
-    await guard?.check(source.relative);
+    await linkGuard?.check(source.relative);
     await makeDirectory(action.to);
   }
   await onAction({ action: "download", ...action });

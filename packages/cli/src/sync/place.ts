@@ -1,3 +1,4 @@
+/** Parses, validates and lists the two sides of `sync` and `diff`. Each is a place: a local directory or a prefix. */
 import { join } from "node:path";
 import type { FileInfo } from "@quorumfs/client";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
@@ -5,7 +6,7 @@ import { isDirectory, statOf } from "../adapters/find-local.js";
 import { walkLocal } from "../adapters/local-tree.js";
 import { type Context, operationOptions } from "../context.js";
 import type { Links } from "../transfer/local-file.js";
-import { hasPlaceBelow, isDirectoryMarker, placeBelow } from "../transfer/local-place.js";
+import { isValidLocalPath, isDirectoryMarker, localPathBelow } from "../transfer/local-place.js";
 import { directoryOf, filesUnder, isLocalPath, noFilesFound, splitRemote } from "../transfer/remote-files.js";
 import type { Place, TreeEntry, TreeFile } from "./tree.js";
 import type { PathFilter } from "../transfer/path-filter.js";
@@ -110,7 +111,7 @@ export async function localRootOf({ source, target }: { source: Place; target: P
  */
 export async function isMarkerOfDirectory(place: Place, file: TreeFile): Promise<boolean> {
   if (place.kind !== "local" || file.kind !== "remote" || !isDirectoryMarker(file.relative)) return false;
-  return file.size === 0 && hasPlaceBelow(file.relative) && isDirectory(addressIn(place, file));
+  return file.size === 0 && isValidLocalPath(file.relative) && isDirectory(addressIn(place, file));
 }
 
 export function addressOfPlace(place: Place): string {
@@ -120,5 +121,5 @@ export function addressOfPlace(place: Place): string {
 /** The full name of a file in a place. @throws QuorumError `invalid_argument` if the name is not valid there */
 export function addressIn(place: Place, file: TreeFile): string {
   if (place.kind === "remote") return `${place.bucket}/${place.prefix}${file.relative}`;
-  return file.kind === "local" ? join(place.root, file.relative) : placeBelow(place.root, file);
+  return file.kind === "local" ? join(place.root, file.relative) : localPathBelow(place.root, file);
 }

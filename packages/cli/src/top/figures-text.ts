@@ -27,9 +27,9 @@ const blocks = "▁▂▃▄▅▆▇█";
 
 /** `▁▁▂▅█▇▅`: the newest at the right, the highest at full height. */
 export function sparkline(values: readonly number[], columns: number): string {
-  const shown = columns > 0 ? values.slice(-columns) : [];
-  const highest = Math.max(...shown, 0);
-  return shown
+  const visibleValues = columns > 0 ? values.slice(-columns) : [];
+  const highest = Math.max(...visibleValues, 0);
+  return visibleValues
     .map(
       (value) => blocks[highest === 0 ? 0 : Math.min(blocks.length - 1, Math.floor((value / highest) * blocks.length))],
     )

@@ -50,20 +50,24 @@ const help = [
 export function frameOf(latest: TopData, viewState: ViewState, options: FrameOptions): Frame {
   const { columns: width, rows, paint, nowMs } = options;
   const data = viewState.snapshot ?? latest;
-  const table = tableOf(viewState.view, data, { sorting: viewState.sortings[viewState.view], isMarked: true, paint });
+  const table = tableOf(viewState.view, data, {
+    sorting: viewState.sortings[viewState.view],
+    marksSortColumn: true,
+    paint,
+  });
   const summary = summaryLines(data, { width, paint, nowMs, isPaused: viewState.snapshot !== undefined });
-  const room = Math.max(0, rows - summary.length - 2);
-  const body = viewState.isHelp ? help : undefined;
-  const shownEvents =
-    viewState.view === "nodes" ? Math.min(eventsMax, data.events.length, Math.max(0, room - table.rows - 3)) : 0;
-  const page = Math.max(0, room - 1 - (shownEvents > 0 ? shownEvents + 2 : 0));
+  const bodyRows = Math.max(0, rows - summary.length - 2);
+  const helpLines = viewState.isHelp ? help : undefined;
+  const eventCount =
+    viewState.view === "nodes" ? Math.min(eventsMax, data.events.length, Math.max(0, bodyRows - table.rows - 3)) : 0;
+  const page = Math.max(0, bodyRows - 1 - (eventCount > 0 ? eventCount + 2 : 0));
   const scroll = Math.max(0, Math.min(viewState.scroll, table.rows - page));
-  const content = body ?? [
+  const content = helpLines ?? [
     ...(table.rows === 0 ? [emptyText(viewState)] : table.lines({ from: scroll, count: page, width })),
-    ...(shownEvents > 0 ? ["", paint("bold", "LATEST EVENTS"), ...lastEvents(data, shownEvents, paint)] : []),
+    ...(eventCount > 0 ? ["", paint("bold", "LATEST EVENTS"), ...lastEvents(data, eventCount, paint)] : []),
   ];
-  const filled = Array.from({ length: room }, (_, index) => content[index] ?? "");
-  const lines = [...summary, "", ...filled, footer(viewState, paint)].slice(0, rows);
+  const bodyLines = Array.from({ length: bodyRows }, (_, index) => content[index] ?? "");
+  const lines = [...summary, "", ...bodyLines, footer(viewState, paint)].slice(0, rows);
   // Clip every line, however small the screen is.
   return { lines: lines.map((line) => cutPainted(line, width)), table, page };
 }
@@ -91,7 +95,8 @@ function emptyText({ view }: ViewState): string {
 function footer({ view, snapshot }: ViewState, paint: Paint): string {
   const parts = [
     ...topViews.map(
-      (each) => ({ text: `${each.charAt(0)} ${each}`, style: each === view ? "inverse" : "dim" }) as const,
+      (candidate) =>
+        ({ text: `${candidate.charAt(0)} ${candidate}`, style: candidate === view ? "inverse" : "dim" }) as const,
     ),
     ...["s sort", "r order", snapshot ? "p continue" : "p pause", "? help", "q quit"].map(
       (text) => ({ text, style: "dim" }) as const,
@@ -104,19 +109,19 @@ function footer({ view, snapshot }: ViewState, paint: Paint): string {
 export function cutPainted(text: string, columns: number): string {
   if (plainAscii.test(text)) return text.slice(0, columns);
   let width = 0;
-  let isOn = false;
-  let shown = "";
+  let isColourActive = false;
+  let keptText = "";
   for (const [index, piece] of text.split(colourCodes).entries()) {
     if (index % 2 === 1) {
-      isOn = piece !== "\x1b[0m";
-      shown += piece;
+      isColourActive = piece !== "\x1b[0m";
+      keptText += piece;
       continue;
     }
     for (const { segment } of graphemes(piece)) {
       width += stringWidth(segment);
-      if (width > columns) return isOn ? `${shown}\x1b[0m` : shown;
-      shown += segment;
+      if (width > columns) return isColourActive ? `${keptText}\x1b[0m` : keptText;
+      keptText += segment;
     }
   }
-  return shown;
+  return keptText;
 }

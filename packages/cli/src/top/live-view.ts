@@ -23,17 +23,17 @@ export async function liveView(options: LiveViewOptions): Promise<void> {
   const { cluster, clock, screen, paint, intervalSeconds, stopping } = options;
   let viewState = initialViewState;
   let frame: Frame | undefined;
-  let isDue = false;
+  let isDrawScheduled = false;
   const draw = (): void => {
     frame = frameOf(feed.data, viewState, { ...screen.size, paint, nowMs: clock.nowMs() });
     screen.draw(frame.lines);
   };
   /** Coalesces all updates within one turn of the event loop. */
   const drawSoon = (): void => {
-    if (isDue) return;
-    isDue = true;
+    if (isDrawScheduled) return;
+    isDrawScheduled = true;
     clock.endOfTurn(() => {
-      isDue = false;
+      isDrawScheduled = false;
       draw();
     });
   };

@@ -26,14 +26,14 @@ export async function plainView(context: Context, options: PlainViewOptions): Pr
   const { clock, stopping, terminal } = context;
   // Print JSON as lines, because this output never ends and an array would never be closed.
   const printer = new Printer(terminal, context.printer.format === "json" ? "jsonl" : context.printer.format);
-  let samples = 0;
+  let sampleCount = 0;
   let wake: () => void = () => undefined;
   const feed = new TopFeed({
     cluster,
     clock,
     intervalSeconds,
     onUpdate: (update) => {
-      if (update === "sample") samples += 1;
+      if (update === "sample") sampleCount += 1;
       wake();
     },
   });
@@ -46,12 +46,12 @@ export async function plainView(context: Context, options: PlainViewOptions): Pr
   });
   try {
     let lastEventId = 0;
-    for (let printed = 0; !isOver;) {
-      if (samples - printed < intervalSeconds || !feed.data.status) {
+    for (let countAtLastPrint = 0; !isOver;) {
+      if (sampleCount - countAtLastPrint < intervalSeconds || !feed.data.status) {
         await new Promise<void>((resolve) => (wake = resolve));
         continue;
       }
-      printed = samples;
+      countAtLastPrint = sampleCount;
       const { events } = feed.data;
       await print(printer, feed.data, { clock, events: events.filter(({ id }) => id > lastEventId).toReversed() });
       lastEventId = events[0]?.id ?? lastEventId;
@@ -95,17 +95,17 @@ function documentOf({ status }: TopData, sample: ActivitySample, events: readonl
 }
 
 function withoutCounts<Figures extends ActivitySample["total"]>({ latencyCounts: _, kinds, ...rest }: Figures): object {
-  const each = Object.entries(kinds).map(([kind, { latencyCounts: _counts, ...figures }]) => [kind, figures]);
-  return { ...rest, kinds: Object.fromEntries(each) as unknown };
+  const kindEntries = Object.entries(kinds).map(([kind, { latencyCounts: _counts, ...figures }]) => [kind, figures]);
+  return { ...rest, kinds: Object.fromEntries(kindEntries) as unknown };
 }
 
 function text(data: TopData, events: readonly ClusterEvent[], nowMs: number): string {
   const paint = paintWith(false);
-  const whole = { from: 0, count: widthMax, width: widthMax };
+  const fullRange = { from: 0, count: widthMax, width: widthMax };
   const { sortings } = initialViewState;
   const table = (view: "nodes" | "buckets" | "files", count = widthMax): readonly string[] => {
-    const { rows, lines } = tableOf(view, data, { sorting: sortings[view], isMarked: false, paint });
-    return rows === 0 ? [] : ["", ...lines({ ...whole, count })];
+    const { rows, lines } = tableOf(view, data, { sorting: sortings[view], marksSortColumn: false, paint });
+    return rows === 0 ? [] : ["", ...lines({ ...fullRange, count })];
   };
   const eventLines = events.length === 0 ? [] : ["", ...events.map((event) => eventLine(event, paint))];
   const summary = summaryLines(data, { width: summaryWidth, paint, nowMs, isPaused: false });

@@ -1,7 +1,7 @@
 /** The three or four summary lines above the tables. */
 import { operationKinds } from "@quorumfs/client";
 import { durationText } from "@quorumfs/core";
-import { cut, fitted } from "../output/columns.js";
+import { cut, fitToWidth } from "../output/columns.js";
 import type { Paint } from "../output/paint.js";
 import { printable, timeText } from "../output/wording.js";
 import { bytesRateText, msText, rateText, sparkline } from "./figures-text.js";
@@ -15,7 +15,7 @@ const shortIdChars = 8;
 export interface SummaryOptions {
   readonly width: number;
   readonly paint: Paint;
-  /** On the same clock as {@link TopData.heardAtMs}. */
+  /** On the same clock as {@link TopData.lastSampleAtMs}. */
   readonly nowMs: number;
   readonly isPaused: boolean;
 }
@@ -41,7 +41,7 @@ function titleLine({ status, sample }: TopData, { width, paint, isPaused }: Summ
       ]
     : ["waiting for the SuperNode"];
   const room = Math.max(0, width - time.length - gap.length);
-  return `${paint("bold", fitted(facts.join(gap), room))}${gap}${paint(isPaused ? "inverse" : "bold", time)}`;
+  return `${paint("bold", fitToWidth(facts.join(gap), room))}${gap}${paint(isPaused ? "inverse" : "bold", time)}`;
 }
 
 /** `1234 ops/s  p50 1.2 ms  p99 8.4 ms  errors 0/s  refused 0/s  ▁▂▅█` */
@@ -81,7 +81,7 @@ function healthLines(
   { width, paint, nowMs, isPaused }: SummaryOptions,
 ): readonly string[] {
   const silentMs = nowMs - lastSampleAtMs;
-  const silence =
+  const silenceLines =
     sample && !isPaused && silentMs > silentAfterMs
       ? [
           paint(
@@ -94,7 +94,7 @@ function healthLines(
         ]
       : [];
   const change = status?.change;
-  const moving = change
+  const changeLines = change
     ? [
         paint(
           change.obstacles.length > 0 ? "yellow" : undefined,
@@ -107,5 +107,5 @@ function healthLines(
         ),
       ]
     : [];
-  return [...silence, ...moving];
+  return [...silenceLines, ...changeLines];
 }

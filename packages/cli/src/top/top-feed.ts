@@ -44,16 +44,16 @@ export class TopFeed {
   async run(): Promise<void> {
     const { cluster } = this.#options;
     const { signal } = this.#closing;
-    const known = await readEvents(cluster, { count: eventsMax, sinceMs: 0, signal });
-    this.#update({ events: known.toReversed() }, "other");
-    const following = [this.#followActivity(), this.#followEvents(known.at(-1)?.id), this.#followStatus()];
+    const pastEvents = await readEvents(cluster, { count: eventsMax, sinceMs: 0, signal });
+    this.#update({ events: pastEvents.toReversed() }, "other");
+    const followers = [this.#followActivity(), this.#followEvents(pastEvents.at(-1)?.id), this.#followStatus()];
     try {
-      await Promise.all(following);
+      await Promise.all(followers);
     } catch (error) {
       if (!signal.aborted) throw error;
     } finally {
       this.close();
-      await Promise.allSettled(following);
+      await Promise.allSettled(followers);
     }
   }
 
@@ -107,8 +107,8 @@ export class TopFeed {
     }
   }
 
-  #update(update: Partial<TopData>, what: "sample" | "other"): void {
+  #update(update: Partial<TopData>, kind: "sample" | "other"): void {
     this.#data = { ...this.#data, ...update };
-    this.#options.onUpdate(what);
+    this.#options.onUpdate(kind);
   }
 }

@@ -36,17 +36,22 @@ export interface ViewState {
   readonly isHelp: boolean;
 }
 
-const byFirst: Sorting = { column: 0, isReversed: false };
+const byFirstColumn: Sorting = { column: 0, isReversed: false };
 
 export const initialViewState: ViewState = {
   view: "nodes",
-  sortings: { nodes: byFirst, buckets: { ...byFirst, column: 1 }, files: byFirst, events: byFirst },
+  sortings: {
+    nodes: byFirstColumn,
+    buckets: { ...byFirstColumn, column: 1 },
+    files: byFirstColumn,
+    events: byFirstColumn,
+  },
   scroll: 0,
   snapshot: undefined,
   isHelp: false,
 };
 
-export interface CommandEnvironment {
+export interface KeyContext {
   readonly data: TopData;
   /** The number of columns in the current view. */
   readonly columns: number;
@@ -56,7 +61,7 @@ export interface CommandEnvironment {
 }
 
 /** @returns the view state after a key press, or `quit` */
-export function afterKey(key: string, viewState: ViewState, environment: CommandEnvironment): ViewState | "quit" {
+export function afterKey(key: string, viewState: ViewState, context: KeyContext): ViewState | "quit" {
   if (key === "q" || key === "ctrl-c" || key === "ctrl-d") return "quit";
   if (viewState.isHelp) return { ...viewState, isHelp: false };
   const { view, sortings } = viewState;
@@ -68,9 +73,9 @@ export function afterKey(key: string, viewState: ViewState, environment: Command
   const show = (next: TopView): ViewState => ({ ...viewState, view: next, scroll: 0 });
   const scrollTo = (row: number): ViewState => ({
     ...viewState,
-    scroll: Math.max(0, Math.min(row, environment.rows - environment.page)),
+    scroll: Math.max(0, Math.min(row, context.rows - context.page)),
   });
-  const sorted = sortings[view].column;
+  const sortColumn = sortings[view].column;
   switch (key) {
     case "n":
       return show("nodes");
@@ -84,27 +89,27 @@ export function afterKey(key: string, viewState: ViewState, environment: Command
       return show(topViews[(topViews.indexOf(view) + 1) % topViews.length] ?? "nodes");
     case "s":
     case "right":
-      return sort({ column: (sorted + 1) % environment.columns, isReversed: false });
+      return sort({ column: (sortColumn + 1) % context.columns, isReversed: false });
     case "S":
     case "left":
-      return sort({ column: (sorted + environment.columns - 1) % environment.columns, isReversed: false });
+      return sort({ column: (sortColumn + context.columns - 1) % context.columns, isReversed: false });
     case "r":
       return sort({ isReversed: !sortings[view].isReversed });
     case "p":
     case "space":
-      return { ...viewState, snapshot: viewState.snapshot ? undefined : environment.data };
+      return { ...viewState, snapshot: viewState.snapshot ? undefined : context.data };
     case "up":
       return scrollTo(viewState.scroll - 1);
     case "down":
       return scrollTo(viewState.scroll + 1);
     case "pageup":
-      return scrollTo(viewState.scroll - environment.page);
+      return scrollTo(viewState.scroll - context.page);
     case "pagedown":
-      return scrollTo(viewState.scroll + environment.page);
+      return scrollTo(viewState.scroll + context.page);
     case "home":
       return scrollTo(0);
     case "end":
-      return scrollTo(environment.rows);
+      return scrollTo(context.rows);
     case "?":
     case "h":
       return { ...viewState, isHelp: true };

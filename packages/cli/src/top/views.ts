@@ -28,7 +28,7 @@ export interface Table {
 export interface TableStyle {
   readonly sorting: Sorting;
   /** Whether to mark the sort column with an arrow. */
-  readonly isMarked: boolean;
+  readonly marksSortColumn: boolean;
   readonly paint: Paint;
 }
 
@@ -48,20 +48,22 @@ export function tableOf(view: TopView, data: TopData, style: TableStyle): Table 
 function table<Row>(
   columns: readonly SortedColumn<Row>[],
   rows: readonly Row[],
-  { sorting, paint, isMarked }: TableStyle,
+  { sorting, paint, marksSortColumn }: TableStyle,
 ): Table {
-  const by = columns[sorting.column];
+  const sortColumn = columns[sorting.column];
   const direction = sorting.isReversed ? -1 : 1;
-  const sorted = by ? rows.toSorted((a, b) => direction * compare(by.order(a), by.order(b))) : rows;
+  const sorted = sortColumn
+    ? rows.toSorted((a, b) => direction * compare(sortColumn.order(a), sortColumn.order(b)))
+    : rows;
   const arrow = sorting.isReversed ? "▴" : "▾";
-  const titled = columns.map((column) =>
-    column === by && isMarked ? { ...column, title: `${column.title}${arrow}` } : column,
+  const markedColumns = columns.map((column) =>
+    column === sortColumn && marksSortColumn ? { ...column, title: `${column.title}${arrow}` } : column,
   );
   return {
     columns: columns.length,
     rows: rows.length,
     lines: ({ from, count, width }) =>
-      columnLines({ columns: titled, rows: sorted.slice(from, from + count), width, paint }),
+      columnLines({ columns: markedColumns, rows: sorted.slice(from, from + count), width, paint }),
   };
 }
 

@@ -21,34 +21,34 @@ export async function confirmBuckets(
   if (buckets.length === 0) return;
   const names = buckets.map((bucket) => bucket.replace("/", "")).join(", ");
   const isConfirmed = await confirm(context, `Delete all ${isFiltered ? "matching " : ""}files in ${names}?`);
-  const doubtful = buckets.find((bucket) => mayLackPath(bucket));
-  if (isConfirmed || doubtful === undefined) return;
+  const suspiciousOperand = buckets.find((bucket) => mayLackPath(bucket));
+  if (isConfirmed || suspiciousOperand === undefined) return;
   throw invalidArgument(
-    `${doubtful} has no path; to delete the whole bucket, write ${doubtful.slice(0, -1)} or add --yes`,
+    `${suspiciousOperand} has no path; to delete the whole bucket, write ${suspiciousOperand.slice(0, -1)} or add --yes`,
   );
 }
 
 /** Yields the files to delete. If there are many, it first waits for the user's confirmation. */
 export async function* confirmMany(
   context: Context,
-  found: AsyncIterable<RemoteFile | QuorumError>,
+  files: AsyncIterable<RemoteFile | QuorumError>,
 ): AsyncGenerator<RemoteFile | QuorumError> {
-  let waiting: (RemoteFile | QuorumError)[] | undefined = [];
-  let listed = 0;
-  for await (const item of found) {
-    if (!waiting) {
+  let heldBack: (RemoteFile | QuorumError)[] | undefined = [];
+  let listedCount = 0;
+  for await (const item of files) {
+    if (!heldBack) {
       yield item;
       continue;
     }
-    waiting.push(item);
+    heldBack.push(item);
     // Only listed files count; a file that was named explicitly has no size yet.
-    if (!(item instanceof QuorumError) && item.size !== undefined) listed += 1;
-    if (listed < manyFiles) continue;
+    if (!(item instanceof QuorumError) && item.size !== undefined) listedCount += 1;
+    if (listedCount < manyFiles) continue;
     await confirm(context, `Delete ${manyFiles} files or more?`);
-    yield* waiting;
-    waiting = undefined;
+    yield* heldBack;
+    heldBack = undefined;
   }
-  if (waiting) yield* waiting;
+  if (heldBack) yield* heldBack;
 }
 
 /** @returns false if there is no terminal @throws QuorumError `cancelled` */

@@ -36,12 +36,12 @@ type Row = { readonly from: string } & (
 );
 
 export async function copyFiles(
-  given: Context,
+  baseContext: Context,
   { operands, values }: Input<typeof copyOptions>,
   verb: Verb,
 ): Promise<void> {
   const { recursive, literal, explain, "dry-run": isDryRun } = values;
-  const context = { ...given, explain };
+  const context = { ...baseContext, explain };
   const conditions = conditionsOf(values);
   const filter = await filterOf(context, values);
   const { isMany, copies } = await planCopies(context, operands, { recursive, literal, filter });

@@ -59,7 +59,7 @@ export async function planCopies(
 
   async function* copies(): AsyncGenerator<PlannedCopy | QuorumError> {
     // Only several sources can produce duplicate target names.
-    const taken = sources.length > 1 ? new Set<string>() : undefined;
+    const usedTargets = sources.length > 1 ? new Set<string>() : undefined;
     for await (const file of findEach(context, sources, options)) {
       if (file instanceof QuorumError) {
         yield file;
@@ -72,10 +72,10 @@ export async function planCopies(
       if (from === to) yield invalidArgument(`${from} is both source and target`);
       else if (sources.some((source) => selects(source, to)))
         yield invalidArgument(`skipped ${from}: its target ${to} is among the sources`);
-      else if (taken?.has(to))
+      else if (usedTargets?.has(to))
         yield invalidArgument(`skipped ${from}: another source has already taken the name ${to}`);
       else yield { from, to, size };
-      taken?.add(to);
+      usedTargets?.add(to);
     }
   }
   return { isMany, copies: copies() };

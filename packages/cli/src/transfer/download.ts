@@ -110,7 +110,7 @@ export async function downloadResumably(
       await part.close();
     }
   }
-  throw overwritten(name);
+  throw overwrittenError(name);
 }
 
 /** @returns false if the file's content has changed */
@@ -121,12 +121,12 @@ async function downloadRest(
   const resumedBytes = part.bytes;
   if (resumedBytes === file.size) return true;
   const cluster = await context.cluster();
-  const { body, file: now } = await cluster.read(name, {
+  const { body, file: currentFile } = await cluster.read(name, {
     ...readOptions(context),
     offset: resumedBytes,
     onProgress: ({ bytes }) => meter.progress({ bytes: resumedBytes + bytes, totalBytes: file.size, resumedBytes }),
   });
-  if (now.etag !== file.etag) {
+  if (currentFile.etag !== file.etag) {
     await body.cancel();
     await part.discard();
     return false;
@@ -142,7 +142,7 @@ async function openRemote(
   { name, meter, range }: { name: string; meter: FileMeter; range?: ByteRange | undefined },
 ): Promise<ReadResult> {
   const cluster = await context.cluster();
-  const options = { ...readOptions(context), onProgress: (done: TransferProgress) => meter.progress(done) };
+  const options = { ...readOptions(context), onProgress: (progress: TransferProgress) => meter.progress(progress) };
   if (!range) return cluster.read(name, options);
   for (let attempt = 1; attempt <= attemptsMax; attempt += 1) {
     const { file } = await cluster.stat(name, readOptions(context));
@@ -151,14 +151,14 @@ async function openRemote(
     if (result.file.version === file.version) return result;
     await result.body.cancel();
   }
-  throw overwritten(name);
+  throw overwrittenError(name);
 }
 
 function infoOf(file: FileInfo, { acknowledged, replicas, durability }: VoteInfo): Downloaded {
   return { ...file, acknowledged, replicas, durability };
 }
 
-function overwritten(name: string): QuorumError {
+function overwrittenError(name: string): QuorumError {
   return new QuorumError({
     code: "unavailable",
     message: `${name} was overwritten ${attemptsMax} times while it was being read; try again later`,

@@ -25,13 +25,13 @@ export async function checkTarget(
   { ifAbsent, ifVersion, ifMatch }: Pick<PutOptions, "ifAbsent" | "ifVersion" | "ifMatch">,
 ): Promise<FileInfo | undefined> {
   const file = await find(context, name);
-  const failed = { file: name, currentVersion: file?.version ?? 0 };
-  if (ifAbsent && file) throw conditionFailed({ ...failed, condition: { kind: "absent" } });
+  const failureDetails = { file: name, currentVersion: file?.version ?? 0 };
+  if (ifAbsent && file) throw conditionFailed({ ...failureDetails, condition: { kind: "absent" } });
   if (ifVersion !== undefined && file?.version !== ifVersion) {
-    throw conditionFailed({ ...failed, condition: { kind: "version", counter: ifVersion } });
+    throw conditionFailed({ ...failureDetails, condition: { kind: "version", counter: ifVersion } });
   }
   if (ifMatch !== undefined && file?.etag !== ifMatch.toLowerCase()) {
-    throw conditionFailed({ ...failed, condition: { kind: "etag", etag: Buffer.from(ifMatch, "hex") } });
+    throw conditionFailed({ ...failureDetails, condition: { kind: "etag", etag: Buffer.from(ifMatch, "hex") } });
   }
   return file;
 }

@@ -68,10 +68,10 @@ export class FileTail {
     return consuming(result.body, async (content) => {
       if (result.file.size < this.#position) return false;
       for await (const bytes of content) {
-        const known = Math.min(expected.length, bytes.length);
-        if (!expected.subarray(0, known).equals(bytes.subarray(0, known))) return false;
-        expected = expected.subarray(known);
-        await this.#write(bytes.subarray(known));
+        const overlapLength = Math.min(expected.length, bytes.length);
+        if (!expected.subarray(0, overlapLength).equals(bytes.subarray(0, overlapLength))) return false;
+        expected = expected.subarray(overlapLength);
+        await this.#write(bytes.subarray(overlapLength));
       }
       this.#etag = result.file.etag;
       return true;
@@ -86,13 +86,13 @@ export class FileTail {
 
   async #startOfLines(size: number, lines: number): Promise<number> {
     if (lines === 0) return size;
-    let found = 0;
+    let newlineCount = 0;
     // A newline in the last byte does not start a line.
     for (let end = size - 1; end > 0; end -= searchBytes) {
       const start = Math.max(0, end - searchBytes);
       const bytes = await this.#slice(start, end);
       for (let at = bytes.length - 1; at >= 0; at -= 1) {
-        if (bytes[at] === newline && (found += 1) === lines) return start + at + 1;
+        if (bytes[at] === newline && (newlineCount += 1) === lines) return start + at + 1;
       }
     }
     return 0;

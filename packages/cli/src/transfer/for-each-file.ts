@@ -50,37 +50,37 @@ export async function forEachFile<Item>(
   const tally = new TransferTally(context, doneBefore);
   const meter = new TransferMeter(clock);
   const endDisplay = bytesOf ? printer.progress((columns) => progressLine(meter.read(), columns)) : () => undefined;
-  let running = 0;
+  let runningCount = 0;
   let onEnded: () => void = () => undefined;
-  const fewerThan = async (count: number): Promise<void> => {
-    while (running >= count) await new Promise<void>((resolve) => (onEnded = resolve));
+  const waitUntilFewerThan = async (count: number): Promise<void> => {
+    while (runningCount >= count) await new Promise<void>((resolve) => (onEnded = resolve));
   };
   try {
-    for await (const item of bytesOf ? prefetch(measured(items, meter, bytesOf), prefetchMax) : items) {
+    for await (const item of bytesOf ? prefetch(addToTotal(items, meter, bytesOf), prefetchMax) : items) {
       if (stopping.aborted || !tally.shouldContinue()) break;
-      const own = meter.begin(bytesOf?.(item));
-      running += 1;
+      const fileMeter = meter.begin(bytesOf?.(item));
+      runningCount += 1;
       void tally
-        .count(() => act(item, own))
+        .runAndCount(() => act(item, fileMeter))
         .then(() => {
-          own.end();
-          running -= 1;
+          fileMeter.end();
+          runningCount -= 1;
           onEnded();
         });
-      await fewerThan(config.parallel);
+      await waitUntilFewerThan(config.parallel);
     }
   } catch (thrown) {
     // Listing the items failed partway.
     tally.fail(thrown);
   } finally {
-    await fewerThan(1);
+    await waitUntilFewerThan(1);
     endDisplay();
   }
-  tally.conclude();
+  tally.throwIfFailed();
   return tally.done;
 }
 
-async function* measured<Item>(
+async function* addToTotal<Item>(
   items: AsyncIterable<Item> | Iterable<Item>,
   meter: TransferMeter,
   bytesOf: (item: Item) => number | undefined,
@@ -98,9 +98,9 @@ class TransferTally {
   readonly #problems: QuorumError[] = [];
   #firstFailure: QuorumError | undefined;
   #outputClosed: OutputClosed | undefined;
-  #failed = 0;
+  #failedCount = 0;
   #stopped = false;
-  #cutShort = false;
+  #hasUntriedFiles = false;
   done: number;
 
   constructor(context: Context, doneBefore: number) {
@@ -113,11 +113,11 @@ class TransferTally {
    * files would fail the same way.
    */
   shouldContinue(): boolean {
-    if (this.#stopped) this.#cutShort = true;
+    if (this.#stopped) this.#hasUntriedFiles = true;
     return !this.#stopped;
   }
 
-  async count(act: () => Promise<void>): Promise<void> {
+  async runAndCount(act: () => Promise<void>): Promise<void> {
     try {
       await act();
       this.done += 1;
@@ -133,7 +133,7 @@ class TransferTally {
       return;
     }
     const error = QuorumError.from(thrown);
-    this.#failed += 1;
+    this.#failedCount += 1;
     this.#firstFailure ??= error;
     if (error.code === "unavailable" || error.code === "cancelled") this.#stopped = true;
     if (this.#context.printer.format !== "table") this.#context.printer.problem(error);
@@ -141,21 +141,21 @@ class TransferTally {
   }
 
   #summary(): string {
-    const files = this.#failed === 1 ? "1 file" : `${this.#failed} files`;
+    const files = this.#failedCount === 1 ? "1 file" : `${this.#failedCount} files`;
     if (this.#context.stopping.aborted) return `interrupted: ${files} not finished, ${this.done} done`;
-    const listed = this.#failed > problemsMax ? `, of which ${problemsMax} are listed` : "";
-    const rest = this.#cutShort ? "; the rest were not tried" : "";
-    return `${files} failed${listed}, ${this.done} done${rest}`;
+    const listedText = this.#failedCount > problemsMax ? `, of which ${problemsMax} are listed` : "";
+    const untriedText = this.#hasUntriedFiles ? "; the rest were not tried" : "";
+    return `${files} failed${listedText}, ${this.done} done${untriedText}`;
   }
 
-  conclude(): void {
+  throwIfFailed(): void {
     if (this.#outputClosed) throw this.#outputClosed;
     if (!this.#firstFailure) return;
     const { printer, stopping } = this.#context;
     // After Ctrl-C, leave out the cancellations, but report operations that may have taken effect.
     const toReport = this.#problems.filter(({ code }) => !stopping.aborted || code !== "cancelled");
     for (const problem of toReport) printer.problem(problem);
-    if (this.#failed + this.done > 1 || this.#cutShort) printer.note(`quorumfs: ${this.#summary()}`);
+    if (this.#failedCount + this.done > 1 || this.#hasUntriedFiles) printer.note(`quorumfs: ${this.#summary()}`);
     throw new Reported(this.#firstFailure, this.done > 0 ? partialSuccess : undefined);
   }
 }

@@ -15,23 +15,23 @@ export function isDirectoryMarker(relative: string): boolean {
  * @returns a path within `directory`; for a directory marker, it ends with a slash
  * @throws QuorumError `invalid_argument`
  */
-export function placeBelow(directory: string, file: { readonly name: string; readonly relative: string }): string {
+export function localPathBelow(directory: string, file: { readonly name: string; readonly relative: string }): string {
   const { name, relative } = file;
-  const odd = oddSegment(relative);
-  if (odd === undefined) return join(directory, relative);
-  const fault = odd === "" ? "an empty segment" : `a segment ${JSON.stringify(odd)}`;
+  const segment = invalidSegment(relative);
+  if (segment === undefined) return join(directory, relative);
+  const problem = segment === "" ? "an empty segment" : `a segment ${JSON.stringify(segment)}`;
   throw invalidArgument(
-    `${name} cannot be stored below a directory, because its path has ${fault}; ` +
+    `${name} cannot be stored below a directory, because its path has ${problem}; ` +
       "get it alone and choose the local name: quorumfs get BUCKET/PATH LOCAL",
   );
 }
 
-export function hasPlaceBelow(relative: string): boolean {
-  return oddSegment(relative) === undefined;
+export function isValidLocalPath(relative: string): boolean {
+  return invalidSegment(relative) === undefined;
 }
 
 /** The first segment that is invalid or has a special meaning in a local path. */
-function oddSegment(relative: string): string | undefined {
+function invalidSegment(relative: string): string | undefined {
   const segments = relative.split("/");
   if (isDirectoryMarker(relative)) segments.pop();
   return segments.find((segment) => segment === "" || segment === "." || segment === "..");

@@ -24,13 +24,13 @@ export function pathFilter({ include, exclude, ignoreFiles, onSkip }: FilterRule
   const excluded = include.length > 0 ? exclude.filter((pattern) => pattern !== "*") : exclude;
   const isExcluded = matcher([...ignoreFiles.flatMap((text) => text.split(/\r?\n/)), ...excluded.map(asRule)]);
   const isIncluded = include.length > 0 ? matcher(include.map(asRule)) : () => true;
-  const reported = (path: string, passes: boolean): boolean => {
+  const reportIfSkipped = (path: string, passes: boolean): boolean => {
     if (!passes) onSkip(path);
     return passes;
   };
   return {
-    accepts: (path) => reported(path, isIncluded(path) && !isExcluded(path)),
-    enters: (directory) => reported(directory, !isExcluded(directory)),
+    accepts: (path) => reportIfSkipped(path, isIncluded(path) && !isExcluded(path)),
+    enters: (directory) => reportIfSkipped(directory, !isExcluded(directory)),
   };
 }
 
@@ -46,10 +46,10 @@ function matcher(rules: readonly string[]): (path: string) => boolean {
   if (rules.length === 0) return () => false;
   const compile = () => ignore({ ignorecase: false, allowRelativePaths: true }).add(rules);
   let compiled = compile();
-  let asked = 0;
+  let checkCount = 0;
   return (path) => {
-    asked += 1;
-    if (asked % cachedPathsMax === 0) compiled = compile();
+    checkCount += 1;
+    if (checkCount % cachedPathsMax === 0) compiled = compile();
     return path !== "" && compiled.ignores(path);
   };
 }

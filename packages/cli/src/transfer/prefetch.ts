@@ -4,8 +4,8 @@
  * @param max the most items to buffer
  */
 export async function* prefetch<T>(source: AsyncIterable<T>, max: number): AsyncGenerator<T, void, undefined> {
-  const waiting: T[] = [];
-  let ended = false;
+  const buffer: T[] = [];
+  let hasSourceEnded = false;
   let failure: { readonly error: unknown } | undefined;
   let wakeConsumer: (() => void) | undefined;
   let wakeSource: (() => void) | undefined;
@@ -14,15 +14,15 @@ export async function* prefetch<T>(source: AsyncIterable<T>, max: number): Async
   const run = async (): Promise<void> => {
     try {
       for await (const item of source) {
-        waiting.push(item);
+        buffer.push(item);
         wakeConsumer?.();
-        if (waiting.length >= max && !isAbandoned) await new Promise<void>((resolve) => (wakeSource = resolve));
+        if (buffer.length >= max && !isAbandoned) await new Promise<void>((resolve) => (wakeSource = resolve));
         if (isAbandoned) return;
       }
     } catch (error) {
       failure = { error };
     } finally {
-      ended = true;
+      hasSourceEnded = true;
       wakeConsumer?.();
     }
   };
@@ -30,12 +30,12 @@ export async function* prefetch<T>(source: AsyncIterable<T>, max: number): Async
   const running = run();
   try {
     for (;;) {
-      for (let item = waiting.shift(); item !== undefined; item = waiting.shift()) {
+      for (let item = buffer.shift(); item !== undefined; item = buffer.shift()) {
         wakeSource?.();
         yield item;
       }
       if (failure) throw failure.error;
-      if (ended) return;
+      if (hasSourceEnded) return;
       await new Promise<void>((resolve) => (wakeConsumer = resolve));
     }
   } finally {

@@ -1,3 +1,4 @@
+/** Resolves an operand such as `bucket/path`, `bucket/directory` or `bucket/*.log` to files in the cluster. */
 import { checkBucketName, parseFileName, QuorumError } from "@quorumfs/core";
 import type { FileInfo } from "@quorumfs/client";
 import { type Context, operationOptions } from "../context.js";
@@ -64,11 +65,11 @@ export async function selectRemote(
   argument: string,
   { recursive, literal, filter }: SelectOptions,
 ): Promise<Selection> {
-  const plain = { argument, name: argument, glob: undefined, filter };
-  if (literal || !/[*?\\]/.test(argument)) return { ...plain, isMany: recursive };
+  const asName = { argument, name: argument, glob: undefined, filter };
+  if (literal || !/[*?\\]/.test(argument)) return { ...asName, isMany: recursive };
   const glob = remoteGlob(splitRemote(argument).rest);
-  if (await exists(context, argument)) return { ...plain, isMany: recursive && !glob };
-  return glob ? { ...plain, glob, isMany: true } : { ...plain, name: literalOf(argument), isMany: recursive };
+  if (await exists(context, argument)) return { ...asName, isMany: recursive && !glob };
+  return glob ? { ...asName, glob, isMany: true } : { ...asName, name: literalOf(argument), isMany: recursive };
 }
 
 async function exists(context: Context, name: string): Promise<boolean> {
@@ -102,15 +103,15 @@ export async function* findRemote(
     return;
   }
   const { bucket, rest } = splitRemote(name);
-  let found = false;
+  let hasFiles = false;
   const base = glob ? glob.base : directoryOf(rest);
   for await (const file of filesUnder(context, bucket, glob?.prefix ?? base)) {
     if (glob && !glob.matches(file.path)) continue;
-    found = true;
+    hasFiles = true;
     const relative = file.path.slice(base.length);
     if (!filter || filter.accepts(relative)) yield { name: file.name, relative, size: file.size };
   }
-  if (!found) throw noFilesFound(argument, glob !== undefined);
+  if (!hasFiles) throw noFilesFound(argument, glob !== undefined);
 }
 
 /** The files of several arguments. An argument without files yields an error and does not stop the others. */

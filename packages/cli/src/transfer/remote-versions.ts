@@ -30,39 +30,39 @@ export async function* findVersions(context: Context, selection: Selection): Asy
   const { bucket, rest } = splitRemote(name);
   const base = glob?.base ?? (isMany ? directoryOf(rest) : rest.slice(0, rest.lastIndexOf("/") + 1));
   const entries = isMany ? versionsUnder(context, bucket, { prefix: glob?.prefix ?? base }) : versionsOf(context, name);
-  let found = false;
+  let hasVersions = false;
   for await (const entry of entries) {
     if (entry.kind !== "version" || (glob && !glob.matches(entry.path))) continue;
-    found = true;
+    hasVersions = true;
     const relative = entry.path.slice(base.length);
     if (!filter || filter.accepts(relative)) yield { ...entry, relative };
   }
-  if (found) return;
+  if (hasVersions) return;
   throw isMany ? noFilesFound(argument, glob !== undefined) : notFound(`${argument} has no versions`);
 }
 
 export interface FileHistory {
   readonly latest: FoundVersion;
-  /** The newest version or delete marker that was asked for, if any. */
-  readonly wanted: FoundVersion | undefined;
+  /** The newest version or delete marker that satisfies the caller's predicate, if any. */
+  readonly match: FoundVersion | undefined;
 }
 
 export async function* findHistories(
   context: Context,
   selection: Selection,
-  isWanted: (version: VersionInfo) => boolean,
+  matches: (version: VersionInfo) => boolean,
 ): AsyncGenerator<FileHistory> {
   let latest: FoundVersion | undefined;
-  let wanted: FoundVersion | undefined;
+  let match: FoundVersion | undefined;
   for await (const version of findVersions(context, selection)) {
     if (version.path !== latest?.path) {
-      if (latest) yield { latest, wanted };
-      [latest, wanted] = [version, undefined];
+      if (latest) yield { latest, match };
+      [latest, match] = [version, undefined];
     }
-    if (!wanted && isWanted(version)) wanted = version;
-    if (wanted && !selection.isMany) break;
+    if (!match && matches(version)) match = version;
+    if (match && !selection.isMany) break;
   }
-  if (latest) yield { latest, wanted };
+  if (latest) yield { latest, match };
 }
 
 export function createdBy(timeMs: number): (version: VersionInfo) => boolean {
@@ -70,7 +70,7 @@ export function createdBy(timeMs: number): (version: VersionInfo) => boolean {
 }
 
 /** Like {@link findRemote}, for the chosen version of each file. */
-export async function* findChosen(
+export async function* findChosenVersions(
   context: Context,
   selection: Selection,
   { versionId, asOfMs }: VersionChoice,
@@ -81,13 +81,13 @@ export async function* findChosen(
     for await (const file of findRemote(context, selection)) yield { ...file, versionId };
     return;
   }
-  let found = false;
-  for await (const { wanted } of findHistories(context, selection, createdBy(asOfMs))) {
-    if (!wanted || wanted.isDeleteMarker) continue;
-    found = true;
-    yield wanted;
+  let hasVersions = false;
+  for await (const { match } of findHistories(context, selection, createdBy(asOfMs))) {
+    if (!match || match.isDeleteMarker) continue;
+    hasVersions = true;
+    yield match;
   }
-  if (!found) throw noVersionAtThatTime(selection);
+  if (!hasVersions) throw noVersionAtThatTime(selection);
 }
 
 /** Every version of each file. The current one comes last, so that purging them does not bring older ones back. */

@@ -37,10 +37,10 @@ export async function* searchRemote(
   const { name, glob } = await selectRemote(context, operand, { recursive: true, literal });
   const { bucket, rest } = splitRemote(name);
   const base = glob?.base ?? directoryOf(rest);
-  const exact = glob || rest === base ? undefined : await fileNamed(context, bucket, rest);
-  const ownName = rest.slice(rest.lastIndexOf("/") + 1);
-  if (exact && filter.accepts(ownName)) yield { file: exact, relative: ownName };
-  let exists = rest === "" || exact !== undefined;
+  const exactMatch = glob || rest === base ? undefined : await fileNamed(context, bucket, rest);
+  const baseName = rest.slice(rest.lastIndexOf("/") + 1);
+  if (exactMatch && filter.accepts(baseName)) yield { file: exactMatch, relative: baseName };
+  let exists = rest === "" || exactMatch !== undefined;
   for await (const file of filesUnder(context, bucket, glob?.prefix ?? base)) {
     if (glob && !glob.matches(file.path)) continue;
     exists = true;

@@ -26,9 +26,9 @@ export class TransferMeter {
   #bytes = 0;
   #bytesTotal = 0;
   /** Bytes from an earlier, resumed transfer; they do not count toward the rate. */
-  #skipped = 0;
+  #resumedBytes = 0;
   /** The files of unknown size, plus one until `closeTotal` is called. */
-  #unknowns = 1;
+  #unknownSizes = 1;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -38,49 +38,49 @@ export class TransferMeter {
   /** Adds a file to the total. */
   expect(bytes: number | undefined): void {
     this.#filesTotal += 1;
-    this.#adjust(0, bytes);
-    if (bytes === undefined) this.#unknowns += 1;
+    this.#adjustTotal(0, bytes);
+    if (bytes === undefined) this.#unknownSizes += 1;
   }
 
   /** Signals that no more files will be added. */
   closeTotal(): void {
-    this.#unknowns -= 1;
+    this.#unknownSizes -= 1;
   }
 
   /** Starts metering one file. @param expected the size that was passed to `expect` */
   begin(expected: number | undefined): FileMeter {
-    let counted = 0;
-    let skipped = 0;
+    let countedBytes = 0;
+    let countedResumedBytes = 0;
     let total = expected;
     const setSize = (bytes: number): void => {
-      if (total === undefined) this.#unknowns -= 1;
-      this.#adjust(total, bytes);
+      if (total === undefined) this.#unknownSizes -= 1;
+      this.#adjustTotal(total, bytes);
       total = bytes;
     };
     return {
       progress: ({ bytes, totalBytes, resumedBytes = 0 }) => {
         if (totalBytes !== undefined && totalBytes !== total) setSize(totalBytes);
-        this.#bytes += bytes - counted;
-        this.#skipped += resumedBytes - skipped;
-        counted = bytes;
-        skipped = resumedBytes;
+        this.#bytes += bytes - countedBytes;
+        this.#resumedBytes += resumedBytes - countedResumedBytes;
+        countedBytes = bytes;
+        countedResumedBytes = resumedBytes;
       },
       end: () => {
         // Remove the untransferred bytes of a failed file from the total.
-        setSize(counted);
+        setSize(countedBytes);
         this.#files += 1;
       },
     };
   }
 
-  #adjust(from: number | undefined, to: number | undefined): void {
+  #adjustTotal(from: number | undefined, to: number | undefined): void {
     this.#bytesTotal += (to ?? 0) - (from ?? 0);
   }
 
   read(): MeterReading {
     const bytesPerSecond = this.#rate();
-    const isTotalOpen = this.#unknowns > 0;
-    const left = this.#bytesTotal - this.#bytes;
+    const isTotalOpen = this.#unknownSizes > 0;
+    const bytesLeft = this.#bytesTotal - this.#bytes;
     return {
       files: this.#files,
       filesTotal: this.#filesTotal,
@@ -88,13 +88,13 @@ export class TransferMeter {
       bytesTotal: Math.max(this.#bytes, this.#bytesTotal),
       isTotalOpen,
       bytesPerSecond,
-      secondsLeft: isTotalOpen || bytesPerSecond === 0 ? undefined : Math.max(0, left) / bytesPerSecond,
+      secondsLeft: isTotalOpen || bytesPerSecond === 0 ? undefined : Math.max(0, bytesLeft) / bytesPerSecond,
     };
   }
 
   #rate(): number {
     const atMs = this.#clock.nowMs();
-    const bytes = this.#bytes - this.#skipped;
+    const bytes = this.#bytes - this.#resumedBytes;
     this.#samples.push({ atMs, bytes });
     for (;;) {
       const [, second] = this.#samples;

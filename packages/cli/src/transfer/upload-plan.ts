@@ -1,3 +1,4 @@
+/** Works out which local files `put` uploads, and the name that each gets in the cluster. */
 import { invalidArgument, parseFileName, QuorumError } from "@quorumfs/core";
 import { findLocal, isDirectory, kindOfLocal } from "../adapters/find-local.js";
 import type { Links, LocalEntry, LocalFile } from "./local-file.js";

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { QuorumError } from "@quorumfs/core";
 import type { PutOptions, PutResult } from "@quorumfs/client";
-import { LocalReading } from "../adapters/read-local.js";
+import { LocalFileReader } from "../adapters/read-local.js";
 import { type Context, operationOptions } from "../context.js";
 import type { FileMeter } from "./transfer-meter.js";
 import type { UploadCheckpoint, UploadKey } from "./upload-checkpoint.js";
@@ -41,38 +41,38 @@ export async function upload(
   context: Context,
   { path, name, meter, options, resume, preserve }: Upload,
 ): Promise<Uploaded> {
-  const reading = await LocalReading.open(path);
+  const reader = await LocalFileReader.open(path);
   try {
-    const { size } = reading;
+    const { size } = reader;
     const cluster = await context.cluster();
-    const isOwnId = options.requestId !== undefined;
+    const hasUserRequestId = options.requestId !== undefined;
     const checkpoint =
-      size === undefined || size < checkpointBytesMin || isOwnId
+      size === undefined || size < checkpointBytesMin || hasUserRequestId
         ? undefined
-        : await begin(context, { name, path: resolve(path), size, modifiedMs: reading.modifiedMs }, resume);
-    let safeBytes = 0;
+        : await beginCheckpoint(context, { name, path: resolve(path), size, modifiedMs: reader.modifiedMs }, resume);
+    let durableBytes = 0;
     let resumedBytes = 0;
     let result: PutResult;
     try {
-      result = await cluster.put(name, reading.bytes(), {
+      result = await cluster.put(name, reader.bytes(), {
         ...operationOptions(context),
         ...options,
-        ...(preserve && { attributes: { ...metadataAttributes(reading), ...options.attributes } }),
+        ...(preserve && { attributes: { ...metadataAttributes(reader), ...options.attributes } }),
         ...(size === undefined ? {} : { size }),
         ...(checkpoint ? { requestId: checkpoint.requestId } : {}),
-        ...(isOwnId ? { resume: true } : {}),
+        ...(hasUserRequestId ? { resume: true } : {}),
         ...(checkpoint?.isResumed ? { resume: true, mayHaveRun: checkpoint.mayHaveRun } : {}),
-        ...(checkpoint ? resume && { keepOnFailure: true } : { keepOnFailure: isOwnId }),
+        ...(checkpoint ? resume && { keepOnFailure: true } : { keepOnFailure: hasUserRequestId }),
         onCommit: () => checkpoint?.committing(),
         onProgress: (progress) => {
-          ({ bytes: safeBytes, resumedBytes } = progress);
+          ({ bytes: durableBytes, resumedBytes } = progress);
           checkpoint?.progressed();
           meter.progress(progress);
         },
       });
     } catch (thrown) {
-      const error = reading.failure ?? QuorumError.from(thrown);
-      if (checkpoint) await conclude(context, { checkpoint, error, resume, safeBytes });
+      const error = reader.failure ?? QuorumError.from(thrown);
+      if (checkpoint) await keepOrRemoveCheckpoint(context, { checkpoint, error, resume, durableBytes });
       throw error;
     }
     await checkpoint?.remove();
@@ -81,7 +81,7 @@ export async function upload(
     const isOutdated = checkpoint?.isResumed === true && (await hasChanged(context, result));
     return { result, resumedBytes, isOutdated };
   } finally {
-    await reading.close();
+    await reader.close();
   }
 }
 
@@ -95,7 +95,7 @@ async function hasChanged(context: Context, { file: { name, version } }: PutResu
   }
 }
 
-async function begin(
+async function beginCheckpoint(
   context: Context,
   key: Omit<UploadKey, "clusterId">,
   resume: boolean,
@@ -110,18 +110,18 @@ async function begin(
 }
 
 /** Keeps the checkpoint only if a retry could succeed. */
-async function conclude(
+async function keepOrRemoveCheckpoint(
   context: Context,
   {
     checkpoint,
     error,
     resume,
-    safeBytes,
-  }: { checkpoint: UploadCheckpoint; error: QuorumError; resume: boolean; safeBytes: number },
+    durableBytes,
+  }: { checkpoint: UploadCheckpoint; error: QuorumError; resume: boolean; durableBytes: number },
 ): Promise<void> {
-  if (!isResumable(error, { resume }) || (safeBytes === 0 && !checkpoint.isResumed)) return checkpoint.remove();
-  const again = resume ? "run the same command again" : "run the same command again with --resume";
-  context.advise(`the uploaded part is kept for 24 hours; ${again} to continue`);
+  if (!isResumable(error, { resume }) || (durableBytes === 0 && !checkpoint.isResumed)) return checkpoint.remove();
+  const howToResume = resume ? "run the same command again" : "run the same command again with --resume";
+  context.advise(`the uploaded part is kept for 24 hours; ${howToResume} to continue`);
 }
 
 /** Whether a failed upload can be resumed. One that has filled the disks is kept only if the user asked for `resume`. */

@@ -72,7 +72,7 @@ test("show prints the address if there was no key, and the log's own notes", asy
   expect(out).toContain("Z  (DataNode 2)           bucket builds: something is missing");
 });
 
-test("show prints the entries that it got, then reports unreachable nodes", async () => {
+test("show prints the entries that it received, then reports unreachable nodes", async () => {
   expect(await run({ failure: unavailable }, "show")).toMatchObject({
     code: 9,
     out: expect.stringContaining("put"),
@@ -88,7 +88,7 @@ test("show rejects an unknown --outcome", async () => {
   });
 });
 
-test("verify's exit code tells whether a log was changed and whether all nodes answered", async () => {
+test("verify's exit code shows whether a log was changed and whether all nodes answered", async () => {
   expect(await run({}, "verify")).toMatchObject({ code: 0, out: expect.stringContaining("as written") });
   expect(await run({ checks: [sound, { node: 3, error: unavailable }] }, "verify")).toMatchObject({ code: 9 });
   const finding = { kind: "edited", after: undefined, before: new Date(0), message: "entry 4 was changed" } as const;

@@ -21,7 +21,7 @@ describe("cat", () => {
     expect(err.split("\n")).toHaveLength(4);
   });
 
-  it("streams, and exits quietly when its output is closed", async () => {
+  it("streams the content, and exits quietly when its output is closed", async () => {
     cluster.seed({ "files/a": "a".repeat(1_000_000) });
     const { code, out, err } = await bench.run(["cat", "files/a"], { takes: 100_000 });
     expect({ code, err }).toEqual({ code: 0, err: "" });

@@ -27,7 +27,7 @@ describe("cp", () => {
     expect(cluster.contents).toEqual({ "files/a*": "1", "files/ab": "2", [name]: "1" });
   });
 
-  it("keeps attributes, and streams", async () => {
+  it("keeps the file's attributes, and streams its content", async () => {
     await bench.write({ a: "x".repeat(1_000_000) });
     await bench.run(["put", bench.path("a"), "files/a", "--attribute", "kind=text"]);
     expect(await bench.run(["cp", "files/a", "files/b"])).toMatchObject({ code: 0, err: "" });

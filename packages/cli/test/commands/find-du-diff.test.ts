@@ -13,7 +13,7 @@ it.each([
   ["files --exclude *.log", ["a", "a/b/Y.LOG"]],
   ["files --newer-than 2999-01-01", []],
   ["files/a/b --older-than 2999-01-01", ["a/b/Y.LOG"]],
-])("find %s", async (line, paths) => {
+])("find %s lists the matching files", async (line, paths) => {
   cluster.seed(files);
   expect(await run(`find ${line} --print0`)).toEqual({
     code: 0,

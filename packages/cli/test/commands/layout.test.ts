@@ -225,14 +225,14 @@ describe("layout apply", () => {
 });
 
 describe("layout stop and history", () => {
-  it("stop stops the change in progress", async () => {
+  it("layout stop ends the change in progress", async () => {
     cluster.layout.change = changeOf();
     expect((await cli.run(["layout", "stop"])).out).toContain("change 5, stopping (node 4 joins)");
     cluster.layout.change = undefined;
     expect((await cli.run(["layout", "stop"])).out).toBe("no change in progress\n");
   });
 
-  it("history lists the layout changes", async () => {
+  it("layout history lists the layout changes", async () => {
     const { out } = await cli.run(["layout", "history"]);
     expect(out).toMatch(/^5 +done +1970-01-01 00:00:00Z +1 min 1 s +2 of 2 +7 to 9 +node 4 joins$/m);
     expect(parsed((await cli.run(["layout", "history", "-o", "json"])).out)).toMatchObject([{ id: 5, state: "done" }]);

@@ -32,7 +32,7 @@ describe("put", () => {
     expect((await bench.run(["cat", "files/b"])).out).toBe("");
   });
 
-  it("streams a file to a full name and passes its size", async () => {
+  it("streams a file to the given target name, and passes its size to the SDK", async () => {
     await bench.write({ "a.bin": large });
     const { code, out } = await bench.run(["put", bench.path("a.bin"), "files/a.bin", "-o", "json"]);
     expect(code).toBe(0);

@@ -56,7 +56,7 @@ describe("rm", () => {
     expect(Object.keys(cluster.contents)).toHaveLength(count === 100 ? 100 : 0);
   });
 
-  it("deletes many files after confirmation, or without a terminal", async () => {
+  it("deletes many files if the user confirms, or if there is no terminal to ask on", async () => {
     for (const options of [{ answer: true }, {}]) {
       seedMany(250);
       expect(await bench.run(["rm", "files/d/*"], options)).toMatchObject({ code: 0 });

@@ -106,7 +106,7 @@ describe("wait --in-sync", () => {
     expect(err).toBe("quorumfs: waiting: DataNode 2 is down; files are being moved (0 of 2 partitions done)\n");
   });
 
-  it("gives the SuperNode time to answer the last poll, too", async () => {
+  it("gives the SuperNode time to answer even the last poll before the timeout", async () => {
     cluster.looks = [{ nodes: [{}, behind] }];
     const status = cluster.status.bind(cluster);
     const slow = Object.assign(cluster, {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@jest/globals";
-import { columnLines, cut, fitted } from "../../src/output/columns.js";
+import { columnLines, cut, fitToWidth } from "../../src/output/columns.js";
 import { paintWith } from "../../src/output/paint.js";
 import { cutPainted } from "../../src/top/frame.js";
 
@@ -13,7 +13,7 @@ describe("columns", () => {
     expect(cut("e\u0301e\u0301e\u0301", 2)).toBe("e\u0301…");
     expect(cut("abc", 3)).toBe("abc");
     expect(cut("abc", 0)).toBe("");
-    expect(fitted("数", 4, "right")).toBe("  数");
+    expect(fitToWidth("数", 4, "right")).toBe("  数");
     expect(cutPainted(`${coloured("red", "abcdef")}g`, 3)).toBe("\u001b[31mabc\u001b[0m");
   });
 

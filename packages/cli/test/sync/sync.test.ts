@@ -54,7 +54,7 @@ describe("sync to a bucket", () => {
     expect(cluster.files.get("files/www/a")).toBe(before);
   });
 
-  it("does nothing the second time", async () => {
+  it("changes nothing when it is run a second time", async () => {
     await up();
     expect(await up()).toEqual({ code: 0, out: "delete 0, skip 4: 0 B\n", err: "" });
   });
@@ -330,13 +330,13 @@ describe("sync of multipart uploads, which have no SHA-256", () => {
     cluster.partsEtags.set("files/www/a", ofParts);
   });
 
-  it("reads and compares them if they are the source", async () => {
+  it("reads a multipart source file to compare its content", async () => {
     expect(await sync("files/www", bench.path("site"))).toMatchObject({ download: 0, skip: 1 });
     await bench.write({ "site/a": "b" });
     expect(await sync("files/www", bench.path("site"))).toMatchObject({ download: 1, skip: 0 });
   });
 
-  it("uploads over such a file once, and skips it afterwards", async () => {
+  it("overwrites a multipart target file once, and skips it afterwards", async () => {
     expect(await sync(bench.path("site"), "files/www")).toMatchObject({ upload: 1, skip: 0 });
     expect(await sync(bench.path("site"), "files/www")).toMatchObject({ upload: 0, skip: 1 });
   });

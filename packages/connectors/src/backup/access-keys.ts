@@ -14,14 +14,14 @@ const jweHeader = Buffer.from(JSON.stringify({ alg: "dir", enc: "A256GCM" })).to
 const gatewayKey = /^gateway-[\da-f]{16}$/;
 
 export async function saveKeys(run: BackupRun, cluster: QuorumFs, secrets: Secrets): Promise<SavedKeys> {
-  const all =
+  const allKeys =
     secrets === "omitted"
       ? (await cluster.keys.list(run.call)).map(({ name, allow, enabled, createdAt, expiresAt }) => {
           const times = { createdAtMs: createdAt.getTime(), expiresAtMs: expiresAt?.getTime(), revokedAtMs: 0 };
           return { name, allow, enabled, ...times, pairs: [] };
         })
       : await cluster.keys.export(run.call);
-  const list = all.filter(({ name }) => !gatewayKey.test(name));
+  const list = allKeys.filter(({ name }) => !gatewayKey.test(name));
   if (secrets === "omitted" && list.length > 0) {
     run.reporter.note("the secrets of the access keys are not backed up; add --secrets-key FILE to keep them");
   }
@@ -30,7 +30,7 @@ export async function saveKeys(run: BackupRun, cluster: QuorumFs, secrets: Secre
 }
 
 /** For `catch`: adds advice to a `permission_denied` error. */
-export function explainDenial(cause: unknown): never {
+export function addPermissionAdvice(cause: unknown): never {
   const { code, message } = QuorumError.from(cause);
   if (code !== "permission_denied") throw cause;
   throw new QuorumError({ code, message: `${message}; access keys need operate:*, and --no-keys skips them`, cause });
@@ -69,26 +69,27 @@ export async function restoreKeys(
   cluster: QuorumFs,
   { keys, dryRun }: { readonly keys: readonly ExportedAccessKey[]; readonly dryRun: boolean },
 ): Promise<string[]> {
-  const present = await cluster.keys.list(call);
-  const byName = new Map(present.map((key) => [key.name, key]));
-  const accessKeys = new Set(present.flatMap(({ pairs }) => pairs.map(({ accessKey }) => accessKey)));
-  const restored: string[] = [];
+  const existingKeys = await cluster.keys.list(call);
+  const byName = new Map(existingKeys.map((key) => [key.name, key]));
+  const accessKeys = new Set(existingKeys.flatMap(({ pairs }) => pairs.map(({ accessKey }) => accessKey)));
+  const restoredNames: string[] = [];
   for (const key of keys) {
-    const namesake = byName.get(key.name);
+    const sameNameKey = byName.get(key.name);
     // This is the same key, perhaps rotated or revoked since the backup, so leave it alone.
-    if (namesake?.createdAt.getTime() === key.createdAtMs) continue;
+    if (sameNameKey?.createdAt.getTime() === key.createdAtMs) continue;
     if (key.pairs.some(({ accessKey }) => accessKeys.has(accessKey))) continue;
-    const name = namesake ? `${key.name.slice(0, 55)}-restored` : key.name;
-    if (namesake && (key.pairs.length === 0 || byName.has(name))) {
+    const name = sameNameKey ? `${key.name.slice(0, 55)}-restored` : key.name;
+    if (sameNameKey && (key.pairs.length === 0 || byName.has(name))) {
       reporter.note(`access key ${key.name} exists already, and stays as it is`);
       continue;
     }
     if (!dryRun) await cluster.keys.import({ ...key, name }, call);
-    if (namesake) reporter.note(`another access key is named ${key.name}, so the one from the backup becomes ${name}`);
+    if (sameNameKey)
+      reporter.note(`another access key is named ${key.name}, so the one from the backup becomes ${name}`);
     if (key.pairs.length === 0 && name !== "anonymous") {
       reporter.note(`access key ${name} has no secret; \`quorumfs key rotate ${name}\` gives it one`);
     }
-    restored.push(name);
+    restoredNames.push(name);
   }
-  return restored;
+  return restoredNames;
 }

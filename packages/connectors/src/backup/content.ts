@@ -5,9 +5,10 @@
 import { createHash } from "node:crypto";
 import { Semaphore } from "@quorumfs/core";
 import { type Entry, type Extent, packBytesMax } from "./format.js";
-import { damage, packName, sha256 } from "./repository.js";
+import { corruptError, packName, sha256 } from "./repository.js";
 import { type BackupRun, inParallel } from "./run.js";
 
+/** Files up to this size share a pack. */
 const sharedBytesMax = packBytesMax / 4;
 /** Bounds the memory of a run, whatever `parallel` is. */
 export const packsAtOnce = 4;
@@ -17,16 +18,16 @@ export class PackWriter {
   /** Bytes that this run has added to the backup. */
   addedBytes = 0;
   readonly #run: BackupRun;
-  readonly #stored: Map<string, number>;
+  readonly #storedPacks: Map<string, number>;
   /** Admits two writers, so that one shared pack can fill while another is being written. */
-  readonly #sharing = new Semaphore({ unitsMax: 2 });
-  #waiting: { readonly bytes: Buffer; readonly content: Extent[] }[] = [];
-  #waitingBytes = 0;
+  readonly #sharedPackWriters = new Semaphore({ unitsMax: 2 });
+  #pendingFiles: { readonly bytes: Buffer; readonly content: Extent[] }[] = [];
+  #pendingBytes = 0;
 
   /** @param stored sizes of the packs that need not be written again, by id */
   constructor(run: BackupRun, stored: Map<string, number>) {
     this.#run = run;
-    this.#stored = stored;
+    this.#storedPacks = stored;
   }
 
   /** The `content` of a small file is filled in when its pack is written, at the latest by {@link flush}. */
@@ -38,14 +39,14 @@ export class PackWriter {
     const content: Extent[] = [];
     const buffer = Buffer.allocUnsafe(Math.min(size, packBytesMax));
     let filled = 0;
-    const writeOwn = async (): Promise<void> => {
+    const writeOwnPack = async (): Promise<void> => {
       content.push({ pack: await this.#write(buffer.subarray(0, filled)), offset: 0, length: filled });
       filled = 0;
     };
     for await (const bytes of body) {
       hash.update(bytes);
       for (let at = 0; at < bytes.length;) {
-        if (filled === buffer.length) await writeOwn();
+        if (filled === buffer.length) await writeOwnPack();
         const piece = bytes.subarray(at, at + buffer.length - filled);
         buffer.set(piece, filled);
         filled += piece.length;
@@ -53,42 +54,42 @@ export class PackWriter {
       }
       this.#run.progress.bytes += bytes.length;
     }
-    if (size > sharedBytesMax) await writeOwn();
-    else if (size > 0) await this.#sharing.run(() => this.#share(buffer, content));
+    if (size > sharedBytesMax) await writeOwnPack();
+    else if (size > 0) await this.#sharedPackWriters.run(() => this.#addToSharedPack(buffer, content));
     return { sha256: hash.digest("hex"), content };
   }
 
   async flush(): Promise<void> {
-    const waiting = this.#waiting;
-    if (waiting.length === 0) return;
-    this.#waiting = [];
-    this.#waitingBytes = 0;
-    const pack = await this.#write(Buffer.concat(waiting.map(({ bytes }) => bytes)));
+    const files = this.#pendingFiles;
+    if (files.length === 0) return;
+    this.#pendingFiles = [];
+    this.#pendingBytes = 0;
+    const pack = await this.#write(Buffer.concat(files.map(({ bytes }) => bytes)));
     let offset = 0;
-    for (const { bytes, content } of waiting) {
+    for (const { bytes, content } of files) {
       content.push({ pack, offset, length: bytes.length });
       offset += bytes.length;
     }
   }
 
-  async #share(bytes: Buffer, content: Extent[]): Promise<void> {
-    const writing = this.#waitingBytes + bytes.length > packBytesMax ? this.flush() : undefined;
-    this.#waiting.push({ bytes, content });
-    this.#waitingBytes += bytes.length;
+  async #addToSharedPack(bytes: Buffer, content: Extent[]): Promise<void> {
+    const writing = this.#pendingBytes + bytes.length > packBytesMax ? this.flush() : undefined;
+    this.#pendingFiles.push({ bytes, content });
+    this.#pendingBytes += bytes.length;
     await writing;
   }
 
   async #write(bytes: Buffer): Promise<string> {
     const id = sha256(bytes);
-    if (this.#stored.get(id) === bytes.length) return id;
+    if (this.#storedPacks.get(id) === bytes.length) return id;
     await this.#run.place.write(packName(id), bytes);
-    this.#stored.set(id, bytes.length);
+    this.#storedPacks.set(id, bytes.length);
     this.addedBytes += bytes.length;
     return id;
   }
 }
 
-export interface PackReading {
+export interface ReadContentsOptions {
   /**
    * Receives the bytes of an entry. The stream ends with a QuorumError `corrupt` unless they match the entry's SHA-256.
    */
@@ -105,7 +106,7 @@ export interface PackReading {
 export async function readContents(
   run: BackupRun,
   entries: readonly Entry[],
-  { act, onPack, recent }: PackReading,
+  { act, onPack, recent }: ReadContentsOptions,
 ): Promise<void> {
   const load = async (id: string): Promise<Buffer | undefined> => {
     run.call.signal.throwIfAborted();
@@ -115,16 +116,16 @@ export async function readContents(
     onPack?.(id, bytes);
     return bytes;
   };
-  async function* contentOf(entry: Entry, first: Buffer | undefined): AsyncGenerator<Buffer> {
+  async function* contentOf(entry: Entry, firstPack: Buffer | undefined): AsyncGenerator<Buffer> {
     const hash = createHash("sha256");
     for (const [index, { pack, offset, length }] of entry.content.entries()) {
-      const bytes = (index === 0 ? first : await load(pack))?.subarray(offset, offset + length);
-      if (bytes?.length !== length) throw damage(`${packName(pack)} is ${bytes ? "too short" : "missing"}`);
+      const bytes = (index === 0 ? firstPack : await load(pack))?.subarray(offset, offset + length);
+      if (bytes?.length !== length) throw corruptError(`${packName(pack)} is ${bytes ? "too short" : "missing"}`);
       hash.update(bytes);
       run.progress.bytes += length;
       yield bytes;
     }
-    if (hash.digest("hex") !== entry.sha256) throw damage("its bytes in the backup are damaged");
+    if (hash.digest("hex") !== entry.sha256) throw corruptError("its bytes in the backup are damaged");
   }
   const byFirstPack = new Map<string | undefined, Entry[]>();
   for (const entry of entries) {
@@ -134,11 +135,11 @@ export async function readContents(
   }
   const limit = new Semaphore({ unitsMax: run.parallel });
   await inParallel(byFirstPack, { ...run, parallel: Math.min(packsAtOnce, run.parallel) }, async ([pack, group]) => {
-    const first = pack === undefined ? undefined : await load(pack);
+    const firstPack = pack === undefined ? undefined : await load(pack);
     // Copies of one large file share their first pack, and each loads the remaining packs, so read them one at a time.
     const parallel = group.some(({ content }) => content.length > 1) ? 1 : run.parallel;
     await inParallel(group, { ...run, parallel }, async (entry) => {
-      await limit.run(() => act(entry, contentOf(entry, first)));
+      await limit.run(() => act(entry, contentOf(entry, firstPack)));
       run.progress.files += 1;
     });
   });

@@ -7,7 +7,7 @@ import type { BucketInfo, QuorumFs } from "@quorumfs/client";
 import { comparePaths, invalidArgument, QuorumError, Semaphore } from "@quorumfs/core";
 import { consuming, crc32 } from "@quorumfs/platform";
 import { unlessMissing } from "../unless-missing.js";
-import { explainDenial, saveKeys, type Secrets } from "./access-keys.js";
+import { addPermissionAdvice, saveKeys, type Secrets } from "./access-keys.js";
 import { isoTime } from "./adapters/host.js";
 import { packsAtOnce, PackWriter } from "./content.js";
 import {
@@ -19,9 +19,9 @@ import {
   type Snapshot,
   versionsFeature,
 } from "./format.js";
-import { type Listed, listHistories } from "./listing.js";
+import { type ListedFile, listHistories } from "./listing.js";
 import { type Lock, withLock } from "./lock.js";
-import { onlyDamage, Repository, sha256, type SnapshotSummary, summaryOf } from "./repository.js";
+import { rethrowUnlessCorrupt, Repository, sha256, type SnapshotSummary, summaryOf } from "./repository.js";
 import { type BackupRun, countSkipped, Cursor, inParallel } from "./run.js";
 
 // A page ends at a path whose hash is a multiple of this, so a new file changes one page and does not shift the others.
@@ -47,14 +47,14 @@ export interface CreateResult extends SnapshotSummary {
   readonly addedBytes: number;
 }
 
-type Stored = Pick<Entry, "sha256" | "content">;
+type StoredContent = Pick<Entry, "sha256" | "content">;
 
-const noContent: Stored = { sha256: sha256(Buffer.alloc(0)), content: [] };
+const noContent: StoredContent = { sha256: sha256(Buffer.alloc(0)), content: [] };
 
 interface Candidate {
-  readonly file: Listed;
+  readonly file: ListedFile;
   /** An earlier entry with the same content, all of whose packs exist. */
-  readonly stored: Stored | undefined;
+  readonly stored: StoredContent | undefined;
 }
 
 /**
@@ -69,13 +69,13 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
   const infos = await (selection.length === 0
     ? cluster.buckets.list(call)
     : Promise.all(selection.map((name) => cluster.buckets.info(name, call))));
-  const keys = options.secrets && (await saveKeys(run, cluster, options.secrets).catch(explainDenial));
+  const keys = options.secrets && (await saveKeys(run, cluster, options.secrets).catch(addPermissionAdvice));
   const repository = await Repository.openOrCreate(run.place);
   return withLock(run, "create", async (lock) => {
     const names = infos.map(({ name }) => name);
     await refuseOwnBucket(run, cluster, { names, lock });
-    const unfinished = await repository.readCheckpoint();
-    const indexes = new Map(unfinished.map(({ name, pages }) => [name, pages]));
+    const checkpoint = await repository.readCheckpoint();
+    const indexes = new Map(checkpoint.map(({ name, pages }) => [name, pages]));
     if (options.full) for (const name of names) indexes.delete(name);
     else await addNewestIndexes(repository, names, indexes);
     const packs = options.full ? new Map<string, number>() : await repository.packs();
@@ -99,9 +99,9 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     };
     lock.check();
     const id = await repository.writeSnapshot(snapshot);
-    const others = selection.length === 0 ? [] : unfinished.filter(({ name }) => !names.includes(name));
+    const otherIndexes = selection.length === 0 ? [] : checkpoint.filter(({ name }) => !names.includes(name));
     // Ignore failures: a leftover checkpoint only costs time.
-    await repository.writeCheckpoint(others).catch(() => undefined);
+    await repository.writeCheckpoint(otherIndexes).catch(() => undefined);
     return { ...summaryOf(id, snapshot), copied, addedBytes: writer.addedBytes };
   });
 }
@@ -117,7 +117,7 @@ async function refuseOwnBucket(
 ): Promise<void> {
   const bucket = names.find((name) => place.s3Prefix?.startsWith(`${name}/`));
   if (bucket === undefined || !(await unlessMissing(cluster.stat(`${place.s3Prefix}${lock.name}`, call)))) return;
-  throw invalidArgument(`${place.url} is in bucket ${bucket} of this very cluster; name the other buckets`);
+  throw invalidArgument(`${place.url} is in bucket ${bucket} of this same cluster; name the other buckets`);
 }
 
 async function addNewestIndexes(
@@ -127,14 +127,14 @@ async function addNewestIndexes(
 ): Promise<void> {
   for (const name of await repository.snapshots()) {
     if (names.every((bucket) => indexes.has(bucket))) return;
-    const snapshot = await repository.readSnapshot(name).catch(onlyDamage);
+    const snapshot = await repository.readSnapshot(name).catch(rethrowUnlessCorrupt);
     for (const { name: bucket, pages } of snapshot instanceof QuorumError ? [] : snapshot.buckets) {
       if (names.includes(bucket) && !indexes.has(bucket)) indexes.set(bucket, pages);
     }
   }
 }
 
-interface CopierParts {
+interface CopierDeps {
   readonly run: BackupRun;
   readonly cluster: QuorumFs;
   readonly repository: Repository;
@@ -149,22 +149,22 @@ class Copier {
   readonly writer: PackWriter;
   copied = 0;
   unreadable = 0;
-  readonly #parts: CopierParts;
+  readonly #deps: CopierDeps;
   readonly #memory = new Semaphore({ unitsMax: packsAtOnce * packBytesMax });
   readonly #intactPages = new Set<string>();
   #checkpointAtMs = -Infinity;
 
-  constructor(parts: CopierParts) {
-    this.#parts = parts;
-    this.writer = new PackWriter(parts.run, parts.packs);
+  constructor(deps: CopierDeps) {
+    this.#deps = deps;
+    this.writer = new PackWriter(deps.run, deps.packs);
   }
 
   async copyBucket(info: BucketInfo): Promise<Page[]> {
     const bucket = info.name;
-    const { run, repository, lock, indexes } = this.#parts;
-    const earlier = indexes.get(bucket) ?? [];
+    const { run, repository, lock, indexes } = this.#deps;
+    const earlierPages = indexes.get(bucket) ?? [];
     const pages: Page[] = [];
-    for await (const batch of this.#batches(info, earlier)) {
+    for await (const batch of this.#batches(info, earlierPages)) {
       lock.check();
       const copiedBefore = this.copied;
       const entries = await this.#store(batch);
@@ -173,17 +173,17 @@ class Copier {
       pages.push(page);
       if (this.copied === copiedBefore || run.clock.nowMs() - this.#checkpointAtMs < checkpointEveryMs) continue;
       // The pages may overlap; a cursor skips repeated paths.
-      indexes.set(bucket, [...pages, ...earlier.filter(({ last }) => comparePaths(last, page.last) > 0)]);
-      await repository.writeCheckpoint([...indexes].map(([name, known]) => ({ name, pages: known })));
+      indexes.set(bucket, [...pages, ...earlierPages.filter(({ last }) => comparePaths(last, page.last) > 0)]);
+      await repository.writeCheckpoint([...indexes].map(([name, bucketPages]) => ({ name, pages: bucketPages })));
       this.#checkpointAtMs = run.clock.nowMs();
     }
     indexes.set(bucket, pages);
     return pages;
   }
 
-  async *#batches(bucket: BucketInfo, earlier: readonly Page[]): AsyncGenerator<readonly Candidate[]> {
-    const { run, cluster, packs } = this.#parts;
-    const cursor = new Cursor(historiesOf(this.#entriesOf(earlier)));
+  async *#batches(bucket: BucketInfo, earlierPages: readonly Page[]): AsyncGenerator<readonly Candidate[]> {
+    const { run, cluster, packs } = this.#deps;
+    const cursor = new Cursor(historiesOf(this.#entriesOf(earlierPages)));
     let [batch, textBytes, copyBytes]: [Candidate[], number, number] = [[], 0, 0];
     const isIntact = ({ error, content }: Entry): boolean =>
       error === undefined && content.every(({ pack, offset, length }) => offset + length <= (packs.get(pack) ?? 0));
@@ -208,7 +208,7 @@ class Copier {
   /** The entries of earlier pages. A damaged page is skipped, so its files are copied again. */
   async *#entriesOf(pages: readonly Page[]): AsyncGenerator<Entry> {
     for (const page of pages) {
-      const entries = await this.#parts.repository.readPage(page).catch(onlyDamage);
+      const entries = await this.#deps.repository.readPage(page).catch(rethrowUnlessCorrupt);
       if (entries instanceof QuorumError) continue;
       this.#intactPages.add(page.id);
       yield* entries;
@@ -216,39 +216,39 @@ class Copier {
   }
 
   async #store(batch: readonly Candidate[]): Promise<Entry[]> {
-    const { run, packs } = this.#parts;
-    const used = new Map<string, number>();
+    const { run, packs } = this.#deps;
+    const usedBytesByPack = new Map<string, number>();
     for (const { pack, length } of batch.flatMap(({ stored }) => stored?.content ?? [])) {
-      used.set(pack, (used.get(pack) ?? 0) + length);
+      usedBytesByPack.set(pack, (usedBytesByPack.get(pack) ?? 0) + length);
     }
     // Files in a mostly unused pack are copied again, so that `prune` can delete the pack later.
-    const isWellUsed = (pack: string): boolean => 2 * (used.get(pack) ?? 0) >= (packs.get(pack) ?? 0);
+    const isMostlyUsed = (pack: string): boolean => 2 * (usedBytesByPack.get(pack) ?? 0) >= (packs.get(pack) ?? 0);
     const entries = new Array<Entry | undefined>(batch.length);
     await inParallel(batch.entries(), run, async ([index, { file, stored }]) => {
-      const isKept = stored?.content.every(({ pack }) => isWellUsed(pack));
-      if (isKept) countSkipped(run, file.size);
-      entries[index] = stored && isKept ? entryOf(file, stored) : await this.#copy(file, stored);
+      const isReused = stored?.content.every(({ pack }) => isMostlyUsed(pack));
+      if (isReused) countSkipped(run, file.size);
+      entries[index] = stored && isReused ? entryOf(file, stored) : await this.#copy(file, stored);
     });
     await this.writer.flush();
     return entries.filter((entry) => entry !== undefined);
   }
 
   /** @returns undefined if the file was deleted meanwhile */
-  async #copy(listed: Listed, stored: Stored | undefined): Promise<Entry | undefined> {
-    const { run, cluster } = this.#parts;
+  async #copy(listed: ListedFile, stored: StoredContent | undefined): Promise<Entry | undefined> {
+    const { run, cluster } = this.#deps;
     const release = await this.#memory.acquire(Math.min(listed.size, packBytesMax));
     try {
       const source = await unlessMissing(cluster.read(listed.name, { ...run.call, versionId: listed.versionId }));
       if (!source) return undefined;
       const { file, content } = source;
-      const added = await (content
+      const newContent = await (content
         ? this.writer.add(file.size, [content])
         : consuming(source.body, (body) => this.writer.add(file.size, body)));
       run.reporter.detail(`copied ${file.name}`);
       this.copied += 1;
-      return entryOf(file, added);
+      return entryOf(file, newContent);
     } catch (thrown) {
-      const error = onlyDamage(thrown);
+      const error = rethrowUnlessCorrupt(thrown);
       if (stored) return entryOf(listed, stored);
       run.reporter.problem(error);
       this.unreadable += 1;
@@ -260,7 +260,7 @@ class Copier {
   }
 }
 
-function entryOf(file: Listed, stored: Stored): Entry {
+function entryOf(file: ListedFile, stored: StoredContent): Entry {
   const { path, size, etag, version, modifiedAt, attributes, versionId, isDeleteMarker, lock } = file;
   const retention = lock?.retention && { mode: lock.retention.mode, until: lock.retention.until.toISOString() };
   return {

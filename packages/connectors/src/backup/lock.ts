@@ -6,15 +6,15 @@
  * clock skew.
  */
 import { pause, QuorumError } from "@quorumfs/core";
-import { hasEnded, type ProcessName, thisProcess } from "./adapters/host.js";
-import { parsed } from "./repository.js";
+import { hasEnded, type ProcessIdentity, thisProcess } from "./adapters/host.js";
+import { tryParseJson } from "./repository.js";
 import type { BackupRun } from "./run.js";
 
 const renewEveryMs = 60_000;
 const lostAfterMs = 10 * 60_000;
 const staleAfterMs = 30 * 60_000;
 
-interface Holder extends ProcessName {
+interface Holder extends ProcessIdentity {
   readonly command: "create" | "prune";
   readonly renewedAtMs: number;
 }
@@ -33,16 +33,16 @@ export async function withLock<Result>(
 ): Promise<Result> {
   const { place, clock, random } = run;
   const name = `locks/${Buffer.from(random.bytes(16)).toString("hex")}.json`;
-  let heldAtMs = clock.wallMs();
+  let lastRenewalMs = clock.wallMs();
   const check = (): void => {
-    if (clock.wallMs() - heldAtMs < lostAfterMs) return;
-    throw refused(`the lock on ${place.url} was not renewed in time; run the command again`);
+    if (clock.wallMs() - lastRenewalMs < lostAfterMs) return;
+    throw conflictError(`the lock on ${place.url} was not renewed in time; run the command again`);
   };
   const renew = async (): Promise<void> => {
     const holder: Holder = { ...thisProcess(), command, renewedAtMs: clock.wallMs() };
     await place.write(name, Buffer.from(JSON.stringify(holder)));
     check();
-    heldAtMs = holder.renewedAtMs;
+    lastRenewalMs = holder.renewedAtMs;
   };
   await renew();
   const done = new AbortController();
@@ -55,7 +55,7 @@ export async function withLock<Result>(
     }
   })();
   try {
-    await refuseOthers(run, name, command);
+    await requireNoConflictingLock(run, name, command);
     return await act({ name, check });
   } finally {
     done.abort();
@@ -65,14 +65,18 @@ export async function withLock<Result>(
   }
 }
 
-async function refuseOthers({ place, clock }: BackupRun, own: string, command: Holder["command"]): Promise<void> {
+async function requireNoConflictingLock(
+  { place, clock }: BackupRun,
+  ownLockName: string,
+  command: Holder["command"],
+): Promise<void> {
   for await (const { name } of place.list("locks/")) {
-    if (name === own) continue;
-    const other = parsed<Holder>(await place.read(name));
+    if (name === ownLockName) continue;
+    const other = tryParseJson<Holder>(await place.read(name));
     if (!other || hasEnded(other) || clock.wallMs() - other.renewedAtMs > staleAfterMs) {
       await place.remove(name).catch(() => undefined);
     } else if (command === "prune" || other.command !== "create") {
-      throw refused(
+      throw conflictError(
         `backup ${other.command} is using ${place.url} (process ${other.pid} on ${other.host}); try again later. ` +
           `If that process is gone, wait ${staleAfterMs / 60_000} minutes or delete ${name}`,
       );
@@ -80,6 +84,6 @@ async function refuseOthers({ place, clock }: BackupRun, own: string, command: H
   }
 }
 
-function refused(message: string): QuorumError {
+function conflictError(message: string): QuorumError {
   return new QuorumError({ code: "precondition_failed", message });
 }

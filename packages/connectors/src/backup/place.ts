@@ -40,11 +40,11 @@ export function s3Place(options: S3PlaceOptions): Place {
   let hasAnswered = false;
   const waitOrThrow = async (thrown: unknown, failures: number): Promise<void> => {
     // If the store has never answered, the address or certificate is probably wrong, so give up early.
-    const isHopeless = failures >= (hasAnswered ? attemptsMax : 2) || signal.aborted;
-    if (!QuorumError.from(thrown).retryable || isHopeless) throw thrown;
+    const shouldGiveUp = failures >= (hasAnswered ? attemptsMax : 2) || signal.aborted;
+    if (!QuorumError.from(thrown).retryable || shouldGiveUp) throw thrown;
     await pause(clock, backOffMs(failures, backOff, random), signal);
   };
-  const retried = async <Result>(request: () => Promise<Result>): Promise<Result> => {
+  const withRetries = async <Result>(request: () => Promise<Result>): Promise<Result> => {
     for (let attempt = 1; ; attempt += 1) {
       try {
         const result = await request();
@@ -63,9 +63,9 @@ export function s3Place(options: S3PlaceOptions): Place {
   return {
     url: `s3://${bucket}/${prefix}`,
     s3Prefix: `${bucket}/${prefix}`,
-    read: (name) => retried(() => unlessMissing(download(prefix + name))),
-    write: (name, bytes) => retried(() => s3.put(prefix + name, bytes)),
-    remove: (name) => retried(() => s3.delete(prefix + name)),
+    read: (name) => withRetries(() => unlessMissing(download(prefix + name))),
+    write: (name, bytes) => withRetries(() => s3.put(prefix + name, bytes)),
+    remove: (name) => withRetries(() => s3.delete(prefix + name)),
     close: () => s3.close(),
     async *list(folder) {
       for (let after = "", attempt = 1; ; attempt += 1) {

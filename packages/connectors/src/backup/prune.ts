@@ -5,7 +5,14 @@ import { QuorumError } from "@quorumfs/core";
 import { isoTime } from "./adapters/host.js";
 import type { BucketIndex, Snapshot } from "./format.js";
 import { withLock } from "./lock.js";
-import { damage, draftPattern, onlyDamage, receiptName, Repository, type SnapshotName } from "./repository.js";
+import {
+  corruptError,
+  draftPattern,
+  rethrowUnlessCorrupt,
+  receiptName,
+  Repository,
+  type SnapshotName,
+} from "./repository.js";
 import { type BackupRun, inParallel } from "./run.js";
 
 const objectPattern = /^(?:packs|index)\/[\da-f]{2}\/([\da-f]{64})(?:\.jsonl\.gz)?$/;
@@ -32,52 +39,52 @@ export async function pruneSnapshots(run: BackupRun, options: PruneOptions): Pro
   const repository = await Repository.open(place);
   for (const id of options.snapshots) await repository.findSnapshot(id);
   return withLock(run, "prune", async (lock) => {
-    const needed = new Set<string>();
-    const mark = async (buckets: readonly BucketIndex[]): Promise<void> => {
+    const neededIds = new Set<string>();
+    const markNeeded = async (buckets: readonly BucketIndex[]): Promise<void> => {
       for (const page of buckets.flatMap(({ pages }) => pages)) {
         run.call.signal.throwIfAborted();
-        if (needed.has(page.id)) continue;
-        for (const { content } of await repository.readPage(page)) for (const { pack } of content) needed.add(pack);
-        needed.add(page.id);
+        if (neededIds.has(page.id)) continue;
+        for (const { content } of await repository.readPage(page)) for (const { pack } of content) neededIds.add(pack);
+        neededIds.add(page.id);
       }
     };
-    const isKept = retention(options.keep, run.clock.wallMs());
-    const keeps = async (name: SnapshotName): Promise<boolean> => {
+    const isKept = retentionFilter(options.keep, run.clock.wallMs());
+    const markIfKept = async (name: SnapshotName): Promise<boolean> => {
       const snapshot = await repository.readSnapshot(name);
       if (!isKept(snapshot)) return false;
-      await mark(snapshot.buckets);
+      await markNeeded(snapshot.buckets);
       return true;
     };
-    const all = await repository.snapshots();
+    const allSnapshots = await repository.snapshots();
     const removed: SnapshotName[] = [];
-    for (const name of all) {
-      const stays = !options.snapshots.includes(name.id) && (await keeps(name).catch(onlyDamage));
+    for (const name of allSnapshots) {
+      const stays = !options.snapshots.includes(name.id) && (await markIfKept(name).catch(rethrowUnlessCorrupt));
       if (stays instanceof QuorumError) {
-        throw damage(`nothing was pruned, since ${stays.message}; to remove snapshot ${name.id}, name it`);
+        throw corruptError(`nothing was pruned, since ${stays.message}; to remove snapshot ${name.id}, name it`);
       }
       if (!stays) removed.push(name);
     }
     // Keep what an interrupted `create` needs to continue.
-    await mark(await repository.readCheckpoint()).catch(onlyDamage);
+    await markNeeded(await repository.readCheckpoint()).catch(rethrowUnlessCorrupt);
 
-    const unused: string[] = [];
+    const unusedObjects: string[] = [];
     let freedBytes = 0;
     for (const folder of ["index/", "packs/", "tmp/"]) {
       for await (const { name, size } of place.list(folder)) {
         const [, id] = objectPattern.exec(name) ?? [];
-        if (id === undefined ? !draftPattern.test(name) : needed.has(id)) continue;
-        unused.push(name);
+        if (id === undefined ? !draftPattern.test(name) : neededIds.has(id)) continue;
+        unusedObjects.push(name);
         freedBytes += size;
       }
     }
     const snapshots = removed.map(({ name }) => name);
-    for (const names of options.dryRun ? [] : [snapshots.map(receiptName), snapshots, unused]) {
+    for (const names of options.dryRun ? [] : [snapshots.map(receiptName), snapshots, unusedObjects]) {
       await inParallel(names, run, (name) => {
         lock.check();
         return place.remove(name);
       });
     }
-    return { removed: removed.map(({ id }) => id), kept: all.length - removed.length, freedBytes };
+    return { removed: removed.map(({ id }) => id), kept: allSnapshots.length - removed.length, freedBytes };
   });
 }
 
@@ -87,14 +94,14 @@ export async function pruneSnapshots(run: BackupRun, options: PruneOptions): Pro
  * Snapshots of another cluster or of other buckets are counted as a separate series, and snapshots with unreadable
  * files are not counted. Otherwise they could cause the last good copy of a file to be pruned.
  */
-function retention(keep: PruneOptions["keep"], wallMs: number): (snapshot: Snapshot) => boolean {
+function retentionFilter(keep: PruneOptions["keep"], wallMs: number): (snapshot: Snapshot) => boolean {
   if (!keep) return () => true;
   const since = isoTime(Math.max(0, wallMs - keep.withinMs));
   const newerBySeries = new Map<string, number>();
   return ({ clusterId, selection, unreadable, startedAt }) => {
     const series = [clusterId, ...selection].join(" ");
-    const newer = newerBySeries.get(series) ?? 0;
-    if (unreadable === 0) newerBySeries.set(series, newer + 1);
-    return newer < keep.last || startedAt >= since;
+    const newerCount = newerBySeries.get(series) ?? 0;
+    if (unreadable === 0) newerBySeries.set(series, newerCount + 1);
+    return newerCount < keep.last || startedAt >= since;
   };
 }

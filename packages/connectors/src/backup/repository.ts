@@ -36,12 +36,12 @@ export function sha256(bytes: Uint8Array): string {
   return createHash("sha256").update(bytes).digest("hex");
 }
 
-export function damage(message: string): QuorumError {
+export function corruptError(message: string): QuorumError {
   return new QuorumError({ code: "corrupt", message });
 }
 
 /** For `catch`: returns a `corrupt` error, and rethrows any other error. */
-export function onlyDamage(thrown: unknown): QuorumError {
+export function rethrowUnlessCorrupt(thrown: unknown): QuorumError {
   if (thrown instanceof QuorumError && thrown.code === "corrupt") return thrown;
   throw thrown;
 }
@@ -63,8 +63,8 @@ export class Repository {
     if (!marker) {
       throw new QuorumError({ code: "not_found", message: `${place.url} is not a backup: it has no ${markerName}` });
     }
-    const version = parsed<{ version?: unknown }>(marker)?.version;
-    if (typeof version !== "number" || version < 1) throw damage(`${markerName} in ${place.url} is damaged`);
+    const version = tryParseJson<{ version?: unknown }>(marker)?.version;
+    if (typeof version !== "number" || version < 1) throw corruptError(`${markerName} in ${place.url} is damaged`);
     if (version > formatVersion) throw invalidArgument(`${place.url} has format ${version}; use a newer quorumfs`);
     return new Repository(place);
   }
@@ -84,18 +84,18 @@ export class Repository {
 
   /** Newest first. */
   async snapshots(): Promise<SnapshotName[]> {
-    const found = new Map<string, SnapshotName>();
+    const snapshotsByName = new Map<string, SnapshotName>();
     for await (const object of this.#place.list("snapshots/")) {
       const [, name, id] = snapshotPattern.exec(object.name) ?? [];
-      if (name !== undefined && id !== undefined) found.set(name, { id, name });
+      if (name !== undefined && id !== undefined) snapshotsByName.set(name, { id, name });
     }
-    return [...found.values()].sort((a, b) => (a.name < b.name ? 1 : -1));
+    return [...snapshotsByName.values()].sort((a, b) => (a.name < b.name ? 1 : -1));
   }
 
   /** @throws QuorumError `not_found` */
   async findSnapshot(id: string): Promise<SnapshotName> {
-    const found = (await this.snapshots()).find((snapshot) => snapshot.id === id);
-    if (found) return found;
+    const match = (await this.snapshots()).find((snapshot) => snapshot.id === id);
+    if (match) return match;
     const message = `${this.#place.url} has no snapshot ${id}; \`quorumfs backup list\` shows all`;
     throw new QuorumError({ code: "not_found", message });
   }
@@ -103,9 +103,9 @@ export class Repository {
   /** @throws QuorumError also `invalid_argument` if it needs a newer release */
   async readSnapshot({ id, name }: SnapshotName): Promise<Snapshot> {
     const snapshot = JSON.parse((await this.#read(name, id)).toString()) as Snapshot;
-    const unknown = snapshot.requires.filter((feature) => feature !== versionsFeature);
-    if (unknown.length === 0) return snapshot;
-    throw invalidArgument(`snapshot ${id} has ${unknown.join(", ")}; use a newer quorumfs`);
+    const unknownFeatures = snapshot.requires.filter((feature) => feature !== versionsFeature);
+    if (unknownFeatures.length === 0) return snapshot;
+    throw invalidArgument(`snapshot ${id} has ${unknownFeatures.join(", ")}; use a newer quorumfs`);
   }
 
   /** @returns its id */
@@ -125,9 +125,9 @@ export class Repository {
 
   /** @param intact ids of pages that need not be written again */
   async writePage(entries: readonly Entry[], intact: ReadonlySet<string>): Promise<Page> {
-    const packed = gzipSync(entries.map((entry) => `${JSON.stringify(entry)}\n`).join(""));
-    const id = sha256(packed);
-    if (!intact.has(id)) await this.#place.write(pageName(id), packed);
+    const compressed = gzipSync(entries.map((entry) => `${JSON.stringify(entry)}\n`).join(""));
+    const id = sha256(compressed);
+    if (!intact.has(id)) await this.#place.write(pageName(id), compressed);
     const bytes = entries.reduce((sum, { size }) => sum + size, 0);
     return { id, first: entries[0]?.path ?? "", last: entries.at(-1)?.path ?? "", files: entries.length, bytes };
   }
@@ -141,7 +141,7 @@ export class Repository {
 
   /** The index pages that unfinished runs have stored. Only a hint: the caller verifies the pages and packs. */
   async readCheckpoint(): Promise<readonly BucketIndex[]> {
-    const buckets = parsed<{ buckets?: BucketIndex[] }>(await this.#place.read(checkpointName))?.buckets;
+    const buckets = tryParseJson<{ buckets?: BucketIndex[] }>(await this.#place.read(checkpointName))?.buckets;
     return Array.isArray(buckets) ? buckets.filter(({ pages }) => Array.isArray(pages)) : [];
   }
 
@@ -153,12 +153,12 @@ export class Repository {
   async #read(name: string, hash: string): Promise<Buffer> {
     const bytes = await this.#place.read(name);
     if (bytes && sha256(bytes).startsWith(hash)) return bytes;
-    throw damage(`${name} is ${bytes ? "damaged" : "missing"}`);
+    throw corruptError(`${name} is ${bytes ? "damaged" : "missing"}`);
   }
 }
 
 /** @returns undefined if the bytes are not valid JSON */
-export function parsed<Value>(bytes: Buffer | undefined): Value | undefined {
+export function tryParseJson<Value>(bytes: Buffer | undefined): Value | undefined {
   try {
     return JSON.parse(bytes?.toString() ?? "") as Value;
   } catch {
@@ -180,7 +180,7 @@ export async function listSnapshots(place: Place, onDamage: (error: QuorumError)
   const repository = await Repository.open(place);
   const summaries: SnapshotSummary[] = [];
   for (const name of await repository.snapshots()) {
-    const snapshot = await repository.readSnapshot(name).catch(onlyDamage);
+    const snapshot = await repository.readSnapshot(name).catch(rethrowUnlessCorrupt);
     if (snapshot instanceof QuorumError) onDamage(snapshot);
     else summaries.push(summaryOf(name.id, snapshot));
   }

@@ -8,7 +8,7 @@ interface SavedRules {
   /** The bucket's name in the backup, and in the cluster. */
   readonly from: string;
   readonly bucket: string;
-  readonly mayApply: boolean;
+  readonly mayChangeSettings: boolean;
 }
 
 /**
@@ -17,19 +17,19 @@ interface SavedRules {
  * notifications.
  */
 export async function restoreRules({ call, reporter }: BackupRun, cluster: QuorumFs, saved: SavedRules): Promise<void> {
-  const { from, bucket, mayApply } = saved;
+  const { from, bucket, mayChangeSettings } = saved;
   for (const kind of ["lifecycle", "notifications"] as const) {
     if (!saved[kind]) continue;
     const { revision, settings } = await cluster.buckets.settings(bucket, call);
     if (isDeepStrictEqual(settings[kind], saved[kind])) continue;
-    if (!mayApply || from !== bucket || settings[kind]) {
+    if (!mayChangeSettings || from !== bucket || settings[kind]) {
       reporter.note(`${bucket} does not get the rules for ${kind} that ${from} has in the backup`);
       continue;
     }
     if (kind === "notifications") {
-      const missing = new Set(saved.notifications?.map(({ target }) => target));
-      for (const name of await cluster.notificationTargets.list(call)) missing.delete(name);
-      for (const name of missing) await cluster.notificationTargets.add(name, call);
+      const missingTargets = new Set(saved.notifications?.map(({ target }) => target));
+      for (const name of await cluster.notificationTargets.list(call)) missingTargets.delete(name);
+      for (const name of missingTargets) await cluster.notificationTargets.add(name, call);
     }
     await cluster.buckets.setSettings(bucket, { [kind]: saved[kind] }, { ...call, ifRevision: revision });
   }

@@ -6,13 +6,13 @@ import { isDeepStrictEqual } from "node:util";
 import type { BucketInfo, BucketSettings, FileLock, QuorumFs } from "@quorumfs/client";
 import { dateOf } from "./adapters/host.js";
 import type { Entry } from "./format.js";
-import type { Listed } from "./listing.js";
+import type { ListedFile } from "./listing.js";
 import type { BackupRun } from "./run.js";
 
 type Protection = Pick<BucketSettings, "versioning" | "objectLock" | "quotaBytes">;
 
 /** The settings to use while files are written. A default retention would lock versions that had no lock. */
-export function whileRestoring({ versioning, objectLock }: Protection): Protection {
+export function protectionDuringRestore({ versioning, objectLock }: Protection): Protection {
   return { ...(versioning && { versioning: "enabled" }), ...(objectLock && { objectLock: {} }) };
 }
 
@@ -25,18 +25,18 @@ export function whileRestoring({ versioning, objectLock }: Protection): Protecti
 export async function restoreProtection(
   { call, reporter }: BackupRun,
   cluster: QuorumFs,
-  options: { bucket: string; saved: Protection; before: BucketInfo | undefined; mayApply: boolean },
+  options: { bucket: string; saved: Protection; before: BucketInfo | undefined; mayChangeSettings: boolean },
 ): Promise<void> {
-  const { bucket, saved, before, mayApply } = options;
-  const present = await cluster.buckets.info(bucket, call);
+  const { bucket, saved, before, mayChangeSettings } = options;
+  const existing = await cluster.buckets.info(bucket, call);
   const isUnset = {
     versioning: !before?.versioning,
-    objectLock: present.objectLock !== undefined && !present.objectLock.defaultRetention,
-    quotaBytes: present.quotaBytes === undefined,
+    objectLock: existing.objectLock !== undefined && !existing.objectLock.defaultRetention,
+    quotaBytes: existing.quotaBytes === undefined,
   };
   for (const kind of ["versioning", "objectLock", "quotaBytes"] as const) {
-    if (saved[kind] === undefined || isDeepStrictEqual(saved[kind], present[kind])) continue;
-    if (mayApply && isUnset[kind]) await cluster.buckets.setSettings(bucket, { [kind]: saved[kind] }, call);
+    if (saved[kind] === undefined || isDeepStrictEqual(saved[kind], existing[kind])) continue;
+    if (mayChangeSettings && isUnset[kind]) await cluster.buckets.setSettings(bucket, { [kind]: saved[kind] }, call);
     else reporter.note(`${bucket} keeps its settings; the backup has ${kind} ${JSON.stringify(saved[kind])}`);
   }
 }
@@ -46,10 +46,10 @@ export async function restoreProtection(
  * version differs from its original by its timestamp.
  */
 export function isPartlyRestored(
-  { saved, present }: { readonly saved: readonly Entry[]; readonly present: readonly Listed[] },
-  isSame: (entry: Entry, file: Listed) => boolean,
+  { saved, existing }: { readonly saved: readonly Entry[]; readonly existing: readonly ListedFile[] },
+  isSame: (entry: Entry, file: ListedFile) => boolean,
 ): boolean {
-  return present.every((version, index) => {
+  return existing.every((version, index) => {
     const entry = saved[index];
     return entry !== undefined && isSame(entry, version) && entry.modifiedAt !== version.modifiedAt.toISOString();
   });
@@ -59,9 +59,9 @@ export function isPartlyRestored(
  * The lock to restore. Omits a retention that has ended or is about to, because the cluster accepts only future ones.
  */
 export function lockOf({ retention, legalHold }: Entry, { clock, call }: BackupRun): Partial<FileLock> | undefined {
-  const kept = retention && { mode: retention.mode, until: dateOf(retention.until) };
-  const isRetained = kept !== undefined && kept.until.getTime() > clock.wallMs() + call.timeoutMs;
+  const savedRetention = retention && { mode: retention.mode, until: dateOf(retention.until) };
+  const isRetained = savedRetention !== undefined && savedRetention.until.getTime() > clock.wallMs() + call.timeoutMs;
   return isRetained || legalHold
-    ? { ...(isRetained && { retention: kept }), ...(legalHold && { legalHold }) }
+    ? { ...(isRetained && { retention: savedRetention }), ...(legalHold && { legalHold }) }
     : undefined;
 }

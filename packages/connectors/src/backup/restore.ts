@@ -14,13 +14,13 @@ import {
   s3FactsOf,
 } from "@quorumfs/core";
 import { unlessMissing } from "../unless-missing.js";
-import { explainDenial, openKeys, restoreKeys } from "./access-keys.js";
+import { addPermissionAdvice, openKeys, restoreKeys } from "./access-keys.js";
 import { readContents } from "./content.js";
 import { type BucketSettings, type Entry, historiesOf, type Page, type Snapshot, totalOf } from "./format.js";
-import { type Listed, listHistories } from "./listing.js";
-import { damage, onlyDamage, Repository } from "./repository.js";
+import { type ListedFile, listHistories } from "./listing.js";
+import { corruptError, rethrowUnlessCorrupt, Repository } from "./repository.js";
 import { restoreRules } from "./restore-rules.js";
-import { isPartlyRestored, lockOf, restoreProtection, whileRestoring } from "./restore-versions.js";
+import { isPartlyRestored, lockOf, restoreProtection, protectionDuringRestore } from "./restore-versions.js";
 import { type BackupRun, countSkipped, Cursor } from "./run.js";
 
 export interface RestoreOptions {
@@ -63,11 +63,11 @@ export async function restoreSnapshot(
   const repository = await Repository.open(run.place);
   const { id, snapshot } = await chooseSnapshot(repository, options);
   const path = part?.path ?? "";
-  const mayHold = ({ first, last }: Page): boolean =>
+  const mayContainPath = ({ first, last }: Page): boolean =>
     comparePaths(last, path) >= 0 && (comparePaths(first, path) <= 0 || first.startsWith(path));
   const buckets = snapshot.buckets
     .filter(({ name }) => !part || name === part.bucket)
-    .map((bucket) => ({ ...bucket, pages: options.files ? bucket.pages.filter(mayHold) : [] }));
+    .map((bucket) => ({ ...bucket, pages: options.files ? bucket.pages.filter(mayContainPath) : [] }));
   const scope = snapshot.selection.length > 0 && !part ? `, which has only ${snapshot.selection.join(", ")}` : "";
   run.reporter.note(`using snapshot ${id} of ${snapshot.startedAt}${scope}`);
   const { clusterId, replicas } = await cluster.status(run.call);
@@ -85,7 +85,7 @@ export async function restoreSnapshot(
   if (options.keys && !snapshot.keys) throw notFound(`snapshot ${id} has no access keys`);
   if (snapshot.keys && (options.keys ?? isRebuild)) {
     const keys = openKeys(snapshot.keys, options.secretsKey);
-    result.keys.push(...(await restoreKeys(run, cluster, { keys, dryRun }).catch(explainDenial)));
+    result.keys.push(...(await restoreKeys(run, cluster, { keys, dryRun }).catch(addPermissionAdvice)));
   } else if (snapshot.keys && !part && options.keys === undefined) {
     run.reporter.note("the snapshot is of this cluster, so deleted access keys come back only with --keys");
   }
@@ -98,14 +98,14 @@ export async function restoreSnapshot(
     const bucket = part?.to ?? name;
     const restorer = new BucketRestorer({ run, cluster, repository, options, result, bucket });
     const before = await unlessMissing(cluster.buckets.info(bucket, run.call));
-    const mayApply = !before || isRebuild;
-    const target = await restorer.restoreSettings(settings, { present: before, replicas, isRebuild });
-    await restorer.restoreDocuments(documents, { from: name, mayApply });
+    const mayChangeSettings = !before || isRebuild;
+    const target = await restorer.restoreSettings(settings, { existing: before, replicas, isRebuild });
+    await restorer.restoreDocuments(documents, { from: name, mayChangeSettings });
     await restorer.restoreFiles(pages, { target, isAbsent: !before && dryRun });
     if (dryRun) continue;
-    await restoreProtection(run, cluster, { bucket, saved: settings, before, mayApply });
+    await restoreProtection(run, cluster, { bucket, saved: settings, before, mayChangeSettings });
     const { lifecycle, notifications } = documents;
-    await restoreRules(run, cluster, { from: name, bucket, mayApply, lifecycle, notifications });
+    await restoreRules(run, cluster, { from: name, bucket, mayChangeSettings, lifecycle, notifications });
   }
   if (path !== "" && options.files && run.progress.files === 0) {
     throw notFound(`snapshot ${id} has no file or directory ${part?.bucket}/${path}; choose another with --snapshot`);
@@ -118,8 +118,8 @@ async function chooseSnapshot(
   { snapshot: id, part }: RestoreOptions,
 ): Promise<{ id: string; snapshot: Snapshot }> {
   for (const name of id === undefined ? await repository.snapshots() : [await repository.findSnapshot(id)]) {
-    const snapshot = await repository.readSnapshot(name).catch(onlyDamage);
-    if (snapshot instanceof QuorumError) throw damage(`${snapshot.message}; choose another with --snapshot`);
+    const snapshot = await repository.readSnapshot(name).catch(rethrowUnlessCorrupt);
+    if (snapshot instanceof QuorumError) throw corruptError(`${snapshot.message}; choose another with --snapshot`);
     if (!part || snapshot.buckets.some((bucket) => bucket.name === part.bucket)) return { id: name.id, snapshot };
   }
   if (!part) throw notFound("the backup has no snapshot yet");
@@ -135,7 +135,7 @@ interface FileWrites {
   version: number | undefined;
 }
 
-interface RestorerParts {
+interface RestorerDeps {
   readonly run: BackupRun;
   readonly cluster: QuorumFs;
   readonly repository: Repository;
@@ -146,10 +146,10 @@ interface RestorerParts {
 }
 
 class BucketRestorer {
-  readonly #parts: RestorerParts;
+  readonly #deps: RestorerDeps;
 
-  constructor(parts: RestorerParts) {
-    this.#parts = parts;
+  constructor(deps: RestorerDeps) {
+    this.#deps = deps;
   }
 
   /**
@@ -161,33 +161,33 @@ class BucketRestorer {
    */
   async restoreSettings(
     saved: BucketSettings,
-    { present, replicas, isRebuild }: { present: BucketInfo | undefined; replicas: number; isRebuild: boolean },
+    { existing, replicas, isRebuild }: { existing: BucketInfo | undefined; replicas: number; isRebuild: boolean },
   ): Promise<Target> {
-    const { run, cluster, options, result, bucket } = this.#parts;
+    const { run, cluster, options, result, bucket } = this.#deps;
     const { call, reporter } = run;
     const { readQuorum, writeQuorum, durability, audit, feedKeepMs } = saved;
     const quorums = replicas === saved.replicas ? { readQuorum, writeQuorum } : undefined;
-    const protection = whileRestoring(saved);
-    const getsProtection = !present || (isRebuild && !present.versioning && present.durability === durability);
-    const target = getsProtection ? protection : present;
+    const protection = protectionDuringRestore(saved);
+    const getsProtection = !existing || (isRebuild && !existing.versioning && existing.durability === durability);
+    const target = getsProtection ? protection : existing;
     if (saved.versioning && target.versioning !== "enabled") {
       reporter.note(`${bucket} gets only current versions, because its versioning is not on`);
     }
     if (saved.objectLock && !target.objectLock) reporter.note(`${bucket} gets no locks, because it has no Object Lock`);
-    if (!present) {
+    if (!existing) {
       if (!quorums) reporter.note(`${bucket} gets the default quorums: N was ${saved.replicas} and is ${replicas}`);
       result.buckets.push(bucket);
     }
     if (options.dryRun) return target;
-    if (present && getsProtection && saved.versioning) await cluster.buckets.setSettings(bucket, protection, call);
+    if (existing && getsProtection && saved.versioning) await cluster.buckets.setSettings(bucket, protection, call);
     let info =
-      present ?? (await cluster.buckets.create(bucket, { ...call, ...quorums, ...protection, durability, audit }));
+      existing ?? (await cluster.buckets.create(bucket, { ...call, ...quorums, ...protection, durability, audit }));
     if (isRebuild && info.audit === "off" && audit !== "off")
       info = await cluster.buckets.setAudit(bucket, audit, call);
-    if ((isRebuild || !present) && info.feedKeepMs === undefined && feedKeepMs !== undefined) {
+    if ((isRebuild || !existing) && info.feedKeepMs === undefined && feedKeepMs !== undefined) {
       info = await cluster.buckets.setFeed(bucket, feedKeepMs, call);
     }
-    if ((isRebuild || !present) && !info.store && saved.store) {
+    if ((isRebuild || !existing) && !info.store && saved.store) {
       // A smaller cluster may refuse the erasure coding scheme. Restore the files anyway.
       await cluster.buckets.setStore(bucket, saved.store, call).catch((thrown: unknown) => {
         const { code, message } = QuorumError.from(thrown);
@@ -196,10 +196,10 @@ class BucketRestorer {
       });
     }
     const values = new Map(Object.entries(info));
-    const differing = Object.entries({ ...quorums, durability, audit, feedKeepMs })
+    const differences = Object.entries({ ...quorums, durability, audit, feedKeepMs })
       .filter(([name, value]) => value !== undefined && values.get(name) !== value)
       .map(([name, value]) => `${name} ${value}`);
-    if (differing.length > 0) reporter.note(`${bucket} keeps its settings; the backup has ${differing.join(", ")}`);
+    if (differences.length > 0) reporter.note(`${bucket} keeps its settings; the backup has ${differences.join(", ")}`);
     return target;
   }
 
@@ -209,41 +209,41 @@ class BucketRestorer {
    */
   async restoreDocuments(
     documents: SettingsDocuments,
-    { from, mayApply }: { readonly from: string; readonly mayApply: boolean },
+    { from, mayChangeSettings }: { readonly from: string; readonly mayChangeSettings: boolean },
   ): Promise<void> {
-    const { run, cluster, options, bucket } = this.#parts;
+    const { run, cluster, options, bucket } = this.#deps;
     const { call, reporter } = run;
     const saved = gatewaySettings(documents);
     if (Object.keys(saved).length === 0 || options.dryRun) return;
     const { policy, acl, ...others } = saved;
     const block = { ...(others.publicAccessBlock ?? publicAccessBlock(false)), ignorePublicAcls: true };
-    const wanted = from === bucket ? saved : { ...others, publicAccessBlock: block };
+    const desiredSettings = from === bucket ? saved : { ...others, publicAccessBlock: block };
     const { revision, settings } = await cluster.buckets.settings(bucket, call);
-    const present = gatewaySettings(settings);
-    if (isDeepStrictEqual(present, wanted)) return;
-    if (!mayApply || Object.keys(present).length > 0) {
+    const existing = gatewaySettings(settings);
+    if (isDeepStrictEqual(existing, desiredSettings)) return;
+    if (!mayChangeSettings || Object.keys(existing).length > 0) {
       return reporter.note(`${bucket} keeps its settings; the backup has its own ${Object.keys(saved).join(", ")}`);
     }
     if (from !== bucket && (policy ?? acl)) reporter.note(`${bucket} does not get the policy and ACL of ${from}`);
     // The public access block may be newer than a public policy or ACL, and would refuse them if it were set first.
-    const unblocked = wanted.publicAccessBlock && {
-      ...wanted.publicAccessBlock,
+    const unblocked = desiredSettings.publicAccessBlock && {
+      ...desiredSettings.publicAccessBlock,
       blockPublicAcls: false,
       blockPublicPolicy: false,
     };
     await cluster.buckets.setSettings(
       bucket,
-      { ...wanted, publicAccessBlock: unblocked ?? null },
+      { ...desiredSettings, publicAccessBlock: unblocked ?? null },
       { ...call, ifRevision: revision },
     );
-    await cluster.buckets.setSettings(bucket, { publicAccessBlock: wanted.publicAccessBlock ?? null }, call);
+    await cluster.buckets.setSettings(bucket, { publicAccessBlock: desiredSettings.publicAccessBlock ?? null }, call);
   }
 
   async restoreFiles(
     pages: readonly Page[],
     { target, isAbsent }: { readonly target: Target; readonly isAbsent: boolean },
   ): Promise<void> {
-    const { run, cluster, repository, options, result, bucket } = this.#parts;
+    const { run, cluster, repository, options, result, bucket } = this.#deps;
     const prefix = options.part?.path ?? "";
     const directory = prefix === "" || prefix.endsWith("/") ? prefix : `${prefix}/`;
     const listing = isAbsent
@@ -251,17 +251,19 @@ class BucketRestorer {
       : new Cursor(listHistories(cluster, { ...target, name: bucket }, { ...run.call, prefix }));
     try {
       for (const page of pages) {
-        const entries = await repository.readPage(page).catch(onlyDamage);
+        const entries = await repository.readPage(page).catch(rethrowUnlessCorrupt);
         if (entries instanceof QuorumError) {
-          run.reporter.problem(damage(`cannot restore ${bucket}/${page.first} to ${page.last}: ${entries.message}`));
+          run.reporter.problem(
+            corruptError(`cannot restore ${bucket}/${page.first} to ${page.last}: ${entries.message}`),
+          );
           result.damaged += page.files;
           countSkipped(run, page.bytes, page.files);
           continue;
         }
         const files: FileWrites[] = [];
-        const wanted = entries.filter(({ path }) => path === prefix || path.startsWith(directory));
-        for await (const { path, versions: saved } of historiesOf(wanted)) {
-          const file = this.#planHistory({ saved, present: (await listing?.find(path))?.versions ?? [] }, target);
+        const selectedEntries = entries.filter(({ path }) => path === prefix || path.startsWith(directory));
+        for await (const { path, versions: saved } of historiesOf(selectedEntries)) {
+          const file = this.#planHistory({ saved, existing: (await listing?.find(path))?.versions ?? [] }, target);
           if (file.entries.length > 0) files.push(file);
         }
         await this.#writeInOrder(files, target);
@@ -275,16 +277,16 @@ class BucketRestorer {
    * If the file already has other versions in the cluster, restores at most the current one: older ones cannot be
    * inserted.
    */
-  #planHistory(history: { saved: readonly Entry[]; present: readonly Listed[] }, target: Target): FileWrites {
-    const { saved, present } = history;
-    const current = present.at(-1)?.isDeleteMarker ? undefined : present.at(-1);
+  #planHistory(history: { saved: readonly Entry[]; existing: readonly ListedFile[] }, target: Target): FileWrites {
+    const { saved, existing } = history;
+    const current = existing.at(-1)?.isDeleteMarker ? undefined : existing.at(-1);
     const getsHistory = target.versioning === "enabled" && isPartlyRestored(history, isSame);
     const entries = saved.filter((entry, index) => {
       const isCurrent = index === saved.length - 1 && !entry.deleteMarker;
       const isWritten = getsHistory
-        ? this.#shouldWrite(entry, present[index])
+        ? this.#shouldWrite(entry, existing[index])
         : isCurrent && this.#shouldWrite(entry, current);
-      if (!isWritten) countSkipped(this.#parts.run, entry.size);
+      if (!isWritten) countSkipped(this.#deps.run, entry.size);
       return isWritten;
     });
     return { entries, version: current?.version };
@@ -292,31 +294,31 @@ class BucketRestorer {
 
   /** Writes the first version of all files in parallel, then the second, and so on. */
   async #writeInOrder(files: readonly FileWrites[], target: Target): Promise<void> {
-    const reading = files.some(({ entries }) => entries.length > 1) ? { recent: new Map<string, Buffer>() } : {};
-    for (let round = 0, left = files; left.length > 0; round += 1) {
-      const due = new Map(
-        left.flatMap((file) => file.entries.slice(round, round + 1).map((entry) => [entry, file] as const)),
+    const cacheOption = files.some(({ entries }) => entries.length > 1) ? { recent: new Map<string, Buffer>() } : {};
+    for (let round = 0, remainingFiles = files; remainingFiles.length > 0; round += 1) {
+      const filesByEntry = new Map(
+        remainingFiles.flatMap((file) => file.entries.slice(round, round + 1).map((entry) => [entry, file] as const)),
       );
-      await readContents(this.#parts.run, [...due.keys()], {
-        ...reading,
+      await readContents(this.#deps.run, [...filesByEntry.keys()], {
+        ...cacheOption,
         act: async (entry, content) => {
-          const file = due.get(entry);
+          const file = filesByEntry.get(entry);
           if (file) await this.#write(entry, content, { file, target });
         },
       });
-      left = left.filter(({ entries }) => entries.length > round + 1);
+      remainingFiles = remainingFiles.filter(({ entries }) => entries.length > round + 1);
     }
   }
 
   /** Decides whether to write an entry. If not, counts it in the result. */
-  #shouldWrite(entry: Entry, present: Listed | undefined): boolean {
-    const { options, result } = this.#parts;
-    if (present && isSame(entry, present)) result.unchanged += 1;
+  #shouldWrite(entry: Entry, existing: ListedFile | undefined): boolean {
+    const { options, result } = this.#deps;
+    if (existing && isSame(entry, existing)) result.unchanged += 1;
     else if (entry.error !== undefined)
-      this.#fail(entry, damage(`it was unreadable during the backup: ${entry.error}`));
-    else if (present && !options.overwrite)
-      this.#fail(entry, conflict("the cluster has another version; --overwrite replaces it"));
-    else if (options.dryRun) this.#count(entry, "would restore");
+      this.#reportFailure(entry, corruptError(`it was unreadable during the backup: ${entry.error}`));
+    else if (existing && !options.overwrite)
+      this.#reportFailure(entry, conflict("the cluster has another version; --overwrite replaces it"));
+    else if (options.dryRun) this.#countRestored(entry, "would restore");
     else return true;
     return false;
   }
@@ -327,14 +329,14 @@ class BucketRestorer {
     { file, target }: { readonly file: FileWrites; readonly target: Target },
   ): Promise<void> {
     const { version } = file;
-    const { run, cluster, bucket } = this.#parts;
+    const { run, cluster, bucket } = this.#deps;
     // A delete marker is written unconditionally, because a delete cannot be conditional on the file being absent.
     const condition = version === undefined ? { ifAbsent: !entry.deleteMarker } : { ifVersion: version };
     const lock = target.objectLock && lockOf(entry, run);
     const name = `${bucket}/${entry.path}`;
     const callOptions = { ...run.call, ...condition };
     try {
-      const written = entry.deleteMarker
+      const result = entry.deleteMarker
         ? await cluster.delete(name, { ...callOptions, evenIfAbsent: true })
         : await cluster.put(name, content, {
             ...callOptions,
@@ -342,26 +344,30 @@ class BucketRestorer {
             size: entry.size,
             attributes: attributesOf(entry),
           });
-      this.#count(entry, "restored");
-      file.version = "file" in written ? written.file.version : undefined;
+      this.#countRestored(entry, "restored");
+      file.version = "file" in result ? result.file.version : undefined;
     } catch (thrown) {
       const { code, cause } = QuorumError.from(thrown);
       if (code === "precondition_failed") {
-        this.#fail(entry, conflict("it was written during the restore"));
+        this.#reportFailure(entry, conflict("it was written during the restore"));
         file.entries = [];
-      } else this.#fail(entry, onlyDamage(cause instanceof QuorumError && code === "corrupt" ? cause : thrown));
+      } else
+        this.#reportFailure(
+          entry,
+          rethrowUnlessCorrupt(cause instanceof QuorumError && code === "corrupt" ? cause : thrown),
+        );
     }
   }
 
-  #count({ path, size }: Entry, verb: string): void {
-    const { run, result, bucket } = this.#parts;
+  #countRestored({ path, size }: Entry, verb: string): void {
+    const { run, result, bucket } = this.#deps;
     run.reporter.detail(`${verb} ${bucket}/${path}`);
     result.restored += 1;
     result.bytes += size;
   }
 
-  #fail({ path }: Entry, { code, message }: QuorumError): void {
-    const { run, result, bucket } = this.#parts;
+  #reportFailure({ path }: Entry, { code, message }: QuorumError): void {
+    const { run, result, bucket } = this.#deps;
     run.reporter.problem(new QuorumError({ code, message: `${bucket}/${path} was not restored: ${message}` }));
     result[code === "corrupt" ? "damaged" : "conflicts"] += 1;
   }
@@ -395,12 +401,12 @@ function gatewaySettings({ policy, acl, publicAccessBlock: block, cors, tags }: 
   };
 }
 
-function isSame(entry: Entry, file: Listed): boolean {
+function isSame(entry: Entry, file: ListedFile): boolean {
   if (entry.deleteMarker || file.isDeleteMarker) return entry.deleteMarker === file.isDeleteMarker;
   if (file.etag !== entry.etag && file.etag !== entry.sha256) return false;
-  const wanted = Object.entries(file.etag === entry.etag ? entry.attributes : attributesOf(entry));
-  const present = new Map(Object.entries(file.attributes));
-  return wanted.length === present.size && wanted.every(([name, value]) => present.get(name) === value);
+  const expected = Object.entries(file.etag === entry.etag ? entry.attributes : attributesOf(entry));
+  const existing = new Map(Object.entries(file.attributes));
+  return expected.length === existing.size && expected.every(([name, value]) => existing.get(name) === value);
 }
 
 function conflict(message: string): QuorumError {

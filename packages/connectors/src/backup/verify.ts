@@ -3,7 +3,7 @@ import { countText, QuorumError } from "@quorumfs/core";
 import { openKeys } from "./access-keys.js";
 import { readContents } from "./content.js";
 import type { Page } from "./format.js";
-import { onlyDamage, packName, Repository, sha256 } from "./repository.js";
+import { rethrowUnlessCorrupt, packName, Repository, sha256 } from "./repository.js";
 import { type BackupRun, countSkipped } from "./run.js";
 
 export interface Damage {
@@ -37,46 +37,46 @@ export async function verifySnapshots(run: BackupRun, options: VerifyOptions): P
   const names = options.snapshot ? [await repository.findSnapshot(options.snapshot)] : await repository.snapshots();
   if (names.length === 0) throw new QuorumError({ code: "not_found", message: "the backup has no snapshot yet" });
   // Ids of the packs and pages that are intact.
-  const intact = new Set<string>();
+  const intactIds = new Set<string>();
   let { secretsKey } = options;
   let damagedFiles = 0;
   let readBytes = 0;
 
   async function damageOf(bucket: string, page: Page): Promise<Omit<Damage, "snapshot">[]> {
-    const entries = await repository.readPage(page).catch(onlyDamage);
+    const entries = await repository.readPage(page).catch(rethrowUnlessCorrupt);
     if (entries instanceof QuorumError) {
       damagedFiles += page.files;
       countSkipped(run, page.bytes, page.files);
       return [{ name: `${bucket}/${page.first}`, lastName: `${bucket}/${page.last}`, message: entries.message }];
     }
     const unchecked = entries.filter(({ content, size }) => {
-      const isChecked = content.every(({ pack }) => intact.has(pack));
+      const isChecked = content.every(({ pack }) => intactIds.has(pack));
       if (isChecked) countSkipped(run, size);
       return !isChecked;
     });
-    const files: Omit<Damage, "snapshot">[] = [];
-    const packs = new Set<string>();
+    const fileDamage: Omit<Damage, "snapshot">[] = [];
+    const packMessages = new Set<string>();
     await readContents(run, unchecked, {
       onPack(id, bytes) {
         readBytes += bytes?.length ?? 0;
-        if (bytes && sha256(bytes) === id) intact.add(id);
-        else packs.add(`${packName(id)} is ${bytes ? "damaged" : "missing"}`);
+        if (bytes && sha256(bytes) === id) intactIds.add(id);
+        else packMessages.add(`${packName(id)} is ${bytes ? "damaged" : "missing"}`);
       },
       async act({ path, versionId }, content) {
         try {
           for await (const _ of content);
         } catch (thrown) {
-          const which = versionId === undefined ? "" : `version ${versionId}: `;
-          files.push({ name: `${bucket}/${path}`, message: which + onlyDamage(thrown).message });
+          const versionPrefix = versionId === undefined ? "" : `version ${versionId}: `;
+          fileDamage.push({ name: `${bucket}/${path}`, message: versionPrefix + rethrowUnlessCorrupt(thrown).message });
         }
       },
     });
-    damagedFiles += files.length;
-    return [...[...packs].map((message) => ({ message })), ...files];
+    damagedFiles += fileDamage.length;
+    return [...[...packMessages].map((message) => ({ message })), ...fileDamage];
   }
 
   for (const name of names) {
-    const snapshot = await repository.readSnapshot(name).catch(onlyDamage);
+    const snapshot = await repository.readSnapshot(name).catch(rethrowUnlessCorrupt);
     if (snapshot instanceof QuorumError) {
       await options.onDamage({ snapshot: name.id, message: snapshot.message });
       continue;
@@ -93,13 +93,13 @@ export async function verifySnapshots(run: BackupRun, options: VerifyOptions): P
     for (const { name: bucket, pages } of snapshot.buckets) {
       for (const page of pages) {
         run.call.signal.throwIfAborted();
-        if (intact.has(page.id)) {
+        if (intactIds.has(page.id)) {
           countSkipped(run, page.bytes, page.files);
           continue;
         }
-        const found = await damageOf(bucket, page);
-        if (found.length === 0) intact.add(page.id);
-        for (const damage of found) await options.onDamage({ snapshot: name.id, ...damage });
+        const pageDamage = await damageOf(bucket, page);
+        if (pageDamage.length === 0) intactIds.add(page.id);
+        for (const damage of pageDamage) await options.onDamage({ snapshot: name.id, ...damage });
       }
     }
   }

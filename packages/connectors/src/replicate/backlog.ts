@@ -14,7 +14,7 @@ export interface PendingTask extends Task {
 
 export interface BacklogEntry extends PendingTask {
   /** When the path changed again during the current attempt, if it did. */
-  againSinceMs?: number | undefined;
+  changedAgainAtMs?: number | undefined;
   failures: number;
   error?: QuorumError | undefined;
 }
@@ -42,7 +42,7 @@ export class Backlog {
   readonly #running = new Set<BacklogEntry>();
   /** Entries that are waiting for a retry, each with the function that cancels its timer. */
   readonly #retryTimers = new Map<BacklogEntry, () => void>();
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiters: (() => void)[] = [];
 
   constructor(options: BacklogOptions) {
     this.#options = options;
@@ -56,12 +56,12 @@ export class Backlog {
   add(task: PendingTask): void {
     const entry = this.#entries.get(task.path) ?? { ...task, failures: 0 };
     this.#entries.set(task.path, entry);
-    if (this.#running.has(entry)) entry.againSinceMs ??= task.sinceMs;
+    if (this.#running.has(entry)) entry.changedAgainAtMs ??= task.sinceMs;
     else this.#enqueue(entry);
   }
 
   /** Resolves when more may be added. Rejects once the signal is aborted. */
-  room(): Promise<void> {
+  waitForRoom(): Promise<void> {
     return this.#until(() => this.#ready.size < readyMax && this.#entries.size < backlogMax);
   }
 
@@ -84,17 +84,17 @@ export class Backlog {
       this.#running.add(entry);
       void this.#work(entry);
     }
-    for (const wake of this.#waiting.splice(0)) wake();
+    for (const wake of this.#waiters.splice(0)) wake();
   }
 
   async #work(entry: BacklogEntry): Promise<void> {
     const { attempt, clock } = this.#options;
     const retryMs = await attempt(entry);
-    const { againSinceMs } = entry;
-    entry.againSinceMs = undefined;
+    const { changedAgainAtMs } = entry;
+    entry.changedAgainAtMs = undefined;
     this.#running.delete(entry);
-    if (againSinceMs !== undefined) {
-      if (retryMs === undefined) entry.sinceMs = againSinceMs;
+    if (changedAgainAtMs !== undefined) {
+      if (retryMs === undefined) entry.sinceMs = changedAgainAtMs;
       this.#ready.add(entry);
     } else if (retryMs === undefined) this.#entries.delete(entry.path);
     else if (retryMs !== Infinity)
@@ -107,7 +107,7 @@ export class Backlog {
 
   async #until(condition: () => boolean): Promise<void> {
     const { signal } = this.#options;
-    while (!signal.aborted && !condition()) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    while (!signal.aborted && !condition()) await new Promise<void>((resolve) => this.#waiters.push(resolve));
     signal.throwIfAborted();
   }
 }

@@ -22,10 +22,10 @@ export async function* comparedPaths({ source, target, deletes }: Sides, after: 
         if (deletes) yield { path: copy.path, isEqual: false, isListed: true };
         copy = await nextOf(copies);
       } else if (file) {
-        const paired = copy?.path === file.path ? copy : undefined;
-        const isListed = paired !== undefined;
-        yield { path: file.path, isEqual: isListed && target.isCopyOf(paired, file), isListed };
-        [file, copy] = await Promise.all([nextOf(files), paired ? nextOf(copies) : copy]);
+        const matchingCopy = copy?.path === file.path ? copy : undefined;
+        const isListed = matchingCopy !== undefined;
+        yield { path: file.path, isEqual: isListed && target.isCopyOf(matchingCopy, file), isListed };
+        [file, copy] = await Promise.all([nextOf(files), matchingCopy ? nextOf(copies) : copy]);
       }
     }
   } finally {

@@ -20,7 +20,7 @@ export interface Outcome {
 
 /**
  * Makes one path in the target match the current source. It looks only at the current state, so repeated and skipped
- * changes do no harm. Nothing is deleted unless a quorum of the source has just said that it is gone.
+ * changes do no harm. Nothing is deleted unless a quorum of the source has just confirmed that it is gone.
  */
 export async function reconcile(sides: Sides, task: Task): Promise<Outcome> {
   const { source, target } = sides;
@@ -51,13 +51,13 @@ async function findCopy({ source, target }: Sides, path: string): Promise<Target
 
 async function transfer(sides: Sides, task: Task, replacing: TargetFile | undefined): Promise<Outcome> {
   const { source, target } = sides;
-  const reading = await unlessMissing(source.read(task.path));
+  const sourceRead = await unlessMissing(source.read(task.path));
   // The source file was deleted a moment ago, which the feed will report.
-  if (!reading) return { action: "unchanged", bytes: 0 };
-  const { file, body } = reading;
+  if (!sourceRead) return { action: "unchanged", bytes: 0 };
+  const { file, body } = sourceRead;
   await consuming(body, async () => {
     if (task.upload?.version !== file.version) await abandonUpload(target, task);
-    await target.put(task, reading, replacing);
+    await target.put(task, sourceRead, replacing);
   });
   const copy = await target.stat(task.path);
   const defect = await defectOf(sides, task.path, { copy, file });
@@ -76,8 +76,8 @@ async function defectOf(
   const { target, readsBack } = sides;
   if (!copy || !target.isCopyOf(copy, file)) return "does not return it as it was sent";
   if (!readsBack) return undefined;
-  const altered = await target.alteredAttributes(path, file);
-  if (altered.length > 0) return `returns other values for ${altered.join(", ")}`;
+  const alteredNames = await target.alteredAttributes(path, file);
+  if (alteredNames.length > 0) return `returns other values for ${alteredNames.join(", ")}`;
   return (await hasSameContent(sides, path, file)) ? undefined : "returns other content";
 }
 

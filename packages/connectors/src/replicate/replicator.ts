@@ -9,7 +9,7 @@ import { Backlog, type BacklogEntry, backlogMax, type PendingTask } from "./back
 import { type Checkpoint, completeUntilMs, type Pass, requireSameSource } from "./checkpoint.js";
 import { comparedPaths } from "./compared-paths.js";
 import { reconcile, type Sides } from "./reconcile.js";
-import { attemptsOnce, isOutage, type Retries } from "./retries.js";
+import { onceAttemptsMax, isOutage, type Retries } from "./retries.js";
 import { hasFiles } from "./target.js";
 
 // An idle feed answers every two seconds, so a silence shorter than this means that nothing has changed.
@@ -52,7 +52,7 @@ export class Replicator {
   readonly #totals = { copied: 0, deleted: 0, unchanged: 0, bytes: 0 };
   /** The replication counts as caught up with the feed until this time. */
   #feedIdleUntilMs = -Infinity;
-  #givenUp = 0;
+  #abandonedCount = 0;
 
   constructor(options: ReplicatorOptions, { pending, ...position }: Checkpoint) {
     this.#options = options;
@@ -135,7 +135,7 @@ export class Replicator {
     const { source, once, clock } = this.#options;
     const { bucket, prefix } = source.place;
     const watch = source.client.watch(bucket, { ...source.call, prefix, since: this.#position.cursor, follow: !once });
-    let askedAtMs = clock.wallMs();
+    let requestedAtMs = clock.wallMs();
     for await (const { changes, cursor, caughtUp } of watch.batches()) {
       const sinceMs = this.#readUntilMs();
       const answeredAtMs = clock.wallMs();
@@ -145,10 +145,10 @@ export class Replicator {
         if (path !== prefix) await this.#add({ path: path.slice(prefix.length), sinceMs });
       this.#position.cursor = cursor;
       if (caughtUp) {
-        this.#position.readUntilMs = askedAtMs;
+        this.#position.readUntilMs = requestedAtMs;
         this.#feedIdleUntilMs = once ? Infinity : answeredAtMs + feedSilenceMs;
       }
-      askedAtMs = clock.wallMs();
+      requestedAtMs = clock.wallMs();
     }
   }
 
@@ -179,7 +179,7 @@ export class Replicator {
   }
 
   async #add(task: PendingTask): Promise<void> {
-    await this.#backlog.room();
+    await this.#backlog.waitForRoom();
     this.#backlog.add(task);
   }
 
@@ -205,11 +205,11 @@ export class Replicator {
       // Some stores answer 500 to a name that they cannot store. That looks like an outage, but affects only this file.
       const affectsOnlyThisFile =
         isOutage(error) &&
-        (once ? delayMs === Infinity : entry.failures === attemptsOnce) &&
+        (once ? delayMs === Infinity : entry.failures === onceAttemptsMax) &&
         (await this.#bothSidesAnswer());
       if (affectsOnlyThisFile && !once) reporter.problem(error);
       const isSideDown = isOutage(error) && !affectsOnlyThisFile;
-      if (delayMs === Infinity && (isSideDown || (this.#givenUp += 1) >= backlogMax)) stop.abort(error);
+      if (delayMs === Infinity && (isSideDown || (this.#abandonedCount += 1) >= backlogMax)) stop.abort(error);
       if (isSideDown) await pause(clock, outagePauseMs, stop.signal);
       return delayMs;
     }

@@ -5,7 +5,7 @@ const outageBackOff = { firstMs: 250, longestMs: 10_000 };
 // For errors that need an operator, such as a missing permission or a name that the target rejects.
 const refusalBackOff = { firstMs: 1000, longestMs: 10 * 60_000 };
 /** With `once`, give up after this many attempts. */
-export const attemptsOnce = 3;
+export const onceAttemptsMax = 3;
 const reportEveryMs = 30_000;
 
 export interface RetriesOptions {
@@ -37,7 +37,7 @@ export class Retries {
   /** Reports a failure. @returns the time until the next attempt; Infinity for none */
   delayMs(error: QuorumError, failures: number): number {
     const { once, random, signal, reporter } = this.#options;
-    if (signal.aborted || (once && failures >= attemptsOnce)) return Infinity;
+    if (signal.aborted || (once && failures >= onceAttemptsMax)) return Infinity;
     if (isOutage(error)) this.reportOutage(error);
     // A single refusal may be a race with another write.
     else if (!once && failures > 1) reporter.problem(error);

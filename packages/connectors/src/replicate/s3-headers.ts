@@ -33,7 +33,7 @@ const headerName = /^[\w!#$%&'*+.^`|~-]+$/;
 const metadataBytesMax = 2048;
 // HTTP cannot carry control characters or leading and trailing spaces, and stores disagree on how to sign other white
 // space.
-const unfitForHeader = /\p{Cc}|[^\S ]|^ | $/u;
+const invalidInHeader = /\p{Cc}|[^\S ]|^ | $/u;
 
 /** The etag of a file, then a hash of its attributes. */
 export function fingerprintOf({ etag, attributes }: TargetFile): string {
@@ -54,7 +54,7 @@ export function originOf({ header }: S3Head, path: string): { fingerprint: strin
 export async function headersOf(
   path: string,
   file: TargetFile,
-  keeps: KeepsHeader,
+  keepsHeader: KeepsHeader,
 ): Promise<{ headers: S3Headers; dropped: readonly string[] }> {
   const origin = `${fingerprintOf(file)} ${shortHash(path)}`;
   const headers: Record<string, string> = { [metaPrefix + sourceEntry]: origin };
@@ -64,17 +64,17 @@ export async function headersOf(
     const name = attribute.toLowerCase();
     if (name === sourceEntry || localAttribute.test(name)) continue;
     if (name === "s3:tags" || standardHeader.test(name)) {
-      const value = await standardValue(name, text.trim(), keeps);
+      const value = await standardValue(name, text.trim(), keepsHeader);
       if (value === undefined) dropped.push(attribute);
       else headers[name === "s3:tags" ? "x-amz-tagging" : name] = value;
       continue;
     }
-    const meta = name.startsWith(metaPrefix) ? name : metaPrefix + name;
-    const value = (await arrivesIntact(`${metaPrefix}probe`, text, keeps)) ? text : encodedWord(text);
-    const bytes = Buffer.byteLength(meta + value);
-    if (!headerName.test(name) || meta in headers || bytes > freeBytes) dropped.push(attribute);
+    const metaName = name.startsWith(metaPrefix) ? name : metaPrefix + name;
+    const value = (await arrivesIntact(`${metaPrefix}probe`, text, keepsHeader)) ? text : encodedWord(text);
+    const bytes = Buffer.byteLength(metaName + value);
+    if (!headerName.test(name) || metaName in headers || bytes > freeBytes) dropped.push(attribute);
     else {
-      headers[meta] = value;
+      headers[metaName] = value;
       freeBytes -= bytes;
     }
   }
@@ -92,8 +92,8 @@ export function alteredHeaders(sent: S3Headers, { header }: S3Head): readonly st
 }
 
 /** Encodes a standard header. Browsers read these and do not decode RFC 2047; for file names they use RFC 6266. */
-async function standardValue(name: string, text: string, keeps: KeepsHeader): Promise<string | undefined> {
-  const fits = (value: string) => arrivesIntact("content-disposition", value, keeps);
+async function standardValue(name: string, text: string, keepsHeader: KeepsHeader): Promise<string | undefined> {
+  const fits = (value: string) => arrivesIntact("content-disposition", value, keepsHeader);
   if (await fits(text)) return text;
   if (name !== "content-disposition") return undefined;
   const encoded = text.replace(/\bfilename=(?:"((?:[^"\\]|\\.)*)"|([^;]*))/i, (_, quoted?: string, bare?: string) => {
@@ -107,10 +107,10 @@ async function standardValue(name: string, text: string, keeps: KeepsHeader): Pr
  * Whether text can be sent unencoded. Amazon S3 reads metadata as Latin-1, and Garage rejects the signature if a header
  * has repeated spaces.
  */
-async function arrivesIntact(sampleHeader: string, text: string, keeps: KeepsHeader): Promise<boolean> {
-  if (unfitForHeader.test(text)) return false;
-  if (/[^ -~]/.test(text) && !(await keeps(sampleHeader, 'inline; filename="é😀"'))) return false;
-  return !text.includes("  ") || keeps(sampleHeader, "inline;  filename=a");
+async function arrivesIntact(sampleHeader: string, text: string, keepsHeader: KeepsHeader): Promise<boolean> {
+  if (invalidInHeader.test(text)) return false;
+  if (/[^ -~]/.test(text) && !(await keepsHeader(sampleHeader, 'inline; filename="é😀"'))) return false;
+  return !text.includes("  ") || keepsHeader(sampleHeader, "inline;  filename=a");
 }
 
 /** RFC 2047, which is how S3 takes metadata that is not plain ASCII. */

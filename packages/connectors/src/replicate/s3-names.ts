@@ -10,11 +10,11 @@ import type { S3Client } from "../s3/s3-client.js";
 import type { S3Probe } from "./s3-probe.js";
 
 const unusualNames = [
-  { pattern: /^\/|\/\//, sample: "a//b", what: "two slashes in a row, or one at the start" },
-  { pattern: /(^|\/)\.(\/|$)/, sample: "a/./b", what: 'the segment "."' },
-  { pattern: /(^|\/)\.\.(\/|$)/, sample: "a/../b", what: 'the segment ".."' },
-  { pattern: /\\/, sample: "a\\b", what: "a backslash" },
-  { pattern: /\/$/, sample: "a/", what: "a slash at the end" },
+  { pattern: /^\/|\/\//, sample: "a//b", description: "two slashes in a row, or one at the start" },
+  { pattern: /(^|\/)\.(\/|$)/, sample: "a/./b", description: 'the segment "."' },
+  { pattern: /(^|\/)\.\.(\/|$)/, sample: "a/../b", description: 'the segment ".."' },
+  { pattern: /\\/, sample: "a\\b", description: "a backslash" },
+  { pattern: /\/$/, sample: "a/", description: "a slash at the end" },
 ] as const;
 
 const keyBytesMax = 1024;
@@ -38,9 +38,9 @@ export class S3Names {
 
   /** @throws QuorumError `invalid_argument` if the store cannot hold a file of this name */
   async check(path: string): Promise<void> {
-    for (const { pattern, sample, what } of unusualNames) {
+    for (const { pattern, sample, description } of unusualNames) {
       if (pattern.test(path) && !(await this.#probe.keepsNames([sample])))
-        throw invalidArgument(`the target cannot store names with ${what}`);
+        throw invalidArgument(`the target cannot store names with ${description}`);
     }
   }
 
@@ -50,19 +50,19 @@ export class S3Names {
    * @throws QuorumError `precondition_failed`
    */
   async create(path: string, write: () => Promise<void>): Promise<void> {
-    const conflicting = [...this.#claims].filter(
+    const conflictingClaims = [...this.#claims].filter(
       ([other]) => other.startsWith(`${path}/`) || path.startsWith(`${other}/`),
     );
-    const allowed = this.#requireNoConflict(path, conflicting);
+    const conflictCheck = this.#requireNoConflict(path, conflictingClaims);
     this.#claims.set(
       path,
-      allowed.then(
+      conflictCheck.then(
         () => true,
         () => false,
       ),
     );
     try {
-      await allowed;
+      await conflictCheck;
       await write();
     } finally {
       this.#directories.delete(path);
@@ -70,9 +70,12 @@ export class S3Names {
     }
   }
 
-  async #requireNoConflict(path: string, conflicting: readonly (readonly [string, Promise<boolean>])[]): Promise<void> {
+  async #requireNoConflict(
+    path: string,
+    conflictingClaims: readonly (readonly [string, Promise<boolean>])[],
+  ): Promise<void> {
     let other: string | undefined;
-    for (const [claimed, isAllowed] of conflicting) if (await isAllowed) other ??= claimed;
+    for (const [claimedPath, isAllowed] of conflictingClaims) if (await isAllowed) other ??= claimedPath;
     other ??= (await this.#fileAbove(path)) ?? (await this.#fileBelow(path));
     if (other === undefined || (await this.#probe.keepsNames(["a", "a/b"]))) return;
     throw new QuorumError({

@@ -9,7 +9,7 @@ import { QuorumError, type Random } from "@quorumfs/core";
 import type { S3Client, S3Headers } from "../s3/s3-client.js";
 import { alteredHeaders, metaPrefix } from "./s3-headers.js";
 
-const marked = { [`${metaPrefix}probe`]: "1" };
+const probeHeaders = { [`${metaPrefix}probe`]: "1" };
 
 export class S3Probe {
   /**
@@ -18,8 +18,8 @@ export class S3Probe {
    */
   readonly root: string;
   readonly #s3: S3Client;
-  readonly #answers = new Map<string, Promise<boolean>>();
-  #directories = 0;
+  readonly #results = new Map<string, Promise<boolean>>();
+  #directoryCount = 0;
 
   constructor(s3: S3Client, prefix: string, random: Random) {
     this.#s3 = s3;
@@ -28,28 +28,28 @@ export class S3Probe {
 
   /** Whether objects of these names can exist together, each listed as it was named. @param names in byte order */
   keepsNames(names: readonly string[]): Promise<boolean> {
-    return this.#ask(names, marked);
+    return this.#probeOnce(names, probeHeaders);
   }
 
   /** Whether this header comes back as it was sent. */
   keepsHeader(name: string, value: string): Promise<boolean> {
-    return this.#ask(["a"], { [name]: value });
+    return this.#probeOnce(["a"], { [name]: value });
   }
 
-  #ask(names: readonly string[], headers: S3Headers): Promise<boolean> {
-    const question = JSON.stringify([names, headers]);
-    const answer =
-      this.#answers.get(question) ??
-      this.#try(names, headers).catch((error: unknown) => {
-        this.#answers.delete(question);
+  #probeOnce(names: readonly string[], headers: S3Headers): Promise<boolean> {
+    const cacheKey = JSON.stringify([names, headers]);
+    const result =
+      this.#results.get(cacheKey) ??
+      this.#runProbe(names, headers).catch((error: unknown) => {
+        this.#results.delete(cacheKey);
         throw error;
       });
-    this.#answers.set(question, answer);
-    return answer;
+    this.#results.set(cacheKey, result);
+    return result;
   }
 
-  async #try(names: readonly string[], headers: S3Headers): Promise<boolean> {
-    const directory = `${this.root}${(this.#directories += 1)}/`;
+  async #runProbe(names: readonly string[], headers: S3Headers): Promise<boolean> {
+    const directory = `${this.root}${(this.#directoryCount += 1)}/`;
     const keys = names.map((name) => directory + name);
     try {
       for (const key of keys) await this.#s3.put(key, Buffer.alloc(0), headers);
@@ -69,15 +69,15 @@ export class S3Probe {
   }
 
   async #hasHeaders(key: string, headers: S3Headers): Promise<boolean> {
-    const found = await this.#s3.head(key);
-    return found !== undefined && alteredHeaders(headers, found).length === 0;
+    const head = await this.#s3.head(key);
+    return head !== undefined && alteredHeaders(headers, head).length === 0;
   }
 
   /**
    * Deletes the written keys and then the listed ones, because the store may hide keys or list them under other names.
    */
-  async #clear(directory: string, written: readonly string[]): Promise<void> {
-    for (const key of written.toReversed()) await this.#s3.delete(key).catch(() => undefined);
+  async #clear(directory: string, writtenKeys: readonly string[]): Promise<void> {
+    for (const key of writtenKeys.toReversed()) await this.#s3.delete(key).catch(() => undefined);
     for (const key of (await this.#keysIn(directory)).toReversed()) await this.#s3.delete(key);
   }
 

@@ -13,7 +13,7 @@ import type { Target } from "./target.js";
 const bufferedBytesMax = 64 * 1024 * 1024;
 // Files up to this size do not wait behind large files; --parallel limits their number.
 const smallBytesMax = 1024 * 1024;
-const unknown = { etag: "", version: 0, attributes: {} };
+const emptyMetadata = { etag: "", version: 0, attributes: {} };
 
 /** Uses only the basic operations that all S3 stores have. A file's `etag` is the fingerprint of its source. */
 export function s3Target(
@@ -24,32 +24,32 @@ export function s3Target(
   const memory = new Semaphore({ unitsMax: bufferedBytesMax });
   const probe = new S3Probe(s3, prefix, random);
   const names = new S3Names(s3, prefix, probe);
-  const keeps: KeepsHeader = (name, value) => probe.keepsHeader(name, value);
+  const keepsHeader: KeepsHeader = (name, value) => probe.keepsHeader(name, value);
   return {
     identity: s3.url + prefix,
     async *list(after) {
       for await (const { key, size } of s3.list({ prefix, after: prefix + after }))
-        if (!key.startsWith(probe.root)) yield { ...unknown, path: key.slice(prefix.length), size };
+        if (!key.startsWith(probe.root)) yield { ...emptyMetadata, path: key.slice(prefix.length), size };
     },
     async stat(path) {
       await names.check(path);
-      const found = await s3.head(prefix + path);
-      if (!found) return undefined;
-      const { fingerprint, isOfOtherPath } = originOf(found, path);
+      const head = await s3.head(prefix + path);
+      if (!head) return undefined;
+      const { fingerprint, isOfOtherPath } = originOf(head, path);
       // This catches name collisions that S3Names does not know about, such as `A` and `a` on a disk that ignores case.
-      if (isOfOtherPath && !(await s3.find(found.key)))
+      if (isOfOtherPath && !(await s3.find(head.key)))
         throw new QuorumError({
           code: "precondition_failed",
-          message: "the target takes this name for that of another file",
+          message: "the target treats this name as the name of a different file",
         });
-      return { ...unknown, size: found.size, etag: fingerprint };
+      return { ...emptyMetadata, size: head.size, etag: fingerprint };
     },
     isListed: async (path) => (await s3.find(prefix + path)) !== undefined,
     isCopyOf: (copy, source) => copy.size === source.size && copy.etag === fingerprintOf(source),
     read: (path) => s3.get(prefix + path),
     async alteredAttributes(path, source) {
-      const found = await s3.head(prefix + path);
-      return found ? alteredHeaders((await headersOf(path, source, keeps)).headers, found) : [];
+      const head = await s3.head(prefix + path);
+      return head ? alteredHeaders((await headersOf(path, source, keepsHeader)).headers, head) : [];
     },
     async put(task, source, replacing) {
       const { file } = source;
@@ -60,14 +60,14 @@ export function s3Target(
         file.name.startsWith(`${bucket}/${prefix}`) &&
         key.length > file.path.length
       ) {
-        throw invalidArgument("it is a copy itself; the target seems to be inside the source");
+        throw invalidArgument("the file is itself a copy; the target seems to be inside the source");
       }
       await names.check(task.path);
-      const { headers, dropped } = await headersOf(task.path, file, keeps);
+      const { headers, dropped } = await headersOf(task.path, file, keepsHeader);
       const onAccepted = (refused: readonly string[]): void => {
-        const lost = [...dropped, ...refused];
-        if (lost.length > 0)
-          reporter.note(`the target cannot store these attributes of ${file.name}: ${lost.join(", ")}`);
+        const lostAttributes = [...dropped, ...refused];
+        if (lostAttributes.length > 0)
+          reporter.note(`the target cannot store these attributes of ${file.name}: ${lostAttributes.join(", ")}`);
       };
       const write = async (): Promise<void> => {
         const release =

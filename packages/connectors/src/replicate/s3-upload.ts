@@ -34,8 +34,8 @@ export async function uploadObject(s3: S3Client, upload: ObjectUpload): Promise<
 
 async function uploadInParts(s3: S3Client, object: ObjectUpload): Promise<void> {
   const { key, source, task } = object;
-  const stored = task.upload && (await unlessMissing(s3.listParts({ key, uploadId: task.upload.id })));
-  if (!task.upload || !stored) {
+  const storedParts = task.upload && (await unlessMissing(s3.listParts({ key, uploadId: task.upload.id })));
+  if (!task.upload || !storedParts) {
     const { uploadId } = await withHeaders(object, (headers) => s3.createUpload(key, headers));
     task.upload = { id: uploadId, version: source.file.version };
   }
@@ -43,7 +43,7 @@ async function uploadInParts(s3: S3Client, object: ObjectUpload): Promise<void> 
   const etags: string[] = [];
   for await (const body of partsOf(source)) {
     const partNumber = etags.length + 1;
-    const etag = stored?.get(partNumber);
+    const etag = storedParts?.get(partNumber);
     const isStored = etag !== undefined && etag.includes(createHash("md5").update(body).digest("hex"));
     etags.push(isStored ? etag : await s3.uploadPart(upload, partNumber, body));
   }
@@ -56,19 +56,19 @@ async function withHeaders<T>(
   { headers, onAccepted }: ObjectUpload,
   send: (headers: S3Headers) => Promise<T>,
 ): Promise<T> {
-  const kept: Record<string, string> = { "content-type": "binary/octet-stream", ...headers };
+  const keptHeaders: Record<string, string> = { "content-type": "binary/octet-stream", ...headers };
   const optional = Object.entries(optionalHeaders).filter(([name]) => name in headers);
-  const refused: string[] = [];
+  const refusedAttributes: string[] = [];
   for (;;) {
     try {
-      const result = await send(kept);
-      onAccepted(refused);
+      const result = await send(keptHeaders);
+      onAccepted(refusedAttributes);
       return result;
     } catch (thrown) {
       const [name, attribute] = optional.shift() ?? [];
       if (name === undefined || attribute === undefined || QuorumError.from(thrown).retryable) throw thrown;
-      delete kept[name];
-      refused.push(attribute);
+      delete keptHeaders[name];
+      refusedAttributes.push(attribute);
     }
   }
 }

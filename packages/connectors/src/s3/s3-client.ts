@@ -56,9 +56,9 @@ export class S3Client {
 
   /** @returns undefined if there is no such object */
   async head(key: string): Promise<S3Head | undefined> {
-    const found = await unlessMissing(this.#connection.call({ method: "HEAD", key }));
-    if (!found) return undefined;
-    const { header } = found;
+    const response = await unlessMissing(this.#connection.call({ method: "HEAD", key }));
+    if (!response) return undefined;
+    const { header } = response;
     // Behind a CDN, the length may be missing.
     const length = header("content-length");
     const size = length === "" ? (await this.find(key))?.size : Number(length);
@@ -122,10 +122,10 @@ export class S3Client {
     for (let marker = "0"; ;) {
       const query = { uploadId, "part-number-marker": marker };
       const { document } = await this.#connection.call({ method: "GET", key, query });
-      const before = etags.size;
+      const countBefore = etags.size;
       for (const part of childrenOf(document, "Part"))
         etags.set(Number(textOf(part, "PartNumber")), textOf(part, "ETag"));
-      if (textOf(document, "IsTruncated") !== "true" || etags.size === before) return etags;
+      if (textOf(document, "IsTruncated") !== "true" || etags.size === countBefore) return etags;
       marker = textOf(document, "NextPartNumberMarker");
     }
   }

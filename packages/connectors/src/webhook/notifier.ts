@@ -37,13 +37,13 @@ export class Notifier {
   readonly #options: NotifierOptions;
   /** This map and the next are keyed by bucket id. */
   readonly #settings = new Map<number, BucketSettingsInfo>();
-  readonly #following = new Map<number, Promise<void>>();
+  readonly #followers = new Map<number, Promise<void>>();
   #progress: NotifierProgress;
-  #saved: NotifierProgress;
+  #savedProgress: NotifierProgress;
 
   constructor(options: NotifierOptions) {
     this.#options = options;
-    this.#saved = this.#progress = options.progress;
+    this.#savedProgress = this.#progress = options.progress;
   }
 
   /** Runs until the signal is aborted. @throws what `save` throws, after which the caller must abort the signal */
@@ -54,29 +54,32 @@ export class Notifier {
     while (!signal.aborted) {
       for (const bucket of cluster.buckets.known()) {
         const { id, settingsRevision = 0 } = bucket;
-        const known = this.#settings.get(id);
-        const mayHaveRules = settingsRevision > (known?.revision ?? 0) || this.#startOf(known) !== undefined;
-        if (!mayHaveRules || this.#following.has(id)) continue;
-        const following = this.#followOrWait(bucket).finally(() => this.#following.delete(id));
-        this.#following.set(id, following);
+        const cachedSettings = this.#settings.get(id);
+        const mayHaveRules =
+          settingsRevision > (cachedSettings?.revision ?? 0) || this.#startCursorOf(cachedSettings) !== undefined;
+        if (!mayHaveRules || this.#followers.has(id)) continue;
+        const follower = this.#followOrWait(bucket).finally(() => this.#followers.delete(id));
+        this.#followers.set(id, follower);
       }
       await pause(clock, pollEveryMs, signal);
       await this.#save();
     }
-    await Promise.all(this.#following.values());
+    await Promise.all(this.#followers.values());
     await this.#save();
   }
 
   /** Saves the progress if it has changed, without the buckets that were deleted. */
   async #save(): Promise<void> {
     const { cluster, save } = this.#options;
-    if (this.#saved === this.#progress) return;
+    if (this.#savedProgress === this.#progress) return;
     const ids = new Set(cluster.buckets.known().map(({ id }) => String(id)));
-    this.#saved = this.#progress = Object.fromEntries(Object.entries(this.#progress).filter(([id]) => ids.has(id)));
-    await save(this.#saved);
+    this.#savedProgress = this.#progress = Object.fromEntries(
+      Object.entries(this.#progress).filter(([id]) => ids.has(id)),
+    );
+    await save(this.#savedProgress);
   }
 
-  #startOf(info: BucketSettingsInfo | undefined): string | undefined {
+  #startCursorOf(info: BucketSettingsInfo | undefined): string | undefined {
     const { target } = this.#options;
     const cursors = info?.notificationCursors ?? {};
     return Object.hasOwn(cursors, target) ? cursors[target] : undefined;
@@ -103,7 +106,7 @@ export class Notifier {
   async #follow(bucket: BucketInfo): Promise<void> {
     const { cluster, reporter, signal } = this.#options;
     const { id, name } = bucket;
-    const start = this.#startOf(await this.#latestSettings(bucket));
+    const start = this.#startCursorOf(await this.#latestSettings(bucket));
     if (start === undefined) return;
     const advanceTo = (cursor: string): void => {
       if (this.#progress[id]?.cursor !== cursor) this.#progress = { ...this.#progress, [id]: { start, cursor } };
@@ -113,14 +116,14 @@ export class Notifier {
     try {
       for await (const { changes, cursor } of cluster.watch(name, { since, signal }).batches()) {
         const info = await this.#latestSettings(bucket);
-        if (this.#startOf(info) !== start) return;
+        if (this.#startCursorOf(info) !== start) return;
         await this.#deliver(changes, info);
         advanceTo(cursor);
       }
     } catch (thrown) {
       if (!isCursorExpired(thrown)) throw thrown;
       advanceTo(await cluster.watchCursor(name, { signal }));
-      const message = `notifications of bucket ${name} were lost: ${QuorumError.from(thrown).message}; going on from now`;
+      const message = `notifications of bucket ${name} were lost: ${QuorumError.from(thrown).message}; continuing with new changes`;
       reporter.problem(new QuorumError({ code: "precondition_failed", message }));
     }
   }
@@ -128,20 +131,23 @@ export class Notifier {
   async #deliver(changes: readonly FileChange[], { settings }: BucketSettingsInfo): Promise<void> {
     const { target, webhook, reporter } = this.#options;
     const rules = settings.notifications?.filter((rule) => rule.target === target) ?? [];
-    const wanted = changes.flatMap((change) => {
+    const notifications = changes.flatMap((change) => {
       const rule = ruleForChange(rules, change);
       return rule ? { ...change, configurationId: rule.id } : [];
     });
-    await webhook.deliver(wanted);
-    for (const { type, name } of wanted) reporter.detail(`${type} ${name}`);
+    await webhook.deliver(notifications);
+    for (const { type, name } of notifications) reporter.detail(`${type} ${name}`);
   }
 
   /** Asks the SuperNode only if the cluster view has a newer revision, so deliveries go on while it is down. */
   async #latestSettings({ id, name }: BucketInfo): Promise<BucketSettingsInfo> {
     const { cluster, signal } = this.#options;
     const revision = cluster.buckets.known().find((bucket) => bucket.id === id)?.settingsRevision ?? Infinity;
-    const known = this.#settings.get(id);
-    const info = known && known.revision >= revision ? known : await cluster.buckets.settings(name, { signal });
+    const cachedSettings = this.#settings.get(id);
+    const info =
+      cachedSettings && cachedSettings.revision >= revision
+        ? cachedSettings
+        : await cluster.buckets.settings(name, { signal });
     if (info.id !== id) throw new QuorumError({ code: "not_found", message: `bucket ${name} was deleted` });
     this.#settings.set(id, info);
     return info;

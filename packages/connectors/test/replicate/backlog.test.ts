@@ -40,7 +40,7 @@ it("keeps slow and failing paths pending without blocking others", async () => {
 it("blocks producers while the backlog is full, and releases them when it is stopped", async () => {
   const { backlog, stop } = open();
   for (let index = 0; index < 1000; index += 1) backlog.add({ path: String(index), sinceMs: 1 });
-  const waiting = backlog.room();
+  const waiting = backlog.waitForRoom();
   await nextTurn();
   stop.abort(new Error("stopped"));
   await expect(waiting).rejects.toThrow("stopped");

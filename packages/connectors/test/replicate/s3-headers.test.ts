@@ -34,7 +34,7 @@ it("encodes metadata by RFC 2047 and file names by RFC 6266 for a store that doe
   });
 });
 
-it("recognizes a copy that release 0.1.0 has written", () => {
+it("recognizes a copy that was written by release 0.1.0", () => {
   const object = { key: "a", size: 0, etag: "", header: () => "e 4f53cda18c2baa0c" };
   expect(originOf(object, "a")).toEqual({ fingerprint: fingerprintOf(fileWith({})), isOfOtherPath: false });
 });

@@ -56,25 +56,25 @@ function checkContents({ path, nodes, replicas }: { path: string; nodes: number;
   const entries = readdirSync(path).filter((name) => name !== "logs");
   if (entries.length === 0) return;
   const ids = entries.map((name) => Number(dataNodeDirectory.exec(name)?.[1] ?? 0));
-  const highest = Math.max(0, ...ids);
-  const otherDir = "choose another --data-dir";
+  const highestId = Math.max(0, ...ids);
+  const otherDirAdvice = "choose another --data-dir";
   if (!entries.includes(manifestFile) && !entries.includes(superNodeDirectory)) {
     throw invalidArgument(
-      highest === 0
-        ? `${path} has other files in it, but no cluster; ${otherDir}`
-        : `${path} holds DataNodes without their SuperNode; restore ${superNodeDirectory} or ${otherDir}`,
+      highestId === 0
+        ? `${path} has other files in it, but no cluster; ${otherDirAdvice}`
+        : `${path} holds DataNodes without their SuperNode; restore ${superNodeDirectory} or ${otherDirAdvice}`,
     );
   }
-  if (highest > nodes) {
+  if (highestId > nodes) {
     throw invalidArgument(
-      `${path} holds a cluster of ${highest} DataNodes; start it with --nodes ${highest} or ${otherDir}`,
+      `${path} holds a cluster of ${highestId} DataNodes; start it with --nodes ${highestId} or ${otherDirAdvice}`,
     );
   }
   const storedReplicas = readManifest(join(path, manifestFile))?.replicas;
   if (storedReplicas !== undefined && storedReplicas !== replicas) {
     throw invalidArgument(
       `${path} holds a cluster with ${storedReplicas} replicas of each file, which cannot be changed; ` +
-        `start it with --replicas ${storedReplicas} or ${otherDir}`,
+        `start it with --replicas ${storedReplicas} or ${otherDirAdvice}`,
     );
   }
 }

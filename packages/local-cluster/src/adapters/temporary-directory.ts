@@ -12,7 +12,7 @@ export interface TemporaryDirectory {
   keep(): void;
 }
 
-const removal = { recursive: true, force: true, maxRetries: 5 };
+const removeOptions = { recursive: true, force: true, maxRetries: 5 };
 
 /**
  * Creates a private directory that is removed, at the latest, when this process exits.
@@ -23,13 +23,13 @@ const removal = { recursive: true, force: true, maxRetries: 5 };
  */
 export async function temporaryDirectory(prefix: string, parent = tmpdir()): Promise<TemporaryDirectory> {
   const path = await createIn(parent, prefix);
-  const removeAtExit = (): void => rmSync(path, removal);
+  const removeAtExit = (): void => rmSync(path, removeOptions);
   process.once("exit", removeAtExit);
   return {
     path,
     remove: async () => {
       process.off("exit", removeAtExit);
-      await rm(path, removal);
+      await rm(path, removeOptions);
     },
     keep: () => void process.off("exit", removeAtExit),
   };

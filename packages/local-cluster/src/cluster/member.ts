@@ -70,7 +70,7 @@ interface Service {
 // store.
 const setAsideMax = 3;
 
-interface Running {
+interface RunningMember {
   readonly power: Power;
   readonly network: FaultyNetwork;
   readonly disk: Disk;
@@ -84,7 +84,7 @@ export class Member {
   readonly address: string;
   readonly directory: string;
   readonly #options: MemberOptions;
-  #running: Running | undefined;
+  #running: RunningMember | undefined;
   /** Cancels a start in progress. */
   #starting = new AbortController();
   #failure: QuorumError | undefined;
@@ -156,20 +156,20 @@ export class Member {
     return result;
   }
 
-  #takeRunning(): Running | undefined {
+  #takeRunning(): RunningMember | undefined {
     const running = this.#running;
     this.#running = undefined;
     return running;
   }
 
   /** Like the binary, sets an unusable store aside and starts as a new node. */
-  async #bootOrSetStoreAside(): Promise<Running> {
+  async #bootOrSetStoreAside(): Promise<RunningMember> {
     const { directory, store, deps } = this.#options;
-    for (let setAside = 0; ; setAside += 1) {
+    for (let setAsideCount = 0; ; setAsideCount += 1) {
       try {
         return await this.#boot();
       } catch (error) {
-        if (!isStoreUseless(error) || setAside === setAsideMax) throw error;
+        if (!isStoreUseless(error) || setAsideCount === setAsideMax) throw error;
         const to = setStoreAside({ dataDirectory: directory, store }).directory;
         deps.log.error("member.store-set-aside", { member: partyName(this.party), to });
       }
@@ -189,7 +189,7 @@ export class Member {
     }
   }
 
-  async #boot(): Promise<Running> {
+  async #boot(): Promise<RunningMember> {
     const { party, directory, store, deps, start } = this.#options;
     const { clock, random, faults, parties } = deps;
     const power = new Power();
@@ -239,7 +239,7 @@ export class Member {
   }
 }
 
-async function release(running: Pick<Running, "network" | "disk" | "content" | "probe">): Promise<void> {
+async function release(running: Pick<RunningMember, "network" | "disk" | "content" | "probe">): Promise<void> {
   await running.network.released();
   running.probe.close();
   await running.content?.close();

@@ -92,8 +92,11 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
     parties: new Map(),
   };
   const basePort = await freePorts({ host, count: nodes + superNodeCount, random });
-  const offered = Array.from({ length: superNodeCount }, (_, index) => basePort + (index === 0 ? 0 : nodes + index));
-  const ports = await superNodePorts(dataDir, offered);
+  const candidatePorts = Array.from(
+    { length: superNodeCount },
+    (_, index) => basePort + (index === 0 ? 0 : nodes + index),
+  );
+  const ports = await superNodePorts(dataDir, candidatePorts);
   const endpoints = ports.map((port) => `${host}:${port}`);
   const metrics: Metrics[] = [];
   const superNodes = ports.map((port, index) =>
@@ -123,7 +126,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
     });
   };
   const dataNodes = Array.from({ length: nodes }, (_, index) => makeNode(index + 1, basePort + index + 1));
-  const wantedConsole = options.console === true ? {} : options.console;
+  const consoleOptions = options.console === true ? {} : options.console;
   const cluster = new LocalCluster({
     deps,
     superNodes,
@@ -147,10 +150,10 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
   });
   try {
     for (const superNode of superNodes) await superNode.start();
-    const first = dataNodes.filter(({ party }) => !initiallyStopped.some((id) => id === party));
-    await Promise.all(first.map((node) => node.start()));
-    if (first.length === nodes) await cluster.ready(timeoutMs);
-    if (wantedConsole) await cluster.openConsole(wantedConsole);
+    const nodesToStart = dataNodes.filter(({ party }) => !initiallyStopped.some((id) => id === party));
+    await Promise.all(nodesToStart.map((node) => node.start()));
+    if (nodesToStart.length === nodes) await cluster.ready(timeoutMs);
+    if (consoleOptions) await cluster.openConsole(consoleOptions);
     return cluster;
   } catch (error) {
     await cluster.close();

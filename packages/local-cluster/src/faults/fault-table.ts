@@ -22,7 +22,7 @@ export interface DelayOptions extends Direction {
 
 /** A handle to an injected fault. */
 export interface Fault {
-  /** How many messages it has affected so far. */
+  /** How many messages the fault has affected so far. */
   readonly hits: number;
   /** Removes the fault. Idempotent; `heal()` removes all faults. */
   end(): void;
@@ -67,11 +67,11 @@ export class FaultTable {
   drop(options: DropOptions): Fault {
     if ("fraction" in options) {
       const { fraction } = options;
-      assert(fraction >= 0 && fraction <= 1, "a share of messages is between 0 and 1");
+      assert(fraction >= 0 && fraction <= 1, "the fraction of messages must be between 0 and 1");
       return this.#add(options, () => (this.#random.fraction() < fraction ? lose : undefined));
     }
-    let left = options.count;
-    return this.#add(options, () => (left-- > 0 ? lose : undefined));
+    let dropsLeft = options.count;
+    return this.#add(options, () => (dropsLeft-- > 0 ? lose : undefined));
   }
 
   delay(options: DelayOptions): Fault {
@@ -83,7 +83,7 @@ export class FaultTable {
   heal(): void {
     if (this.#rules.size === 0) return;
     this.#rules.clear();
-    this.#changed();
+    this.#notifyListeners();
   }
 
   /** Decides what happens to a message. If several rules match, the most severe verdict wins. */
@@ -94,7 +94,7 @@ export class FaultTable {
       const next = rule.judge();
       if (!next) continue;
       rule.hits += 1;
-      verdict = worse(verdict, next);
+      verdict = moreSevere(verdict, next);
     }
     return verdict;
   }
@@ -113,18 +113,18 @@ export class FaultTable {
   #add(direction: Direction, judge: () => Verdict | undefined): Fault {
     const rule: Rule = { from: partiesOf(direction.from), to: partiesOf(direction.to), judge, hits: 0 };
     this.#rules.add(rule);
-    this.#changed();
+    this.#notifyListeners();
     return {
       get hits() {
         return rule.hits;
       },
       end: () => {
-        if (this.#rules.delete(rule)) this.#changed();
+        if (this.#rules.delete(rule)) this.#notifyListeners();
       },
     };
   }
 
-  #changed(): void {
+  #notifyListeners(): void {
     for (const listener of [...this.#listeners]) listener();
   }
 }
@@ -138,11 +138,11 @@ function applies(rule: Rule, from: Party, to: Party): boolean {
   return (rule.from?.has(from) ?? true) && (rule.to?.has(to) ?? true);
 }
 
-function worse(a: Verdict, b: Verdict): Verdict {
+function moreSevere(a: Verdict, b: Verdict): Verdict {
   if (a.kind === "delay" && b.kind === "delay") return { kind: "delay", delayMs: a.delayMs + b.delayMs };
-  return rank(a) >= rank(b) ? a : b;
+  return severityOf(a) >= severityOf(b) ? a : b;
 }
 
-function rank(verdict: Verdict): number {
+function severityOf(verdict: Verdict): number {
   return ["pass", "delay", "lose", "cut"].indexOf(verdict.kind);
 }

@@ -38,7 +38,7 @@ export class FaultyChannel implements Channel {
       const finish = (settle: () => void): void => {
         cancelTimer();
         link.close();
-        unlink();
+        removeAbortListener();
         unwatchPower();
         stop.abort();
         settle();
@@ -46,7 +46,7 @@ export class FaultyChannel implements Channel {
       const fail = (error: unknown): void => finish(() => reject(QuorumError.from(error)));
       const link = new FaultyLink(this.#link(), fail);
       const cancelTimer = this.#deadline(options.timeoutMs, fail);
-      const unlink = onAbort(options.signal, () => fail(cancelled()));
+      const removeAbortListener = onAbort(options.signal, () => fail(cancelled()));
       const unwatchPower = this.#power.onCut(() => finish(() => undefined));
       link.outbound.send(() => {
         this.#inner.unary(method, request, { ...options, signal: stop.signal }).then(
@@ -63,26 +63,26 @@ export class FaultyChannel implements Channel {
     options: CallOptions,
   ): AsyncGenerator<Response> {
     const stop = new AbortController();
-    let broken: QuorumError | undefined;
+    let linkError: QuorumError | undefined;
     let onBroken: (error: QuorumError) => void = () => undefined;
     const link = new FaultyLink(this.#link(), (error) => {
-      broken = error;
+      linkError = error;
       onBroken(error);
     });
     // Rejects if the link breaks first. `Promise.race` with one long-lived promise would leak a handler per message.
     const unlessBroken = <T>(start: (resolve: (value: T) => void, reject: (error: unknown) => void) => void) =>
       new Promise<T>((resolve, reject) => {
         onBroken = reject;
-        if (broken) reject(broken);
+        if (linkError) reject(linkError);
         else start(resolve, reject);
       });
-    const cross = (pipe: FaultyLink["outbound"]): Promise<void> =>
+    const passThrough = (pipe: FaultyLink["outbound"]): Promise<void> =>
       unlessBroken((resolve) => pipe.send(resolve, { essential: true }));
 
-    const unlink = onAbort(options.signal, () => stop.abort());
+    const removeAbortListener = onAbort(options.signal, () => stop.abort());
     const unwatchPower = this.#power.onCut(() => stop.abort());
     try {
-      await cross(link.outbound);
+      await passThrough(link.outbound);
       const stream = this.#inner.serverStream(method, request, { ...options, signal: stop.signal });
       const iterator = stream[Symbol.asyncIterator]();
       for (;;) {
@@ -90,7 +90,7 @@ export class FaultyChannel implements Channel {
           iterator.next().then(resolve, reject);
         });
         if (this.#power.off) await forever();
-        await cross(link.inbound);
+        await passThrough(link.inbound);
         if (next.done) return;
         yield next.value;
       }
@@ -99,7 +99,7 @@ export class FaultyChannel implements Channel {
       throw error;
     } finally {
       link.close();
-      unlink();
+      removeAbortListener();
       unwatchPower();
       stop.abort();
     }
@@ -131,5 +131,5 @@ function onAbort(signal: CancelSignal | undefined, action: () => void): () => vo
 }
 
 function cancelled(): QuorumError {
-  return new QuorumError({ code: "cancelled", message: "the call was given up", details: { mayHaveRun: true } });
+  return new QuorumError({ code: "cancelled", message: "the call was cancelled", details: { mayHaveRun: true } });
 }

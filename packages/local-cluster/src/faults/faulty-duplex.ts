@@ -7,10 +7,10 @@ export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
   readonly #inner: Duplex<Out, In>;
   readonly #link: FaultyLink;
   readonly #unwatchPower: () => void;
-  readonly #held: In[] = [];
+  readonly #heldMessages: In[] = [];
   #messageListener: (message: In) => void = () => undefined;
   #endListener: ((error: Error | undefined) => void) | undefined;
-  #endedWith: Error | undefined;
+  #endError: Error | undefined;
   #ended = false;
   #cancelled = false;
   #paused = false;
@@ -69,7 +69,7 @@ export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
   resume(): void {
     this.#paused = false;
     while (!this.#paused && !this.#ended) {
-      const message = this.#held.shift();
+      const message = this.#heldMessages.shift();
       if (message === undefined) break;
       this.#messageListener(message);
     }
@@ -91,25 +91,25 @@ export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
 
   onEnd(listener: (error: Error | undefined) => void): void {
     this.#endListener = listener;
-    if (this.#ended) listener(this.#endedWith);
+    if (this.#ended) listener(this.#endError);
   }
 
   #deliver(message: In): void {
     if (this.#ended) return;
     // Only delayed messages can arrive while paused, since the connection itself is paused.
-    if (this.#paused) this.#held.push(message);
+    if (this.#paused) this.#heldMessages.push(message);
     else this.#messageListener(message);
   }
 
   #deliverEnd(error: Error | undefined): void {
-    if (this.#paused && this.#held.length > 0) this.#heldEnd = { error };
+    if (this.#paused && this.#heldMessages.length > 0) this.#heldEnd = { error };
     else this.#finish(error);
   }
 
   #finish(error: Error | undefined): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#endedWith = error;
+    this.#endError = error;
     this.#link.close();
     this.#unwatchPower();
     this.#endListener?.(error);

@@ -62,11 +62,11 @@ export class FaultyLink {
 
   #update(): void {
     if (this.#closed) return;
-    const gap = this.outbound.stalled || this.inbound.stalled;
+    const hasLostData = this.outbound.stalled || this.inbound.stalled;
     if (!this.#isCut) {
       this.#cancelTimer?.();
       this.#cancelTimer = undefined;
-      if (gap) this.#break();
+      if (hasLostData) this.#break();
       return;
     }
     this.#cancelTimer ??= this.#options.clock.after(breakAfterMs, () => this.#break());

@@ -110,6 +110,6 @@ class PoweredTable implements Table {
 }
 
 function innerOf(table: Table): Table {
-  assert(table instanceof PoweredTable, "a disk is given tables of its own");
+  assert(table instanceof PoweredTable, "the table belongs to a different disk");
   return table.inner;
 }

@@ -62,9 +62,9 @@ export function checkLocalSettings(settings: LocalSettings): LocalConfig {
   if (replicas > nodes) {
     throw invalidArgument(`--replicas ${replicas} needs at least ${replicas} DataNodes, but --nodes is ${nodes}`);
   }
-  const keptDir = ephemeral ? undefined : defaultDataDir;
+  const fallbackDir = ephemeral ? undefined : defaultDataDir;
   const zones = settings.zones.split(",").map((zone) => zone.trim());
-  const named = zones.filter((zone) => zone !== "");
+  const zoneNames = zones.filter((zone) => zone !== "");
   const consolePort = portOf("--console-port", settings.consolePort, port + consolePortOffset);
   const s3Port = portOf("--s3-port", settings.s3Port, port + s3PortOffset);
   const ports = { port, consolePort, s3Port };
@@ -74,8 +74,8 @@ export function checkLocalSettings(settings: LocalSettings): LocalConfig {
     replicas,
     host,
     ...ports,
-    dataDir: dataDir ?? keptDir,
-    zones: named,
+    dataDir: dataDir ?? fallbackDir,
+    zones: zoneNames,
     ephemeral,
     ...(settings.encrypt === true && { encrypt: true }),
     ...(settings.lifecycleDay !== undefined && { lifecycleDay: settings.lifecycleDay }),
@@ -83,8 +83,8 @@ export function checkLocalSettings(settings: LocalSettings): LocalConfig {
   };
 }
 
-function portOf(flag: string, text: string | undefined, byDefault: number): number | undefined {
-  if (text === undefined) return Math.min(byDefault, portMax);
+function portOf(flag: string, text: string | undefined, defaultPort: number): number | undefined {
+  if (text === undefined) return Math.min(defaultPort, portMax);
   if (text === "off") return undefined;
   const value = Number(text);
   if (/^\d+$/.test(text) && value <= portMax) return value;

@@ -5,23 +5,27 @@ import type { LocalConfig } from "./local-config.js";
 import type { ProcessCluster } from "./process-cluster.js";
 
 const defaultPort = 7000;
-const plain = { head: [], border: [] };
+const plainStyle = { head: [], border: [] };
 const withoutLinesBetween = { mid: "", "left-mid": "", "mid-mid": "", "right-mid": "" };
 
 /** The summary printed after startup: addresses, logs and next steps. */
 export function overview(options: { cluster: ProcessCluster; config: LocalConfig; dataDir: string }): string {
   const { cluster, config, dataDir } = options;
-  const table = new Table({ head: ["process", "listens on", "pid", "log"], style: plain, chars: withoutLinesBetween });
+  const table = new Table({
+    head: ["process", "listens on", "pid", "log"],
+    style: plainStyle,
+    chars: withoutLinesBetween,
+  });
   for (const { party, address, pid, logFile } of cluster.members) {
-    table.push([withoutArticle(partyName(party)), address, pid ?? "", shortened(logFile)]);
+    table.push([withoutArticle(partyName(party)), address, pid ?? "", displayPath(logFile)]);
   }
   const consoleUrls = cluster.superNodes.flatMap(({ consoleUrl }) => consoleUrl ?? []);
-  const kept = config.ephemeral ? "removed at the end" : "kept for the next start";
+  const dataLifetime = config.ephemeral ? "removed at the end" : "kept for the next start";
   const examplePid = cluster.dataNodes.at(-1)?.pid;
   return [
     table.toString(),
     ...consoleUrls.map((url) => `console  ${url}`),
-    `data  ${dataDir} (${kept})`,
+    `data  ${dataDir} (${dataLifetime})`,
     ...s3Lines(cluster),
     "",
     "Next, in another terminal:",
@@ -55,7 +59,7 @@ function withoutArticle(name: string): string {
 }
 
 /** Makes the path relative if it is inside the working directory. */
-function shortened(path: string): string {
+function displayPath(path: string): string {
   const fromHere = relative(process.cwd(), path);
   return fromHere.startsWith("..") || isAbsolute(fromHere) ? path : fromHere;
 }

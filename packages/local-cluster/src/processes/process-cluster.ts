@@ -108,9 +108,9 @@ async function requireFreePorts(options: ProcessClusterOptions): Promise<void> {
 }
 
 /** The port is chosen here rather than by the process, so that it stays the same across restarts. */
-async function firstFreePort(host: string, wanted: number | undefined): Promise<number | undefined> {
-  if (wanted === undefined || wanted === 0) return wanted;
-  for (let port = wanted; port < wanted + portsTriedMax && port <= 65_535; port += 1) {
+async function firstFreePort(host: string, preferredPort: number | undefined): Promise<number | undefined> {
+  if (preferredPort === undefined || preferredPort === 0) return preferredPort;
+  for (let port = preferredPort; port < preferredPort + portsTriedMax && port <= 65_535; port += 1) {
     if (await isPortFree(host, port)) return port;
   }
   return 0;
@@ -140,8 +140,8 @@ export class ProcessCluster implements AsyncDisposable {
     this.#options = options;
     this.#clock = clock;
     this.superNode = this.#member("supernode", 0);
-    const further = superNodeOffsets(options).slice(1);
-    this.superNodes = [this.superNode, ...further.map(({ party, offset }) => this.#member(party, offset))];
+    const otherSuperNodes = superNodeOffsets(options).slice(1);
+    this.superNodes = [this.superNode, ...otherSuperNodes.map(({ party, offset }) => this.#member(party, offset))];
     this.dataNodes = Array.from({ length: options.nodes }, (_, index) => this.#member(index + 1, index + 1));
     this.gateway = options.s3Port === undefined ? undefined : this.#gatewayOn(options.s3Port);
   }
@@ -168,10 +168,10 @@ export class ProcessCluster implements AsyncDisposable {
 
   /** Starts every member, and resolves when the cluster accepts writes. Fails if a member exits meanwhile. */
   async startAll(timeoutMs: number): Promise<void> {
-    const ended = new Promise<never>((_resolve, reject) => {
+    const exitedEarly = new Promise<never>((_resolve, reject) => {
       this.#onExitDuringStart = reject;
     });
-    const started = async (): Promise<void> => {
+    const startMembers = async (): Promise<void> => {
       await this.#supervise([this.superNode]);
       await Promise.all([this.#supervise(this.superNodes.slice(1)), this.#supervise(this.dataNodes)]);
       this.#emit({ kind: "checking" });
@@ -180,12 +180,12 @@ export class ProcessCluster implements AsyncDisposable {
       this.#s3Key = await localAccessKey(this.endpoints);
       await this.#supervise([this.gateway]);
     };
-    await Promise.race([started(), ended]);
+    await Promise.race([startMembers(), exitedEarly]);
     this.#onExitDuringStart = undefined;
   }
 
   /** Resolves when the member is ready. */
-  async start(member: ProcessMember, again = false): Promise<void> {
+  async start(member: ProcessMember, isRestart = false): Promise<void> {
     const startedMs = this.#clock.nowMs();
     this.#emit({ kind: "starting", member: member.party });
     try {
@@ -193,7 +193,7 @@ export class ProcessCluster implements AsyncDisposable {
     } catch (thrown) {
       throw startError(member, QuorumError.from(thrown));
     }
-    this.#emit({ kind: "started", member: member.party, tookMs: this.#clock.nowMs() - startedMs, again });
+    this.#emit({ kind: "started", member: member.party, tookMs: this.#clock.nowMs() - startedMs, isRestart });
   }
 
   /**
@@ -205,7 +205,7 @@ export class ProcessCluster implements AsyncDisposable {
     const client = await connect({ endpoints: this.endpoints, timeoutMs });
     try {
       await waitUntil({
-        what: "the cluster took writes",
+        what: "the cluster accepts writes",
         condition: () => this.#acceptsWrites(client),
         timeoutMs,
         clock: this.#clock,
@@ -257,7 +257,7 @@ export class ProcessCluster implements AsyncDisposable {
     if (isSuperNode && lifecycleDay !== undefined) args.push("--lifecycle-day", lifecycleDay);
     const zone = zones[(index - 1) % zones.length];
     const zoneArgs = zone === undefined ? [] : ["--zone", zone];
-    const own = isSuperNode
+    const roleArgs = isSuperNode
       ? ["--insecure", "--replicas", String(replicas), "--initial-nodes", String(nodes), ...consoleArgs, ...joinArgs]
       : [
           "--node-id",
@@ -274,7 +274,7 @@ export class ProcessCluster implements AsyncDisposable {
       directory,
       logFile: join(logDir, `${component}-${port + index}.log`),
       script: binaryScript(component),
-      args: [...args, ...own, "--log-level", logLevel, "--log-format", "none"],
+      args: [...args, ...roleArgs, "--log-level", logLevel, "--log-format", "none"],
       clock: this.#clock,
       onUnexpectedExit: (member, exit) => this.#exitListeners.get(member)?.(exit),
     });
@@ -310,11 +310,11 @@ export class ProcessCluster implements AsyncDisposable {
     });
     this.#supervisors.push(supervisor);
     const spawnerOf = (member: ProcessMember) => (): MemberProcess => {
-      const again = this.#exitListeners.has(member);
+      const isRestart = this.#exitListeners.has(member);
       const exited = new Promise<Exit>((resolve) => this.#exitListeners.set(member, resolve));
       return {
         member,
-        ready: this.start(member, again).then(() => member.address),
+        ready: this.start(member, isRestart).then(() => member.address),
         exited: exited.then((exit) => new QuorumError({ code: errorOfExit(exit).code, message: describeExit(exit) })),
         stop: () => member.stop(),
       };
@@ -344,8 +344,10 @@ async function localAccessKey(endpoints: readonly string[]): Promise<KeyPair> {
   const client = await connect({ endpoints });
   try {
     for await (const { credentials } of client.keys.watch()) {
-      const known = credentials.find((each) => each.name === name && each.expiresAtMs === undefined);
-      if (known) return known;
+      const existingKey = credentials.find(
+        (credential) => credential.name === name && credential.expiresAtMs === undefined,
+      );
+      if (existingKey) return existingKey;
       // The first update lists all keys, so there is no need to wait for more.
       break;
     }

@@ -4,7 +4,7 @@ import { type Party, partyName } from "../faults/party.js";
 /** An event in the life of the cluster's processes, for the progress display. */
 export type ProcessEvent =
   | { readonly kind: "starting"; readonly member: Party }
-  | { readonly kind: "started"; readonly member: Party; readonly tookMs: number; readonly again: boolean }
+  | { readonly kind: "started"; readonly member: Party; readonly tookMs: number; readonly isRestart: boolean }
   /** All processes are up, and the launcher is waiting for the cluster to accept writes. */
   | { readonly kind: "checking" }
   /** A process exited on its own or was killed externally. */
@@ -54,7 +54,7 @@ export class Progress {
         break;
       case "started":
         this.#starting.delete(event.member);
-        this.#print(`${partyName(event.member)} is ${event.again ? "back" : "up"} (${seconds(event.tookMs)})`);
+        this.#print(`${partyName(event.member)} is ${event.isRestart ? "back" : "up"} (${seconds(event.tookMs)})`);
         break;
       case "checking":
         this.#checking = true;

@@ -180,7 +180,7 @@ describe("in a versioned bucket, a lifecycle pass", () => {
     expect(await historyOf(bucket)).toEqual(["-a", "a0", "-null", "null4"]);
   });
 
-  test("spares a version that becomes current or locked mid-pass, but not one whose file is rewritten", async () => {
+  test("keeps a version that becomes current or locked during the pass, but removes one whose file is only rewritten", async () => {
     const steps = "b b b c c c d d d";
     const lifecycle = [
       { ...expired, prefix: "a" },

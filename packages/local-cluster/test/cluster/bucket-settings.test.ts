@@ -98,7 +98,7 @@ function policyOf(Bucket, Action, Principal = "*") {
 const denied = { name: "AccessDenied" };
 
 describe("a policy", () => {
-  test("for everyone allows only reads under its prefix, until it is deleted", async () => {
+  test("that grants public access allows only reads under its prefix, until it is deleted", async () => {
     const { s3, admitted } = gateway;
     const Bucket = await newBucket();
     const Policy = policyOf(Bucket, "s3:GetObject");
@@ -121,7 +121,7 @@ describe("a policy", () => {
     expect(await admitted(...reads)).toEqual([]);
   });
 
-  test("for a key applies to copy sources, multipart uploads and each object in DeleteObjects", async () => {
+  test("that names a key applies to copy sources, multipart uploads and each object in DeleteObjects", async () => {
     const Bucket = await newBucket();
     const actions = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"];
     await gateway.s3("PutBucketPolicy", { Bucket, Policy: policyOf(Bucket, actions, { AWS: "guest" }) });
@@ -166,7 +166,7 @@ describe("a policy", () => {
 describe("a canned ACL", () => {
   const publish = (Bucket, Key = "open/a") => gateway.s3("PutObject", { Bucket, Key, Body: "a", ACL: "public-read" });
 
-  test("reads back, but grants nothing until the bucket allows it, and the log explains why", async () => {
+  test("can be read back, but grants nothing until the bucket allows it, and the log explains why", async () => {
     const { s3, admitted } = gateway;
     const Bucket = await newBucket();
     await publish(Bucket);

@@ -301,7 +301,7 @@ describe("state", () => {
   });
 });
 
-describe("relaxed", () => {
+describe("relaxed consistency", () => {
   test("a read needs only one replica", async () => {
     await client.put("files/relaxed", "x");
     await cluster.waitUntil(

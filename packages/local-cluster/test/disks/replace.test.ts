@@ -43,8 +43,8 @@ async function replaceNode(old: number, replacement: number): Promise<void> {
   expect((await client.nodes()).map(({ id }) => id)).not.toContain(old);
 }
 
-describe("one of three disks, while clients write", () => {
-  test("is lost, and a new node replaces the old one", async () => {
+describe("while clients write to three DataNodes", () => {
+  test("a node whose disk is lost is replaced by a new node", async () => {
     await fill("first");
     const workers = new Workers({ client, count: 4 });
     await cluster.replaceDisk(2, "empty");
@@ -60,7 +60,7 @@ describe("one of three disks, while clients write", () => {
     await cluster.ready();
   });
 
-  test("is rolled back, so the node sets it aside without voting and rejoins under a new id", async () => {
+  test("a node whose disk is rolled back sets it aside without voting, and rejoins under a new id", async () => {
     const snapshot = await cluster.snapshotDisk(3);
     await cluster.ready();
     await fill("second");
@@ -81,7 +81,7 @@ describe("one of three disks, while clients write", () => {
     await cluster.ready();
   });
 
-  test("is rolled back, and the node keeps it until the other nodes have all the data", async () => {
+  test("a node keeps its rolled-back disk until the other nodes have all the data", async () => {
     const snapshot = await cluster.snapshotDisk(2);
     await cluster.ready();
     await fill("third");

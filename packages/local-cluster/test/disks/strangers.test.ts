@@ -44,8 +44,8 @@ async function stateOf(id: number): Promise<string | undefined> {
   return (await client.nodes()).find((node) => node.id === id)?.state;
 }
 
-describe("a disk that is", () => {
-  test("a copy of a running node's disk is refused, and the original keeps running", async () => {
+describe("a disk that does not belong to the node", () => {
+  test("is refused if it is a copy of a running node's disk, and the original keeps running", async () => {
     const { directory } = await cluster.snapshotDisk(1);
     await cluster.ready();
     const disk = openLmdbDisk({ directory: join(directory, "records") });
@@ -73,7 +73,7 @@ describe("a disk that is", () => {
     await cluster.waitUntil("node 1 votes", async () => (await client.put("files/copy", "x")).acknowledged.includes(1));
   });
 
-  test("from another cluster is refused with advice, and left untouched", async () => {
+  test("is refused with advice, and left untouched, if it comes from another cluster", async () => {
     const other = await startCluster({ nodes: 1 });
     const { directory } = await other.snapshotDisk(1);
     await cp(directory, join(scratch, "foreign"), { recursive: true });

@@ -168,7 +168,7 @@ describe("all chunk files of a node", () => {
   });
 });
 
-describe("rows of the store, at rest", () => {
+describe("rows that are damaged while the node is stopped", () => {
   test.each(["records", "contents", "chunks", "chunk-places", "chunk-kept", "chunk-owners"])(
     "are repaired after a bit flip in each row of %s",
     async (table) => {
@@ -185,7 +185,7 @@ describe("rows of the store, at rest", () => {
   );
 });
 
-describe("rows of the store, while it runs", () => {
+describe("rows that are damaged while the node is running", () => {
   test("are repaired after a bit flip in a small file's content", async () => {
     const needle = (files.get("files/small") ?? Buffer.alloc(0)).subarray(100, 200);
     const data = join(directory(), "records", "data.mdb");

@@ -68,7 +68,7 @@ describe("an upload in parts", () => {
     expect(file.size).toBe(6 * mebibyte + 1);
   });
 
-  test("does not overwrite later writes if it is completed again after the file has forgotten its first completion", async () => {
+  test("does not overwrite later writes if it is completed again after the record of its first completion is gone", async () => {
     const parts = [await part(1), await part(2)];
     await client.uploads.complete(name, { uploadId, parts });
     // More versions than a file's history records. DataNodes remember more, but only until they restart.

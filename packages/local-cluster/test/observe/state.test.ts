@@ -91,7 +91,7 @@ describe("state of thousands of files on four nodes, N=3", () => {
     },
     { options: { health: "complete" }, matches: () => true },
     { options: { health: "under_replicated" }, matches: () => false },
-  ])("$options", async ({ options, matches }) => {
+  ])("the filter $options selects exactly the matching files", async ({ options, matches }) => {
     const expected = all.filter(matches);
     const { files: found, summary } = await ask(options);
     expect(found).toEqual(expected);

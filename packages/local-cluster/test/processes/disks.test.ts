@@ -99,7 +99,7 @@ test("the service refuses to start without its disks", async () => {
   expect(without.stderr).toContain("last ran with --disks");
 });
 
-test("an emptied disk is rebuilt on the other one, which keeps its port although --disks is reordered", async () => {
+test("the data of a wiped disk is rebuilt on the other disk, which keeps its port although --disks is reordered", async () => {
   rmSync(pathOf("a"), { recursive: true });
   mkdirSync(pathOf("a"));
   service = launch(...disks("b", "a"));

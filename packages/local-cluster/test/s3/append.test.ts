@@ -22,7 +22,7 @@ const put = (Key: string, Body: string | Uint8Array, more: Partial<PutObjectComm
 const head = (Key: string) => client.send(new HeadObjectCommand({ Bucket, Key }));
 const stored = async (key: string) => Buffer.from((await cluster.fs.get(`${Bucket}/${key}`)).content);
 
-test("adds to the end, keeps metadata and tags, and gives the object a new ETag", async () => {
+test("an append adds to the end, keeps metadata and tags, and gives the object a new ETag", async () => {
   const settings = { Metadata: { owner: "ann" }, Tagging: "a=b" };
   const first = await put("log", "0123456789", { ...settings, ContentType: "text/plain" });
   const { ETag, Size } = await put("log", "abc", { WriteOffsetBytes: 10 });
@@ -98,7 +98,7 @@ test.each([3, 200_000])("a repeated append of %d bytes reports the success of it
   expect(String(await stored("repeated"))).toBe(`start${body}end`);
 });
 
-test("works through a presigned URL", async () => {
+test("an append works through a presigned URL", async () => {
   await put("presigned", "one");
   const url = await getSignedUrl(client, new PutObjectCommand({ Bucket, Key: "presigned", WriteOffsetBytes: 3 }));
   const status = async () => (await fetch(url, { method: "PUT", body: "two" })).status;

@@ -174,9 +174,9 @@ test("after a restore, S3 clients find the same objects in the new cluster with 
   await fresh.s3(old.login.key ?? app);
 });
 
-test("refuses to back a bucket up into itself", async () => {
+test("backup create refuses to back up a bucket into itself", async () => {
   const outcome = await backup({ ...fresh.asCluster, ...vault }, "create", "s3://vault/self");
-  expect(outcome).toMatchObject({ code: 2, stderr: expect.stringContaining("this very cluster") });
+  expect(outcome).toMatchObject({ code: 2, stderr: expect.stringContaining("this same cluster") });
 });
 
 test("a key that is limited to one bucket can back up that bucket, but not the secrets", async () => {
@@ -189,7 +189,7 @@ test("a key that is limited to one bucket can back up that bucket, but not the s
 });
 
 describeProgram("jq")("docs/BACKUP.md", () => {
-  test("its commands work as typed, and recover a file with standard tools", async () => {
+  test("the commands in the manual work as typed, and recover a file with standard tools", async () => {
     await Promise.all(["a", "index.html", "z"].map((name) => fresh.fs.put(`files/www/${name}`, `in ${name}`)));
     const manual = readFileSync(join(clone, "docs/BACKUP.md"), "utf8");
     const blocks = [...manual.matchAll(/```sh\n([^]*?)```/g)].map(([, block]) => block);

@@ -268,11 +268,11 @@ describeProgram("mc")("mc", () => {
     mc = new S3Program(cluster, "mc", { environment: { MC_HOST_q, MC_UPDATE: "off" } });
   });
 
-  test("ready reports that the cluster is ready", async () => {
+  test("mc ready reports that the cluster is ready", async () => {
     expect(await mc.run("ready", "q")).toContain("is ready");
   });
 
-  test("watch, which repeats a query parameter, is refused as unsupported", async () => {
+  test("mc watch, whose request repeats a query parameter, is refused as unsupported", async () => {
     const said = await mc.run("--json", "watch", `q/${Bucket}`).catch(String);
     expect(said).toMatch(/NotImplemented|not supported|not implemented/);
   });

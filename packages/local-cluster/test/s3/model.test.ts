@@ -319,23 +319,26 @@ describe.each(modelOperations.filter(({ name }) => name in supported))("$name", 
 });
 
 describe("all other operations", () => {
-  test.each(modelOperations.filter(({ name }) => !(name in supported)))("$name", async ({ name, members }) => {
-    const required = members
-      .filter(({ isRequired }) => isRequired)
-      .map((member) => [member.name, member.sample] as const);
-    const input = { ...Object.fromEntries(required), ...(await prepare(name)) };
-    if (name in unavailable) {
-      return expect(await outcome(name, { ...input, ...unavailable[name] })).toMatchObject({
-        error: "400 InvalidRequest",
-      });
-    }
-    if (!absentConfiguration.test(name)) return expectRefused(name, input);
-    const error = name.startsWith("Get") ? expect.stringMatching(/^404 (NoSuch(?!Bucket$|Key)|.*NotFound)/) : "";
-    expect(await outcome(name, input)).toMatchObject({ error });
-    for (const member of members.filter(({ wire }) => wire !== undefined && wire !== "x-amz-expected-bucket-owner")) {
-      await expectRefused(name, { ...input, [member.name]: member.sample });
-    }
-  });
+  test.each(modelOperations.filter(({ name }) => !(name in supported)))(
+    "$name is refused, or reports that its setting is absent",
+    async ({ name, members }) => {
+      const required = members
+        .filter(({ isRequired }) => isRequired)
+        .map((member) => [member.name, member.sample] as const);
+      const input = { ...Object.fromEntries(required), ...(await prepare(name)) };
+      if (name in unavailable) {
+        return expect(await outcome(name, { ...input, ...unavailable[name] })).toMatchObject({
+          error: "400 InvalidRequest",
+        });
+      }
+      if (!absentConfiguration.test(name)) return expectRefused(name, input);
+      const error = name.startsWith("Get") ? expect.stringMatching(/^404 (NoSuch(?!Bucket$|Key)|.*NotFound)/) : "";
+      expect(await outcome(name, input)).toMatchObject({ error });
+      for (const member of members.filter(({ wire }) => wire !== undefined && wire !== "x-amz-expected-bucket-owner")) {
+        await expectRefused(name, { ...input, [member.name]: member.sample });
+      }
+    },
+  );
 
   test("a setting in the body of CreateBucket or of an ACL is refused too", async () => {
     const CreateBucketConfiguration = { Tags: [{ Key: "a", Value: "b" }] };

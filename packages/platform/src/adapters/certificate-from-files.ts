@@ -40,23 +40,24 @@ const pollEveryMs = 10_000;
 export async function certificateFromFiles(options: CertificateFromFilesOptions): Promise<CertificateFromFiles> {
   const { certificateFile, clock, log } = options;
   const listeners = new Set<() => void>();
-  let own = await readPair(options);
-  let fault = "";
+  let currentPair = await readPair(options);
+  let lastLoggedReason = "";
   let isClosed = false;
   let cancel: CancelTimer;
   const poll = async (): Promise<void> => {
     try {
-      const found = await readPair(options);
-      fault = "";
-      if (isClosed || (found.chain === own.chain && found.privateKey === own.privateKey)) return;
-      own = found;
+      const loadedPair = await readPair(options);
+      lastLoggedReason = "";
+      if (isClosed || (loadedPair.chain === currentPair.chain && loadedPair.privateKey === currentPair.privateKey))
+        return;
+      currentPair = loadedPair;
       for (const listener of listeners) listener();
       log.info("tls.certificate-read", { file: certificateFile });
     } catch (thrown) {
       // Perhaps only one of the files has been replaced so far. Keep serving the previous certificate.
       const reason = QuorumError.from(thrown).message;
-      if (reason !== fault) log.warn("tls.certificate-not-read", { reason });
-      fault = reason;
+      if (reason !== lastLoggedReason) log.warn("tls.certificate-not-read", { reason });
+      lastLoggedReason = reason;
     }
   };
   const schedulePoll = (): void => {
@@ -69,11 +70,11 @@ export async function certificateFromFiles(options: CertificateFromFilesOptions)
   schedulePoll();
   return {
     get own() {
-      return own;
+      return currentPair;
     },
     // Trust only this certificate: another one from the same public CA proves nothing.
     get authority() {
-      return new X509Certificate(own.chain).toString();
+      return new X509Certificate(currentPair.chain).toString();
     },
     onChange: (listener) => {
       listeners.add(listener);
@@ -104,9 +105,9 @@ async function read(path: string): Promise<string> {
   }
 }
 
-function parse<Parsed>(path: string, what: string, parsed: () => Parsed): Parsed {
+function parse<Parsed>(path: string, what: string, parseContent: () => Parsed): Parsed {
   try {
-    return parsed();
+    return parseContent();
   } catch (cause) {
     throw new QuorumError({ code: "invalid_argument", message: `${path} does not contain ${what} in PEM`, cause });
   }

@@ -23,7 +23,7 @@ interface Holder {
  * The locks that this process holds. A lock file with our own process id may be left from an earlier process with that
  * id.
  */
-const held = new Set<string>();
+const heldLocks = new Set<string>();
 
 /** Thrown when the lock is already held. */
 export class LockHeld extends Error {
@@ -43,60 +43,63 @@ export class LockHeld extends Error {
  * Acquires a lock.
  *
  * @param path the lock file, in an existing directory
- * @param proc the mount point of procfs
+ * @param procPath the mount point of procfs
  * @returns an idempotent function that releases the lock
  * @throws LockHeld, and file system errors
  */
-export function lockFile(path: string, proc = "/proc"): () => void {
-  if (held.has(path)) throw new LockHeld({ path, pid: process.pid, isCertain: true });
-  const own = `${path}.${process.pid}`;
+export function lockFile(path: string, procPath = "/proc"): () => void {
+  if (heldLocks.has(path)) throw new LockHeld({ path, pid: process.pid, isCertain: true });
+  const draftPath = `${path}.${process.pid}`;
   try {
     // Linked into place, so that no process sees a half-written lock.
-    writeFileSync(own, `${process.pid} ${startOf(process.pid, proc) ?? "-"} ${bootOf(proc) ?? "-"}\n`);
-    if (!tryLink(own, path)) takeOver({ path, own, proc });
+    writeFileSync(
+      draftPath,
+      `${process.pid} ${startTimeOf(process.pid, procPath) ?? "-"} ${bootIdOf(procPath) ?? "-"}\n`,
+    );
+    if (!tryLink(draftPath, path)) takeOver({ path, draftPath, procPath });
   } finally {
-    rmSync(own, { force: true });
+    rmSync(draftPath, { force: true });
   }
-  held.add(path);
+  heldLocks.add(path);
   return () => {
-    if (held.delete(path)) rmSync(path, { force: true });
+    if (heldLocks.delete(path)) rmSync(path, { force: true });
   };
 }
 
-interface TakeOver {
+interface TakeOverPaths {
   readonly path: string;
-  readonly own: string;
-  readonly proc: string;
+  readonly draftPath: string;
+  readonly procPath: string;
 }
 
-function takeOver({ path, own, proc }: TakeOver): void {
-  refuseIfHeld(path, proc);
+function takeOver({ path, draftPath, procPath }: TakeOverPaths): void {
+  refuseIfHeld(path, procPath);
   // If several processes find the same stale lock, only one can rename it. It then checks the renamed file again.
-  const stale = `${own}.stale`;
-  renameSync(path, stale);
+  const stalePath = `${draftPath}.stale`;
+  renameSync(path, stalePath);
   try {
-    refuseIfHeld(stale, proc);
+    refuseIfHeld(stalePath, procPath);
   } catch (error) {
-    tryLink(stale, path);
+    tryLink(stalePath, path);
     throw error;
   } finally {
-    rmSync(stale, { force: true });
+    rmSync(stalePath, { force: true });
   }
-  if (!tryLink(own, path)) refuseIfHeld(path, proc);
+  if (!tryLink(draftPath, path)) refuseIfHeld(path, procPath);
 }
 
-function refuseIfHeld(path: string, proc: string): void {
+function refuseIfHeld(path: string, procPath: string): void {
   const holder = parseHolder(readFileSync(path, "utf8"));
-  const state = stateOf(holder, proc);
+  const state = stateOf(holder, procPath);
   if (state !== "gone") throw new LockHeld({ path, pid: holder.pid, isCertain: state === "alive" });
 }
 
 function parseHolder(text: string): Holder {
   const [pid, start, boot] = text.trim().split(" ");
-  return { pid: Number(pid), start: known(start), boot: known(boot) };
+  return { pid: Number(pid), start: parseField(start), boot: parseField(boot) };
 }
 
-function known(text: string | undefined): string | undefined {
+function parseField(text: string | undefined): string | undefined {
   return text === "-" ? undefined : text;
 }
 
@@ -123,12 +126,12 @@ function tryMake(make: () => void): boolean {
 }
 
 /** Returns `unknown` if a process has the holder's id but cannot be confirmed to be the holder. */
-function stateOf({ pid, start, boot }: Holder, proc: string): "gone" | "alive" | "unknown" {
+function stateOf({ pid, start, boot }: Holder, procPath: string): "gone" | "alive" | "unknown" {
   if (!Number.isInteger(pid) || pid < 1 || pid === process.pid) return "gone";
-  const currentBoot = bootOf(proc);
+  const currentBoot = bootIdOf(procPath);
   if (boot !== undefined && currentBoot !== undefined && boot !== currentBoot) return "gone";
   // Read the start time before probing with signal 0, so that the probe detects a process that exits in between.
-  const currentStart = startOf(pid, proc);
+  const currentStart = startTimeOf(pid, procPath);
   try {
     process.kill(pid, 0);
   } catch (error) {
@@ -139,11 +142,11 @@ function stateOf({ pid, start, boot }: Holder, proc: string): "gone" | "alive" |
 }
 
 /** A process's start time in ticks since boot; `ended` for a zombie; undefined if /proc does not provide it. */
-function startOf(pid: number, proc: string): string | undefined {
+function startTimeOf(pid: number, procPath: string): string | undefined {
   try {
     // The second field, the command in parentheses, may contain anything. After it, the state is the first field and
     // the start time the 20th.
-    const stat = readFileSync(join(proc, String(pid), "stat"), "utf8");
+    const stat = readFileSync(join(procPath, String(pid), "stat"), "utf8");
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     // A zombie has exited but not been reaped yet, so it no longer holds anything.
     return fields[0] === "Z" || fields[0] === "X" ? "ended" : fields[19];
@@ -152,9 +155,9 @@ function startOf(pid: number, proc: string): string | undefined {
   }
 }
 
-function bootOf(proc: string): string | undefined {
+function bootIdOf(procPath: string): string | undefined {
   try {
-    return readFileSync(join(proc, "sys/kernel/random/boot_id"), "utf8").trim();
+    return readFileSync(join(procPath, "sys/kernel/random/boot_id"), "utf8").trim();
   } catch {
     return undefined;
   }

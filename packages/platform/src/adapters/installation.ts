@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-const folder = new URL("../../../../", import.meta.url);
+const installationRoot = new URL("../../../../", import.meta.url);
 
 /** The package that provides each command. */
 const commands = {
@@ -20,7 +20,7 @@ export type CommandName = keyof typeof commands;
 
 /** The version of QuorumFS that this process runs. */
 export function installedVersion(): string {
-  return versionOf(new URL("package.json", folder));
+  return versionOf(new URL("package.json", installationRoot));
 }
 
 /** The version in a package's manifest: `versionOf(new URL("../package.json", import.meta.url))`. */
@@ -32,7 +32,7 @@ export function versionOf(manifest: URL): string {
 
 /** The script behind one of our commands, to be run with Node.js. */
 export function commandScript(command: CommandName): string {
-  return fileURLToPath(new URL(`packages/${commands[command]}/bin/${command}.js`, folder));
+  return fileURLToPath(new URL(`packages/${commands[command]}/bin/${command}.js`, installationRoot));
 }
 
 /**
@@ -55,5 +55,5 @@ export const serverRuntime = {
 
 /** The directory with the console's built page. */
 export function consolePageDirectory(): string {
-  return fileURLToPath(new URL("packages/console/web/dist", folder));
+  return fileURLToPath(new URL("packages/console/web/dist", installationRoot));
 }

@@ -25,17 +25,17 @@ const howToMake = "make one with: (umask 077; openssl rand -hex 32 > KEYFILE)";
  */
 export async function readKey(source: string, options: { readonly timeoutMs?: number } = {}): Promise<Uint8Array> {
   // The key is already in the shell history and the process list; at least keep it out of the logs.
-  if (keyIfText(source) && !(await exists(source))) {
+  if (parseKeyText(source) && !(await exists(source))) {
     throw invalidArgument(
       "give the name of a file with the key, not the key itself; others may have seen it: make a new one",
     );
   }
   const isCommand = source.startsWith("!") || (/\s/.test(source.trim()) && !(await exists(source)));
-  if (!isCommand) return keyIn(await fileContent(source), source);
+  if (!isCommand) return parseKey(await fileContent(source), source);
   const [program, ...args] = wordsOf(source.replace(/^!/, ""));
-  if (program === undefined) throw invalidArgument("the command that is to print the key is empty");
+  if (program === undefined) throw invalidArgument("the key command is empty");
   const output = await outputOf(program, args, options.timeoutMs ?? commandTimeoutMs);
-  return keyIn(output, `the output of ${program}`);
+  return parseKey(output, `the output of ${program}`);
 }
 
 async function exists(path: string): Promise<boolean> {
@@ -88,7 +88,7 @@ function outputOf(program: string, args: readonly string[], timeoutMs: number): 
       reject(
         new QuorumError({
           code: "unavailable",
-          message: `the command that is to print the key, ${program}, ${reason}`,
+          message: `the key command ${program} ${reason}`,
         }),
       );
     });
@@ -104,19 +104,19 @@ function lastLineOf(stderr: Buffer): string {
   return redacted === "" ? "" : `: ${redacted.slice(0, 200)}`;
 }
 
-function keyIn(content: Buffer, source: string): Uint8Array {
+function parseKey(content: Buffer, source: string): Uint8Array {
   const text = content.toString("latin1").trim();
-  const key = keyIfText(text);
+  const key = parseKeyText(text);
   if (key) return key;
   const isText = /^[\x20-\x7e\s]*$/.test(text);
   if (content.length === keyBytes && !isText) return content;
-  const found = isText ? "no such text" : `${content.length} bytes`;
+  const actual = isText ? "other text" : `${content.length} bytes`;
   throw invalidArgument(
-    `${source} must be ${keyBytes} random bytes, or their hexadecimal or base64 text, and has ${found}; ${howToMake}`,
+    `${source} must be ${keyBytes} random bytes, or their hexadecimal or base64 text, but it contains ${actual}; ${howToMake}`,
   );
 }
 
-function keyIfText(text: string): Buffer | undefined {
+function parseKeyText(text: string): Buffer | undefined {
   if (/^[0-9a-f]{64}$/i.test(text)) return Buffer.from(text, "hex");
   return /^[\w+/-]{43}=?$/.test(text) ? Buffer.from(text, "base64") : undefined;
 }

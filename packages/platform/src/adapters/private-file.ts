@@ -11,7 +11,7 @@ export interface PrivateFile {
   write(text: string): Promise<void>;
 }
 
-let drafts = 0;
+let draftCount = 0;
 
 /**
  * A text file that only its owner can read. Writes are atomic: a crash leaves either the old text or the new one.
@@ -34,7 +34,7 @@ export function privateFile(path: string, { bytesMax = Infinity }: { readonly by
     },
     async write(text) {
       await mkdir(dirname(target), { recursive: true });
-      const draft = `${target}.${process.pid}-${(drafts += 1)}.new`;
+      const draft = `${target}.${process.pid}-${(draftCount += 1)}.new`;
       try {
         await writePrivately(draft, text);
         await rename(draft, target);

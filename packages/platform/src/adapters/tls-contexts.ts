@@ -6,7 +6,7 @@ import { certificateLeewayMs, parseCertificateName, type ProvedCaller, type TlsS
  * Trusts the given authority as the anchor, even if it is an intermediate one: a cluster whose authority is signed by a
  * company's CA must not trust all the other certificates of that company.
  */
-const trust = { allowPartialTrustChain: true };
+const trustOptions = { allowPartialTrustChain: true };
 
 /** Prefer AES-128, the cheapest cipher: nothing here needs a longer key. */
 const ciphers = ["TLS_AES_128_GCM_SHA256", ...DEFAULT_CIPHERS.split(":")].join(":");
@@ -14,17 +14,17 @@ const ciphers = ["TLS_AES_128_GCM_SHA256", ...DEFAULT_CIPHERS.split(":")].join("
 /** A source's TLS options and secure context for Node.js. The context is cached until the source changes. */
 export class TlsContexts {
   readonly #source: TlsSource;
-  readonly #stop: () => void;
+  readonly #unsubscribe: () => void;
   #context: SecureContext | undefined;
 
   constructor(source: TlsSource) {
     this.#source = source;
-    this.#stop = source.onChange(() => (this.#context = undefined));
+    this.#unsubscribe = source.onChange(() => (this.#context = undefined));
   }
 
   get options(): SecureContextOptions {
     const { authority, own } = this.#source;
-    return { ...trust, ciphers, ca: authority, ...(own && { cert: own.chain, key: own.privateKey }) };
+    return { ...trustOptions, ciphers, ca: authority, ...(own && { cert: own.chain, key: own.privateKey }) };
   }
 
   get context(): SecureContext {
@@ -33,7 +33,7 @@ export class TlsContexts {
 
   /** Idempotent. */
   close(): void {
-    this.#stop();
+    this.#unsubscribe();
   }
 }
 
@@ -50,7 +50,7 @@ export function provedBy(certificate: X509Certificate): ProvedCaller {
  *
  * @returns why the certificate is rejected; undefined if it is valid
  */
-export function faultIn(certificate: X509Certificate, authority: string): string | undefined {
+export function rejectionReasonOf(certificate: X509Certificate, authority: string): string | undefined {
   const issuer = new X509Certificate(authority);
   if (certificate.ca || !certificate.checkIssued(issuer) || !certificate.verify(issuer.publicKey)) {
     return "its certificate was not issued by this cluster";

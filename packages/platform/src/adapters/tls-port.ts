@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { createServer, type TLSSocket } from "node:tls";
 import type { Log, ProvedCaller, TlsSource } from "@quorumfs/core";
-import { faultIn, provedBy, TlsContexts } from "./tls-contexts.js";
+import { rejectionReasonOf, provedBy, TlsContexts } from "./tls-contexts.js";
 
 export interface TlsPortOptions {
   readonly source: TlsSource;
@@ -22,11 +22,11 @@ const handshakeByte = 0x16;
 const handshakeTimeoutMs = 15_000;
 
 /** Stored on the socket itself, because HTTP/2 exposes its sockets only through a proxy. */
-const proved = Symbol("proved");
+const verifiedCallerKey = Symbol("proved");
 
-interface ProvedSocket {
+interface VerifiedSocket {
   readonly remoteAddress?: string | undefined;
-  [proved]?: ProvedCaller;
+  [verifiedCallerKey]?: ProvedCaller;
 }
 
 /**
@@ -34,8 +34,8 @@ interface ProvedSocket {
  *
  * @returns undefined for a plaintext connection
  */
-export function provedOf(socket: ProvedSocket | undefined): ProvedCaller | undefined {
-  return socket?.[proved];
+export function provedOf(socket: VerifiedSocket | undefined): ProvedCaller | undefined {
+  return socket?.[verifiedCallerKey];
 }
 
 /**
@@ -43,18 +43,18 @@ export function provedOf(socket: ProvedSocket | undefined): ProvedCaller | undef
  * stays silent.
  */
 export function onFirstByte(socket: Socket, listener: (byte: number | undefined) => void): void {
-  const show = (bytes: Buffer): void => {
+  const onPeeked = (bytes: Buffer): void => {
     socket.pause();
     socket.unshift(bytes);
     listener(bytes[0]);
   };
   const peeked: unknown = socket.readableLength > 0 ? socket.read() : undefined;
-  if (peeked instanceof Buffer) return show(peeked);
-  const giveUp = setTimeout(() => socket.destroy(), handshakeTimeoutMs);
-  socket.once("close", () => clearTimeout(giveUp));
+  if (peeked instanceof Buffer) return onPeeked(peeked);
+  const timer = setTimeout(() => socket.destroy(), handshakeTimeoutMs);
+  socket.once("close", () => clearTimeout(timer));
   socket.once("data", (bytes: Buffer) => {
-    clearTimeout(giveUp);
-    show(bytes);
+    clearTimeout(timer);
+    onPeeked(bytes);
   });
 }
 
@@ -63,7 +63,7 @@ export class TlsPort {
   readonly #options: TlsPortOptions;
   readonly #contexts: TlsContexts;
   readonly #server;
-  readonly #stop: () => void;
+  readonly #unsubscribe: () => void;
 
   constructor(options: TlsPortOptions) {
     const { source, protocols, minVersion = "TLSv1.3", asksForCertificates = true, onTls, log } = options;
@@ -72,16 +72,20 @@ export class TlsPort {
     const context = () => ({ ...this.#contexts.options, minVersion });
     // Accept every handshake: a caller without a certificate may have an access key, and one with a bad certificate
     // should be told why it is refused.
-    const terms = { requestCert: asksForCertificates, rejectUnauthorized: false, handshakeTimeout: handshakeTimeoutMs };
-    this.#server = createServer({ ...context(), ...terms, ALPNProtocols: [...protocols] }, (socket) => {
-      Object.assign(socket, { [proved]: callerOf(socket, source.authority) });
+    const handshakeOptions = {
+      requestCert: asksForCertificates,
+      rejectUnauthorized: false,
+      handshakeTimeout: handshakeTimeoutMs,
+    };
+    this.#server = createServer({ ...context(), ...handshakeOptions, ALPNProtocols: [...protocols] }, (socket) => {
+      Object.assign(socket, { [verifiedCallerKey]: callerOf(socket, source.authority) });
       onTls(socket);
     });
     this.#server.on("tlsClientError", (error, socket) => {
       log.debug("tls.handshake-failed", { peer: socket.remoteAddress, reason: error.message });
       socket.destroy();
     });
-    this.#stop = source.onChange(() => this.#server.setSecureContext(context()));
+    this.#unsubscribe = source.onChange(() => this.#server.setSecureContext(context()));
   }
 
   /** Takes a connection on which nothing has been read yet. */
@@ -94,7 +98,7 @@ export class TlsPort {
 
   /** Stops watching the source for changes. Idempotent. */
   close(): void {
-    this.#stop();
+    this.#unsubscribe();
     this.#contexts.close();
   }
 }
@@ -102,6 +106,6 @@ export class TlsPort {
 function callerOf(socket: TLSSocket, authority: string): ProvedCaller {
   const certificate = socket.getPeerX509Certificate();
   if (!certificate) return { name: undefined, issuedAtMs: 0 };
-  const fault = faultIn(certificate, authority);
+  const fault = rejectionReasonOf(certificate, authority);
   return fault === undefined ? provedBy(certificate) : { name: undefined, issuedAtMs: 0, fault };
 }

@@ -17,27 +17,27 @@ const outputAt = firstFreeByte + inputsMax * sliceBytes;
 let workspace: Workspace | undefined;
 
 /**
- * Encodes or decodes: fills each buffer in `want`, which is keyed by shard number, with the start of that shard.
+ * Encodes or decodes: fills each buffer in `wantedShards`, which is keyed by shard number, with the start of that shard.
  *
  * Each byte depends only on the bytes at the same offset, so the buffers may also be the same range of every shard,
  * and an output may overwrite an input.
  *
- * @param have at least `scheme.data` shards, keyed by number; the lowest numbers are used. An input that is shorter
+ * @param availableShards at least `scheme.data` shards, keyed by number; the lowest numbers are used. An input that is shorter
  *   than an output counts as padded with zeros.
  */
 export function computeShards(
   scheme: Scheme,
-  have: ReadonlyMap<number, Uint8Array>,
-  want: ReadonlyMap<number, Uint8Array>,
+  availableShards: ReadonlyMap<number, Uint8Array>,
+  wantedShards: ReadonlyMap<number, Uint8Array>,
 ): void {
   assert(scheme.data <= inputsMax, "the scheme has more data shards than the codec has room for");
-  assert(have.size >= scheme.data, "too few shards to compute others from");
+  assert(availableShards.size >= scheme.data, "too few shards to compute others from");
   const isShard = (number: number) => Number.isInteger(number) && number >= 0 && number < widthOf(scheme);
-  assert([...have.keys(), ...want.keys()].every(isShard), "the scheme has no shard of this number");
+  assert([...availableShards.keys(), ...wantedShards.keys()].every(isShard), "the scheme has no shard of this number");
 
-  const inputs = [...have].toSorted(([a], [b]) => a - b).slice(0, scheme.data);
+  const inputs = [...availableShards].toSorted(([a], [b]) => a - b).slice(0, scheme.data);
   const factorsOf = solve(inputs.map(([number]) => number));
-  const outputs = [...want].map(([number, shard]) => ({ shard, factors: factorsOf(number) }));
+  const outputs = [...wantedShards].map(([number, shard]) => ({ shard, factors: factorsOf(number) }));
   const longest = Math.max(...outputs.map(({ shard }) => shard.length));
   workspace ??= createWorkspace((inputsMax + 1) * sliceBytes);
   const { memory } = workspace;
@@ -69,10 +69,10 @@ function inputAt(slot: number): number {
  * Returns a function that expresses any shard as a linear combination of the given k shards, and returns its
  * coefficients.
  */
-function solve(given: readonly number[]): (number: number) => readonly number[] {
-  const k = given.length;
-  const unit = (one: number) => given.map((_, at) => (at === one ? 1 : 0));
-  const fromData = (s: number) => (s < k ? unit(s) : given.map((_, j) => divide(s, s ^ j)));
+function solve(inputNumbers: readonly number[]): (number: number) => readonly number[] {
+  const k = inputNumbers.length;
+  const unitVector = (position: number) => inputNumbers.map((_, at) => (at === position ? 1 : 0));
+  const dataCoefficients = (s: number) => (s < k ? unitVector(s) : inputNumbers.map((_, j) => divide(s, s ^ j)));
 
   // Gaussian elimination. A row has k coefficients for the data shards, then k for the given shards. The terms of a
   // pivot row sum to zero, so adding it to another row does not change that row's value.
@@ -82,12 +82,12 @@ function solve(given: readonly number[]): (number: number) => readonly number[] 
       const factor = row[pivot.column] ?? 0;
       return row.map((value, at) => value ^ multiply(pivot.row[at] ?? 0, factor));
     }, start);
-  for (const [slot, number] of given.entries()) {
-    const row = eliminate([...fromData(number), ...unit(slot)]);
+  for (const [slot, number] of inputNumbers.entries()) {
+    const row = eliminate([...dataCoefficients(number), ...unitVector(slot)]);
     const column = row.findIndex((value) => value !== 0);
     assert(column < k, "any k shards are independent");
     const inverse = divide(1, row[column] ?? 0);
     pivots.push({ column, row: row.map((value) => multiply(value, inverse)) });
   }
-  return (number) => eliminate([...fromData(number), ...given.map(() => 0)]).slice(k);
+  return (number) => eliminate([...dataCoefficients(number), ...inputNumbers.map(() => 0)]).slice(k);
 }

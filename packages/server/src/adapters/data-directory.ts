@@ -58,13 +58,13 @@ export class DataDirectory {
     return this.has(role, "tls", "certificate.json") || this.has(role, "disk-roster");
   }
 
-  /** From now on, the machine no longer tells its peers that it is empty. */
+  /** From now on, the machine no longer reports to its peers that it is empty. */
   beginFounding(): void {
     this.#isEmpty = false;
     this.#hasBegunFounding = true;
   }
 
-  /** True until the cluster's id is stored, so that a SuperNode that loses its directory later does not found again. */
+  /** True until the cluster's id is stored, so that a SuperNode that later loses its directory founds no new cluster. */
   get isFounding(): boolean {
     return this.#hasBegunFounding && this.#clusterId === "";
   }
@@ -103,10 +103,10 @@ export class DataDirectory {
       );
     }
     this.#clusterId = (await privateFile(this.path("cluster-id")).read())?.trim() ?? "";
-    const traces = [["cluster-id"], ["supernode", "control"], ["datanode", "records"]];
+    const markerPaths = [["cluster-id"], ["supernode", "control"], ["datanode", "records"]];
     // The disks may have outlived this directory.
     this.#isEmpty =
-      !traces.some((names) => this.has(...names)) && !disks.some((disk) => existsSync(join(disk, "records")));
+      !markerPaths.some((names) => this.has(...names)) && !disks.some((disk) => existsSync(join(disk, "records")));
     if (secretFile !== undefined || existsSync(this.secretFile)) return;
     if (!this.#isEmpty) throw invalidArgument("this machine belongs to a cluster; name its secret with --secret-file");
     await privateFile(this.secretFile).write(`${ClusterSecret.generate(systemRandom())}\n`);

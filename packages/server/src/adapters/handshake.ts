@@ -33,7 +33,7 @@ export async function askPeer(peer: Peer, secret: ClusterSecret): Promise<PeerAn
   } catch {
     return { address, failure: `does not answer at ${addressAt(peer, "server")}` };
   }
-  const state = verified(body, (text) => secret.sign("peer", challenge, text));
+  const state = verifyAnswer(body, (text) => secret.sign("peer", challenge, text));
   if (!state) return { address, failure: "has another secret" };
   // Two names may lead to one machine, which must not answer for both.
   return state.address === address ? state : { address, failure: `is answered by ${state.address}` };
@@ -48,7 +48,7 @@ async function fetchText(url: string): Promise<string> {
   return body.toString("utf8");
 }
 
-function verified(body: string, sign: (text: string) => string): PeerState | undefined {
+function verifyAnswer(body: string, sign: (text: string) => string): PeerState | undefined {
   try {
     const { state, signature } = JSON.parse(body) as { state: string; signature: string };
     return timingSafeEqual(Buffer.from(signature), Buffer.from(sign(state)))

@@ -24,14 +24,14 @@ export function spawnRole(role: Role, prepare: (signal: AbortSignal) => Promise<
       onLine: (line) => process.stderr.write(`${line}\n`),
     }));
   });
-  const ready = spawned.then((started) => started.ready).then(() => role);
+  const ready = spawned.then((runningChild) => runningChild.ready).then(() => role);
   ready.catch(noop);
   return {
     ready,
     exited: spawned.then(
-      async (started) => {
-        const exit = await started.exited;
-        return started.hasEnded ? "left" : errorOfExit(exit);
+      async (runningChild) => {
+        const exit = await runningChild.exited;
+        return runningChild.hasEnded ? "left" : errorOfExit(exit);
       },
       (thrown: unknown) => QuorumError.from(thrown),
     ),

@@ -67,8 +67,9 @@ await runBinary({
     if (!security && config.tls.names.length > 0) {
       log.warn("tls.name-unused", { reason: "--tls-name has no effect, because this cluster has no TLS" });
     }
-    const demanded = demandedTls(security);
-    const certificate = config.console && (await consoleCertificate(config.console, { ...system, security: demanded }));
+    const requiredTls = demandedTls(security);
+    const certificate =
+      config.console && (await consoleCertificate(config.console, { ...system, security: requiredTls }));
     const ports = { ...system, network: grpcNetwork({ log, tls: security?.tls }), version };
     const metrics = new Metrics();
     const superNode = await startSuperNode({
@@ -88,7 +89,7 @@ await runBinary({
         const { runLifecycle } = await import("@quorumfs/connectors");
         const endpoints = [reachable(address)];
         // The network presents this SuperNode's certificate, so the login needs no key.
-        const login = demanded ? { endpoints, clusterId, authority: demanded.tls.authority } : false;
+        const login = requiredTls ? { endpoints, clusterId, authority: requiredTls.tls.authority } : false;
         return runLifecycle({ ...ports, endpoints, login }, bucket, pass);
       },
       hostName: hostname(),
@@ -97,14 +98,21 @@ await runBinary({
     });
     const { address, clusterId } = superNode;
     for (const line of nextSteps(superNode, config.dataDirectory)) process.stdout.write(`${line}\n`);
-    const page =
+    const consoleServer =
       config.console &&
-      (await openConsole(config.console, { ...ports, address, clusterId, security: demanded, certificate, metrics }));
+      (await openConsole(config.console, {
+        ...ports,
+        address,
+        clusterId,
+        security: requiredTls,
+        certificate,
+        metrics,
+      }));
     return {
       ready: address,
       ended,
       close: async () => {
-        await page?.close();
+        await consoleServer?.close();
         certificate?.close();
         await superNode.close();
         await security?.tls.close();

@@ -44,9 +44,9 @@ export function consoleSettings(flags: ConsoleFlags): ConsoleSettings | undefine
   if (flags.token !== undefined && flags.tokenFile !== undefined) {
     throw invalidArgument("--console-token and --console-token-file cannot be used together");
   }
-  const given = flags.token ?? flags.tokenFile?.trim();
+  const tokenText = flags.token ?? flags.tokenFile?.trim();
   const names = flags.names.map((name) => name.toLowerCase());
-  const config = { host: flags.host, port: Number(flags.port), token: given, names };
+  const config = { host: flags.host, port: Number(flags.port), token: tokenText, names };
   const { host, port, token } = checkConsoleConfig(config, { needsKey: true });
   const certificate = certificateSettings(flags);
   return { host, port, token: token === undefined ? undefined : new Secret(token), names, certificate };
@@ -77,7 +77,7 @@ function readToken(path: string): string {
 function certificateSettings({ certificate, key }: ConsoleFlags): CertificateSettings | undefined {
   if (certificate === undefined && key === undefined) return undefined;
   if (certificate !== undefined && key !== undefined) return { certificateFile: certificate, keyFile: key };
-  throw invalidArgument("--console-cert and --console-key belong together; give both, or neither");
+  throw invalidArgument("--console-cert and --console-key must be given together");
 }
 
 export function consoleConfig({ host, port, names, token }: ConsoleSettings): ConsoleConfig {

@@ -42,11 +42,11 @@ export class CachedAccessKeys {
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
   /** Aborting this skips the pause that follows the current attempt. */
-  #hurried = new AbortController();
+  #skipPause = new AbortController();
   #becomeReady: () => void = () => undefined;
-  #installed: Pick<AccessKeySet, "clusterId" | "revision"> | undefined;
+  #currentSet: Pick<AccessKeySet, "clusterId" | "revision"> | undefined;
   /** The last logged reason why the keys may be stale; undefined while they are up to date. */
-  #problem: string | undefined;
+  #loggedProblem: string | undefined;
   /** The time since which changes may have been missed; undefined while the watch is live. */
   #unconfirmedSinceMs: number | undefined;
 
@@ -59,7 +59,7 @@ export class CachedAccessKeys {
 
   /** False until the first set of keys is available. */
   get isKnown(): boolean {
-    return this.#installed !== undefined;
+    return this.#currentSet !== undefined;
   }
 
   /** The credential to check a signature with; undefined if the access key is unknown, disabled or expired. */
@@ -92,7 +92,7 @@ export class CachedAccessKeys {
 
   /** Reconnects without waiting out the back-off, for a caller that has just reached a SuperNode. */
   hurry(): void {
-    this.#hurried.abort();
+    this.#skipPause.abort();
   }
 
   /** Stops following the SuperNode. Idempotent. */
@@ -113,18 +113,18 @@ export class CachedAccessKeys {
     await this.#load();
     const backOff = new BackOff(retryBounds, random);
     while (!signal.aborted) {
-      this.#hurried = new AbortController();
+      this.#skipPause = new AbortController();
       try {
         for await (const set of watch(signal)) {
           backOff.reset();
-          await this.#take(set);
+          await this.#onKeysReceived(set);
           if (signal.aborted) return;
         }
       } catch (thrown) {
         if (signal.aborted) return;
         this.#warn("access.not-followed", { reason: QuorumError.from(thrown).message });
       }
-      await pause(clock, backOff.nextMs(), this.#hurried.signal);
+      await pause(clock, backOff.nextMs(), this.#skipPause.signal);
     }
   }
 
@@ -135,33 +135,33 @@ export class CachedAccessKeys {
       if (text === undefined) return;
       const set = parseAccessKeysText(text);
       if (set) this.#install(set);
-      else log.warn("access.cache-damaged", { file: file.path, reason: "the file is ignored and written anew" });
+      else log.warn("access.cache-damaged", { file: file.path, reason: "the file is ignored and will be rewritten" });
     } catch (thrown) {
       log.warn("access.cache-unreadable", { file: file.path, reason: QuorumError.from(thrown).message });
     }
   }
 
-  async #take(set: AccessKeySet): Promise<void> {
-    const known = this.#installed;
+  async #onKeysReceived(set: AccessKeySet): Promise<void> {
+    const currentSet = this.#currentSet;
     const { file, log } = this.#options;
-    if (known && known.clusterId !== set.clusterId) {
+    if (currentSet && currentSet.clusterId !== set.clusterId) {
       const reason =
-        `the SuperNode belongs to cluster ${set.clusterId}, but the known access keys to ${known.clusterId}; ` +
-        `if this service is to serve the new cluster, delete ${file.path} and restart it`;
+        `the SuperNode belongs to cluster ${set.clusterId}, but the cached access keys belong to ${currentSet.clusterId}; ` +
+        `to serve the new cluster, delete ${file.path} and restart this service`;
       this.#warn("access.foreign-cluster", { reason });
       return;
     }
-    if (known && known.revision > 0 && set.revision === 0) {
+    if (currentSet && currentSet.revision > 0 && set.revision === 0) {
       const reason =
-        "the SuperNode has no access keys, as after its store was rebuilt; the known ones stay valid until it gets a key";
+        "the SuperNode has no access keys, as after its store was rebuilt; the cached keys stay valid until it gets a key";
       this.#warn("access.keys-kept", { reason });
       return;
     }
-    if (this.#problem !== undefined) log.info("access.followed", { revision: set.revision });
-    this.#problem = undefined;
+    if (this.#loggedProblem !== undefined) log.info("access.followed", { revision: set.revision });
+    this.#loggedProblem = undefined;
     this.#unconfirmedSinceMs = undefined;
     // Signing keys for single days are refreshed before they expire, without a new revision.
-    if (known?.revision === set.revision && !set.credentials.some(({ dayKeys }) => dayKeys)) return;
+    if (currentSet?.revision === set.revision && !set.credentials.some(({ dayKeys }) => dayKeys)) return;
     this.#install(set);
     try {
       await file.write(accessKeysText(set));
@@ -172,7 +172,7 @@ export class CachedAccessKeys {
 
   #install(set: AccessKeySet): void {
     this.#keys.install(set);
-    this.#installed = set;
+    this.#currentSet = set;
     this.#becomeReady();
     this.#options.onChange?.();
   }
@@ -180,8 +180,8 @@ export class CachedAccessKeys {
   /** Logs each kind of problem once, however many retries follow. */
   #warn(event: string, fields: { readonly reason: string }): void {
     this.#unconfirmedSinceMs ??= this.#options.clock.nowMs();
-    if (this.#problem === event) return;
-    this.#problem = event;
+    if (this.#loggedProblem === event) return;
+    this.#loggedProblem = event;
     this.#options.log.warn(event, fields);
   }
 }

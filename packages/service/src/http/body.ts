@@ -46,13 +46,13 @@ export class Fields {
   readonly #values: ReadonlyMap<string, unknown>;
 
   /** @throws QuorumError `invalid_argument` if the value is not an object, or has unknown fields */
-  constructor(value: unknown, known: readonly string[]) {
+  constructor(value: unknown, knownFields: readonly string[]) {
     if (typeof value !== "object" || value === null || Array.isArray(value))
       throw invalidArgument("the body must be a JSON object");
-    const unknownField = Object.keys(value).find((key) => !known.includes(key));
+    const unknownField = Object.keys(value).find((key) => !knownFields.includes(key));
     if (unknownField !== undefined)
       throw invalidArgument(
-        `unknown field ${JSON.stringify(unknownField.slice(0, 80))}; known fields: ${known.join(", ")}`,
+        `unknown field ${JSON.stringify(unknownField.slice(0, 80))}; known fields: ${knownFields.join(", ")}`,
       );
     this.#values = new Map(Object.entries(value));
   }
@@ -96,7 +96,7 @@ export class Fields {
   oneOf<Choice extends string>(name: string, choices: readonly Choice[]): Choice | undefined {
     const value = this.text(name);
     if (value === undefined) return undefined;
-    const choice = choices.find((each) => each === value);
+    const choice = choices.find((candidate) => candidate === value);
     if (choice !== undefined) return choice;
     throw invalidArgument(`${name} must be one of ${choices.join(", ")}`);
   }

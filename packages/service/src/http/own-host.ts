@@ -25,8 +25,8 @@ export function foreignRequestReason(
   if (host === undefined) return "the request has no Host header";
   const name = hostNameOf(host);
   const { listensOn, names } = server;
-  const known = isLoopback(name) || names.includes(name) || (!isLoopback(listensOn) && names.length === 0);
-  if (!known) return "this server does not answer to the name in the Host header";
+  const isOwnName = isLoopback(name) || names.includes(name) || (!isLoopback(listensOn) && names.length === 0);
+  if (!isOwnName) return "this server does not answer to the name in the Host header";
   if (origin === undefined) return undefined;
   if (!URL.canParse(origin) || new URL(origin).host !== hostOf(host))
     return "the request comes from a page on another site";

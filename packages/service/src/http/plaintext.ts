@@ -32,13 +32,13 @@ export interface PlaintextRefusal {
   readonly location: string | undefined;
 }
 
-/** @param asked the request as received; `host` has already been validated */
-export function refusePlaintext(asked: {
+/** @param request as it was received; `host` has already been validated */
+export function refusePlaintext(request: {
   readonly method: string;
   readonly host: string;
   readonly target: string;
 }): PlaintextRefusal {
-  const { method, host, target } = asked;
+  const { method, host, target } = request;
   const message = `this port requires TLS from other machines; use https://${host}`;
   if (method !== "GET" && method !== "HEAD") return { status: 403, message, location: undefined };
   return { status: 308, message, location: `https://${host}${target}` };

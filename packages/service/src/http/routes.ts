@@ -23,7 +23,7 @@ export function metricsRoute(registries: () => readonly Metrics[]): HttpHandler 
  */
 export function healthRoute(status: () => "starting" | "serving" | "closing"): HttpHandler {
   return (_request, response) => {
-    const now = status();
-    sendJson(response, { status: now }, now === "serving" ? 200 : 503);
+    const currentStatus = status();
+    sendJson(response, { status: currentStatus }, currentStatus === "serving" ? 200 : 503);
   };
 }

@@ -15,22 +15,22 @@ export interface HistogramSample extends HistogramCounts {
   readonly labels: Labels;
 }
 
-export interface Shape {
+export interface MetricDefinition {
   readonly name: string;
   readonly help: string;
   readonly labels: readonly string[];
   readonly registry: prom.Registry;
 }
 
-function configurationOf({ name, help, labels, registry }: Shape) {
+function configurationOf({ name, help, labels, registry }: MetricDefinition) {
   return { name, help, labelNames: [...labels], registers: [registry] };
 }
 
 export class CollectedCounter extends prom.Counter {
   readonly #read: () => Iterable<Sample>;
 
-  constructor(shape: Shape, read: () => Iterable<Sample>) {
-    super(configurationOf(shape));
+  constructor(definition: MetricDefinition, read: () => Iterable<Sample>) {
+    super(configurationOf(definition));
     this.#read = read;
   }
 
@@ -42,8 +42,8 @@ export class CollectedCounter extends prom.Counter {
 export class CollectedGauge extends prom.Gauge {
   readonly #read: () => Iterable<Sample>;
 
-  constructor(shape: Shape, read: () => Iterable<Sample>) {
-    super(configurationOf(shape));
+  constructor(definition: MetricDefinition, read: () => Iterable<Sample>) {
+    super(configurationOf(definition));
     this.#read = read;
   }
 
@@ -57,9 +57,9 @@ export class CollectedHistogram extends prom.Histogram {
   readonly #bounds: readonly number[];
   readonly #read: () => Iterable<HistogramSample>;
 
-  constructor(shape: Shape, bounds: readonly number[], read: () => Iterable<HistogramSample>) {
-    super({ ...configurationOf(shape), buckets: [...bounds] });
-    this.#head = { name: shape.name, help: shape.help, type: "histogram" };
+  constructor(definition: MetricDefinition, bounds: readonly number[], read: () => Iterable<HistogramSample>) {
+    super({ ...configurationOf(definition), buckets: [...bounds] });
+    this.#head = { name: definition.name, help: definition.help, type: "histogram" };
     this.#bounds = bounds;
     this.#read = read;
   }
@@ -72,11 +72,11 @@ export class CollectedHistogram extends prom.Histogram {
 
   #lines({ labels, counts, sum }: HistogramSample) {
     let total = 0;
-    const upTo = (bucket: number): number => (total += counts[bucket] ?? 0);
+    const cumulativeCount = (bucket: number): number => (total += counts[bucket] ?? 0);
     const buckets = [...this.#bounds, "+Inf"].map((le, bucket) => ({
       metricName: `${this.#head.name}_bucket`,
       labels: { le, ...labels },
-      value: upTo(bucket),
+      value: cumulativeCount(bucket),
     }));
     return [
       ...buckets,

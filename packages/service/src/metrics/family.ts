@@ -17,8 +17,8 @@ export const otherLabel = "other";
 
 /** One metric with all of its series. */
 export class Family<Name extends string, Child> {
-  readonly #names: readonly Name[];
-  readonly #make: () => Child;
+  readonly #labelNames: readonly Name[];
+  readonly #createChild: () => Child;
   readonly #children = new Map<string, { readonly labels: Labels; readonly child: Child }>();
 
   /** @param options `known`: the labels of series that exist from the start */
@@ -26,10 +26,10 @@ export class Family<Name extends string, Child> {
     { labels = [], known = [] }: { readonly labels?: readonly Name[]; readonly known?: readonly Labels<Name>[] },
     make: () => Child,
   ) {
-    this.#names = labels;
-    this.#make = make;
+    this.#labelNames = labels;
+    this.#createChild = make;
     if (labels.length === 0) this.#child({});
-    for (const each of known) this.#child(each);
+    for (const initialLabels of known) this.#child(initialLabels);
   }
 
   /** The series with these labels, created on first use. Keep the result: a lookup costs more than an update. */
@@ -41,16 +41,19 @@ export class Family<Name extends string, Child> {
     yield* this.#children.values();
   }
 
-  #child(given: Partial<Labels>): Child {
-    const values = this.#names.map((name) => given[name] ?? "");
-    const known = this.#children.get(values.join("\0"));
-    if (known) return known.child;
-    const full = this.#children.size >= seriesMax;
-    assert(Object.keys(given).length === values.length, "a series has other labels than its metric");
-    const taken = full ? values.map(() => otherLabel) : values;
-    const key = taken.join("\0");
-    const labels = Object.fromEntries(this.#names.map((name, index) => [name, taken[index] ?? ""]));
-    const entry = this.#children.get(key) ?? { labels, child: this.#make() };
+  #child(requestedLabels: Partial<Labels>): Child {
+    const values = this.#labelNames.map((name) => requestedLabels[name] ?? "");
+    const existing = this.#children.get(values.join("\0"));
+    if (existing) return existing.child;
+    const isFull = this.#children.size >= seriesMax;
+    assert(
+      Object.keys(requestedLabels).length === values.length,
+      "the labels of a series do not match those of its metric",
+    );
+    const usedValues = isFull ? values.map(() => otherLabel) : values;
+    const key = usedValues.join("\0");
+    const labels = Object.fromEntries(this.#labelNames.map((name, index) => [name, usedValues[index] ?? ""]));
+    const entry = this.#children.get(key) ?? { labels, child: this.#createChild() };
     this.#children.set(key, entry);
     return entry.child;
   }

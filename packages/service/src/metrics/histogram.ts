@@ -52,6 +52,6 @@ export function exponentialBounds(options: {
   readonly count: number;
 }): readonly number[] {
   const { from, factor, count } = options;
-  assert(from > 0 && factor > 1 && count > 0, "bounds of a histogram grow from above 0");
+  assert(from > 0 && factor > 1 && count > 0, "histogram bounds must start above 0 and increase");
   return Array.from({ length: count }, (_, index) => Number((from * factor ** index).toPrecision(12)));
 }

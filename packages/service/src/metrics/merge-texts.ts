@@ -17,9 +17,9 @@ export function mergeMetricsTexts(pages: ReadonlyMap<string, string>, label: str
       const [, kind, name = ""] = line.split(" ", 3);
       if (kind === "HELP") {
         comments = [];
-        const known = families.get(name);
-        series = known?.series ?? [];
-        if (!known) families.set(name, { comments, series });
+        const family = families.get(name);
+        series = family?.series ?? [];
+        if (!family) families.set(name, { comments, series });
       }
       comments.push(line);
     }

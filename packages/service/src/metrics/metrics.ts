@@ -5,7 +5,7 @@ import {
   CollectedHistogram,
   type HistogramSample,
   type Sample,
-  type Shape,
+  type MetricDefinition,
 } from "./collected.js";
 import { Family, type Labels } from "./family.js";
 import { Histogram } from "./histogram.js";
@@ -68,7 +68,7 @@ export class Metrics {
   readonly #registry = new prom.Registry();
   readonly #descriptions: MetricDescription[] = [];
   readonly #log: Log | undefined;
-  #writing: Promise<string> | undefined;
+  #rendering: Promise<string> | undefined;
 
   /** @param options `log` gets a warning when a metric cannot be read; the other metrics are still served */
   constructor(options: { readonly log?: Log } = {}) {
@@ -91,9 +91,9 @@ export class Metrics {
     const ascending = bounds.every((bound, index) => index === 0 || bound > (bounds[index - 1] ?? Infinity));
     assert(bounds.length > 0 && ascending, `the bounds of ${name} do not ascend`);
     const family = new Family<Name, Histogram>(options, () => new Histogram(bounds));
-    const own = () =>
+    const readFamily = () =>
       Array.from(family.entries(), ({ labels, child }) => ({ labels, counts: child.counts, sum: child.sum }));
-    const read = this.#guarded(name, options.read ?? own);
+    const read = this.#catchingErrors(name, options.read ?? readFamily);
     new CollectedHistogram(this.#declare("histogram", options), bounds, read);
     return family;
   }
@@ -101,16 +101,16 @@ export class Metrics {
   /** Declares a metric whose value is kept elsewhere and read at each scrape. */
   gauge<Name extends string = never>(options: ReadOptions<Name>): void {
     const { type = "gauge" } = options;
-    const read = this.#guarded(options.name, () => samplesOf(options.read()));
-    const shape = this.#declare(type, options);
-    if (type === "counter") new CollectedCounter(shape, read);
-    else new CollectedGauge(shape, read);
+    const read = this.#catchingErrors(options.name, () => samplesOf(options.read()));
+    const definition = this.#declare(type, options);
+    if (type === "counter") new CollectedCounter(definition, read);
+    else new CollectedGauge(definition, read);
   }
 
   /** In Prometheus' text format. Concurrent callers share one rendering. */
   text(): Promise<string> {
-    this.#writing ??= this.#registry.metrics().finally(() => (this.#writing = undefined));
-    return this.#writing;
+    this.#rendering ??= this.#registry.metrics().finally(() => (this.#rendering = undefined));
+    return this.#rendering;
   }
 
   /** The declared metrics, in the order of declaration. */
@@ -118,7 +118,7 @@ export class Metrics {
     return this.#descriptions;
   }
 
-  #declare(type: MetricType, { name, help, labels = [] }: MetricOptions<string>): Shape {
+  #declare(type: MetricType, { name, help, labels = [] }: MetricOptions<string>): MetricDefinition {
     assert(namePattern.test(name), `${name} is not a valid metric name`);
     assert(
       name.endsWith("_total") === (type === "counter"),
@@ -126,14 +126,14 @@ export class Metrics {
     );
     assert(help.endsWith("."), `the help of ${name} is not a sentence`);
     assert(
-      this.#descriptions.every((known) => known.name !== name),
+      this.#descriptions.every((description) => description.name !== name),
       `${name} is declared twice`,
     );
     this.#descriptions.push({ name, type, help, labels });
     return { name, help, labels, registry: this.#registry };
   }
 
-  #guarded<Read>(name: string, read: () => Iterable<Read>): () => Iterable<Read> {
+  #catchingErrors<Read>(name: string, read: () => Iterable<Read>): () => Iterable<Read> {
     return () => {
       try {
         return [...read()];

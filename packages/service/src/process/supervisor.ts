@@ -29,7 +29,12 @@ const restartDelay = { firstMs: 500, longestMs: 30_000 };
 const othersWaitMs = 10_000;
 
 /** Invalid settings, a damaged store, or a cluster that refuses the process: a restart would not help. */
-const permanent: readonly ErrorCode[] = ["invalid_argument", "corrupt", "permission_denied", "precondition_failed"];
+const permanentCodes: readonly ErrorCode[] = [
+  "invalid_argument",
+  "corrupt",
+  "permission_denied",
+  "precondition_failed",
+];
 
 export class Supervisor<Child extends Supervised> {
   readonly #options: SupervisorOptions<Child>;
@@ -52,7 +57,7 @@ export class Supervisor<Child extends Supervised> {
     const start = async (spawner: () => Child): Promise<string> => {
       const child = this.#spawn(spawner);
       const address = await child.ready;
-      this.#watches.push(this.#watch(spawner, child, permanent));
+      this.#watches.push(this.#watch(spawner, child, permanentCodes));
       return address;
     };
     try {
@@ -78,9 +83,11 @@ export class Supervisor<Child extends Supervised> {
       return address;
     }
     await this.close();
-    const errors = address.flatMap((one) => (one.status === "rejected" ? [QuorumError.from(one.reason)] : []));
+    const errors = address.flatMap((attempt) =>
+      attempt.status === "rejected" ? [QuorumError.from(attempt.reason)] : [],
+    );
     // Prefer a temporary error, so that a service manager retries if that could help any of the processes.
-    throw errors.find(({ code }) => !permanent.includes(code)) ?? QuorumError.from(errors[0]);
+    throw errors.find(({ code }) => !permanentCodes.includes(code)) ?? QuorumError.from(errors[0]);
   }
 
   /**
@@ -114,8 +121,8 @@ export class Supervisor<Child extends Supervised> {
     return child;
   }
 
-  /** @param fatal the errors after which the process is not restarted */
-  async #watch(spawner: () => Child, first: Child, fatal: readonly ErrorCode[]): Promise<QuorumError | undefined> {
+  /** @param fatalCodes the errors after which the process is not restarted */
+  async #watch(spawner: () => Child, first: Child, fatalCodes: readonly ErrorCode[]): Promise<QuorumError | undefined> {
     const { clock, random, onExit } = this.#options;
     const { signal } = this.#closing;
     const backOff = new BackOff(restartDelay, random);
@@ -124,7 +131,7 @@ export class Supervisor<Child extends Supervised> {
       const exit = await child.exited;
       if (exit === "left" || signal.aborted) return undefined;
       if (clock.nowMs() - startedAtMs > restartDelay.longestMs) backOff.reset();
-      const restartInMs = fatal.includes(exit.code) ? undefined : backOff.nextMs();
+      const restartInMs = fatalCodes.includes(exit.code) ? undefined : backOff.nextMs();
       onExit(child, exit, restartInMs);
       if (restartInMs === undefined) return exit;
       await pause(clock, restartInMs, signal);

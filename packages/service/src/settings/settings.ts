@@ -21,13 +21,13 @@ export function settingsFromEnvironment(
   settings: Settings,
   environment: Readonly<Record<string, string | undefined>>,
 ): Record<string, string | string[]> {
-  const found: Record<string, string | string[]> = {};
+  const values: Record<string, string | string[]> = {};
   for (const [flag, option] of Object.entries(settings)) {
     const value = environment[environmentName(flag)];
     if (value === undefined || value === "") continue;
-    found[flag] = isList(option) ? value.split(",") : value;
+    values[flag] = isList(option) ? value.split(",") : value;
   }
-  return found;
+  return values;
 }
 
 /** Whether the flag takes several values: repeated on the command line, or comma-separated in the environment. */

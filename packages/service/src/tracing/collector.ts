@@ -44,16 +44,17 @@ export function collectorOf(
       ...pairsOf(environment.OTEL_EXPORTER_OTLP_HEADERS, "OTEL_EXPORTER_OTLP_HEADERS"),
       ...pairsOf(environment.OTEL_EXPORTER_OTLP_TRACES_HEADERS, "OTEL_EXPORTER_OTLP_TRACES_HEADERS"),
     },
-    serviceName: given(environment.OTEL_SERVICE_NAME) ?? resource["service.name"] ?? serviceName,
+    serviceName: nonEmpty(environment.OTEL_SERVICE_NAME) ?? resource["service.name"] ?? serviceName,
     resource,
     ...samplerOf(environment, log),
   };
 }
 
 function urlOf(environment: Environment): string | undefined {
-  const own = given(environment.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT);
-  const shared = given(environment.OTEL_EXPORTER_OTLP_ENDPOINT);
-  const text = own ?? (shared === undefined ? undefined : `${shared.replace(/\/$/, "")}/v1/traces`);
+  const tracesEndpoint = nonEmpty(environment.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT);
+  const sharedEndpoint = nonEmpty(environment.OTEL_EXPORTER_OTLP_ENDPOINT);
+  const text =
+    tracesEndpoint ?? (sharedEndpoint === undefined ? undefined : `${sharedEndpoint.replace(/\/$/, "")}/v1/traces`);
   if (text === undefined) return undefined;
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url?.protocol === "http:" || url?.protocol === "https:") return text;
@@ -65,7 +66,7 @@ function resourceOf(environment: Environment, log: Log): Readonly<Record<string,
   try {
     return pairsOf(environment[name], name);
   } catch {
-    ignored(log, { name, value: environment[name], expected: "NAME=VALUE,..." });
+    warnIgnored(log, { name, value: environment[name], expected: "NAME=VALUE,..." });
     return {};
   }
 }
@@ -73,11 +74,11 @@ function resourceOf(environment: Environment, log: Log): Readonly<Record<string,
 const samplers = /^(parentbased_)?(always_on|always_off|traceidratio)$/;
 
 function samplerOf(environment: Environment, log: Log): Pick<Collector, "ratio" | "ignoresParent"> {
-  const value = given(environment.OTEL_TRACES_SAMPLER);
+  const value = nonEmpty(environment.OTEL_TRACES_SAMPLER);
   const [, parentBased, kind] = samplers.exec((value ?? "parentbased_always_on").toLowerCase()) ?? [];
   if (kind === undefined) {
     const expected = "always_on, always_off or traceidratio, optionally prefixed with parentbased_";
-    ignored(log, { name: "OTEL_TRACES_SAMPLER", value, expected });
+    warnIgnored(log, { name: "OTEL_TRACES_SAMPLER", value, expected });
     return { ratio: 1, ignoresParent: false };
   }
   const ratio = kind === "traceidratio" ? ratioOf(environment, log) : kind === "always_on" ? 1 : 0;
@@ -85,10 +86,10 @@ function samplerOf(environment: Environment, log: Log): Pick<Collector, "ratio" 
 }
 
 function ratioOf(environment: Environment, log: Log): number {
-  const value = given(environment.OTEL_TRACES_SAMPLER_ARG) ?? "1";
+  const value = nonEmpty(environment.OTEL_TRACES_SAMPLER_ARG) ?? "1";
   const ratio = Number(value);
   if (ratio >= 0 && ratio <= 1) return ratio;
-  ignored(log, { name: "OTEL_TRACES_SAMPLER_ARG", value, expected: "a number from 0 to 1" });
+  warnIgnored(log, { name: "OTEL_TRACES_SAMPLER_ARG", value, expected: "a number from 0 to 1" });
   return 1;
 }
 
@@ -98,27 +99,27 @@ interface IgnoredSetting {
   readonly expected: string;
 }
 
-function ignored(log: Log, { name, value, expected }: IgnoredSetting): void {
+function warnIgnored(log: Log, { name, value, expected }: IgnoredSetting): void {
   log.warn("tracing.setting-ignored", { name, value, expected });
 }
 
 function isSetTo(expected: string, text: string | undefined): boolean {
-  return given(text)?.toLowerCase() === expected;
+  return nonEmpty(text)?.toLowerCase() === expected;
 }
 
 /** `a=1,b=2`, with percent encoding. */
 function pairsOf(text: string | undefined, name: string): Readonly<Record<string, string>> {
-  const pairs = (given(text) ?? "").split(",").filter((pair) => pair.trim() !== "");
+  const pairs = (nonEmpty(text) ?? "").split(",").filter((pair) => pair.trim() !== "");
   return Object.fromEntries(
     pairs.map((pair) => {
       const equals = pair.indexOf("=");
       if (equals < 1) throw invalidArgument(`${name} is not a list of NAME=VALUE`);
-      return [pair.slice(0, equals).trim(), decoded(pair.slice(equals + 1).trim())];
+      return [pair.slice(0, equals).trim(), percentDecode(pair.slice(equals + 1).trim())];
     }),
   );
 }
 
-function decoded(text: string): string {
+function percentDecode(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
@@ -127,6 +128,6 @@ function decoded(text: string): string {
 }
 
 /** An empty variable counts as unset. */
-function given(text: string | undefined): string | undefined {
+function nonEmpty(text: string | undefined): string | undefined {
   return text === undefined || text.trim() === "" ? undefined : text.trim();
 }

@@ -6,7 +6,7 @@ test.each([
   ["EADDRNOTAVAIL", 5],
   ["ENOTFOUND", 5],
   ["EACCES", 2],
-])("HTTP cannot listen (%s): exit code %i", (code, exitCode) => {
+])("a failure to listen with %s gives exit code %i", (code, exitCode) => {
   const cause = Object.assign(new Error(`listen ${code}`), { code });
   expect(exitCodeOf(listenError(cause, { host: "node-1", port: 7101 }).code)).toBe(exitCode);
 });

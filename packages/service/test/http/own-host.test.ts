@@ -2,12 +2,15 @@ import { describe, expect, test } from "@jest/globals";
 import { foreignRequestReason, isLoopback } from "../../src/http/own-host.js";
 
 describe("Host and Origin checks", () => {
-  test.each(["localhost", "127.0.0.1", "127.8.9.10", "::1", "[::1]", "LOCALHOST"])("loopback: %s", (host) => {
-    expect(isLoopback(host)).toBe(true);
-  });
+  test.each(["localhost", "127.0.0.1", "127.8.9.10", "::1", "[::1]", "LOCALHOST"])(
+    "%s is a loopback address",
+    (host) => {
+      expect(isLoopback(host)).toBe(true);
+    },
+  );
 
   test.each(["0.0.0.0", "::", "10.0.0.1", "127.0.0.1.example.com", "localhost.example.com", "", "1270.0.0.1"])(
-    "not loopback: %s",
+    "%j is not a loopback address",
     (host) => {
       expect(isLoopback(host)).toBe(false);
     },

@@ -7,11 +7,11 @@ import type { Place } from "../place.js";
 /** A backup in a local directory, which only its owner can read. */
 export function directoryPlace(directory: string): Place {
   const root = resolve(directory);
-  const failed = (verb: string, name: string) => (error: unknown) => {
+  const throwLocalError = (verb: string, name: string) => (error: unknown) => {
     throw localError(`cannot ${verb} ${join(directory, name)}`, error);
   };
-  const absentOrFailed = (verb: string, name: string) => (error: unknown) =>
-    isMissing(error) ? undefined : failed(verb, name)(error);
+  const throwUnlessMissing = (verb: string, name: string) => (error: unknown) =>
+    isMissing(error) ? undefined : throwLocalError(verb, name)(error);
 
   async function write(name: string, bytes: Buffer): Promise<void> {
     const [draft, path] = [join(root, "tmp", randomBytes(16).toString("hex")), join(root, name)];
@@ -28,32 +28,36 @@ export function directoryPlace(directory: string): Place {
   }
 
   async function* list(folder: string): ReturnType<Place["list"]> {
-    const children = await readdir(join(root, folder)).catch(absentOrFailed("list", folder));
+    const children = await readdir(join(root, folder)).catch(throwUnlessMissing("list", folder));
     for (const name of (children ?? []).map((child) => folder + child)) {
       if (name === "lost+found") continue;
-      const found = await stat(join(root, name)).catch(absentOrFailed("list", name));
-      if (found?.isDirectory()) yield* list(`${name}/`);
-      else if (found) yield { name, size: found.size };
+      const stats = await stat(join(root, name)).catch(throwUnlessMissing("list", name));
+      if (stats?.isDirectory()) yield* list(`${name}/`);
+      else if (stats) yield { name, size: stats.size };
     }
   }
 
   return {
     url: directory,
-    read: (name) => readFile(join(root, name)).catch(absentOrFailed("read", name)),
-    write: (name, bytes) => write(name, bytes).catch(failed("write", name)),
+    read: (name) => readFile(join(root, name)).catch(throwUnlessMissing("read", name)),
+    write: (name, bytes) => write(name, bytes).catch(throwLocalError("write", name)),
     // The removal is fsynced too: a snapshot that reappeared after a power loss would lack its packs.
     remove: (name) =>
       rm(join(root, name))
         .then(() => syncDirectory(dirname(join(root, name))))
-        .catch(absentOrFailed("remove", name)),
+        .catch(throwUnlessMissing("remove", name)),
     list,
   };
 }
 
 async function makeDirectory(path: string): Promise<void> {
-  const first = await mkdir(path, { recursive: true, mode: 0o700 });
-  for (let made = path; first !== undefined && made.startsWith(first); made = dirname(made)) {
-    await syncDirectory(dirname(made));
+  const firstCreated = await mkdir(path, { recursive: true, mode: 0o700 });
+  for (
+    let directory = path;
+    firstCreated !== undefined && directory.startsWith(firstCreated);
+    directory = dirname(directory)
+  ) {
+    await syncDirectory(dirname(directory));
   }
 }
 

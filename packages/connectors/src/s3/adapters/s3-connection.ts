@@ -49,7 +49,7 @@ export class S3Connection {
     const response = await this.#send(request);
     const document = await this.#documentOf(response);
     // CompleteMultipartUpload can report an error in the body after it has sent the status 200.
-    if ((response.statusCode ?? 0) >= 300 || document?.name === "Error") throw this.#refusal(response, document);
+    if ((response.statusCode ?? 0) >= 300 || document?.name === "Error") throw this.#responseError(response, document);
     return { header: (name) => Buffer.from(String(response.headers[name] ?? ""), "latin1").toString(), document };
   }
 
@@ -57,7 +57,7 @@ export class S3Connection {
   async download(request: Pick<S3Request, "key" | "headers">): Promise<AsyncIterable<Uint8Array>> {
     const response = await this.#send({ ...request, method: "GET" });
     if (response.statusCode === (request.headers?.["range"] ? 206 : 200)) return this.#bodyOf(response);
-    if (response.statusCode !== 200) throw this.#refusal(response, await this.#documentOf(response));
+    if (response.statusCode !== 200) throw this.#responseError(response, await this.#documentOf(response));
     response.destroy();
     throw invalidArgument(`${this.#options.endpoint.origin} does not support ranges`);
   }
@@ -72,9 +72,12 @@ export class S3Connection {
       .map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
       .join("&");
     const path = `/${bucket}/${key.split("/").map(percentEncoded).join("/")}${search && `?${search}`}`;
-    const checked = { ...headers, ...(body && { "content-md5": createHash("md5").update(body).digest("base64") }) };
+    const headersWithMd5 = {
+      ...headers,
+      ...(body && { "content-md5": createHash("md5").update(body).digest("base64") }),
+    };
     const signed = aws4.sign(
-      { service: "s3", region, host: endpoint.host, method, path, headers: checked, ...(body && { body }) },
+      { service: "s3", region, host: endpoint.host, method, path, headers: headersWithMd5, ...(body && { body }) },
       credentials,
     );
     return new Promise((resolve, reject) => {
@@ -91,7 +94,7 @@ export class S3Connection {
       // The agent decides whether the connection has TLS.
       const request = http.request(endpoint, options, resolve);
       request.on("timeout", () => request.destroy(new Error(`no progress for ${timeoutMs} ms`)));
-      request.on("error", (error) => reject(this.#unreachable(error)));
+      request.on("error", (error) => reject(this.#connectionError(error)));
       // With `end(body)`, Node.js would convert Content-Disposition from UTF-8 to Latin-1.
       if (body) request.write(body);
       request.end();
@@ -102,7 +105,7 @@ export class S3Connection {
     try {
       yield* response;
     } catch (error) {
-      throw this.#unreachable(error);
+      throw this.#connectionError(error);
     }
   }
 
@@ -127,7 +130,7 @@ export class S3Connection {
     }
   }
 
-  #refusal({ statusCode = 0, statusMessage }: IncomingMessage, document: XmlElement | undefined): QuorumError {
+  #responseError({ statusCode = 0, statusMessage }: IncomingMessage, document: XmlElement | undefined): QuorumError {
     const name = textOf(document, "Code");
     const reason = name === "" ? `${statusCode} ${statusMessage}` : `${name}: ${textOf(document, "Message")}`;
     return new QuorumError({
@@ -136,7 +139,7 @@ export class S3Connection {
     });
   }
 
-  #unreachable(cause: unknown): QuorumError {
+  #connectionError(cause: unknown): QuorumError {
     const message = `cannot reach ${this.#options.endpoint.origin}: ${QuorumError.from(cause).message || "the connection failed"}`;
     return new QuorumError({ code: "unavailable", message, cause });
   }

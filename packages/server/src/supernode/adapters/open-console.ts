@@ -49,14 +49,14 @@ export async function openConsole(settings: ConsoleSettings, ports: ConsolePorts
     metrics: () => [metrics],
   };
   try {
-    const page = await startConsole(options);
+    const consoleServer = await startConsole(options);
     // Programs that start the SuperNode look for this line, since the port may differ from the requested one.
-    process.stdout.write(`console ${page.url}\n`);
+    process.stdout.write(`console ${consoleServer.url}\n`);
     if (options.tls && isWildcard(settings.host)) {
-      const port = Number(new URL(page.url).port);
+      const port = Number(new URL(consoleServer.url).port);
       process.stdout.write(`console https://${addressOf(settings.names[0] ?? hostname(), port)}\n`);
     }
-    return page;
+    return consoleServer;
   } catch (error) {
     rest.log.error("console.not-started", { error });
     return undefined;

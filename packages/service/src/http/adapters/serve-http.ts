@@ -97,24 +97,24 @@ export async function serveHttp(options: ServeHttpOptions): Promise<HttpServing>
       keepAliveTimeout: limits.keepAliveMs,
       connectionsCheckingInterval: timeoutsCheckedEveryMs,
     },
-    (request, response) => void answer(request, response, options, limits),
+    (request, response) => void handleRequest(request, response, options, limits),
   );
   server.maxConnections = limits.connectionsMax;
   server.timeout = limits.idleTimeoutMs;
-  const port = await listenSomewhere(server, options);
+  const port = await listenOnFreePort(server, options);
   // This runs in the same event loop turn in which listening began, so no connection has arrived yet.
   const tlsDispatch = options.tls && sortConnections(server, options.tls, log);
   // From here on, errors come from accepting a connection (too many open files, say), and the next may succeed.
   server.on("error", (error) => log.warn("http.not-accepted", { error: QuorumError.from(error) }));
   let closing: Promise<void> | undefined;
   const close = () => (closing ??= closeServer(server, tlsDispatch));
-  const address = `${bracketed(host)}:${port}`;
-  const reachableHost = reachable(host);
+  const address = `${bracketIpv6(host)}:${port}`;
+  const reachableHost = connectableHost(host);
   const url = `${tlsDispatch && !isLoopback(reachableHost) ? "https" : "http"}://${reachableHost}:${port}`;
   return { url, address, port, close, [Symbol.asyncDispose]: close };
 }
 
-async function answer(
+async function handleRequest(
   request: IncomingMessage,
   response: ServerResponse,
   options: ServeHttpOptions,
@@ -128,8 +128,11 @@ async function answer(
   response.on("error", () => undefined);
   try {
     if (target.length > urlBytesMax) return refuse(response, 414, "the URL is too long");
-    const foreign = foreignRequestReason({ host: headers.host, origin: headers.origin }, { listensOn: host, names });
-    if (foreign !== undefined) return refuse(response, 403, foreign);
+    const rejectionReason = foreignRequestReason(
+      { host: headers.host, origin: headers.origin },
+      { listensOn: host, names },
+    );
+    if (rejectionReason !== undefined) return refuse(response, 403, rejectionReason);
     if (!target.startsWith("/") || !URL.canParse(`http://localhost${target}`)) {
       return refuse(response, 400, "the URL is not valid");
     }
@@ -145,9 +148,9 @@ async function answer(
       response.setHeader("Allow", "GET, HEAD");
       return refuse(response, 405, `${url.pathname} accepts only GET and HEAD`);
     }
-    const found = route ?? handler;
-    if (found === undefined) return refuse(response, 404, "no such page");
-    await found(request, response, url);
+    const handle = route ?? handler;
+    if (handle === undefined) return refuse(response, 404, "no such page");
+    await handle(request, response, url);
   } catch (thrown) {
     const error = QuorumError.from(thrown);
     if (error.code === "internal") log.error("http.handler-failed", { method, error });
@@ -163,13 +166,13 @@ function refuse(response: ServerResponse, status: 308 | 400 | 403 | 404 | 405 | 
   sendError(response, new QuorumError({ code, message }), status);
 }
 
-async function listenSomewhere(server: Server, options: ServeHttpOptions): Promise<number> {
+async function listenOnFreePort(server: Server, options: ServeHttpOptions): Promise<number> {
   const { port, host, whenTaken = "fail", log } = options;
-  for (const wanted of portsToTry(port, whenTaken)) {
-    const taken = await listen(server, { host, port: wanted });
-    if (taken === undefined) continue;
-    if (port !== 0 && taken !== port) log.warn("http.port-taken", { wanted: port, port: taken });
-    return taken;
+  for (const candidate of portsToTry(port, whenTaken)) {
+    const boundPort = await listen(server, { host, port: candidate });
+    if (boundPort === undefined) continue;
+    if (port !== 0 && boundPort !== port) log.warn("http.port-taken", { wanted: port, port: boundPort });
+    return boundPort;
   }
   throw new QuorumError({ code: "unavailable", message: `port ${port} on ${host} is in use; choose another one` });
 }
@@ -188,13 +191,13 @@ function portsToTry(port: number, whenTaken: "fail" | "any" | "next"): readonly 
 /** @returns the port; undefined if it is taken */
 function listen(server: Server, where: { readonly host: string; readonly port: number }): Promise<number | undefined> {
   return new Promise((resolve, reject) => {
-    const failed = (error: NodeJS.ErrnoException): void => {
+    const onError = (error: NodeJS.ErrnoException): void => {
       if (error.code === "EADDRINUSE") return resolve(undefined);
       reject(listenError(error, where));
     };
-    server.once("error", failed);
+    server.once("error", onError);
     server.listen(where, () => {
-      server.off("error", failed);
+      server.off("error", onError);
       const bound = server.address();
       resolve(typeof bound === "object" && bound !== null ? bound.port : where.port);
     });
@@ -216,13 +219,13 @@ function closeServer(server: Server, tlsDispatch: SortedConnections | undefined)
   });
 }
 
-function bracketed(host: string): string {
+function bracketIpv6(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
 
-function reachable(host: string): string {
+function connectableHost(host: string): string {
   if (host === "0.0.0.0") return "127.0.0.1";
-  return host === "::" ? "[::1]" : bracketed(host);
+  return host === "::" ? "[::1]" : bracketIpv6(host);
 }
 
 /**

@@ -30,9 +30,9 @@ const closeTimeoutMs = 2000;
 
 /** Creates a winston log that writes JSON lines to a rotated file, and lines to stderr. */
 export function createLog(options: ProcessLogOptions): ProcessLog {
-  const fileTransport = options.directory === undefined ? undefined : fileOf(options, options.directory);
+  const fileTransport = options.directory === undefined ? undefined : fileTransportOf(options, options.directory);
   const transports: winston.transport[] = [];
-  if (options.console !== "none") transports.push(consoleOf(options.console));
+  if (options.console !== "none") transports.push(consoleTransportOf(options.console));
   if (fileTransport) transports.push(fileTransport);
   const logger = winston.createLogger({
     level: options.level,
@@ -59,14 +59,14 @@ function wrap(logger: winston.Logger, levelIndex: number): Log {
   };
 }
 
-function fileOf({ component, id }: ProcessLogOptions, directory: string): DailyRotateFile {
+function fileTransportOf({ component, id }: ProcessLogOptions, directory: string): DailyRotateFile {
   const name = id === undefined ? component : `${component}-${id}`;
   try {
-    const file = rotated(name, directory);
+    const file = rotatingFile(name, directory);
     // A full disk or a deleted directory must not crash the process.
-    const fault = (error: unknown): void => reportOnce(directory, error);
-    file.on("error", fault);
-    file.logStream.on("error", fault);
+    const onError = (error: unknown): void => reportOnce(directory, error);
+    file.on("error", onError);
+    file.logStream.on("error", onError);
     return file;
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
@@ -82,7 +82,7 @@ function reportOnce(directory: string, error: unknown): void {
   process.stderr.write(`cannot write logs to ${directory}: ${String(error)}\n`);
 }
 
-function rotated(name: string, directory: string): DailyRotateFile {
+function rotatingFile(name: string, directory: string): DailyRotateFile {
   return new DailyRotateFile({
     dirname: directory,
     filename: `${name}.%DATE%`,
@@ -96,7 +96,7 @@ function rotated(name: string, directory: string): DailyRotateFile {
   });
 }
 
-function consoleOf(kind: "human" | "json"): winston.transport {
+function consoleTransportOf(kind: "human" | "json"): winston.transport {
   return new winston.transports.Console({
     stderrLevels: [...logLevels],
     format: kind === "json" ? winston.format.json({ replacer }) : winston.format.printf(humanLine),
@@ -107,9 +107,9 @@ function consoleOf(kind: "human" | "json"): winston.transport {
 function humanLine(info: winston.Logform.TransformableInfo): string {
   const { timestamp, level, message, component, id, ...fields } = info;
   const time = String(timestamp).slice(11, 23);
-  const who = id === undefined ? String(component) : `${text(component)}-${text(id)}`;
+  const source = id === undefined ? String(component) : `${text(component)}-${text(id)}`;
   const pairs = Object.entries(fields).map(([name, value]) => `${name}=${text(value)}`);
-  return [time, level.padEnd(5), who, String(message), ...pairs].join(" ");
+  return [time, level.padEnd(5), source, String(message), ...pairs].join(" ");
 }
 
 function text(value: unknown): string {

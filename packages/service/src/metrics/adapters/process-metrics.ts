@@ -25,18 +25,18 @@ export function processMetrics(metrics: Metrics, { process: name, version }: Pro
     labels: ["process", "version", "nodejs"],
     read: () => [{ labels: { process: name, version, nodejs: process.versions.node }, value: 1 }],
   });
-  processorAndMemory(metrics);
-  openFiles(metrics);
-  eventLoop(metrics);
-  garbageCollection(metrics);
+  declareCpuAndMemory(metrics);
+  declareOpenFiles(metrics);
+  declareEventLoop(metrics);
+  declareGarbageCollection(metrics);
 }
 
-function processorAndMemory(metrics: Metrics): void {
-  const startedS = Date.now() / 1000 - process.uptime();
+function declareCpuAndMemory(metrics: Metrics): void {
+  const startTimeSeconds = Date.now() / 1000 - process.uptime();
   metrics.gauge({
     name: "process_start_time_seconds",
     help: "Start time of the process, in seconds since 1970.",
-    read: () => startedS,
+    read: () => startTimeSeconds,
   });
   metrics.gauge({
     name: "process_cpu_seconds_total",
@@ -68,7 +68,7 @@ function processorAndMemory(metrics: Metrics): void {
 }
 
 /** These metrics have values only on Linux. */
-function openFiles(metrics: Metrics): void {
+function declareOpenFiles(metrics: Metrics): void {
   metrics.gauge({
     name: "process_open_fds",
     help: "Open file descriptors, including connections.",
@@ -96,7 +96,7 @@ function orUndefined<Value>(read: () => Value): Value | undefined {
 /** The event loop's sampling interval. Finer sampling is not worth its cost. */
 const resolutionMs = 20;
 
-function eventLoop(metrics: Metrics): void {
+function declareEventLoop(metrics: Metrics): void {
   const delays = monitorEventLoopDelay({ resolution: resolutionMs });
   delays.enable();
   // The histogram records the time between samples, so the delay is the excess over the interval. An empty histogram
@@ -125,14 +125,14 @@ function eventLoop(metrics: Metrics): void {
   });
 }
 
-const collections: ReadonlyMap<number, string> = new Map([
+const gcKinds: ReadonlyMap<number, string> = new Map([
   [constants.NODE_PERFORMANCE_GC_MINOR, "minor"],
   [constants.NODE_PERFORMANCE_GC_MAJOR, "major"],
   [constants.NODE_PERFORMANCE_GC_INCREMENTAL, "incremental"],
   [constants.NODE_PERFORMANCE_GC_WEAKCB, "weakcb"],
 ]);
 
-function garbageCollection(metrics: Metrics): void {
+function declareGarbageCollection(metrics: Metrics): void {
   const family = metrics.histogram({
     name: "nodejs_gc_duration_seconds",
     help: "Duration of garbage collection pauses.",
@@ -149,5 +149,5 @@ function kindOf(entry: object): string {
   // GC entries have a `detail` field that their declared type lacks.
   const detail = "detail" in entry ? entry.detail : undefined;
   const kind = typeof detail === "object" && detail !== null && "kind" in detail ? detail.kind : undefined;
-  return (typeof kind === "number" ? collections.get(kind) : undefined) ?? "other";
+  return (typeof kind === "number" ? gcKinds.get(kind) : undefined) ?? "other";
 }

@@ -128,10 +128,10 @@ function inheritedEnvironment(): NodeJS.ProcessEnv {
 
 /** For example `code 2: the reason`. */
 export function describeExit(exit: Exit): string {
-  const how = exit.signal === null ? (exit.code === null ? "did not start" : `code ${exit.code}`) : exit.signal;
+  const cause = exit.signal === null ? (exit.code === null ? "did not start" : `code ${exit.code}`) : exit.signal;
   return exit.lastLine === undefined || exit.signal !== null || exit.code === 0
-    ? how
-    : `${how}: ${withoutName(exit.lastLine)}`;
+    ? cause
+    : `${cause}: ${withoutName(exit.lastLine)}`;
 }
 
 /** The error that one of our binaries reports with this exit code; undefined if it reports none. */

@@ -114,12 +114,12 @@ async function serve(running: Running, signalWatch: SignalWatch): Promise<void> 
 async function closeInTime(running: Running): Promise<void> {
   const { closeTimeoutMs = closeTimeoutMsDefault } = running;
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_resolve, reject) => {
+  const timeout = new Promise<never>((_resolve, reject) => {
     const message = `did not stop within ${closeTimeoutMs / 1000} s`;
     timer = setTimeout(() => reject(new QuorumError({ code: "internal", message })), closeTimeoutMs);
   });
   try {
-    await Promise.race([running.close(), late]);
+    await Promise.race([running.close(), timeout]);
   } finally {
     clearTimeout(timer);
   }

@@ -40,8 +40,8 @@ export async function parseSettings<S extends Settings>(
   });
   const merged = await parse(parser, settings, args);
   // The cast is safe: yargs has validated the values against the settings from which the type is inferred.
-  const checked = merged.values as InferredOptionTypes<S>;
-  return { kind: "settings", values: checked, printConfig: merged.values["print-config"] === true };
+  const typedValues = merged.values as InferredOptionTypes<S>;
+  return { kind: "settings", values: typedValues, printConfig: merged.values["print-config"] === true };
 }
 
 /** A parser with these settings, `--config`, `--print-config`, `--help` and `--version`, but without their values. */
@@ -94,7 +94,7 @@ async function parse(
   const values: Record<string, unknown> = await parser.parseAsync([...args], {}, (_error, _values, output) => {
     text = output;
   });
-  failure ??= Object.entries(settings).flatMap(([flag, option]) => faultOf(flag, option, values[flag]))[0];
+  failure ??= Object.entries(settings).flatMap(([flag, option]) => problemsOf(flag, option, values[flag]))[0];
   if (failure !== undefined) {
     throw invalidArgument(`${lowerFirst(failure)}; see --help`);
   }
@@ -102,7 +102,7 @@ async function parse(
 }
 
 /** Reports values that yargs accepts although they are clearly mistakes. */
-function faultOf(flag: string, option: Options, value: unknown): readonly string[] {
+function problemsOf(flag: string, option: Options, value: unknown): readonly string[] {
   if (Number.isNaN(value)) return [`--${flag} must be a number`];
   return Array.isArray(value) && !isList(option) ? [`--${flag} was given more than once`] : [];
 }

@@ -13,14 +13,14 @@ export function readConfigFile(path: string, settings: Settings): Readonly<Recor
   if (typeof content !== "object" || content === null || Array.isArray(content)) {
     throw invalidArgument(`${path} must hold one JSON object`);
   }
-  const unknown = Object.keys(content).filter((name) => !Object.hasOwn(settings, name));
-  if (unknown.length > 0) throw invalidArgument(`${path} has unknown settings: ${unknown.join(", ")}`);
-  return Object.fromEntries(Object.entries(content).map(([name, value]) => [name, asTyped(path, name, value)]));
+  const unknownNames = Object.keys(content).filter((name) => !Object.hasOwn(settings, name));
+  if (unknownNames.length > 0) throw invalidArgument(`${path} has unknown settings: ${unknownNames.join(", ")}`);
+  return Object.fromEntries(Object.entries(content).map(([name, value]) => [name, toFlagValue(path, name, value)]));
 }
 
 /** Converts a value to the form that it would have on the command line, where numbers are strings. */
-function asTyped(path: string, name: string, value: unknown): unknown {
-  if (Array.isArray(value)) return value.map((item) => asTyped(path, name, item));
+function toFlagValue(path: string, name: string, value: unknown): unknown {
+  if (Array.isArray(value)) return value.map((item) => toFlagValue(path, name, item));
   if (typeof value === "number") return String(value);
   if (typeof value === "string" || typeof value === "boolean") return value;
   throw invalidArgument(`${path}: ${name} must be a string, a number, true or false, or a list`);

@@ -18,7 +18,7 @@ export interface Tracing {
   readonly close: () => Promise<void>;
 }
 
-const off: Tracing = { tracer: noTracer, close: () => Promise.resolve() };
+const noTracing: Tracing = { tracer: noTracer, close: () => Promise.resolve() };
 
 /**
  * Loads OpenTelemetry and sends spans to the collector that the environment names; without one, it loads nothing. If
@@ -29,14 +29,14 @@ const off: Tracing = { tracer: noTracer, close: () => Promise.resolve() };
  */
 export async function openTracing(options: TracingOptions): Promise<Tracing> {
   const collector = collectorOf(options.environment, options.serviceName, options.log);
-  if (!collector) return off;
+  if (!collector) return noTracing;
   try {
     const { otlpTracing } = await import("./otlp-tracing.js");
     return otlpTracing(collector, options.version);
   } catch (error) {
     if (!isNotInstalled(error)) throw error;
     options.log?.warn("tracing.not-installed", { install: `npm install ${packages.join(" ")}` });
-    return off;
+    return noTracing;
   }
 }
 
