@@ -69,7 +69,14 @@ test("a node closed during re-encryption keeps the keys that it still needs", as
 test("scans nothing if all data is already encrypted", async () => {
   const [records, meter] = [storeOf(4), new StoreMeter()];
   const clock = new StepClock();
-  const reencryption = new Reencryption({ records, chunks: records, keyRing: keyRing(true), meter, clock, log: silentLog });
+  const reencryption = new Reencryption({
+    records,
+    chunks: records,
+    keyRing: keyRing(true),
+    meter,
+    clock,
+    log: silentLog,
+  });
   reencryption.start();
   await clock.pass(10_000);
   expect(records.done).toBe(0);
