@@ -68,10 +68,10 @@ async function startNode(config: BinaryConfig, { number }: Slot): Promise<Runnin
   let superNodes = (): readonly string[] => [config.node.supernode];
   const certificate = config.insecure ? undefined : await certificateFor(config, () => superNodes(), log);
   const page = await openMetricsPage(config.metrics, { certificate, version, log });
-  const onStarted = (started: DataNode) => (superNodes = () => started.superNodes);
+  const onStarted = (startedNode: DataNode) => (superNodes = () => startedNode.superNodes);
   const node = await superviseNode({
-    begin: (earlier, signal) =>
-      startRun(config, earlier, { tracer, log, signal, page, keyRing, certificate, onStarted }),
+    begin: (earlierRuns, signal) =>
+      startRun(config, earlierRuns, { tracer, log, signal, page, keyRing, certificate, onStarted }),
     setAside: () => setStoreAside({ dataDirectory: config.dataDirectory, store }).directory,
     log,
   });
@@ -94,14 +94,14 @@ async function startNode(config: BinaryConfig, { number }: Slot): Promise<Runnin
 
 /** @returns undefined if the node does not use TLS */
 function certificateFor(
-  { node, metrics, join: joining, dataDirectory }: BinaryConfig,
+  { node, metrics, join: joinSetting, dataDirectory }: BinaryConfig,
   superNodes: () => readonly string[],
   log: Log,
 ) {
   const { host, advertise } = node;
   return nodeCertificate({
     files: certificateFiles(join(dataDirectory, "tls")),
-    join: joining?.reveal(),
+    join: joinSetting?.reveal(),
     kind: "datanode",
     hosts: certificateHosts([host, advertise.replace(/:\d+$/, ""), metrics?.host ?? host]),
     superNodes,
@@ -125,21 +125,21 @@ interface RunContext {
 
 /** Opens the stores and starts the node on them. */
 async function startRun(
-  given: BinaryConfig,
+  baseConfig: BinaryConfig,
   { address, events }: EarlierRuns,
   { tracer, log, signal, page, keyRing, certificate, onStarted }: RunContext,
 ): Promise<NodeRun> {
-  const config = address === undefined ? given : onPortOf(address, given);
+  const config = address === undefined ? baseConfig : onPortOf(address, baseConfig);
   const storeMeter = new StoreMeter();
-  let end: (ending: RunEnd) => void = noop;
-  const ended = new Promise<RunEnd>((resolve) => (end = resolve));
+  let endRun: (runEnd: RunEnd) => void = noop;
+  const ended = new Promise<RunEnd>((resolve) => (endRun = resolve));
   const disk = openLmdbDisk({
     mayBlock: config.blockingJournal,
     directIo: config.directIo,
     directory: join(config.dataDirectory, store),
     log,
     rowChecks: voteRowChecks,
-    onDamage: (error) => end({ kind: "failed", error }),
+    onDamage: (error) => endRun({ kind: "failed", error }),
     onCommit: storeMeter.committed.bind(storeMeter),
     keys: keyRing?.keys,
   });
@@ -152,7 +152,7 @@ async function startRun(
     keyRing &&
     new Reencryption({ records: disk, chunks: content, keyRing, meter: storeMeter, clock: systemClock(), log });
   const probe = processProbe();
-  const release = async (): Promise<void> => {
+  const closeStores = async (): Promise<void> => {
     probe.close();
     await reencryption?.close();
     await Promise.all([disk.close(), content.close()]);
@@ -178,18 +178,18 @@ async function startRun(
       storeMeter,
       countsOperations: config.countsOperations,
       metricsAddress: page.serving ? metricsAddressOf(page.serving, config) : "",
-      earlierNews: events,
+      earlierEvents: events,
       signal,
-      onFatal: (error) => end({ kind: "failed", error }),
-      onLeft: () => end({ kind: "left" }),
+      onFatal: (error) => endRun({ kind: "failed", error }),
+      onLeft: () => endRun({ kind: "left" }),
     });
     onStarted(node);
     page.requiresTls = () => node.tlsMode === "required";
     reencryption?.start();
     let closing: Promise<void> | undefined;
-    return { address: node.address, ended, close: () => (closing ??= node.close().then(release)) };
+    return { address: node.address, ended, close: () => (closing ??= node.close().then(closeStores)) };
   } catch (error) {
-    await release();
+    await closeStores();
     throw error;
   }
 }

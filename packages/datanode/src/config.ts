@@ -103,7 +103,7 @@ const zonePattern = /^[A-Za-z0-9._-]{1,64}$/;
  *
  * @throws QuorumError `invalid_argument`
  */
-export function dataNodeConfig(given: Partial<DataNodeConfig> & { readonly supernode: string }): DataNodeConfig {
+export function dataNodeConfig(settings: Partial<DataNodeConfig> & { readonly supernode: string }): DataNodeConfig {
   const config: DataNodeConfig = {
     host: "127.0.0.1",
     port: 0,
@@ -127,32 +127,32 @@ export function dataNodeConfig(given: Partial<DataNodeConfig> & { readonly super
     compareEveryMs: compareEveryMsDefault,
     tombstoneGraceMs: tombstoneGraceMsDefault,
     limits: limitsDefault,
-    ...given,
+    ...settings,
   };
-  requireWhole("port", config.port, { min: 0, max: 65_535 });
-  requireWhole("node id", config.nodeId, { min: 0, max: 0xffff_ffff });
-  requireWhole("capacity", config.capacityBytes, { min: 0, max: Number.MAX_SAFE_INTEGER });
-  requireWhole("vote timeout in ms", config.voteTimeoutMs, { min: 10, max: 60_000 });
-  requireWhole("time that audit entries are kept, in ms,", config.auditKeepMs, { min: dayMs, max: 3660 * dayMs });
-  requireWhole("size of the audit log in bytes", config.auditBytesMax, { min: 1024, max: Number.MAX_SAFE_INTEGER });
+  requireInteger("port", config.port, { min: 0, max: 65_535 });
+  requireInteger("node id", config.nodeId, { min: 0, max: 0xffff_ffff });
+  requireInteger("capacity", config.capacityBytes, { min: 0, max: Number.MAX_SAFE_INTEGER });
+  requireInteger("vote timeout in ms", config.voteTimeoutMs, { min: 10, max: 60_000 });
+  requireInteger("time that audit entries are kept, in ms,", config.auditKeepMs, { min: dayMs, max: 3660 * dayMs });
+  requireInteger("size of the audit log in bytes", config.auditBytesMax, { min: 1024, max: Number.MAX_SAFE_INTEGER });
   // Scrubbing continuously is pointless, and a period of over a year amounts to never.
   if (config.scrubPeriodMs !== 0) {
-    requireWhole("scrub period in ms", config.scrubPeriodMs, { min: 1000, max: 366 * dayMs });
+    requireInteger("scrub period in ms", config.scrubPeriodMs, { min: 1000, max: 366 * dayMs });
   }
-  requireWhole("upload lease in ms", config.uploadLeaseMs, { min: 1000, max: 366 * dayMs });
-  requireWhole("time until retired chunks are deleted, in ms,", config.retireAfterMs, { min: 0, max: 366 * dayMs });
+  requireInteger("upload lease in ms", config.uploadLeaseMs, { min: 1000, max: 366 * dayMs });
+  requireInteger("time until retired chunks are deleted, in ms,", config.retireAfterMs, { min: 0, max: 366 * dayMs });
   if (!(config.fullBelow >= 0 && config.fullBelow < 1)) {
     throw invalidArgument(
       `the share of the volume to keep free must be at least 0 and below 1, got ${config.fullBelow}`,
     );
   }
-  requireWhole("rate of owner checks per second", config.ownersPerSecond, { min: 1, max: 10_000 });
-  requireWhole("catch-up rate in records per second", config.catchUpRecordsPerSecond, { min: 1, max: 1_000_000 });
-  requireWhole("catch-up rate in bytes per second", config.catchUpBytesPerSecond, { min: 1024, max: 2 ** 40 });
-  requireWhole("interval between comparisons in ms", config.compareEveryMs, { min: 100, max: dayMs });
-  requireWhole("grace period of tombstones in ms", config.tombstoneGraceMs, { min: 100, max: 366 * dayMs });
-  requireWhole("limit of operations", config.limits.operationsMax, { min: 1, max: 1_000_000 });
-  requireWhole("limit of content bytes", config.limits.contentBytesMax, { min: 1, max: Number.MAX_SAFE_INTEGER });
+  requireInteger("rate of owner checks per second", config.ownersPerSecond, { min: 1, max: 10_000 });
+  requireInteger("catch-up rate in records per second", config.catchUpRecordsPerSecond, { min: 1, max: 1_000_000 });
+  requireInteger("catch-up rate in bytes per second", config.catchUpBytesPerSecond, { min: 1024, max: 2 ** 40 });
+  requireInteger("interval between comparisons in ms", config.compareEveryMs, { min: 100, max: dayMs });
+  requireInteger("grace period of tombstones in ms", config.tombstoneGraceMs, { min: 100, max: 366 * dayMs });
+  requireInteger("limit of operations", config.limits.operationsMax, { min: 1, max: 1_000_000 });
+  requireInteger("limit of content bytes", config.limits.contentBytesMax, { min: 1, max: Number.MAX_SAFE_INTEGER });
   for (const address of config.supernode.split(",")) requireAddress("SuperNode's address", address);
   if (config.advertise !== "") requireAddress("advertised address", config.advertise);
   if (config.advertise === "" && isWildcard(config.host)) {
@@ -179,7 +179,7 @@ function requireAddress(what: string, address: string): void {
   throw invalidArgument(`the ${what} must be HOST:PORT, got ${JSON.stringify(address)}`);
 }
 
-function requireWhole(what: string, value: number, range: { readonly min: number; readonly max: number }): void {
+function requireInteger(what: string, value: number, range: { readonly min: number; readonly max: number }): void {
   if (Number.isInteger(value) && value >= range.min && value <= range.max) return;
   throw invalidArgument(`the ${what} must be a whole number from ${range.min} to ${range.max}, got ${value}`);
 }
@@ -392,21 +392,21 @@ function superNodeAddress({ supernode, join }: { readonly supernode: string; rea
 /** The processes of a machine take consecutive ports and node ids. */
 export function configFor({ number, count, machine, disk }: Slot, config: BinaryConfig): BinaryConfig {
   const { node, metrics } = config;
-  const nth = (first: number) => (first === 0 ? 0 : first + number - 1);
+  const forThisProcess = (first: number) => (first === 0 ? 0 : first + number - 1);
   return {
     ...config,
     node: dataNodeConfig({
       ...node,
-      port: nth(node.port),
-      advertise: node.advertise.replace(/\d+$/, (port) => String(nth(Number(port)))),
-      nodeId: nth(node.nodeId),
+      port: forThisProcess(node.port),
+      advertise: node.advertise.replace(/\d+$/, (port) => String(forThisProcess(Number(port)))),
+      nodeId: forThisProcess(node.nodeId),
       machine,
       isMachineGenerated: node.machine === undefined,
       processes: count,
       processesOnVolume: disk?.onVolume,
       diskPath: disk?.path,
     }),
-    metrics: metrics && { ...metrics, port: nth(metrics.port) },
+    metrics: metrics && { ...metrics, port: forThisProcess(metrics.port) },
     join: disk?.joinToken === undefined ? config.join : new Secret(disk.joinToken),
     dataDirectory: disk?.path ?? processDirectory(config.dataDirectory, number),
   };

@@ -52,7 +52,7 @@ export interface DataNodeOptions {
   /** host:port of this process's HTTP metrics; empty (the default) if it serves none. */
   readonly metricsAddress?: string;
   /** Events from before this start that must be reported. */
-  readonly earlierNews?: readonly EarlierEvent[];
+  readonly earlierEvents?: readonly EarlierEvent[];
   /** Ends the wait for the SuperNode at the very first start. */
   readonly signal?: CancelSignal;
   /**

@@ -56,11 +56,12 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const isBusy = () => serve.isBusy();
   const sync = () => maintain.resync.status;
   const hasCaughtUp = () => maintain.resync.hasCaughtUp;
-  const ownPart = (volumeBytes: number) => Math.floor(volumeBytes / (config.processesOnVolume ?? config.processes));
-  const follow = async () => cluster.follow();
+  const shareOfVolume = (volumeBytes: number) =>
+    Math.floor(volumeBytes / (config.processesOnVolume ?? config.processes));
+  const fetchNewerLayout = async () => cluster.follow();
 
   const isBucket = (name: string) => local.store.view.bucketNamed(name) !== undefined;
-  const observe = new Observability({ earlierEvents: options.earlierNews ?? [], isBucket, isFull, sync, ...ports });
+  const observe = new Observability({ earlierEvents: options.earlierEvents ?? [], isBucket, isFull, sync, ...ports });
   const { events, activity, lanes } = observe;
   const { disk, onDiskFailure } = stopOnDiskFailure({ disk: options.disk, events, onFatal });
 
@@ -71,7 +72,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     forgive: config.forgiveStore,
     ...ports,
   });
-  const context = replicaContext({ ...local, clock, refresh: () => follow().catch(noop) });
+  const context = replicaContext({ ...local, clock, refresh: () => fetchNewerLayout().catch(noop) });
   const partitions = () => partitionCountOf(local.store.view.layout);
   const digests = new Digests({ disk, run: local.identity.incarnation, isBusy, partitions, ...ports });
   const onTombstone = (modifiedAtMs: number) => maintain.tombstones.onTombstone(modifiedAtMs);
@@ -122,12 +123,12 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     ...ports,
   });
   if (audit) noteAuditChanges(local.store, audit);
-  const heads =
+  const auditHeads =
     audit && new AuditHeads({ audit, node: () => local.self.id, record: cluster.recordAuditHead, ...ports });
-  const given = { ...config, ...ports, disk, tracer, observe, local, store, cluster, audit, fileAudit };
-  const vote = new Voting({ ...given, context, replica, hasCaughtUp });
+  const shared = { ...config, ...ports, disk, tracer, observe, local, store, cluster, audit, fileAudit };
+  const vote = new Voting({ ...shared, context, replica, hasCaughtUp });
   const serve: Serving = new Serving({
-    ...given,
+    ...shared,
     vote,
     sync,
     damage: () => maintain.integrity.damage,
@@ -136,9 +137,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     probe: options.probe,
     countsOperations: options.countsOperations ?? true,
   });
-  const feed = new Feed({ ...given, vote, changeLog });
+  const feed = new Feed({ ...shared, vote, changeLog });
   const maintain: Maintenance = new Maintenance({
-    ...given,
+    ...shared,
     vote,
     serve,
     digests,
@@ -166,7 +167,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     vote.stop();
     fileAudit.close();
     await audit?.close();
-    await heads?.close();
+    await auditHeads?.close();
     cluster.close();
     await backgroundEnded;
     sources = undefined;
@@ -177,12 +178,12 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const close = () => (closing ??= closeAll());
 
   try {
-    const guarded = cluster.guard([...serve.routes, ...feed.routes, ...vote.routes, ...maintain.routes]);
-    const open = [...cluster.routes, ...checkupRoutes(options.checkup, clock)];
+    const gatedRoutes = cluster.guard([...serve.routes, ...feed.routes, ...vote.routes, ...maintain.routes]);
+    const openRoutes = [...cluster.routes, ...checkupRoutes(options.checkup, clock)];
     listener = await network.listen({
       host: config.host,
       port: config.port,
-      routes: cluster.protect([...guarded, ...open]),
+      routes: cluster.protect([...gatedRoutes, ...openRoutes]),
     });
     await cluster.join({
       wantedNodeId: config.nodeId,
@@ -194,12 +195,16 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
         processes: config.processes,
         diskPath: config.diskPath,
       }),
-      capacityBytes: ownPart(config.capacityBytes === 0 ? disk.space().totalBytes : config.capacityBytes),
+      capacityBytes: shareOfVolume(config.capacityBytes === 0 ? disk.space().totalBytes : config.capacityBytes),
       encrypts: options.encrypts,
       disk,
       load: () => {
         const load = serve.loadMeter.sample();
-        return { ...load, diskUsedBytes: ownPart(load.diskUsedBytes), diskFreeBytes: ownPart(load.diskFreeBytes) };
+        return {
+          ...load,
+          diskUsedBytes: shareOfVolume(load.diskUsedBytes),
+          diskFreeBytes: shareOfVolume(load.diskFreeBytes),
+        };
       },
       activity,
       events,
@@ -219,7 +224,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   }
   cluster.start();
   observe.start();
-  heads?.start();
+  auditHeads?.start();
   serve.start();
   feed.start();
   maintain.start();
@@ -239,11 +244,11 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   };
 }
 
-function once<T>(action: (given: T) => void): (given: T) => void {
+function once<T>(action: (argument: T) => void): (argument: T) => void {
   let done = false;
-  return (given) => {
+  return (argument) => {
     if (done) return;
     done = true;
-    action(given);
+    action(argument);
   };
 }

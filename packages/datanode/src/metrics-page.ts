@@ -25,24 +25,24 @@ export async function openMetricsPage(
   settings: MetricsSettings | undefined,
   { certificate, version, log }: MetricsPageOptions,
 ): Promise<MetricsPage> {
-  const first = { status: "starting", run: new Metrics(), requiresTls: () => true } as const;
-  if (!settings) return { ...first, serving: undefined };
-  const ofProcess = new Metrics({ log });
-  processMetrics(ofProcess, { process: "quorumfs-datanode", version });
+  const initialState = { status: "starting", run: new Metrics(), requiresTls: () => true } as const;
+  if (!settings) return { ...initialState, serving: undefined };
+  const ownMetrics = new Metrics({ log });
+  processMetrics(ownMetrics, { process: "quorumfs-datanode", version });
   const { host, port, anyPortDoes } = settings;
   const serving = await serveHttp({
     host,
     port,
     whenTaken: anyPortDoes ? "any" : "fail",
     routes: {
-      "/metrics": metricsRoute(() => [ofProcess, page.run]),
+      "/metrics": metricsRoute(() => [ownMetrics, page.run]),
       "/healthz": healthRoute(() => page.status),
     },
     tls: certificate,
     allowsPlaintext: (request) => allowsPlaintextDefault(request) || !page.requiresTls(),
     log,
   });
-  const page: MetricsPage = { ...first, serving };
+  const page: MetricsPage = { ...initialState, serving };
   log.info("metrics.serving", { url: `${serving.url}/metrics` });
   return page;
 }

@@ -5,7 +5,7 @@ import { isLoopback, parsePortOrOff } from "@quorumfs/service/http";
 export interface MetricsSettings {
   readonly host: string;
   readonly port: number;
-  /** Whether another port may be used if this one is taken, which is so unless the port was set explicitly. */
+  /** Whether any free port may be used if this one is taken. False if the port was set explicitly. */
   readonly anyPortDoes: boolean;
 }
 
@@ -18,7 +18,7 @@ export interface MetricsFlags {
 }
 
 /** The default metrics port's offset: large enough to avoid the ports of other DataNodes on this machine. */
-const aboveNodePort = 100;
+const metricsPortOffset = 100;
 
 /**
  * @returns undefined if metrics are off
@@ -26,11 +26,11 @@ const aboveNodePort = 100;
  */
 export function metricsSettings({ host, port, nodePort }: MetricsFlags): MetricsSettings | undefined {
   if (port === "") {
-    const above = nodePort + aboveNodePort;
-    return { host, port: nodePort === 0 || above > 65_535 ? 0 : above, anyPortDoes: true };
+    const defaultPort = nodePort + metricsPortOffset;
+    return { host, port: nodePort === 0 || defaultPort > 65_535 ? 0 : defaultPort, anyPortDoes: true };
   }
-  const given = parsePortOrOff("--metrics-port", port);
-  return given === undefined ? undefined : { host, port: given, anyPortDoes: false };
+  const explicitPort = parsePortOrOff("--metrics-port", port);
+  return explicitPort === undefined ? undefined : { host, port: explicitPort, anyPortDoes: false };
 }
 
 /**
@@ -45,8 +45,8 @@ export function metricsAddressFor(options: {
 }): string {
   const { host, port, nodeAddress } = options;
   const nodeHost = nodeAddress.slice(0, nodeAddress.lastIndexOf(":"));
-  const isEverywhere = host === "0.0.0.0" || host === "::" || host === "";
-  if (isEverywhere) return `${nodeHost}:${port}`;
+  const isWildcard = host === "0.0.0.0" || host === "::" || host === "";
+  if (isWildcard) return `${nodeHost}:${port}`;
   if (isLoopback(host) && !isLoopback(nodeHost)) return "";
   return addressOf(host, port);
 }

@@ -61,7 +61,7 @@ class Supervisor implements SupervisedNode {
   readonly #closing = new AbortController();
   #run: NodeRun | undefined;
   #address: string | undefined;
-  #setAside = 0;
+  #setAsideCount = 0;
   readonly #events: EarlierEvent[] = [];
   #ended: Promise<void> = Promise.resolve();
 
@@ -78,7 +78,7 @@ class Supervisor implements SupervisedNode {
   }
 
   async start(): Promise<void> {
-    const run = await this.#begin();
+    const run = await this.#startRun();
     this.#ended = this.#supervise(run);
     // Avoid an unhandled rejection if the caller never awaits `ended`.
     this.#ended.catch(noop);
@@ -95,13 +95,13 @@ class Supervisor implements SupervisedNode {
       this.#closing.signal.addEventListener("abort", () => resolve("closed"), { once: true });
     });
     for (let run = first; ;) {
-      const ending = await Promise.race([run.ended, closed]);
+      const runEnd = await Promise.race([run.ended, closed]);
       await run.close();
-      if (ending === "closed" || ending.kind === "left") return;
+      if (runEnd === "closed" || runEnd.kind === "left") return;
       // Restart, because whether the store may be set aside is decided at startup, before it votes.
-      if (ending.error.details.storeFault === undefined) throw ending.error;
+      if (runEnd.error.details.storeFault === undefined) throw runEnd.error;
       try {
-        run = await this.#begin();
+        run = await this.#startRun();
       } catch (thrown) {
         if (this.#closing.signal.aborted) return;
         throw thrown;
@@ -109,7 +109,7 @@ class Supervisor implements SupervisedNode {
     }
   }
 
-  async #begin(): Promise<NodeRun> {
+  async #startRun(): Promise<NodeRun> {
     const { begin, setAside, log } = this.#options;
     for (;;) {
       try {
@@ -119,12 +119,16 @@ class Supervisor implements SupervisedNode {
         this.#address = run.address;
         return run;
       } catch (thrown) {
-        if (!isStoreUseless(thrown) || this.#setAside >= setAsideMax) throw thrown;
-        this.#setAside += 1;
+        if (!isStoreUseless(thrown) || this.#setAsideCount >= setAsideMax) throw thrown;
+        this.#setAsideCount += 1;
         const { message, details } = QuorumError.from(thrown);
-        const to = setAside();
-        log.error("datanode.store-set-aside", { fault: details.storeFault, reason: message, to });
-        this.#events.push({ kind: "node.set-aside", message: `set an old store aside: ${message}`, fields: { to } });
+        const newLocation = setAside();
+        log.error("datanode.store-set-aside", { fault: details.storeFault, reason: message, to: newLocation });
+        this.#events.push({
+          kind: "node.set-aside",
+          message: `set an old store aside: ${message}`,
+          fields: { to: newLocation },
+        });
       }
     }
   }

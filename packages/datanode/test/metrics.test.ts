@@ -89,7 +89,7 @@ describe("metrics (N=3 R=2 W=2)", () => {
     await first;
   });
 
-  test("count a hedge when a late replica causes another to be asked", async () => {
+  test("count a hedged request when a slow replica causes another to be asked", async () => {
     cluster = await SmallCluster.start();
     await cluster.files(0).put("a", "1");
     await settle();
@@ -155,7 +155,7 @@ describe("where metrics are served", () => {
     ["", 65_500, { host: "h", port: 0, anyPortDoes: true }],
     ["9000", 7001, { host: "h", port: 9000, anyPortDoes: false }],
     ["off", 7001, undefined],
-  ])("the metrics port follows from setting %j and node port %d", (port, nodePort, settings) => {
+  ])("the metrics port is derived from the setting %j and the node's port %d", (port, nodePort, settings) => {
     expect(metricsSettings({ host: "h", port, nodePort })).toEqual(settings);
   });
 

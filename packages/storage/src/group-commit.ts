@@ -24,12 +24,12 @@ interface Group {
 export class GroupCommit {
   readonly #apply: (writes: readonly TableWrite[]) => Promise<unknown>;
   readonly #endOfTurn: (action: () => void) => void;
-  /** The queued groups, oldest first. While `#running` is set, the first one is being applied. */
+  /** The queued groups, oldest first. While `#isApplying` is set, the first one is being applied. */
   readonly #groups: Group[] = [];
-  #running = false;
-  #scheduled = false;
+  #isApplying = false;
+  #isScheduled = false;
   #failure: QuorumError | undefined;
-  readonly #idle: (() => void)[] = [];
+  readonly #idleWaiters: (() => void)[] = [];
 
   /** @param options.apply makes the writes durable, atomically and in order; calls never overlap */
   constructor(options: {
@@ -42,15 +42,15 @@ export class GroupCommit {
 
   commit(writes: readonly TableWrite[]): Promise<void> {
     if (this.#failure) return Promise.reject(this.#failure);
-    const group = this.#gathering();
+    const group = this.#openGroup();
     for (const write of writes) {
       group.writes.push(write);
       group.bytes += write.key.length + (write.value?.length ?? 0);
     }
-    if (!this.#running && !this.#scheduled) {
-      this.#scheduled = true;
+    if (!this.#isApplying && !this.#isScheduled) {
+      this.#isScheduled = true;
       this.#endOfTurn(() => {
-        this.#scheduled = false;
+        this.#isScheduled = false;
         this.#applyNext();
       });
     }
@@ -65,12 +65,12 @@ export class GroupCommit {
   /** Resolves when all queued commits have succeeded or failed. */
   async idle(): Promise<void> {
     if (this.#groups.length === 0) return;
-    await new Promise<void>((resolve) => this.#idle.push(resolve));
+    await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
   }
 
-  #gathering(): Group {
+  #openGroup(): Group {
     const last = this.#groups.at(-1);
-    const isBeingApplied = this.#running && this.#groups.length === 1;
+    const isBeingApplied = this.#isApplying && this.#groups.length === 1;
     if (last && !isBeingApplied && last.bytes < groupBytesMax) return last;
     const group = newGroup();
     this.#groups.push(group);
@@ -80,13 +80,13 @@ export class GroupCommit {
   #applyNext(): void {
     const group = this.#groups[0];
     if (!group) {
-      for (const resolve of this.#idle.splice(0)) resolve();
+      for (const resolve of this.#idleWaiters.splice(0)) resolve();
       return;
     }
-    this.#running = true;
+    this.#isApplying = true;
     this.#applyGroup(group).then(
       () => {
-        this.#running = false;
+        this.#isApplying = false;
         this.#groups.shift();
         group.resolve();
         this.#applyNext();
@@ -108,7 +108,7 @@ export class GroupCommit {
       cause,
     });
     this.#failure = error;
-    this.#running = false;
+    this.#isApplying = false;
     for (const group of this.#groups.splice(0)) group.reject(error);
     this.#applyNext();
   }

@@ -25,7 +25,7 @@ export class SealedTable {
   /** @throws QuorumError `corrupt` */
   get(key: Uint8Array): Uint8Array | undefined {
     const row = this.#table.get(key);
-    return row ? this.#unseal(key, row) : this.#misplaced(key);
+    return row ? this.#unseal(key, row) : this.#findMisplaced(key);
   }
 
   /**
@@ -36,7 +36,7 @@ export class SealedTable {
   entries(): readonly SealedEntry[] {
     return this.#rows().flatMap(({ key, row }): readonly SealedEntry[] => {
       if (isIntact(key, row)) return [{ key, value: valueOf(row) }];
-      const originalKey = keysNear(key).find((near) => isIntact(near, row));
+      const originalKey = keysOneBitAway(key).find((candidate) => isIntact(candidate, row));
       if (!originalKey) return [{ key, value: this.#unseal(key, row) }];
       // If the row has since been rewritten under its correct key, this copy is stale.
       return this.#table.get(originalKey) ? [] : [{ key: originalKey, value: valueOf(row) }];
@@ -53,9 +53,9 @@ export class SealedTable {
   }
 
   /** Finds a row that belongs to this key but is stored under a key with one flipped bit. */
-  #misplaced(key: Uint8Array): Uint8Array | undefined {
-    const found = this.#rows().find(({ key: storedKey, row }) => differByOneBit(storedKey, key) && isIntact(key, row));
-    return found && valueOf(found.row);
+  #findMisplaced(key: Uint8Array): Uint8Array | undefined {
+    const match = this.#rows().find(({ key: storedKey, row }) => differByOneBit(storedKey, key) && isIntact(key, row));
+    return match && valueOf(match.row);
   }
 
   #unseal(key: Uint8Array, row: Uint8Array): Uint8Array {
@@ -98,10 +98,10 @@ function isIntact(key: Uint8Array, row: Uint8Array): boolean {
   return row.length >= checksumBytes && checksumOf(key, valueOf(row)) === checksumIn(row);
 }
 
-function keysNear(key: Uint8Array): readonly Uint8Array[] {
+function keysOneBitAway(key: Uint8Array): readonly Uint8Array[] {
   return Array.from({ length: key.length * 8 }, (_, bit) => {
-    const near = Buffer.from(key);
-    near[bit >>> 3] = (near[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
-    return near;
+    const candidate = Buffer.from(key);
+    candidate[bit >>> 3] = (candidate[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
+    return candidate;
   });
 }

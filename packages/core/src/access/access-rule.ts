@@ -58,7 +58,7 @@ export function isAllowed(rules: readonly AccessRule[], { right, bucket, path = 
 }
 
 export function isAllowedInCluster(rules: readonly AccessRule[], right: ClusterRight): boolean {
-  return rules.some(({ rights: given }) => given.includes("operate") || given.includes(right));
+  return rules.some(({ rights: granted }) => granted.includes("operate") || granted.includes(right));
 }
 
 /** Whether any rule applies to the bucket; if so, the key may know that it exists. */
@@ -80,48 +80,49 @@ function coversBucket(rule: AccessRule, bucket: string): boolean {
 export function parseAccessRule(text: string): AccessRule {
   const colon = text.indexOf(":");
   if (colon <= 0 || colon === text.length - 1) {
-    throw refused(text, "needs rights and a bucket; write it as RIGHTS:BUCKET/PREFIX, for example read,write:builds");
+    throw ruleError(text, "needs rights and a bucket; write it as RIGHTS:BUCKET/PREFIX, for example read,write:builds");
   }
   const resource = text.slice(colon + 1);
   const slash = resource.indexOf("/");
   const bucket = slash < 0 ? resource : resource.slice(0, slash);
   const prefix = slash < 0 ? "" : checkPrefix(resource.slice(slash + 1));
   if (bucket !== everyBucket) checkBucketName(bucket);
-  else if (prefix !== "") throw refused(text, "has a prefix for every bucket; name a bucket, or leave the prefix out");
+  else if (prefix !== "")
+    throw ruleError(text, "has a prefix for every bucket; name a bucket, or leave the prefix out");
   if (prefix.endsWith("*")) {
-    throw refused(text, "ends in *, but covers everything that begins with its prefix anyway; leave the * out");
+    throw ruleError(text, "ends in *, but covers everything that begins with its prefix anyway; leave the * out");
   }
   return { rights: parseRights(text, text.slice(0, colon), { bucket, prefix }), bucket, prefix };
 }
 
 function parseRights(text: string, list: string, { bucket, prefix }: Omit<AccessRule, "rights">): AccessRule["rights"] {
   const words = new Set(list.split(","));
-  const aboutCluster = clusterRights.filter((right) => words.delete(right));
-  if (aboutCluster.length > 0 && bucket !== everyBucket) {
-    throw refused(
+  const clusterWide = clusterRights.filter((right) => words.delete(right));
+  if (clusterWide.length > 0 && bucket !== everyBucket) {
+    throw ruleError(
       text,
-      `gives ${aboutCluster[0]} for a bucket, but it is about the whole cluster; write ${aboutCluster[0]}:*`,
+      `gives ${clusterWide[0]} for a bucket, but it is about the whole cluster; write ${clusterWide[0]}:*`,
     );
   }
   if (words.has("admin") && prefix !== "") {
-    throw refused(text, "gives admin for a part of a bucket; admin is to create and delete whole buckets");
+    throw ruleError(text, "gives admin for a part of a bucket; admin is to create and delete whole buckets");
   }
   const unknown = [...words].find((word) => word !== "all" && !bucketRights.some((right) => right === word));
   if (unknown !== undefined) {
-    const known = [...bucketRights, ...clusterRights].join(", ");
-    throw refused(text, `has an unknown right ${JSON.stringify(unknown)}; use ${known} or all`);
+    const validRights = [...bucketRights, ...clusterRights].join(", ");
+    throw ruleError(text, `has an unknown right ${JSON.stringify(unknown)}; use ${validRights} or all`);
   }
   if (words.has("all")) for (const right of rights) if (right !== "admin" || prefix === "") words.add(right);
-  return [...bucketRights.filter((right) => words.has(right)), ...aboutCluster];
+  return [...bucketRights.filter((right) => words.has(right)), ...clusterWide];
 }
 
 /** The inverse of {@link parseAccessRule}. Writes `all` only if the rights include `admin`, so never with a prefix. */
-export function formatAccessRule({ rights: given, bucket, prefix }: AccessRule): string {
-  const isAll = rights.every((right) => given.includes(right));
-  const words = isAll ? ["all", ...given.filter((right) => !rights.some((included) => included === right))] : given;
+export function formatAccessRule({ rights: granted, bucket, prefix }: AccessRule): string {
+  const isAll = rights.every((right) => granted.includes(right));
+  const words = isAll ? ["all", ...granted.filter((right) => !rights.some((included) => included === right))] : granted;
   return `${words.join(",")}:${bucket}${prefix === "" ? "" : `/${prefix}`}`;
 }
 
-function refused(text: string, fault: string): Error {
+function ruleError(text: string, fault: string): Error {
   return invalidArgument(`rule ${JSON.stringify(text.slice(0, 200))} ${fault}`);
 }

@@ -55,8 +55,8 @@ export interface GrantRequest {
 
 export function isGranted(grants: readonly Grant[], { key, action, path }: GrantRequest): boolean {
   return grants.some(
-    ({ to, action: granted, paths }) =>
-      granted === action &&
+    ({ to, action: grantedAction, paths }) =>
+      grantedAction === action &&
       (to === "everybody" || (key !== undefined && (to === "any key" || to.includes(key)))) &&
       paths.some(({ text, isPrefix }) => path === undefined || (isPrefix ? path.startsWith(text) : path === text)),
   );
@@ -88,10 +88,10 @@ export function withPublicAccess(
 ): string | undefined {
   const { bucket, actions, prefixes } = access;
   const patterns = prefixes.map((prefix) => `${prefix}*`);
-  const kept = (policy === undefined ? [] : statementsOf(policy)).filter(
+  const keptStatements = (policy === undefined ? [] : statementsOf(policy)).filter(
     (statement) => !grantsOfStatement(statement, bucket).some(isPublicGrant),
   );
-  const added = actions.map((action) => ({
+  const addedStatements = actions.map((action) => ({
     Effect: "Allow",
     Principal: { AWS: ["*"] },
     Action: [`s3:${action}`],
@@ -99,16 +99,16 @@ export function withPublicAccess(
       ? { Resource: [resourcePrefix + bucket], Condition: { StringLike: { "s3:prefix": patterns } } }
       : { Resource: patterns.map((pattern) => `${resourcePrefix}${bucket}/${pattern}`) }),
   }));
-  const statements = [...kept, ...added];
+  const statements = [...keptStatements, ...addedStatements];
   return statements.length === 0 ? undefined : JSON.stringify({ Version: "2012-10-17", Statement: statements });
 }
 
 function statementsOf(policy: string): unknown[] {
-  if (policy.length > policyLengthMax) throw refused(`is longer than ${policyLengthMax} characters`);
+  if (policy.length > policyLengthMax) throw policyError(`is longer than ${policyLengthMax} characters`);
   const { Version = "2012-10-17", Statement = [] } = fieldsOf(parseJson(policy), ["Version", "Id", "Statement"]);
   if (Version !== "2012-10-17" && Version !== "2008-10-17") throw unsupported("the Version", Version, "2012-10-17");
   const statements = [Statement].flat();
-  if (statements.length === 0) throw refused("has no Statement");
+  if (statements.length === 0) throw policyError("has no Statement");
   return statements;
 }
 
@@ -116,7 +116,7 @@ function parseJson(policy: string): unknown {
   try {
     return JSON.parse(policy);
   } catch {
-    throw refused("is not valid JSON");
+    throw policyError("is not valid JSON");
   }
 }
 
@@ -126,27 +126,27 @@ function grantsOfStatement(statement: unknown, bucket: string): Grant[] {
   if (Effect !== "Allow") throw unsupported("the Effect", Effect, "Allow; whatever is not allowed is refused");
   const to = principalsOf(Principal);
   const arn = resourcePrefix + bucket;
-  const resources = textsOf(Resource, "Resource");
-  const foreign = resources.find((resource) => resource !== arn && !resource.startsWith(`${arn}/`));
-  if (foreign !== undefined) throw unsupported("the Resource", foreign, `${arn} or ${arn}/PREFIX*`);
+  const resources = stringsOf(Resource, "Resource");
+  const foreignResource = resources.find((resource) => resource !== arn && !resource.startsWith(`${arn}/`));
+  if (foreignResource !== undefined) throw unsupported("the Resource", foreignResource, `${arn} or ${arn}/PREFIX*`);
   const files = resources.filter((resource) => resource !== arn).map((file) => patternOf(file.slice(arn.length + 1)));
   const prefixes = prefixesOf(Condition);
-  const grants = textsOf(Action, "Action").flatMap((name): Grant[] => {
+  const grants = stringsOf(Action, "Action").flatMap((name): Grant[] => {
     const action = actionOf(name);
     if (prefixes && action !== "ListBucket" && action !== "ListBucketVersions") {
-      throw refused(`has a Condition for ${name}; only s3:ListBucket and s3:ListBucketVersions can have one`);
+      throw policyError(`has a Condition for ${name}; only s3:ListBucket and s3:ListBucketVersions can have one`);
     }
     if (policyActions[action] !== "list") return files.length > 0 ? [{ to, action, paths: files }] : [];
     return resources.includes(arn) ? [{ to, action, paths: prefixes ?? everyPath }] : [];
   });
   if (grants.length > 0) return grants;
-  throw refused(`has an Action that does not apply to its Resource; lists need ${arn}, and objects ${arn}/PREFIX*`);
+  throw policyError(`has an Action that does not apply to its Resource; lists need ${arn}, and objects ${arn}/PREFIX*`);
 }
 
 function principalsOf(principal: unknown): Grant["to"] {
   if (principal === "*") return "everybody";
-  if (principal === undefined) throw refused("has a Statement without a Principal");
-  const names = textsOf(fieldsOf(principal, ["AWS"]).AWS, "Principal");
+  if (principal === undefined) throw policyError("has a Statement without a Principal");
+  const names = stringsOf(fieldsOf(principal, ["AWS"]).AWS, "Principal");
   if (names.includes("*")) return "everybody";
   return names.map((text) => {
     const name = keyPrincipal.exec(text)?.[1];
@@ -157,18 +157,18 @@ function principalsOf(principal: unknown): Grant["to"] {
 
 function actionOf(name: string): PolicyAction {
   const all = Object.keys(policyActions) as PolicyAction[];
-  const action = all.find((known) => `s3:${known}`.toLowerCase() === name.toLowerCase());
+  const action = all.find((candidate) => `s3:${candidate}`.toLowerCase() === name.toLowerCase());
   if (action) return action;
-  throw unsupported("the Action", name, all.map((known) => `s3:${known}`).join(", "));
+  throw unsupported("the Action", name, all.map((candidate) => `s3:${candidate}`).join(", "));
 }
 
 /** @returns undefined if there is no condition */
 function prefixesOf(condition: unknown): PathPattern[] | undefined {
   const [first, second] = Object.entries(fieldsOf(condition, ["StringEquals", "StringLike"]));
   if (!first) return undefined;
-  if (second) throw refused("has a Condition with two operators; use one");
+  if (second) throw policyError("has a Condition with two operators; use one");
   const [operator, values] = first;
-  return textsOf(fieldsOf(values, ["s3:prefix"])["s3:prefix"], "s3:prefix").map((text) =>
+  return stringsOf(fieldsOf(values, ["s3:prefix"])["s3:prefix"], "s3:prefix").map((text) =>
     operator === "StringLike" || text.includes("${") ? patternOf(text) : { text, isPrefix: false },
   );
 }
@@ -183,21 +183,23 @@ function fieldsOf<Name extends string>(value: unknown, names: readonly Name[]): 
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw unsupported("the value", value, `an object with ${names.join(", ")}`);
   }
-  const unknown = Object.keys(value).find((name) => !names.some((known) => known === name));
+  const unknown = Object.keys(value).find((name) => !names.some((candidate) => candidate === name));
   if (unknown !== undefined) throw unsupported("the element", unknown, names.join(", "));
   return value;
 }
 
-function textsOf(value: unknown, name: string): string[] {
+function stringsOf(value: unknown, name: string): string[] {
   const texts: unknown[] = [value].flat();
   if (texts.length > 0 && texts.every((text) => typeof text === "string")) return texts;
-  throw refused(`needs a string or a list of strings as ${name}`);
+  throw policyError(`needs a string or a list of strings as ${name}`);
 }
 
 function unsupported(what: string, value: unknown, instead: string): Error {
-  return refused(`has ${what} ${JSON.stringify(value ?? null).slice(0, 200)}, which is not supported; use ${instead}`);
+  return policyError(
+    `has ${what} ${JSON.stringify(value ?? null).slice(0, 200)}, which is not supported; use ${instead}`,
+  );
 }
 
-function refused(fault: string): Error {
+function policyError(fault: string): Error {
   return invalidArgument(`the policy ${fault}`);
 }

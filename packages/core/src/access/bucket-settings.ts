@@ -13,7 +13,7 @@ import {
 } from "../versions/bucket-versioning.js";
 import { type AccessRule, isAllowed, type Right, rights } from "./access-rule.js";
 import { everyPath, type Grant, isPublicGrant, parsePolicy, type PolicyAction } from "./bucket-policy.js";
-import { checkTags, demand, hasOnly, isListOf } from "./document-checks.js";
+import { checkTags, ensure, hasOnly, isListOf } from "./document-checks.js";
 
 /** The canned ACLs that grant something. Without one, a bucket or an object is `private`. */
 export const publicAcls = ["public-read", "public-read-write", "authenticated-read"] as const;
@@ -86,24 +86,24 @@ const corsMethods = ["GET", "HEAD", "PUT", "POST", "DELETE"];
 
 const checks: Readonly<Record<keyof BucketSettings, (document: unknown, bucket: string) => void>> = {
   versioning: (state) =>
-    demand(state === "enabled" || state === "suspended", "versioning must be enabled or suspended"),
+    ensure(state === "enabled" || state === "suspended", "versioning must be enabled or suspended"),
   objectLock: checkObjectLock,
-  quotaBytes: (bytes) => demand(Number.isSafeInteger(bytes) && Number(bytes) > 0, "a quota must be at least 1 byte"),
+  quotaBytes: (bytes) => ensure(Number.isSafeInteger(bytes) && Number(bytes) > 0, "a quota must be at least 1 byte"),
   policy: (policy, bucket) => {
-    demand(typeof policy === "string", "the policy must be JSON text");
+    ensure(typeof policy === "string", "the policy must be JSON text");
     parsePolicy(policy, bucket);
   },
-  acl: (acl) => demand(isPublicAcl(acl), `the ACL must be one of ${publicAcls.join(", ")}`),
+  acl: (acl) => ensure(isPublicAcl(acl), `the ACL must be one of ${publicAcls.join(", ")}`),
   publicAccessBlock: (block) => {
     const names = Object.keys(publicAccessBlock(true));
     const isComplete = hasOnly(block, names) && names.every((name) => typeof block[name] === "boolean");
-    demand(isComplete, `a public access block needs true or false for each of ${names.join(", ")}`);
+    ensure(isComplete, `a public access block needs true or false for each of ${names.join(", ")}`);
   },
   cors: (rules) => {
-    demand(Array.isArray(rules) && rules.length > 0 && rules.length <= 100, "CORS needs 1 to 100 rules");
+    ensure(Array.isArray(rules) && rules.length > 0 && rules.length <= 100, "CORS needs 1 to 100 rules");
     rules.forEach(checkCorsRule);
   },
-  encryption: (algorithm) => demand(algorithm === "AES256", "the default encryption must be AES256"),
+  encryption: (algorithm) => ensure(algorithm === "AES256", "the default encryption must be AES256"),
   tags: (tags) => checkTags(tags, { countMax: 50, owner: "a bucket" }),
   lifecycle: checkLifecycleRules,
   notifications: checkNotificationRules,
@@ -111,22 +111,22 @@ const checks: Readonly<Record<keyof BucketSettings, (document: unknown, bucket: 
 
 function checkCorsRule(rule: unknown): void {
   const names = ["id", "origins", "methods", "headers", "exposeHeaders", "maxAgeSeconds"];
-  demand(hasOnly(rule, names), `a CORS rule can have only ${names.join(", ")}`);
+  ensure(hasOnly(rule, names), `a CORS rule can have only ${names.join(", ")}`);
   const { id = "", origins, methods, headers = [], exposeHeaders = [], maxAgeSeconds = 0 } = rule;
   const isPattern = (text: string) => /^[!-~]+$/.test(text) && text.split("*").length <= 2;
-  demand(typeof id === "string", "the id of a CORS rule must be a string");
-  demand(isListOf(origins, isPattern) && origins.length > 0, "a CORS rule needs origins, each with at most one *");
-  const areMethods = isListOf(methods, (method) => corsMethods.includes(method)) && methods.length > 0;
-  demand(areMethods, `a CORS rule needs methods, out of ${corsMethods.join(", ")}`);
-  const areHeaders = isListOf(headers, isPattern) && isListOf(exposeHeaders, isPattern);
-  demand(areHeaders, "the headers of a CORS rule must be names with at most one *");
-  demand(Number.isSafeInteger(maxAgeSeconds) && Number(maxAgeSeconds) >= 0, "the maximum age must be whole seconds");
+  ensure(typeof id === "string", "the id of a CORS rule must be a string");
+  ensure(isListOf(origins, isPattern) && origins.length > 0, "a CORS rule needs origins, each with at most one *");
+  const hasValidMethods = isListOf(methods, (method) => corsMethods.includes(method)) && methods.length > 0;
+  ensure(hasValidMethods, `a CORS rule needs methods, out of ${corsMethods.join(", ")}`);
+  const hasValidHeaders = isListOf(headers, isPattern) && isListOf(exposeHeaders, isPattern);
+  ensure(hasValidHeaders, "the headers of a CORS rule must be names with at most one *");
+  ensure(Number.isSafeInteger(maxAgeSeconds) && Number(maxAgeSeconds) >= 0, "the maximum age must be whole seconds");
 }
 
 /** @throws QuorumError `invalid_argument` */
 export function checkSettingsChange(change: unknown, bucket: string): BucketSettingsChange {
   const kinds = Object.keys(checks);
-  demand(hasOnly(change, kinds), `the settings of a bucket are ${kinds.join(", ")}`);
+  ensure(hasOnly(change, kinds), `the settings of a bucket are ${kinds.join(", ")}`);
   for (const [kind, check] of Object.entries(checks)) {
     if (change[kind] !== undefined && change[kind] !== null) check(change[kind], bucket);
   }
@@ -141,8 +141,8 @@ export function checkSettingsChange(change: unknown, bucket: string): BucketSett
  *   too large; `precondition_failed` if versioning or Object Lock cannot change in this way
  */
 export function changeSettings(before: BucketSettings, change: BucketSettingsChange, bucket: string): BucketSettings {
-  const kept = Object.entries({ ...before, ...change }).filter(([, document]) => document !== null);
-  const after: BucketSettings = Object.fromEntries(kept);
+  const documents = Object.entries({ ...before, ...change }).filter(([, document]) => document !== null);
+  const after: BucketSettings = Object.fromEntries(documents);
   checkVersioningChange({ bucket, before, after });
   const block = after.publicAccessBlock;
   const isPolicyBlocked = block?.blockPublicPolicy && change.policy && isPolicyPublic(change.policy, bucket);
@@ -150,7 +150,7 @@ export function changeSettings(before: BucketSettings, change: BucketSettingsCha
     const message = `the public access block of bucket ${bucket} forbids a public ${isPolicyBlocked ? "policy" : "ACL"}`;
     throw new QuorumError({ code: "permission_denied", message });
   }
-  demand(JSON.stringify(after).length <= settingsLengthMax, "the settings of a bucket can have at most 64 KiB");
+  ensure(JSON.stringify(after).length <= settingsLengthMax, "the settings of a bucket can have at most 64 KiB");
   return after;
 }
 
@@ -180,24 +180,25 @@ export function isPublicAcl(name: unknown): name is PublicAcl {
 }
 
 /** In S3, the READ permission on a bucket allows listing it. */
-const listing: readonly PolicyAction[] = ["ListBucket", "ListBucketVersions", "GetBucketLocation"];
-const writing: readonly PolicyAction[] = ["PutObject", "AbortMultipartUpload", "DeleteObject"];
+const listActions: readonly PolicyAction[] = ["ListBucket", "ListBucketVersions", "GetBucketLocation"];
+const writeActions: readonly PolicyAction[] = ["PutObject", "AbortMultipartUpload", "DeleteObject"];
 
 /**
- * What the settings allow, given the public access block. @param honorsAcls whether ACLs count if the bucket has no
- * public access block
+ * What the settings allow, given the public access block.
+ *
+ * @param honorsAcls whether ACLs count if the bucket has no public access block
  */
 export function grantsOf(
   { policy, acl, publicAccessBlock: block }: BucketSettings,
   { bucket, honorsAcls }: { readonly bucket: string; readonly honorsAcls: boolean },
 ): { readonly grants: readonly Grant[]; readonly honorsAcls: boolean } {
-  const areHonored = block ? !block.ignorePublicAcls : honorsAcls;
-  const stated = policy === undefined ? [] : parsePolicy(policy, bucket);
-  const grants = stated.filter((grant) => !(block?.restrictPublicBuckets && isPublicGrant(grant)));
-  if (acl && areHonored) {
+  const aclsApply = block ? !block.ignorePublicAcls : honorsAcls;
+  const policyGrants = policy === undefined ? [] : parsePolicy(policy, bucket);
+  const grants = policyGrants.filter((grant) => !(block?.restrictPublicBuckets && isPublicGrant(grant)));
+  if (acl && aclsApply) {
     const to = acl === "authenticated-read" ? "any key" : "everybody";
-    const actions = acl === "public-read-write" ? [...listing, ...writing] : listing;
+    const actions = acl === "public-read-write" ? [...listActions, ...writeActions] : listActions;
     grants.push(...actions.map((action): Grant => ({ to, action, paths: everyPath })));
   }
-  return { grants, honorsAcls: areHonored };
+  return { grants, honorsAcls: aclsApply };
 }

@@ -21,12 +21,12 @@ export interface CertificateName {
 /** Certificates are backdated by this much, because the clocks of other machines may be behind. */
 export const certificateLeewayMs = 60 * 60 * 1000;
 
-const part = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$/;
+const partPattern = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$/;
 const scheme = "quorumfs://";
 
 /** @throws QuorumError `invalid_argument` */
 export function formatCertificateName({ clusterId, role, id }: CertificateName): string {
-  if (!part.test(clusterId) || !part.test(id)) {
+  if (!partPattern.test(clusterId) || !partPattern.test(id)) {
     throw invalidArgument(`a certificate cannot name ${JSON.stringify(`${clusterId}/${id}`.slice(0, 160))}`);
   }
   return `${scheme}${clusterId}/${role}/${id}`;
@@ -35,8 +35,8 @@ export function formatCertificateName({ clusterId, role, id }: CertificateName):
 /** @returns undefined if the URI is not a QuorumFS certificate name */
 export function parseCertificateName(uri: string): CertificateName | undefined {
   if (!uri.startsWith(scheme)) return undefined;
-  const [clusterId = "", word, id = "", ...more] = uri.slice(scheme.length).split("/");
-  const role = certificateRoles.find((known) => known === word);
-  if (role === undefined || more.length > 0 || !part.test(clusterId) || !part.test(id)) return undefined;
+  const [clusterId = "", roleName, id = "", ...more] = uri.slice(scheme.length).split("/");
+  const role = certificateRoles.find((candidate) => candidate === roleName);
+  if (role === undefined || more.length > 0 || !partPattern.test(clusterId) || !partPattern.test(id)) return undefined;
   return { clusterId, role, id };
 }

@@ -1,7 +1,8 @@
 /** Checks for the JSON documents in a bucket's settings. */
 import { invalidArgument } from "../errors/invalid-argument.js";
 
-export function demand(condition: boolean, message: string): asserts condition {
+/** @throws QuorumError `invalid_argument` with this message, unless the condition holds */
+export function ensure(condition: boolean, message: string): asserts condition {
   if (!condition) throw invalidArgument(message);
 }
 
@@ -18,32 +19,34 @@ export function isListOf(value: unknown, isValid: (text: string) => boolean): va
 }
 
 export function checkTags(tags: unknown, { countMax, owner }: { countMax: number; owner: string }): void {
-  demand(isRecord(tags) && Object.keys(tags).length <= countMax, `${owner} can have at most ${countMax} tags`);
+  ensure(isRecord(tags) && Object.keys(tags).length <= countMax, `${owner} can have at most ${countMax} tags`);
   for (const [key, value] of Object.entries(tags)) {
-    const fits = key.length > 0 && key.length <= 128 && typeof value === "string" && value.length <= 256;
-    demand(fits, "a tag needs a key of 1 to 128 characters, and a value of at most 256");
+    const isWithinLimits = key.length > 0 && key.length <= 128 && typeof value === "string" && value.length <= 256;
+    ensure(isWithinLimits, "a tag needs a key of 1 to 128 characters, and a value of at most 256");
   }
 }
 
 /**
- * Checks a list of rules with unique ids, and hands each rule to `check`. @param fields the fields that a rule may have
+ * Checks a list of rules with unique ids, and passes each rule to `check`.
+ *
+ * @param fields the fields that a rule may have
  */
 export function checkRules(
   rules: unknown,
   { kind, countMax, fields }: { kind: string; countMax: number; fields: readonly string[] },
   check: (rule: Record<string, unknown>, name: string) => void,
 ): void {
-  const fits = Array.isArray(rules) && rules.length > 0 && rules.length <= countMax;
-  demand(fits, `there must be 1 to ${countMax} ${kind} rules`);
+  const isWithinLimits = Array.isArray(rules) && rules.length > 0 && rules.length <= countMax;
+  ensure(isWithinLimits, `there must be 1 to ${countMax} ${kind} rules`);
   const ids = new Set<string>();
   for (const rule of rules) {
-    demand(hasOnly(rule, fields), `a ${kind} rule can have only ${fields.join(", ")}`);
+    ensure(hasOnly(rule, fields), `a ${kind} rule can have only ${fields.join(", ")}`);
     const { id } = rule;
-    demand(
+    ensure(
       typeof id === "string" && id !== "" && id.length <= 255,
       `a ${kind} rule needs an id of 1 to 255 characters`,
     );
-    demand(!ids.has(id), `two ${kind} rules have the id ${JSON.stringify(id)}`);
+    ensure(!ids.has(id), `two ${kind} rules have the id ${JSON.stringify(id)}`);
     ids.add(id);
     check(rule, `${kind} rule ${JSON.stringify(id)}`);
   }

@@ -1,5 +1,5 @@
 /** Lifecycle rules, and what they decide about a file's versions and about unfinished uploads. The semantics are S3's. */
-import { checkRules, checkTags, demand } from "../access/document-checks.js";
+import { checkRules, checkTags, ensure } from "../access/document-checks.js";
 import { s3TagsAttribute } from "../content/s3-facts.js";
 import { checkPrefix } from "../file/path.js";
 
@@ -48,37 +48,43 @@ const fields = ["id", "disabled", "prefix", "tags", "largerThan", "smallerThan",
 export function checkLifecycleRules(rules: unknown): void {
   checkRules(rules, { kind: "lifecycle", countMax: 1000, fields }, (rule, name) => {
     const { disabled = false, prefix = "", tags, largerThan, smallerThan, expireAtMs, expireMarkers = false } = rule;
-    const need = (condition: boolean, what: string) => demand(condition, `${name}: ${what}`);
+    const ensureRule = (condition: boolean, what: string) => ensure(condition, `${name}: ${what}`);
     const isFlag = (value: unknown) => typeof value === "boolean";
-    need(isFlag(disabled) && isFlag(expireMarkers), "disabled and expireMarkers must be true or false");
-    demand(typeof prefix === "string", `${name}: the prefix must be a string`);
+    ensureRule(isFlag(disabled) && isFlag(expireMarkers), "disabled and expireMarkers must be true or false");
+    ensure(typeof prefix === "string", `${name}: the prefix must be a string`);
     checkPrefix(prefix);
     if (tags !== undefined) checkTags(tags, { countMax: 10, owner: name });
-    need(isWhole(largerThan, 0) && isWhole(smallerThan, 1), "sizes must be whole numbers of bytes");
-    need(Number(largerThan ?? -1) < Number(smallerThan ?? Infinity), "the lower size must be below the upper one");
+    ensureRule(
+      isAbsentOrInteger(largerThan, 0) && isAbsentOrInteger(smallerThan, 1),
+      "sizes must be whole numbers of bytes",
+    );
+    ensureRule(
+      Number(largerThan ?? -1) < Number(smallerThan ?? Infinity),
+      "the lower size must be below the upper one",
+    );
     const days = [rule["expireDays"], rule["expireOlderDays"], rule["abortUploadsDays"]];
-    need(
-      days.every((count) => isWhole(count, 1, daysMax)),
+    ensureRule(
+      days.every((count) => isAbsentOrInteger(count, 1, daysMax)),
       `days must be a whole number from 1 to ${daysMax}`,
     );
-    need(isWhole(rule["keepOlder"], 1), "the number of versions to keep must be a whole number from 1");
-    const isMidnight = isWhole(expireAtMs, dayMs, daysMax * dayMs) && Number(expireAtMs ?? 0) % dayMs === 0;
-    need(isMidnight, "the date must be at midnight UTC");
+    ensureRule(isAbsentOrInteger(rule["keepOlder"], 1), "the number of versions to keep must be a whole number from 1");
+    const isMidnight = isAbsentOrInteger(expireAtMs, dayMs, daysMax * dayMs) && Number(expireAtMs ?? 0) % dayMs === 0;
+    ensureRule(isMidnight, "the date must be at midnight UTC");
     const has = (field: string) => rule[field] !== undefined && rule[field] !== false;
-    need(actions.some(has), "it needs at least one action");
+    ensureRule(actions.some(has), "it needs at least one action");
     const expiries = ["expireDays", "expireAtMs", "expireMarkers"].filter(has);
-    need(expiries.length <= 1, "choose one of expiry by age, expiry by date, and expiry of delete markers only");
-    const needsContent = ["tags", "largerThan", "smallerThan"].some(has);
-    need(
-      !needsContent || !["expireMarkers", "abortUploadsDays"].some(has),
+    ensureRule(expiries.length <= 1, "choose one of expiry by age, expiry by date, and expiry of delete markers only");
+    const filtersByContent = ["tags", "largerThan", "smallerThan"].some(has);
+    ensureRule(
+      !filtersByContent || !["expireMarkers", "abortUploadsDays"].some(has),
       "delete markers and unfinished uploads have no tags and no size to filter by",
     );
     const { s3Form = "and" } = rule;
-    need(s3Form === "and" || (s3Form === "prefix" && !needsContent), "s3Form does not fit the filter");
+    ensureRule(s3Form === "and" || (s3Form === "prefix" && !filtersByContent), "s3Form does not fit the filter");
   });
 }
 
-function isWhole(value: unknown, min: number, max = Number.MAX_SAFE_INTEGER): boolean {
+function isAbsentOrInteger(value: unknown, min: number, max = Number.MAX_SAFE_INTEGER): boolean {
   return value === undefined || (Number.isInteger(value) && Number(value) >= min && Number(value) <= max);
 }
 
@@ -110,7 +116,7 @@ export class LifecyclePolicy {
   current(file: LifecycleSubject, createdAtMs: number): Expiry | undefined {
     return this.#earliest(file, ({ expireDays, expireAtMs, expireMarkers }) => {
       if (expireMarkers) return file.isDeleteMarker ? 0 : undefined;
-      return expireAtMs ?? this.#after(createdAtMs, expireDays);
+      return expireAtMs ?? this.#daysAfter(createdAtMs, expireDays);
     });
   }
 
@@ -122,13 +128,13 @@ export class LifecyclePolicy {
   older(version: LifecycleSubject, older: { readonly sinceMs: number; readonly newer: number }): Expiry | undefined {
     return this.#earliest(version, ({ expireOlderDays, keepOlder }) => {
       if (older.newer < (keepOlder ?? 0)) return undefined;
-      return this.#after(older.sinceMs, expireOlderDays) ?? (keepOlder === undefined ? undefined : 0);
+      return this.#daysAfter(older.sinceMs, expireOlderDays) ?? (keepOlder === undefined ? undefined : 0);
     });
   }
 
   upload(path: string, startedAtMs: number): Expiry | undefined {
     const subject = { path, size: 0, attributes: {} };
-    return this.#earliest(subject, ({ abortUploadsDays }) => this.#after(startedAtMs, abortUploadsDays));
+    return this.#earliest(subject, ({ abortUploadsDays }) => this.#daysAfter(startedAtMs, abortUploadsDays));
   }
 
   #earliest(subject: LifecycleSubject, timeOf: (rule: LifecycleRule) => number | undefined): Expiry | undefined {
@@ -141,7 +147,7 @@ export class LifecyclePolicy {
   }
 
   /** S3 rounds up to midnight UTC. Tests that shorten the day skip the rounding. */
-  #after(startMs: number, days: number | undefined): number | undefined {
+  #daysAfter(startMs: number, days: number | undefined): number | undefined {
     if (days === undefined) return undefined;
     const atMs = startMs + days * this.#dayMs;
     return this.#dayMs === dayMs ? Math.ceil(atMs / dayMs) * dayMs : atMs;
@@ -154,12 +160,14 @@ function matches({ prefix = "", tags, largerThan, smallerThan }: LifecycleRule, 
   if (isDeleteMarker) return [tags, largerThan, smallerThan].every((filter) => filter === undefined);
   if (size <= (largerThan ?? -1) || size >= (smallerThan ?? Infinity)) return false;
   if (!tags) return true;
-  const own = (attributes[s3TagsAttribute] ?? "").split("&").map((pair) => pair.split("=").map(formDecoded));
-  return Object.entries(tags).every(([key, value]) => own.some((tag) => tag[0] === key && (tag[1] ?? "") === value));
+  const fileTags = (attributes[s3TagsAttribute] ?? "").split("&").map((pair) => pair.split("=").map(decodeFormValue));
+  return Object.entries(tags).every(([key, value]) =>
+    fileTags.some((tag) => tag[0] === key && (tag[1] ?? "") === value),
+  );
 }
 
 /** Decodes leniently: any client can write the tags attribute, so it may be malformed. */
-function formDecoded(text: string): string {
+function decodeFormValue(text: string): string {
   try {
     return decodeURIComponent(text.replaceAll("+", " "));
   } catch {

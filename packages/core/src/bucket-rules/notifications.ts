@@ -1,5 +1,5 @@
 /** Notification rules: which changes of a bucket go to which target. `quorumfs notify serve` sends them. */
-import { checkRules, demand, isListOf } from "../access/document-checks.js";
+import { checkRules, ensure, isListOf } from "../access/document-checks.js";
 
 /** The change feed shows only that a file was written or deleted, so every write is a `Put`, and every delete a `Delete`. */
 const changeTypes = {
@@ -30,22 +30,22 @@ export function checkNotificationRules(rules: unknown): void {
   checkRules(rules, { kind: "notification", countMax: 100, fields }, (rule, name) => {
     const { target, events, prefix = "", suffix = "", region = "" } = rule;
     checkTargetName(target);
-    demand(isListOf(events, () => true) && events.length > 0, `${name} needs events`);
-    const unknown = events.find((event) => !Object.hasOwn(changeTypes, event));
-    const known = Object.keys(changeTypes).join(", ");
-    demand(
-      unknown === undefined,
-      `${name}: ${unknown} is never sent, because the change feed shows only that a file was written or deleted; use ${known}`,
+    ensure(isListOf(events, () => true) && events.length > 0, `${name} needs events`);
+    const unknownEvent = events.find((event) => !Object.hasOwn(changeTypes, event));
+    const validEvents = Object.keys(changeTypes).join(", ");
+    ensure(
+      unknownEvent === undefined,
+      `${name}: ${unknownEvent} is never sent, because the change feed shows only that a file was written or deleted; use ${validEvents}`,
     );
-    const areTexts = isListOf([prefix, suffix, region], (text) => text.length <= 1024);
-    demand(areTexts, `${name}: prefix, suffix and region must be strings of at most 1024 characters`);
+    const areValidStrings = isListOf([prefix, suffix, region], (text) => text.length <= 1024);
+    ensure(areValidStrings, `${name}: prefix, suffix and region must be strings of at most 1024 characters`);
   });
 }
 
 /** @throws QuorumError `invalid_argument` */
 export function checkTargetName(name: unknown): void {
   const isValid = typeof name === "string" && /^[\w-]{1,64}$/.test(name);
-  demand(
+  ensure(
     isValid,
     `the name of a notification target has 1 to 64 letters, digits, - and _; got ${JSON.stringify(name)}`,
   );

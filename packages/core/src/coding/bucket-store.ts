@@ -36,7 +36,7 @@ interface SizedChunk {
 const firstChunkBytesMin = 256 * 1024;
 const laterChunkBytesMin = 64 * 1024;
 
-const classTagAt = 12;
+const classTagOffset = 12;
 
 /** The scheme that a chunk should have, or undefined for N copies. Small chunks and manifest pages are never coded. */
 export function schemeOfChunk(
@@ -57,18 +57,18 @@ export function schemeOfChunk(
  */
 export function withStorageClass(upload: Uint8Array, name: string): Uint8Array {
   const marked = Uint8Array.from(upload);
-  new DataView(marked.buffer).setUint32(classTagAt, classTag(upload, name));
+  new DataView(marked.buffer).setUint32(classTagOffset, classTag(upload, name));
   return marked;
 }
 
 function isOfClass(upload: Uint8Array, name: string): boolean {
-  return new DataView(upload.buffer, upload.byteOffset).getUint32(classTagAt) === classTag(upload, name);
+  return new DataView(upload.buffer, upload.byteOffset).getUint32(classTagOffset) === classTag(upload, name);
 }
 
 function classTag(upload: Uint8Array, name: string): number {
   let hash = 0;
-  for (const byte of upload.subarray(0, classTagAt)) hash = mix32(hash + byte + 1);
-  for (let at = 0; at < name.length; at += 1) hash = mix32(hash + name.charCodeAt(at));
+  for (const byte of upload.subarray(0, classTagOffset)) hash = mix32(hash + byte + 1);
+  for (let position = 0; position < name.length; position += 1) hash = mix32(hash + name.charCodeAt(position));
   return hash;
 }
 

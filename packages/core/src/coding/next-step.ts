@@ -65,9 +65,9 @@ export function nextCodingStep<Node extends number>(chunk: ChunkSituation<Node>)
   const isWaiting =
     shards !== undefined && protection.copies > 0 && (chunk.isCrowded || (cannotBegin && protection.shardSpare < 0));
   const target = isWaiting ? copies : (shards ?? copies);
-  const missing = target.filter((wanted) => !includesPiece(held, wanted));
+  const missing = target.filter((targetPiece) => !includesPiece(held, targetPiece));
   const driver = driverOf(chunk);
-  const isMine = ({ node, shard }: PiecePlace<Node>): boolean => {
+  const shouldSend = ({ node, shard }: PiecePlace<Node>): boolean => {
     // A shard that only has to move is sent by the node that has it, not computed again.
     const sources = shard ? held.filter((piece) => sameShard(piece.shard, shard)) : [];
     const isSender =
@@ -77,7 +77,7 @@ export function nextCodingStep<Node extends number>(chunk: ChunkSituation<Node>)
   return {
     target,
     missing,
-    send: missing.filter(isMine),
+    send: missing.filter(shouldSend),
     mayDrop:
       !isWaiting && target.length > 0 && missing.length === 0 && target.every(({ node }) => chunk.isInStep(node)),
     isWaiting,

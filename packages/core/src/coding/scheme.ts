@@ -54,9 +54,9 @@ export function checkScheme({ data, parity }: Scheme): Scheme {
  * wastes little, so that no block is split between two shards, and each holder can serve its blocks alone.
  */
 export function shardBytes({ data }: Scheme, chunkBytes: number): number {
-  const least = Math.ceil(chunkBytes / data);
-  const aligned = Math.ceil(least / blockBytes) * blockBytes;
-  return data > 1 && (aligned - least) * 32 <= least ? aligned : least;
+  const minimumBytes = Math.ceil(chunkBytes / data);
+  const aligned = Math.ceil(minimumBytes / blockBytes) * blockBytes;
+  return data > 1 && (aligned - minimumBytes) * 32 <= minimumBytes ? aligned : minimumBytes;
 }
 
 /** The part of a chunk that a data shard holds. */

@@ -27,8 +27,8 @@ export function shardGroups({ scheme, nodes }: ShardTable): readonly (readonly n
 }
 
 /** The shard groups that have too few available nodes to restore their chunks. */
-export function groupsLackingShards(table: ShardTable, isThere: (node: number) => boolean) {
-  return shardGroups(table).filter((group) => group.filter(isThere).length < (table.scheme?.data ?? 0));
+export function groupsLackingShards(table: ShardTable, isAvailable: (node: number) => boolean) {
+  return shardGroups(table).filter((group) => group.filter(isAvailable).length < (table.scheme?.data ?? 0));
 }
 
 /** Storage overhead: disk bytes per byte of a bucket's large files. @param bucket as the SDK describes it */

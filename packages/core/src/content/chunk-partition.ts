@@ -10,9 +10,12 @@ import { partitionCount } from "../layout/partition.js";
  */
 export function partitionOfChunk(upload: Uint8Array, index: number, partitions: number = partitionCount): PartitionId {
   let hash = mix32(index + 1);
-  for (let at = 0; at < upload.length; at += 4) {
+  for (let offset = 0; offset < upload.length; offset += 4) {
     const word =
-      (upload[at] ?? 0) | ((upload[at + 1] ?? 0) << 8) | ((upload[at + 2] ?? 0) << 16) | ((upload[at + 3] ?? 0) << 24);
+      (upload[offset] ?? 0) |
+      ((upload[offset + 1] ?? 0) << 8) |
+      ((upload[offset + 2] ?? 0) << 16) |
+      ((upload[offset + 3] ?? 0) << 24);
     hash = mix32(hash ^ word);
   }
   return (hash % partitions) as PartitionId;

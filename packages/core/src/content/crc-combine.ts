@@ -36,19 +36,19 @@ export function checksumOfBlocks({
   readonly blocks: readonly number[];
 }): number {
   return blocks.reduce(
-    (whole, block, at) => combineCrc32c(whole, block, Math.min(blockBytes, size - at * blockBytes)),
+    (whole, block, index) => combineCrc32c(whole, block, Math.min(blockBytes, size - index * blockBytes)),
     0,
   );
 }
 
 function squaresOfX(): number[] {
-  const found: number[] = [];
+  const powers: number[] = [];
   let power = one >>> 1;
   for (let n = 0; n < 32; n += 1) {
-    found.push(power);
+    powers.push(power);
     power = multiply(power, power);
   }
-  return found;
+  return powers;
 }
 
 /** The product of two polynomials; `a` must not be zero. */

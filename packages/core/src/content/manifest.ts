@@ -83,13 +83,13 @@ export function* chunksOf(
     const bytes = extentBytes(extent);
     if (start >= end) return;
     // Skip the chunks before the range without iterating over them.
-    const skipped = Math.min(checksums.length, Math.max(0, Math.floor((range.offset - start) / chunkBytes)));
-    for (let at = skipped; at < checksums.length; at += 1) {
-      const fileOffset = start + at * chunkBytes;
+    const skippedChunks = Math.min(checksums.length, Math.max(0, Math.floor((range.offset - start) / chunkBytes)));
+    for (let position = skippedChunks; position < checksums.length; position += 1) {
+      const fileOffset = start + position * chunkBytes;
       if (fileOffset >= end) return;
-      const pieceBytes = at === checksums.length - 1 ? lastBytes : chunkBytes;
+      const pieceBytes = position === checksums.length - 1 ? lastBytes : chunkBytes;
       if (fileOffset + pieceBytes <= range.offset) continue;
-      yield { upload, index: first + at, bytes: pieceBytes, checksum: checksums[at] ?? 0, fileOffset };
+      yield { upload, index: first + position, bytes: pieceBytes, checksum: checksums[position] ?? 0, fileOffset };
     }
     start += bytes;
   }

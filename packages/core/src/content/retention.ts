@@ -34,10 +34,10 @@ export type ChunkFate = "keep" | "retire" | "leave";
 /**
  * Whether a notice is at least as new as the newest known version.
  *
- * @param known undefined if no version is known
+ * @param newestKnown undefined if no version is known
  */
-export function isNews(known: Ballot | undefined, version: Ballot): boolean {
-  return known === undefined || compareBallots(version, known) >= 0;
+export function isNews(newestKnown: Ballot | undefined, version: Ballot): boolean {
+  return newestKnown === undefined || compareBallots(version, newestKnown) >= 0;
 }
 
 /**

@@ -15,14 +15,14 @@ export interface FailedCondition {
 /** The error for a mutation whose condition was not met. */
 export function conditionFailed({ file, condition, currentVersion }: FailedCondition): QuorumError {
   if (currentVersion === undefined) {
-    const message = `${file} ${earlierFault(condition)} at the first attempt`;
+    const message = `${file} ${describeEarlierMismatch(condition)} at the first attempt`;
     return new QuorumError({ code: "precondition_failed", message });
   }
-  const message = `${file} ${currentVersion === 0 ? "does not exist" : fault(condition, currentVersion)}`;
+  const message = `${file} ${currentVersion === 0 ? "does not exist" : describeMismatch(condition, currentVersion)}`;
   return new QuorumError({ code: "precondition_failed", message, details: { currentVersion } });
 }
 
-function fault(condition: Condition, version: number): string {
+function describeMismatch(condition: Condition, version: number): string {
   switch (condition.kind) {
     case "absent":
       return `already exists (version ${version})`;
@@ -36,7 +36,7 @@ function fault(condition: Condition, version: number): string {
   }
 }
 
-function earlierFault(condition: Condition): string {
+function describeEarlierMismatch(condition: Condition): string {
   switch (condition.kind) {
     case "absent":
       return "already existed";

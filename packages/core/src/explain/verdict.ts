@@ -13,7 +13,7 @@ import { type Ballot, isZeroBallot, sameBallot } from "../register/ballot.js";
 import { type Finding, highestAccepted, isKnown, isNewest, votedFor } from "../register/known.js";
 import type { ReplicaState } from "../register/messages.js";
 
-/** The result of asking one replica. */
+/** One replica's answer when it is asked for its state of the file. */
 export type Testimony =
   | {
       readonly kind: "state";
@@ -73,19 +73,19 @@ export function judge(voters: Electorate, testimonies: Testimonies): Judgement {
     else if (tally.aye(node)) replies.set(node, testimony.state);
   }
   const finding = highestAccepted(replies);
-  const known = isKnown(finding, replies, voters);
-  const newest = isNewest(finding, replies, voters);
+  const isChosen = isKnown(finding, replies, voters);
+  const isLatest = isNewest(finding, replies, voters);
   const holders = isZeroBallot(finding.accepted)
     ? []
     : [...replies].filter(([, reply]) => votedFor(finding, reply)).map(([node]) => node);
-  const verdict = verdictOf({ hasAnswers: tally.result === "won", isSettled: known && newest, finding });
+  const verdict = verdictOf({ hasAnswers: tally.result === "won", isSettled: isChosen && isLatest, finding });
   return {
     verdict,
     finding,
     counted: tally.ayes,
     holders,
-    proof: known ? proofOf(finding, replies, voters) : undefined,
-    isNewest: newest,
+    proof: isChosen ? proofOf(finding, replies, voters) : undefined,
+    isNewest: isLatest,
     without: verdict === "unsettled" ? answerWithout(finding, replies, voters) : undefined,
     shortfall: quorumShortfall(voters, "read", (node) => replies.has(node)),
   };

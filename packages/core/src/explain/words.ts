@@ -28,7 +28,7 @@ export function reasonsOf(explained: Explained): readonly string[] {
   return [
     isJoint(voters)
       ? jointSentence(voters)
-      : `${sentence(nodes(voters.members))} ${voters.members.length === 1 ? "votes" : "vote"} on this file.`,
+      : `${capitalize(nodeList(voters.members))} ${voters.members.length === 1 ? "votes" : "vote"} on this file.`,
     ...answerSentences(explained),
     ...findingSentences(explained),
     ...promiseSentences(explained),
@@ -40,26 +40,26 @@ export function reasonsOf(explained: Explained): readonly string[] {
 export function readNeeds(explained: Explained): string {
   const { voters, judgement, contentDamaged } = explained;
   const { verdict, counted, holders, shortfall, finding } = judgement;
-  const quorum = `needs ${ofEachGroup(voters, "read", "answer")}`;
+  const quorum = `needs ${quorumPhrase(voters, "read", "answer")}`;
   if (verdict === "no_quorum") {
     const others = voters.members.filter((node) => !counted.includes(node));
-    const until = others.length === 1 ? `${nodes(others)} answers` : `more of ${nodes(others)} answer`;
+    const until = others.length === 1 ? `${nodeList(others)} answers` : `more of ${nodeList(others)} answer`;
     return `A read ${quorum} but gets only ${shortfall.got}: it fails until ${until}.`;
   }
-  const parts = [`A read ${quorum}; ${spare(voters, "read", counted)}.`];
+  const parts = [`A read ${quorum}; ${sparePhrase(voters, "read", counted)}.`];
   if (verdict === "unsettled") {
     const missing = voters.members.filter((node) => !holders.includes(node));
     parts.push(
       isJoint(voters) || !judgement.isNewest
         ? "It must then get the newest value chosen by a round of its own: promises first, then votes."
-        : `It then writes ${versionOf(finding)} back to ${nodes(missing)}, until ${ofEachGroup(voters, "write", "replica")} ${quorumWord(voters, "write")} it.`,
+        : `It then writes ${versionOf(finding)} back to ${nodeList(missing)}, until ${quorumPhrase(voters, "write", "replica")} ${quorumHasOrHave(voters, "write")} it.`,
     );
   } else if (verdict === "found") {
-    const whole = holders.filter((node) => !contentDamaged.includes(node));
+    const intactHolders = holders.filter((node) => !contentDamaged.includes(node));
     parts.push(
-      whole.length === 0
+      intactHolders.length === 0
         ? "Every replica of this version has damaged content: it cannot be read until one is repaired."
-        : `It takes one round trip; the content comes from ${whole.length === 1 ? "" : "one of "}${nodes(whole)}.`,
+        : `It takes one round trip; the content comes from ${intactHolders.length === 1 ? "" : "one of "}${nodeList(intactHolders)}.`,
     );
   } else parts.push("It takes one round trip.");
   return parts.join(" ");
@@ -69,37 +69,37 @@ export function readNeeds(explained: Explained): string {
 export function writeNeeds(explained: Explained): string {
   const { voters, judgement } = explained;
   const { counted } = judgement;
-  const promise = ofEachGroup(voters, "promise", "promise");
-  const votes = ofEachGroup(voters, "write", "acknowledgement");
+  const promise = quorumPhrase(voters, "promise", "promise");
+  const votes = quorumPhrase(voters, "write", "acknowledgement");
   const needs = `A write needs ${promise} and then ${votes}`;
   for (const kind of ["promise", "write"] as const) {
     if (hasQuorum(voters, kind, (node) => counted.includes(node))) continue;
     const { needed, got } = quorumShortfall(voters, kind, (node) => counted.includes(node));
-    const who = kind === "write" ? "that must acknowledge it" : "that must promise";
-    return `${needs}; only ${got} of the ${needed} replicas ${who} ${got === 1 ? "is" : "are"} available: it fails.`;
+    const requirement = kind === "write" ? "that must acknowledge it" : "that must promise";
+    return `${needs}; only ${got} of the ${needed} replicas ${requirement} ${got === 1 ? "is" : "are"} available: it fails.`;
   }
-  return `${needs}; ${spare(voters, "write", counted)}. ${ballotSentence(explained)}`.trimEnd();
+  return `${needs}; ${sparePhrase(voters, "write", counted)}. ${ballotSentence(explained)}`.trimEnd();
 }
 
 /** Says which ballot a write needs. The votes for the last write also promised the next ballot to its coordinator. */
 function ballotSentence(explained: Explained): string {
   const { voters } = explained;
-  const { promised, by } = highestPromise(explained);
+  const { promised, promisedBy } = highestPromise(explained);
   if (isZeroBallot(promised)) return "";
   const text = formatBallot(promised);
-  return hasQuorum(voters, "promise", (node) => by.includes(node))
+  return hasQuorum(voters, "promise", (node) => promisedBy.includes(node))
     ? `Node ${promised.node} already has enough promises for ballot ${text}, so it can skip to the votes; any other node needs a higher ballot.`
     : `Its ballot must be above ${text}.`;
 }
 
 function jointSentence({ groups }: Electorate): string {
-  const [from, to] = groups.map(({ members }) => nodes(members));
+  const [from, to] = groups.map(({ members }) => nodeList(members));
   return `The file is moving from ${from ?? "nowhere"} to ${to ?? "nowhere"}: both groups must reach every quorum.`;
 }
 
 function answerSentences({ voters, testimonies, judgement }: Explained): readonly string[] {
   const { counted } = judgement;
-  const answered = counted.length === 0 ? "None of them answered." : `${sentence(nodes(counted))} answered.`;
+  const answered = counted.length === 0 ? "None of them answered." : `${capitalize(nodeList(counted))} answered.`;
   const others = voters.members.flatMap((node) => {
     const testimony = testimonies.get(node);
     switch (testimony?.kind) {
@@ -122,7 +122,7 @@ function findingSentences(explained: Explained): readonly string[] {
   const { finding, holders, proof, counted } = judgement;
   if (counted.length === 0) return [];
   if (isZeroBallot(finding.accepted)) return ["None of them has a record of this file."];
-  const what = `The newest value that any of them accepted is ${valueText(finding.value)}, at ballot ${formatBallot(finding.accepted)}, on ${nodes(holders)}.`;
+  const newestSentence = `The newest value that any of them accepted is ${valueText(finding.value)}, at ballot ${formatBallot(finding.accepted)}, on ${nodeList(holders)}.`;
   const older = counted.flatMap((node) => {
     const testimony = testimonies.get(node);
     if (holders.includes(node) || testimony?.kind !== "state") return [];
@@ -131,7 +131,7 @@ function findingSentences(explained: Explained): readonly string[] {
       ? [`Node ${node} has no record of it.`]
       : [`Node ${node} still has ${valueText(value)}, from ballot ${formatBallot(accepted)}.`];
   });
-  return [what, ...older, proofSentence({ voters, proof, holders })];
+  return [newestSentence, ...older, proofSentence({ voters, proof, holders })];
 }
 
 function proofSentence({
@@ -141,9 +141,9 @@ function proofSentence({
 }: Pick<Explained, "voters"> & Pick<Judgement, "proof" | "holders">): string {
   switch (proof?.kind) {
     case "votes":
-      return `It has ${votesOf(holders.length)}, and a write needs ${quorumNumber(voters, "write")}: it is chosen, and no read returns anything older.`;
+      return `It has ${votesPhrase(holders.length)}, and a write needs ${quorumNumber(voters, "write")}: it is chosen, and no read returns anything older.`;
     case "told":
-      return `It has ${votesOf(holders.length)} from the nodes that answered, but ${nodes(proof.nodes)} ${proof.nodes.length === 1 ? "knows" : "know"} that it was chosen.`;
+      return `It has ${votesPhrase(holders.length)} from the nodes that answered, but ${nodeList(proof.nodes)} ${proof.nodes.length === 1 ? "knows" : "know"} that it was chosen.`;
     case "nothing":
     case undefined:
       return `It has ${holders.length} of the ${quorumNumber(voters, "write")} votes that a write needs, and no node knows that it was chosen: the write may still be running, or its coordinator stopped halfway.`;
@@ -155,25 +155,25 @@ function proofSentence({
  */
 function promiseSentences(explained: Explained): readonly string[] {
   const { finding } = explained.judgement;
-  const { promised, by } = highestPromise(explained);
+  const { promised, promisedBy } = highestPromise(explained);
   if (compareBallots(promised, finding.accepted) <= 0) return [];
   return [
-    `${sentence(nodes(by))} ${has(by)} promised ballot ${formatBallot(promised)} to node ${promised.node}, ` +
+    `${capitalize(nodeList(promisedBy))} ${hasOrHave(promisedBy)} promised ballot ${formatBallot(promised)} to node ${promised.node}, ` +
       `which can write with it: they refuse votes below that ballot.`,
   ];
 }
 
-function highestPromise({ testimonies }: Explained): { promised: typeof zeroBallot; by: readonly NodeId[] } {
+function highestPromise({ testimonies }: Explained): { promised: typeof zeroBallot; promisedBy: readonly NodeId[] } {
   let promised = zeroBallot;
-  let by: NodeId[] = [];
+  let promisedBy: NodeId[] = [];
   for (const [node, testimony] of testimonies) {
     if (testimony.kind !== "state") continue;
     const order = compareBallots(testimony.promised, promised);
-    if (order > 0) by = [];
-    if (order >= 0) by.push(node);
+    if (order > 0) promisedBy = [];
+    if (order >= 0) promisedBy.push(node);
     if (order > 0) promised = testimony.promised;
   }
-  return { promised, by };
+  return { promised, promisedBy };
 }
 
 function verdictSentence({ voters, judgement }: Explained): string {
@@ -212,10 +212,10 @@ function valueText(value: Value | undefined): string {
 }
 
 /** Formats a quorum as `2 of 3 acknowledgements`; while the file is moving, once for each group. */
-function ofEachGroup(voters: Electorate, kind: QuorumKind, what: string): string {
+function quorumPhrase(voters: Electorate, kind: QuorumKind, noun: string): string {
   const texts = voters.groups.map((group) => {
     const size = quorumSize(group, kind);
-    return `${size} of ${group.members.length} ${what}${group.members.length === 1 ? "" : "s"}`;
+    return `${size} of ${group.members.length} ${noun}${group.members.length === 1 ? "" : "s"}`;
   });
   const [first = "", second] = texts;
   if (second === undefined) return first;
@@ -230,43 +230,43 @@ function quorumNumber(voters: Electorate, kind: QuorumKind): string {
   return isJoint(voters) ? `${number} in each group` : String(number);
 }
 
-function quorumWord(voters: Electorate, kind: QuorumKind): string {
+function quorumHasOrHave(voters: Electorate, kind: QuorumKind): string {
   return voters.groups.every((group) => quorumSize(group, kind) === 1) ? "has" : "have";
 }
 
 /** Says how many more replicas can fail: `3 replicas are available, so 1 more can fail`. */
-function spare(voters: Electorate, kind: QuorumKind, there: readonly NodeId[]): string {
+function sparePhrase(voters: Electorate, kind: QuorumKind, available: readonly NodeId[]): string {
   const spares = voters.groups.map((group) => {
-    const answering = group.members.filter((node) => there.includes(node)).length;
+    const answering = group.members.filter((node) => available.includes(node)).length;
     const needed =
       kind === "write" ? Math.max(quorumSize(group, kind), quorumSize(group, "promise")) : quorumSize(group, kind);
     return answering - needed;
   });
   const count = Math.max(0, Math.min(...spares));
-  const now = availableReplicas(there.length);
-  if (count === 0) return `${now}, and all of them are needed`;
-  return `${now}, so ${count} more can fail`;
+  const availability = availableReplicas(available.length);
+  if (count === 0) return `${availability}, and all of them are needed`;
+  return `${availability}, so ${count} more can fail`;
 }
 
 function availableReplicas(count: number): string {
   return `${count} ${count === 1 ? "replica is" : "replicas are"} available`;
 }
 
-function votesOf(count: number): string {
+function votesPhrase(count: number): string {
   return `${count} ${count === 1 ? "vote" : "votes"}`;
 }
 
-function nodes(list: readonly NodeId[]): string {
+function nodeList(list: readonly NodeId[]): string {
   const numbers = [...list].sort((a, b) => a - b).map(String);
   const last = numbers.pop();
   if (last === undefined) return "no node";
   return numbers.length === 0 ? `node ${last}` : `nodes ${numbers.join(", ")} and ${last}`;
 }
 
-function has(list: readonly NodeId[]): string {
+function hasOrHave(list: readonly NodeId[]): string {
   return list.length === 1 ? "has" : "have";
 }
 
-function sentence(text: string): string {
+function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -24,7 +24,7 @@ export class LatencyEstimate {
   #meanMs = 0;
   #deviationMs = 0;
   #p95Ms: number;
-  #isFirst = true;
+  #hasNoSamples = true;
   #measuredAtMs = -Infinity;
 
   constructor({ meanGain, p95FirstMs, forgetHalfMs }: LatencyEstimateOptions) {
@@ -34,8 +34,8 @@ export class LatencyEstimate {
   }
 
   measured(elapsedMs: number, nowMs: number): void {
-    if (this.#isFirst) {
-      this.#isFirst = false;
+    if (this.#hasNoSamples) {
+      this.#hasNoSamples = false;
       this.#meanMs = elapsedMs;
       this.#deviationMs = elapsedMs / 2;
     } else {

@@ -8,12 +8,12 @@ export function pause(clock: Clock, delayMs: number, signal?: CancelSignal): Pro
       resolve();
       return;
     }
-    const end = (): void => {
+    const finish = (): void => {
       cancel();
-      signal?.removeEventListener("abort", end);
+      signal?.removeEventListener("abort", finish);
       resolve();
     };
-    const cancel = clock.after(delayMs, end);
-    signal?.addEventListener("abort", end, { once: true });
+    const cancel = clock.after(delayMs, finish);
+    signal?.addEventListener("abort", finish, { once: true });
   });
 }

@@ -27,9 +27,9 @@ export class Semaphore {
   readonly #unitsMax: number;
   readonly #waitingMax: number;
   readonly #refusal: Pick<QuorumErrorOptions, "message" | "details"> | undefined;
-  readonly #waiting = new Set<Waiter>();
-  #taken = 0;
-  #closed: QuorumError | undefined;
+  readonly #waiters = new Set<Waiter>();
+  #unitsTaken = 0;
+  #closeReason: QuorumError | undefined;
 
   constructor({ unitsMax, waitingMax = Infinity, refusal }: SemaphoreOptions) {
     this.#unitsMax = unitsMax;
@@ -39,27 +39,27 @@ export class Semaphore {
 
   /** The units that are currently held. */
   get taken(): number {
-    return this.#taken;
+    return this.#unitsTaken;
   }
 
   /** The number of waiting callers. */
   get waiting(): number {
-    return this.#waiting.size;
+    return this.#waiters.size;
   }
 
   /**
    * Waits until `units` are free, and takes them.
    *
    * @returns an idempotent function that releases them
-   * @throws QuorumError `resource_exhausted` if the queue is full; `cancelled` if `signal` aborts the wait; the reason
+   * @throws QuorumError `resource_exhausted` if the queue is full; `cancelledError` if `signal` aborts the wait; the reason
    *   given to {@link close}
    */
   async acquire(units = 1, signal?: CancelSignal): Promise<() => void> {
     await this.#take(units, signal);
-    let isTaken = true;
+    let isHeld = true;
     return () => {
-      if (!isTaken) return;
-      isTaken = false;
+      if (!isHeld) return;
+      isHeld = false;
       this.#release(units);
     };
   }
@@ -76,40 +76,40 @@ export class Semaphore {
 
   /** Resolves when all current holders and waiters have released their units. */
   async settled(): Promise<void> {
-    if (this.#taken === 0) return;
+    if (this.#unitsTaken === 0) return;
     await this.#wait(this.#unitsMax, undefined);
     this.#release(this.#unitsMax);
   }
 
   /** Rejects all current and future waiters. Idempotent. */
   close(reason: QuorumError): void {
-    this.#closed ??= reason;
-    for (const { refuse } of [...this.#waiting]) refuse(reason);
+    this.#closeReason ??= reason;
+    for (const { refuse } of [...this.#waiters]) refuse(reason);
   }
 
   async #take(units: number, signal: CancelSignal | undefined): Promise<void> {
     assert(units <= this.#unitsMax, "more units were requested than the semaphore has");
-    if (this.#closed) throw this.#closed;
-    if (signal?.aborted === true) throw cancelled();
-    if (this.#waiting.size === 0 && this.#taken + units <= this.#unitsMax) {
-      this.#taken += units;
+    if (this.#closeReason) throw this.#closeReason;
+    if (signal?.aborted === true) throw cancelledError();
+    if (this.#waiters.size === 0 && this.#unitsTaken + units <= this.#unitsMax) {
+      this.#unitsTaken += units;
       return;
     }
-    if (this.#waiting.size >= this.#waitingMax) throw this.#queueFullError();
+    if (this.#waiters.size >= this.#waitingMax) throw this.#queueFullError();
     await this.#wait(units, signal);
   }
 
   #wait(units: number, signal: CancelSignal | undefined): Promise<void> {
     return new Promise<void>((resolve, reject) => {
       const leaveQueue = (): void => {
-        this.#waiting.delete(waiting);
+        this.#waiters.delete(waiter);
         signal?.removeEventListener("abort", abandon);
       };
-      const waiting: Waiter = {
+      const waiter: Waiter = {
         units,
         enter: () => {
           leaveQueue();
-          this.#taken += units;
+          this.#unitsTaken += units;
           resolve();
         },
         refuse: (error) => {
@@ -118,24 +118,24 @@ export class Semaphore {
         },
       };
       const abandon = (): void => {
-        waiting.refuse(cancelled());
+        waiter.refuse(cancelledError());
         // The waiters behind the one that gave up may fit now.
         this.#admit();
       };
-      this.#waiting.add(waiting);
+      this.#waiters.add(waiter);
       signal?.addEventListener("abort", abandon, { once: true });
     });
   }
 
   #release(units: number): void {
-    this.#taken -= units;
+    this.#unitsTaken -= units;
     this.#admit();
   }
 
   #admit(): void {
-    for (const waiting of this.#waiting) {
-      if (this.#taken + waiting.units > this.#unitsMax) return;
-      waiting.enter();
+    for (const waiter of this.#waiters) {
+      if (this.#unitsTaken + waiter.units > this.#unitsMax) return;
+      waiter.enter();
     }
   }
 
@@ -145,6 +145,6 @@ export class Semaphore {
   }
 }
 
-function cancelled(): QuorumError {
+function cancelledError(): QuorumError {
   return new QuorumError({ code: "cancelled", message: "cancelled by the caller while waiting" });
 }

@@ -10,10 +10,12 @@ export interface Exchange {
   readonly counts: readonly number[];
   /** The ideal share of each node; the node furthest from it goes first. */
   readonly ideals: readonly number[];
+  /** The fewest and the most replicas that each node should hold. */
   readonly low: readonly number[];
   readonly high: readonly number[];
   /** The best partition to move from `from` to `to`, other than those in `taken`; undefined if there is none. */
   readonly find: (from: number, to: number, taken: ReadonlySet<number>) => number | undefined;
+  /** Performs one move. */
   readonly give: (step: Step) => void;
 }
 
@@ -23,9 +25,10 @@ export interface Step {
   readonly to: number;
 }
 
-const none: ReadonlySet<number> = new Set();
+const noPartitions: ReadonlySet<number> = new Set();
 
-export function level(exchange: Exchange): void {
+/** Moves replicas until every node is within its bounds, or no move helps. */
+export function balanceCounts(exchange: Exchange): void {
   for (;;) {
     const steps = nextSteps(exchange);
     if (!steps) return;
@@ -39,30 +42,35 @@ function nextSteps(exchange: Exchange): readonly Step[] | undefined {
   const excess = (index: number): number => (counts[index] ?? 0) - (ideals[index] ?? 0);
   const order = [...counts.keys()].sort((a, b) => excess(b) - excess(a) || a - b);
   const count = (index: number): number => counts[index] ?? 0;
-  const over = order.filter((index) => count(index) > (high[index] ?? 0));
-  const under = order.filter((index) => count(index) < (low[index] ?? 0)).reverse();
+  const overloaded = order.filter((index) => count(index) > (high[index] ?? 0));
+  const underloaded = order.filter((index) => count(index) < (low[index] ?? 0)).reverse();
   const canGive = order.filter((index) => count(index) > (low[index] ?? 0));
   const canTake = order.filter((index) => count(index) < (high[index] ?? 0)).reverse();
-  if (over.length > 0) return path(exchange, over, under) ?? path(exchange, over, canTake);
-  return under.length > 0 ? path(exchange, canGive, under) : undefined;
+  if (overloaded.length > 0)
+    return shortestChain(exchange, overloaded, underloaded) ?? shortestChain(exchange, overloaded, canTake);
+  return underloaded.length > 0 ? shortestChain(exchange, canGive, underloaded) : undefined;
 }
 
 /** Breadth-first search for a shortest chain. */
-function path(exchange: Exchange, sources: readonly number[], sinks: readonly number[]): readonly Step[] | undefined {
+function shortestChain(
+  exchange: Exchange,
+  sources: readonly number[],
+  sinks: readonly number[],
+): readonly Step[] | undefined {
   if (sinks.length === 0) return undefined;
   const reached = new Map<number, readonly Step[]>(sources.map((source) => [source, []]));
   let frontier = sources;
   while (frontier.length > 0) {
     for (const from of frontier) {
       for (const to of sinks) {
-        const steps = reached.has(to) ? undefined : extended(exchange, reached.get(from) ?? [], from, to);
+        const steps = reached.has(to) ? undefined : extendChain(exchange, reached.get(from) ?? [], from, to);
         if (steps) return steps;
       }
     }
     const next: number[] = [];
     for (const from of frontier) {
       for (const to of exchange.counts.keys()) {
-        const steps = reached.has(to) ? undefined : extended(exchange, reached.get(from) ?? [], from, to);
+        const steps = reached.has(to) ? undefined : extendChain(exchange, reached.get(from) ?? [], from, to);
         if (!steps) continue;
         reached.set(to, steps);
         next.push(to);
@@ -73,9 +81,14 @@ function path(exchange: Exchange, sources: readonly number[], sinks: readonly nu
   return undefined;
 }
 
-function extended(exchange: Exchange, steps: readonly Step[], from: number, to: number): readonly Step[] | undefined {
+function extendChain(
+  exchange: Exchange,
+  steps: readonly Step[],
+  from: number,
+  to: number,
+): readonly Step[] | undefined {
   // `find` checks zones one move at a time, so moving a partition twice in one chain could violate them.
-  const taken = steps.length === 0 ? none : new Set(steps.map((step) => step.partition));
+  const taken = steps.length === 0 ? noPartitions : new Set(steps.map((step) => step.partition));
   const partition = exchange.find(from, to, taken);
   return partition === undefined ? undefined : [...steps, { partition, from, to }];
 }

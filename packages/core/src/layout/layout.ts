@@ -41,12 +41,12 @@ export function firstLayout(
   partitions: number = partitionCount,
 ): Layout {
   assert(nodes.length >= replicas, "a layout needs as many nodes as replicas");
-  const apart = withHostsApart(nodes, replicas);
-  const drawn = Array.from({ length: partitions }, (_, index) =>
-    placePartition({ partition: partitionId(index), nodes: apart, replicas }),
+  const separatedNodes = withHostsApart(nodes, replicas);
+  const hashed = Array.from({ length: partitions }, (_, index) =>
+    placePartition({ partition: partitionId(index), nodes: separatedNodes, replicas }),
   );
-  const levelled = planLayout({ current: drawn, nodes, replicas });
-  return { number: 1, replicas, partitions: levelled.map((list) => ({ nodes: list, joining: [], layout: 1 })) };
+  const balanced = planLayout({ current: hashed, nodes, replicas });
+  return { number: 1, replicas, partitions: balanced.map((list) => ({ nodes: list, joining: [], layout: 1 })) };
 }
 
 /** How many partitions each node holds, and for how many it is the first replica. */

@@ -46,12 +46,12 @@ function leastCrowded(
   perZone: ReadonlyMap<string, number>,
 ): PlacementNode | undefined {
   let best: PlacementNode | undefined;
-  let crowd = Infinity;
+  let fewestInZone = Infinity;
   for (const node of ranked) {
     const inZone = perZone.get(node.zone) ?? 0;
-    if (inZone < crowd && !chosen.some((other) => machineOf(other) === machineOf(node))) {
+    if (inZone < fewestInZone && !chosen.some((other) => machineOf(other) === machineOf(node))) {
       best = node;
-      crowd = inZone;
+      fewestInZone = inZone;
     }
   }
   return best;

@@ -9,7 +9,7 @@
  */
 import { assert } from "../assert.js";
 import type { NodeId } from "../ids.js";
-import { type Exchange, level } from "./exchange.js";
+import { type Exchange, balanceCounts } from "./exchange.js";
 import { mix32 } from "./hash.js";
 import { withHostsApart } from "./host.js";
 import { byMachine } from "./machine.js";
@@ -73,14 +73,14 @@ class Draft {
   readonly #zoneOf: readonly number[];
   readonly #spread: readonly ZoneSpread[];
   /** A pseudo-random number in [0, 1) for each pair of partition and node. It is the same in every plan. */
-  readonly #draws: Float64Array;
+  readonly #tieBreakers: Float64Array;
   /** For each partition, the current nodes that stay, in order, with successors in place of replaced nodes. */
-  readonly #before: readonly (readonly number[])[];
-  /** For each partition, whether the current first replica is also the first in `#before`. */
+  readonly #stayingNodes: readonly (readonly number[])[];
+  /** For each partition, whether the current first replica is also the first in `#stayingNodes`. */
   readonly #firstStays: readonly boolean[];
   readonly #members: number[][];
   /** The partitions of each node. */
-  readonly #held: Set<number>[];
+  readonly #partitionsByNode: Set<number>[];
   readonly #counts: number[];
 
   constructor({ current, replicas, nodes, noMore, replacements, rebalance = true }: PlanOptions) {
@@ -97,23 +97,23 @@ class Draft {
     // shares do.
     this.#zoneOf = this.#machineOf.map((machine) => zones.indexOf(machines[machine]?.[0].zone ?? ""));
     this.#spread = [...spread.values()];
-    this.#draws = Float64Array.from({ length: current.length * nodes.length }, (_, index) => {
+    this.#tieBreakers = Float64Array.from({ length: current.length * nodes.length }, (_, index) => {
       const node = this.#idOf(index % nodes.length);
       return mix32(mix32(Math.floor(index / nodes.length) + 1) ^ node) / 2 ** 32;
     });
     const indexes = new Map(this.#nodes.map(({ id }, index) => [id, index]));
     const successors = current.map((ids) => ids.map((id) => indexes.get(replacements?.get(id) ?? id)));
-    this.#before = successors.map((list) => {
+    this.#stayingNodes = successors.map((list) => {
       const staying = [...new Set(list.filter((index) => index !== undefined))];
       // Replicas that already share a machine are only separated on request, never as a side effect of a replacement.
       return (rebalance ? this.#onePerMachine(staying) : staying).slice(0, replicas);
     });
     this.#firstStays = successors.map(([first]) => first !== undefined);
-    this.#members = this.#before.map((list) => [...list]);
-    this.#held = this.#nodes.map(() => new Set<number>());
+    this.#members = this.#stayingNodes.map((list) => [...list]);
+    this.#partitionsByNode = this.#nodes.map(() => new Set<number>());
     this.#counts = this.#nodes.map(() => 0);
     for (const [partition, members] of this.#members.entries()) {
-      for (const node of members) this.#hold(node, partition);
+      for (const node of members) this.#assign(node, partition);
     }
   }
 
@@ -126,7 +126,7 @@ class Draft {
         const node = best ?? this.#nodes.findIndex((_, index) => this.#isMachineFree(index, partition));
         assert(node >= 0, "fewer machines than replicas");
         members.push(node);
-        this.#hold(node, partition);
+        this.#assign(node, partition);
       }
     }
   }
@@ -140,11 +140,11 @@ class Draft {
 
   /** Brings every node within one partition of its share. */
   balance(ideals = this.#ideals): void {
-    level({
+    balanceCounts({
       counts: this.#counts,
       ideals,
-      low: ideals.map((ideal, node) => (this.#mayGain[node] ? Math.floor(ideal + rounding) : 0)),
-      high: ideals.map((ideal) => Math.ceil(ideal - rounding)),
+      low: ideals.map((ideal, node) => (this.#mayGain[node] ? Math.floor(ideal + tolerance) : 0)),
+      high: ideals.map((ideal) => Math.ceil(ideal - tolerance)),
       find: (from, to, taken) => (this.#mayGain[to] ? this.#bestToMove(from, to, taken) : undefined),
       give: ({ partition, from, to }) => this.#move(partition, from, to),
     });
@@ -162,37 +162,37 @@ class Draft {
    * Orders each partition's nodes: first replicas stay first where they can, and are spread as evenly as replicas are.
    */
   ordered(rebalance: boolean): Targets {
-    const firsts = new FirstReplicas({
+    const firstReplicas = new FirstReplicas({
       members: this.#members.map((members, partition) => this.#inOrder(partition, members)),
       counts: this.#counts,
       isFree: (partition) => !this.#firstStays[partition] || this.#isMoving(partition),
     });
     for (const [partition, members] of this.#members.entries()) {
-      const [first] = this.#before[partition] ?? [];
+      const [first] = this.#stayingNodes[partition] ?? [];
       const stays = first !== undefined && this.#firstStays[partition] && members.includes(first);
-      if (!stays) firsts.choose(partition);
+      if (!stays) firstReplicas.choose(partition);
     }
-    if (rebalance) firsts.balance();
-    return firsts.members.map((members) => members.map((node) => this.#idOf(node)));
+    if (rebalance) firstReplicas.balance();
+    return firstReplicas.members.map((members) => members.map((node) => this.#idOf(node)));
   }
 
-  #hold(node: number, partition: number): void {
-    this.#held[node]?.add(partition);
+  #assign(node: number, partition: number): void {
+    this.#partitionsByNode[node]?.add(partition);
     this.#counts[node] = (this.#counts[node] ?? 0) + 1;
   }
 
   #move(partition: number, from: number, to: number): void {
     const members = this.#members[partition] ?? [];
     members[members.indexOf(from)] = to;
-    this.#held[from]?.delete(partition);
+    this.#partitionsByNode[from]?.delete(partition);
     this.#counts[from] = (this.#counts[from] ?? 0) - 1;
-    this.#hold(to, partition);
+    this.#assign(to, partition);
   }
 
   #idOf(node: number): NodeId {
-    const found = this.#nodes[node];
-    assert(found !== undefined, "a replica was placed on an unknown node");
-    return found.id;
+    const placementNode = this.#nodes[node];
+    assert(placementNode !== undefined, "a replica was placed on an unknown node");
+    return placementNode.id;
   }
 
   #onePerMachine(nodes: readonly number[]): number[] {
@@ -206,21 +206,21 @@ class Draft {
     return (this.#members[partition] ?? []).every((other) => other === giver || this.#machineOf[other] !== machine);
   }
 
-  #inZone(partition: number, zone: number): number {
+  #replicasInZone(partition: number, zone: number): number {
     let count = 0;
     for (const node of this.#members[partition] ?? []) if (this.#zoneOf[node] === zone) count += 1;
     return count;
   }
 
   #leastCrowdedZones(partition: number): ReadonlySet<number> {
-    let least = Infinity;
+    let fewest = Infinity;
     let zones = new Set<number>();
     for (const [node, zone] of this.#zoneOf.entries()) {
       if (!this.#canTake(node, partition)) continue;
-      const crowd = this.#inZone(partition, zone);
-      if (crowd < least) zones = new Set();
-      least = Math.min(least, crowd);
-      if (crowd === least) zones.add(zone);
+      const replicasInZone = this.#replicasInZone(partition, zone);
+      if (replicasInZone < fewest) zones = new Set();
+      fewest = Math.min(fewest, replicasInZone);
+      if (replicasInZone === fewest) zones.add(zone);
     }
     return zones;
   }
@@ -235,21 +235,22 @@ class Draft {
     let bestScore = -Infinity;
     for (const [node, zone] of this.#zoneOf.entries()) {
       if (!this.#canTake(node, partition) || (zones && !zones.has(zone))) continue;
-      const score = Math.ceil((this.#ideals[node] ?? 0) - (this.#counts[node] ?? 0)) + this.#draw(partition, node);
+      const score =
+        Math.ceil((this.#ideals[node] ?? 0) - (this.#counts[node] ?? 0)) + this.#tieBreaker(partition, node);
       if (score > bestScore) [best, bestScore] = [node, score];
     }
     return best;
   }
 
   #moveBetweenZones(partition: number): boolean {
-    const counts = this.#spread.map((_, zone) => this.#inZone(partition, zone));
-    const beyond = (bound: "min" | "max", isBeyond: (count: number, limit: number) => boolean): Set<number> =>
+    const counts = this.#spread.map((_, zone) => this.#replicasInZone(partition, zone));
+    const zonesWhere = (bound: "min" | "max", isBeyond: (count: number, limit: number) => boolean): Set<number> =>
       new Set([...counts.keys()].filter((zone) => isBeyond(counts[zone] ?? 0, this.#spread[zone]?.[bound] ?? 0)));
-    const crowded = beyond("max", (count, max) => count > max);
-    const bare = beyond("min", (count, min) => count < min);
-    if (crowded.size === 0 && bare.size === 0) return false;
-    const givers = crowded.size > 0 ? crowded : beyond("min", (count, min) => count > min);
-    const takers = bare.size > 0 ? bare : beyond("max", (count, max) => count < max);
+    const overfilled = zonesWhere("max", (count, max) => count > max);
+    const underfilled = zonesWhere("min", (count, min) => count < min);
+    if (overfilled.size === 0 && underfilled.size === 0) return false;
+    const givers = overfilled.size > 0 ? overfilled : zonesWhere("min", (count, min) => count > min);
+    const takers = underfilled.size > 0 ? underfilled : zonesWhere("max", (count, max) => count < max);
     const to = this.#furthestBelowShare(partition, takers);
     const from = (this.#members[partition] ?? [])
       .filter((node) => givers.has(this.#zoneOf[node] ?? -1))
@@ -270,12 +271,12 @@ class Draft {
   #bestToMove(from: number, to: number, taken: ReadonlySet<number>): number | undefined {
     let best: number | undefined;
     let bestRank = -1;
-    for (const partition of this.#held[from] ?? []) {
+    for (const partition of this.#partitionsByNode[from] ?? []) {
       if (taken.has(partition) || !this.#isMachineFree(to, partition, from)) continue;
       if (!this.#keepsZones(partition, from, to)) continue;
-      const before = this.#before[partition] ?? [];
-      const saved = (before.includes(from) ? 0 : 1) + (before.includes(to) ? 1 : 0);
-      const rank = saved + this.#draw(partition, to);
+      const stayingNodes = this.#stayingNodes[partition] ?? [];
+      const movesSaved = (stayingNodes.includes(from) ? 0 : 1) + (stayingNodes.includes(to) ? 1 : 0);
+      const rank = movesSaved + this.#tieBreaker(partition, to);
       if (rank > bestRank) [best, bestRank] = [partition, rank];
     }
     return best;
@@ -286,21 +287,23 @@ class Draft {
     if (source === target) return true;
     const [leaving, entering] = [this.#spread[source], this.#spread[target]];
     if (!leaving || !entering) return false;
-    return this.#inZone(partition, source) > leaving.min && this.#inZone(partition, target) < entering.max;
+    return (
+      this.#replicasInZone(partition, source) > leaving.min && this.#replicasInZone(partition, target) < entering.max
+    );
   }
 
-  #draw(partition: number, node: number): number {
-    return this.#draws[partition * this.#nodes.length + node] ?? 0;
+  #tieBreaker(partition: number, node: number): number {
+    return this.#tieBreakers[partition * this.#nodes.length + node] ?? 0;
   }
 
   #isMoving(partition: number): boolean {
-    const before = this.#before[partition] ?? [];
-    return (this.#members[partition] ?? []).some((node) => !before.includes(node));
+    const stayingNodes = this.#stayingNodes[partition] ?? [];
+    return (this.#members[partition] ?? []).some((node) => !stayingNodes.includes(node));
   }
 
   /** A node that stays keeps its rank. */
   #inOrder(partition: number, members: readonly number[]): number[] {
-    const stays = (this.#before[partition] ?? []).filter((node) => members.includes(node));
+    const stays = (this.#stayingNodes[partition] ?? []).filter((node) => members.includes(node));
     return [...stays, ...members.filter((node) => !stays.includes(node))];
   }
 }
@@ -308,8 +311,8 @@ class Draft {
 /** The first replica of each partition, which coordinates most of its operations. */
 class FirstReplicas {
   readonly members: number[][];
-  readonly #isFree: (partition: number) => boolean;
-  readonly #first: Set<number>[];
+  readonly #isFreeToChange: (partition: number) => boolean;
+  readonly #partitionsByFirst: Set<number>[];
   readonly #counts: number[];
   readonly #ideals: readonly number[];
 
@@ -319,11 +322,11 @@ class FirstReplicas {
     readonly isFree: (partition: number) => boolean;
   }) {
     this.members = options.members;
-    this.#isFree = options.isFree;
+    this.#isFreeToChange = options.isFree;
     const replicas = Math.max(1, ...options.members.map((list) => list.length));
     // Each node should be first for 1/N of its partitions. Like the shares, this can be met to within one.
     this.#ideals = options.counts.map((count) => count / replicas);
-    this.#first = options.counts.map(() => new Set<number>());
+    this.#partitionsByFirst = options.counts.map(() => new Set<number>());
     this.#counts = options.counts.map(() => 0);
     for (const [partition, [first]] of this.members.entries()) if (first !== undefined) this.#add(first, partition);
   }
@@ -345,8 +348,8 @@ class FirstReplicas {
     const exchange: Exchange = {
       counts: this.#counts,
       ideals: this.#ideals,
-      low: this.#ideals.map((ideal) => Math.floor(ideal + rounding)),
-      high: this.#ideals.map((ideal) => Math.ceil(ideal - rounding)),
+      low: this.#ideals.map((ideal) => Math.floor(ideal + tolerance)),
+      high: this.#ideals.map((ideal) => Math.ceil(ideal - tolerance)),
       find: (from, to, taken) => this.#find(from, to, taken),
       give: ({ partition, from, to }) => {
         this.#remove(from, partition);
@@ -354,14 +357,14 @@ class FirstReplicas {
         this.#swap(partition, to);
       },
     };
-    level(exchange);
+    balanceCounts(exchange);
   }
 
   #find(from: number, to: number, taken: ReadonlySet<number>): number | undefined {
     let fallback: number | undefined;
-    for (const partition of this.#first[from] ?? []) {
+    for (const partition of this.#partitionsByFirst[from] ?? []) {
       if (taken.has(partition) || !this.members[partition]?.includes(to)) continue;
-      if (this.#isFree(partition)) return partition;
+      if (this.#isFreeToChange(partition)) return partition;
       fallback ??= partition;
     }
     return fallback;
@@ -378,15 +381,15 @@ class FirstReplicas {
   }
 
   #add(node: number, partition: number): void {
-    this.#first[node]?.add(partition);
+    this.#partitionsByFirst[node]?.add(partition);
     this.#counts[node] = (this.#counts[node] ?? 0) + 1;
   }
 
   #remove(node: number, partition: number): void {
-    this.#first[node]?.delete(partition);
+    this.#partitionsByFirst[node]?.delete(partition);
     this.#counts[node] = (this.#counts[node] ?? 0) - 1;
   }
 }
 
-/** A tolerance: shares are found by bisection, so a whole number may come out slightly off. */
-const rounding = 1e-6;
+/** Shares are found by bisection, so a whole number may come out slightly off. */
+const tolerance = 1e-6;

@@ -11,7 +11,7 @@ import { assert } from "../assert.js";
 import type { ShardTable } from "../coding/bucket-store.js";
 import { type Scheme, widthOf } from "../coding/scheme.js";
 import type { NodeId } from "../ids.js";
-import { level } from "./exchange.js";
+import { balanceCounts } from "./exchange.js";
 import { mix32 } from "./hash.js";
 import type { PlanOptions } from "./plan.js";
 import { type Domain, shardShares, shardSpread } from "./shard-spread.js";
@@ -58,7 +58,7 @@ class Draft {
   readonly #width: number;
   readonly #holders: readonly Holder[];
   readonly #slots: (Holder | undefined)[];
-  readonly #before: readonly number[];
+  readonly #currentTable: readonly number[];
 
   constructor(root: Domain, { scheme, partitions, current = [], noMore, replacements }: ShardPlanOptions) {
     const shares = shardShares(root);
@@ -72,7 +72,7 @@ class Draft {
     this.#width = widthOf(scheme);
     this.#holders = holdersIn(root, []);
     this.#slots = Array.from({ length: partitions * this.#width }, () => undefined);
-    this.#before = current;
+    this.#currentTable = current;
     const byId = new Map<number, Holder>(this.#holders.map((holder) => [holder.id, holder]));
     const successors = new Map<number, number>(replacements);
     // The nodes that stay go first, so that a successor never displaces one of them.
@@ -106,11 +106,11 @@ class Draft {
       assert(holder !== undefined, "a slot was given to an unknown node");
       return holder;
     };
-    level({
+    balanceCounts({
       counts,
       ideals: holders.map(({ ideal }) => ideal),
-      low: holders.map(({ ideal, mayGain }) => (mayGain ? Math.floor(ideal + rounding) : 0)),
-      high: holders.map(({ ideal }) => Math.ceil(ideal - rounding)),
+      low: holders.map(({ ideal, mayGain }) => (mayGain ? Math.floor(ideal + tolerance) : 0)),
+      high: holders.map(({ ideal }) => Math.ceil(ideal - tolerance)),
       find: (from, to, taken) => this.#bestToMove(holderAt(from), holderAt(to), taken),
       give: ({ partition: slot, from, to }) => {
         this.#clear(slot, holderAt(from));
@@ -145,14 +145,14 @@ class Draft {
    */
   #bestToMove(from: Holder, to: Holder, taken: ReadonlySet<number>): number | undefined {
     if (!to.mayGain) return undefined;
-    const busy = new Set([...taken].map((slot) => this.#partitionOf(slot)));
+    const movingPartitions = new Set([...taken].map((slot) => this.#partitionOf(slot)));
     let best: number | undefined;
     let bestRank = -1;
     for (const slot of from.slots) {
       const partition = this.#partitionOf(slot);
-      const before = this.#before[slot];
-      const rank = (before === from.id ? 0 : 1) + (before === to.id ? 1 : 0) + tieBreaker(slot, to);
-      if (rank <= bestRank || busy.has(partition)) continue;
+      const currentHolder = this.#currentTable[slot];
+      const rank = (currentHolder === from.id ? 0 : 1) + (currentHolder === to.id ? 1 : 0) + tieBreaker(slot, to);
+      if (rank <= bestRank || movingPartitions.has(partition)) continue;
       claim(from, partition, -1);
       if (fits(to, partition)) [best, bestRank] = [slot, rank];
       claim(from, partition, 1);
@@ -203,5 +203,5 @@ function tieBreaker(place: number, { id }: Holder): number {
   return mix32(mix32(place + 1) ^ id) / 2 ** 32;
 }
 
-/** A tolerance: shares are found by bisection, so a whole number may come out slightly off. */
-const rounding = 1e-6;
+/** Shares are found by bisection, so a whole number may come out slightly off. */
+const tolerance = 1e-6;

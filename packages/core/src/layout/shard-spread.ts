@@ -40,20 +40,20 @@ type Host = readonly [Machine, ...Machine[]];
 export function shardSpread(nodes: readonly PlacementNode[], scheme: Scheme, replicas: number): ShardSpread {
   const width = widthOf(scheme);
   const hosts = byHost(nodes.toSorted((a, b) => a.id - b.id));
-  const roomOf = (perNode: number) => hosts.map((host) => ({ min: 0, max: host.flat().length * perNode }));
+  const hostCapacities = (perNode: number) => hosts.map((host) => ({ min: 0, max: host.flat().length * perNode }));
   const isCrowded = (perNode: number): boolean =>
-    replicas > 1 && hosts.length > 1 && divide(width, roomOf(perNode)).some(({ max }) => max > scheme.parity);
+    replicas > 1 && hosts.length > 1 && divide(width, hostCapacities(perNode)).some(({ max }) => max > scheme.parity);
   let perNode = Math.ceil(width / nodes.length);
   if (!isCrowded(width)) while (isCrowded(perNode)) perNode += 1;
 
-  const hostBounds = divide(width, roomOf(perNode));
+  const hostBounds = divide(width, hostCapacities(perNode));
   const domains = hosts.map((host, index) => ({
     zone: host[0][0].zone,
-    ...hostDomain(host, hostBounds[index] ?? none, perNode),
+    ...hostDomain(host, hostBounds[index] ?? zeroBounds, perNode),
   }));
   const zones = groupBy(domains, ({ zone }) => zone);
   const zoneBounds = divide(width, zones.map(sumOf));
-  const children = zones.map((children, index) => ({ ...(zoneBounds[index] ?? none), children }));
+  const children = zones.map((children, index) => ({ ...(zoneBounds[index] ?? zeroBounds), children }));
   return { root: { min: width, max: width, children }, crowded: isCrowded(perNode), sharesNodes: perNode > 1 };
 }
 
@@ -61,8 +61,8 @@ export function shardSpread(nodes: readonly PlacementNode[], scheme: Scheme, rep
 export function shardShares(root: Domain): ReadonlyMap<NodeId, number> {
   const shares = new Map<NodeId, number>();
   const total = (domains: readonly Domain[], scale: number): number =>
-    domains.reduce((sum, domain) => sum + filled(domain, scale), 0);
-  const filled = (domain: Domain, scale: number): number =>
+    domains.reduce((sum, domain) => sum + shareAt(domain, scale), 0);
+  const shareAt = (domain: Domain, scale: number): number =>
     clamp(domain.node ? domain.node.weight * scale : total(domain.children, scale), domain);
   const assign = ({ node, children }: Domain, share: number): void => {
     if (node) return void shares.set(node.id, share);
@@ -73,13 +73,13 @@ export function shardShares(root: Domain): ReadonlyMap<NodeId, number> {
       if (total(children, 2 ** middle) < share) low = middle;
       else high = middle;
     }
-    for (const child of children) assign(child, filled(child, 2 ** high));
+    for (const child of children) assign(child, shareAt(child, 2 ** high));
   };
   assign(root, root.max);
   return shares;
 }
 
-const none: Bounds = { min: 0, max: 0 };
+const zeroBounds: Bounds = { min: 0, max: 0 };
 
 /** If all nodes are on one host, its machines take the place of hosts. */
 function byHost(nodes: readonly PlacementNode[]): readonly Host[] {
@@ -94,30 +94,30 @@ function hostDomain(host: Host, bounds: Bounds, perNode: number): Domain {
     host.map(({ length }) => length * perNode),
   );
   const children = host.map((machine, index) => {
-    const { min, max } = machineBounds[index] ?? none;
-    const each = { min: Math.floor(min / machine.length), max: Math.ceil(max / machine.length) };
-    return { min, max, children: machine.map((node) => ({ ...each, node, children: [] })) };
+    const { min, max } = machineBounds[index] ?? zeroBounds;
+    const nodeBounds = { min: Math.floor(min / machine.length), max: Math.ceil(max / machine.length) };
+    return { min, max, children: machine.map((node) => ({ ...nodeBounds, node, children: [] })) };
   });
   return { ...bounds, children };
 }
 
-function divideBounds({ min, max }: Bounds, rooms: readonly number[]): readonly Bounds[] {
-  const limits = rooms.map((room) => ({ min: 0, max: room }));
-  const most = divide(max, limits);
-  return divide(min, limits).map((least, index) => ({ min: least.min, max: most[index]?.max ?? 0 }));
+function divideBounds({ min, max }: Bounds, capacities: readonly number[]): readonly Bounds[] {
+  const limits = capacities.map((capacity) => ({ min: 0, max: capacity }));
+  const upperBounds = divide(max, limits);
+  return divide(min, limits).map((lowerBounds, index) => ({ min: lowerBounds.min, max: upperBounds[index]?.max ?? 0 }));
 }
 
 /** Divides shards among domains as evenly as their limits allow. */
 function divide(shards: number, limits: readonly Bounds[]): readonly Bounds[] {
-  const filledTo = (level: number): number => limits.reduce((sum, limit) => sum + clamp(level, limit), 0);
+  const totalAtLevel = (level: number): number => limits.reduce((sum, limit) => sum + clamp(level, limit), 0);
   let level = 0;
-  while (level < shards && filledTo(level + 1) <= shards) level += 1;
-  const above = filledTo(level) < shards ? level + 1 : level;
-  return limits.map((limit) => ({ min: clamp(level, limit), max: clamp(above, limit) }));
+  while (level < shards && totalAtLevel(level + 1) <= shards) level += 1;
+  const upperLevel = totalAtLevel(level) < shards ? level + 1 : level;
+  return limits.map((limit) => ({ min: clamp(level, limit), max: clamp(upperLevel, limit) }));
 }
 
 function sumOf(all: readonly Bounds[]): Bounds {
-  return all.reduce((sum, { min, max }) => ({ min: sum.min + min, max: sum.max + max }), none);
+  return all.reduce((sum, { min, max }) => ({ min: sum.min + min, max: sum.max + max }), zeroBounds);
 }
 
 function clamp(value: number, { min, max }: Bounds): number {

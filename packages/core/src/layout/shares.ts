@@ -27,14 +27,15 @@ interface LayoutSize {
 export function zoneSpread(nodes: readonly PlacementNode[], replicas: number): ReadonlyMap<string, ZoneSpread> {
   const sizes = new Map<string, number>();
   for (const [{ zone }] of byMachine(nodes)) sizes.set(zone, (sizes.get(zone) ?? 0) + 1);
-  const filledTo = (level: number): number => [...sizes.values()].reduce((sum, size) => sum + Math.min(size, level), 0);
+  const totalAtLevel = (level: number): number =>
+    [...sizes.values()].reduce((sum, size) => sum + Math.min(size, level), 0);
   let level = 0;
-  while (level < replicas && filledTo(level + 1) <= replicas) level += 1;
-  const left = replicas - filledTo(level);
+  while (level < replicas && totalAtLevel(level + 1) <= replicas) level += 1;
+  const remainder = replicas - totalAtLevel(level);
   return new Map(
     [...sizes].map(([zone, size]) => {
       const min = Math.min(size, level);
-      return [zone, { min, max: left > 0 && size > level ? min + 1 : min }];
+      return [zone, { min, max: remainder > 0 && size > level ? min + 1 : min }];
     }),
   );
 }
@@ -68,15 +69,18 @@ function machineShares(nodes: readonly PlacementNode[], options: LayoutSize): Re
     const weights = nodes.filter((node) => node.zone === zone).map(({ weight }) => weight);
     return { zone, weights, min: min * partitions, max: max * partitions };
   });
-  const bounded = ({ weights, min, max }: (typeof zones)[number], scale: number): number =>
-    Math.min(max, Math.max(min, filled(weights, scale, partitions)));
-  const scale = solve(replicas * partitions, nodes, partitions, (guess) =>
-    zones.reduce((sum, zone) => sum + bounded(zone, guess), 0),
+  const zoneShareAt = ({ weights, min, max }: (typeof zones)[number], scale: number): number =>
+    Math.min(max, Math.max(min, totalShareAt(weights, scale, partitions)));
+  const scale = solveScale(replicas * partitions, nodes, partitions, (guess) =>
+    zones.reduce((sum, zone) => sum + zoneShareAt(zone, guess), 0),
   );
   const scales = new Map(
     zones.map((zone) => {
-      const share = bounded(zone, scale);
-      return [zone.zone, solve(share, nodes, partitions, (guess) => filled(zone.weights, guess, partitions))];
+      const share = zoneShareAt(zone, scale);
+      return [
+        zone.zone,
+        solveScale(share, nodes, partitions, (guess) => totalShareAt(zone.weights, guess, partitions)),
+      ];
     }),
   );
   return new Map(nodes.map(({ id, zone, weight }) => [id, Math.min(partitions, weight * (scales.get(zone) ?? 0))]));
@@ -91,14 +95,14 @@ export function unevenness(held: ReadonlyMap<NodeId, number>, shares: ReadonlyMa
   return worst;
 }
 
-function filled(weights: readonly number[], scale: number, partitions: number): number {
+function totalShareAt(weights: readonly number[], scale: number, partitions: number): number {
   return weights.reduce((sum, weight) => sum + Math.min(partitions, weight * scale), 0);
 }
 
 /**
  * Finds by bisection the scale at which `total` reaches `sum`. `total` grows until every node holds every partition.
  */
-function solve(
+function solveScale(
   sum: number,
   nodes: readonly PlacementNode[],
   partitions: number,

@@ -37,19 +37,19 @@ export class ListAssembly {
   readonly commonPrefixes: string[] = [];
   readonly #query: ListQuery;
   /** The common prefix that was rolled up last; further paths under it are skipped. */
-  #under: string | undefined;
+  #currentPrefix: string | undefined;
   /** The last file or common prefix on the page. */
-  #last: string;
+  #lastItem: string;
   #cursor: string;
   #bytes = 0;
   #nextAfter: string | undefined;
 
   constructor(query: ListQuery) {
     this.#query = query;
-    this.#last = query.after;
+    this.#lastItem = query.after;
     this.#cursor = query.after;
     if (commonPrefixOf(query.after, query) === query.after) {
-      this.#under = query.after;
+      this.#currentPrefix = query.after;
       this.#cursor = behindPrefix(query.after);
     }
   }
@@ -71,34 +71,36 @@ export class ListAssembly {
 
   /** What to pass as `after` for the next page; empty when there is none. */
   get nextAfter(): string {
-    return this.#nextAfter ?? this.#last;
+    return this.#nextAfter ?? this.#lastItem;
   }
 
   /** Whether the path falls under a common prefix that is already listed. */
   covers(path: string): boolean {
-    return this.#under !== undefined && path.startsWith(this.#under);
+    return this.#currentPrefix !== undefined && path.startsWith(this.#currentPrefix);
   }
 
   /** Adds the next file, in byte order. Ignores it if the page is full. */
   add(file: ListedFile): void {
     if (this.done || this.covers(file.path)) return;
     if (this.room === 0 || this.#bytes >= pageBytesMax) {
-      this.#nextAfter = this.#last;
+      this.#nextAfter = this.#lastItem;
       return;
     }
-    this.#under = commonPrefixOf(file.path, this.#query);
-    if (this.#under === undefined) this.files.push(file);
-    else this.commonPrefixes.push(this.#under);
-    this.#last = this.#under ?? file.path;
-    this.#bytes += itemBytes + utf8Length(this.#last);
-    if (this.#under === undefined) this.#bytes += file.attributesBytes ?? attributesMessageBytes(file.value.attributes);
+    this.#currentPrefix = commonPrefixOf(file.path, this.#query);
+    if (this.#currentPrefix === undefined) this.files.push(file);
+    else this.commonPrefixes.push(this.#currentPrefix);
+    this.#lastItem = this.#currentPrefix ?? file.path;
+    this.#bytes += itemBytes + utf8Length(this.#lastItem);
+    if (this.#currentPrefix === undefined)
+      this.#bytes += file.attributesBytes ?? attributesMessageBytes(file.value.attributes);
   }
 
   /** Records that every file up to and including `upTo` has been added. An undefined `upTo` means all files. */
   reached(upTo: string | undefined): void {
     if (this.done) return;
     if (upTo === undefined) this.#nextAfter = "";
-    else this.#cursor = this.#under !== undefined && this.covers(upTo) ? behindPrefix(this.#under) : upTo;
+    else
+      this.#cursor = this.#currentPrefix !== undefined && this.covers(upTo) ? behindPrefix(this.#currentPrefix) : upTo;
   }
 
   /**
@@ -107,7 +109,7 @@ export class ListAssembly {
    */
   stopHere(upTo: string): boolean {
     if (this.done) return true;
-    if (this.covers(upTo)) this.#nextAfter = this.#last;
+    if (this.covers(upTo)) this.#nextAfter = this.#lastItem;
     else if (commonPrefixOf(upTo, this.#query) !== upTo) this.#nextAfter = upTo;
     return this.done;
   }
@@ -120,9 +122,11 @@ export function commonPrefixOf(
 ): string | undefined {
   const { prefix, delimiter } = query;
   if (delimiter === "" || !path.startsWith(prefix)) return undefined;
-  const at = path.indexOf(delimiter, prefix.length);
+  const delimiterIndex = path.indexOf(delimiter, prefix.length);
   // A NUL starts the id of an older version, so ignore any delimiter after it.
-  return at < 0 || path.lastIndexOf("\0", at) >= 0 ? undefined : path.slice(0, at + delimiter.length);
+  return delimiterIndex < 0 || path.lastIndexOf("\0", delimiterIndex) >= 0
+    ? undefined
+    : path.slice(0, delimiterIndex + delimiter.length);
 }
 
 /** A string that sorts after every path with this prefix, and before every other greater path. */

@@ -83,7 +83,7 @@ export function mergeRange(options: {
   readonly withMarkers?: boolean | undefined;
 }): MergedRange {
   const { votersOf, commonPrefixOf = () => undefined, withMarkers = false } = options;
-  const upTo = reachOf(options.pages.values());
+  const upTo = commonEndOf(options.pages.values());
   const cursors = [...options.pages].map(([node, { entries, floor }]): Cursor => ({
     node,
     entries,
@@ -96,21 +96,21 @@ export function mergeRange(options: {
   const merged: MergedEntry[] = [];
   /** The latest common prefix that any replica skipped, and the earliest path at which a replica began to skip it. */
   let skipped: { readonly prefix: string; readonly path: string } | undefined;
-  let settled: string | undefined;
+  let settledPrefix: string | undefined;
   for (;;) {
     const path = advance(cursors);
-    const isOver = path === undefined || (upTo !== undefined && comparePaths(path, upTo) > 0);
-    if (skipped && (isOver || !path.startsWith(skipped.prefix))) {
-      if (skipped.prefix !== settled) merged.push({ kind: "skipped", path: skipped.path });
+    const isPastEnd = path === undefined || (upTo !== undefined && comparePaths(path, upTo) > 0);
+    if (skipped && (isPastEnd || !path.startsWith(skipped.prefix))) {
+      if (skipped.prefix !== settledPrefix) merged.push({ kind: "skipped", path: skipped.path });
       skipped = undefined;
     }
-    if (isOver) return { entries: merged, upTo };
+    if (isPastEnd) return { entries: merged, upTo };
     const voters = votersOf(path);
     const agreed = agreedEntry(cursors);
     const decided = agreed && isDecisive(voters) ? agreed : decide(path, cursors, voters);
-    const entry = decided?.kind === "record" ? listed(decided, withMarkers) : decided;
+    const entry = decided?.kind === "record" ? toListedEntry(decided, withMarkers) : decided;
     if (entry) merged.push(entry);
-    if (entry?.kind === "live") settled = commonPrefixOf(path);
+    if (entry?.kind === "live") settledPrefix = commonPrefixOf(path);
     for (const cursor of cursors) {
       if (cursor.entry?.kind !== "record" || cursor.entry.isRestSkipped !== true) continue;
       cursor.skipped = commonPrefixOf(path);
@@ -119,12 +119,12 @@ export function mergeRange(options: {
   }
 }
 
-function reachOf(pages: Iterable<RangePage>): string | undefined {
-  let reach: string | undefined;
+function commonEndOf(pages: Iterable<RangePage>): string | undefined {
+  let end: string | undefined;
   for (const { truncated, lastPath } of pages) {
-    if (truncated && (reach === undefined || comparePaths(lastPath, reach) < 0)) reach = lastPath;
+    if (truncated && (end === undefined || comparePaths(lastPath, end) < 0)) end = lastPath;
   }
-  return reach;
+  return end;
 }
 
 /** Moves to the lowest path that any page still has, and points every cursor at its entry for that path. */
@@ -145,14 +145,15 @@ function advance(cursors: readonly Cursor[]): string | undefined {
 function decide(path: string, cursors: readonly Cursor[], voters: Electorate): RecordEntry | MergedEntry | undefined {
   const newest = newestOf(cursors, voters);
   const counter = newest?.accepted.counter ?? Infinity;
-  const answers = (node: NodeId) => cursors.some((cursor) => cursor.node === node && vouches(cursor, path, counter));
-  if (!hasQuorum(voters, "read", answers)) return { kind: "unknown", path };
+  const confirms = (node: NodeId) =>
+    cursors.some((cursor) => cursor.node === node && confirmsNewest(cursor, path, counter));
+  if (!hasQuorum(voters, "read", confirms)) return { kind: "unknown", path };
   if (!newest) return undefined;
   if (!isKnown(newest.accepted, cursors, voters)) return { kind: "unknown", path };
   return newest;
 }
 
-function listed({ path, value }: RecordEntry, withMarkers: boolean): MergedEntry | undefined {
+function toListedEntry({ path, value }: RecordEntry, withMarkers: boolean): MergedEntry | undefined {
   return value.kind === "live" || (withMarkers && hasBlock(value)) ? { kind: "live", path, value } : undefined;
 }
 
@@ -169,13 +170,13 @@ function agreedEntry(cursors: readonly Cursor[]): RecordEntry | undefined {
 
 /** Whether these nodes form both a read and a write quorum, so that a value they agree on is the newest and chosen. */
 function decisiveAmong(nodes: ReadonlyMap<NodeId, unknown>): (voters: Electorate) => boolean {
-  const known = new Map<Electorate, boolean>();
+  const cache = new Map<Electorate, boolean>();
   const has = (node: NodeId): boolean => nodes.has(node);
   return (voters) => {
-    let isDecisive = known.get(voters);
+    let isDecisive = cache.get(voters);
     if (isDecisive === undefined) {
       isDecisive = hasQuorum(voters, "read", has) && hasQuorum(voters, "write", has);
-      known.set(voters, isDecisive);
+      cache.set(voters, isDecisive);
     }
     return isDecisive;
   };
@@ -185,7 +186,7 @@ function decisiveAmong(nodes: ReadonlyMap<NodeId, unknown>): (voters: Electorate
  * Whether a replica confirms that `counter` is the newest. As in a read of one file, it cannot if it has no entry and
  * may have erased a newer one.
  */
-function vouches({ entry, floor, skipped }: Cursor, path: string, counter: number): boolean {
+function confirmsNewest({ entry, floor, skipped }: Cursor, path: string, counter: number): boolean {
   if (entry) return entry.kind === "record";
   return floor < counter && !(skipped !== undefined && path.startsWith(skipped));
 }

@@ -5,20 +5,20 @@
 import { assert } from "../assert.js";
 
 const smallestMs = 0.05;
-const perDoubling = 4;
+const bucketsPerDoubling = 4;
 
 /** The last bucket takes everything above a minute. */
 export const latencyBuckets = 84;
 
 export function latencyBucketOf(ms: number): number {
   if (!(ms > smallestMs)) return 0;
-  return Math.min(latencyBuckets - 1, Math.ceil(Math.log2(ms / smallestMs) * perDoubling));
+  return Math.min(latencyBuckets - 1, Math.ceil(Math.log2(ms / smallestMs) * bucketsPerDoubling));
 }
 
 /** The upper bound of a bucket; infinite for the last one. */
 export function latencyBoundMs(bucket: number): number {
   assert(bucket >= 0 && bucket < latencyBuckets, "there is no such latency bucket");
-  return bucket === latencyBuckets - 1 ? Infinity : smallestMs * 2 ** (bucket / perDoubling);
+  return bucket === latencyBuckets - 1 ? Infinity : smallestMs * 2 ** (bucket / bucketsPerDoubling);
 }
 
 /**
@@ -29,14 +29,14 @@ export function latencyBoundMs(bucket: number): number {
 export function latencyPercentile(counts: readonly number[], share: number): number | undefined {
   const total = counts.reduce((sum, count) => sum + count, 0);
   if (total === 0) return undefined;
-  let left = Math.max(1, share * total);
+  let remaining = Math.max(1, share * total);
   for (const [bucket, count] of counts.entries()) {
-    if (left <= count) {
+    if (remaining <= count) {
       const lower = bucket === 0 ? 0 : latencyBoundMs(bucket - 1);
       const upper = latencyBoundMs(bucket);
-      return upper === Infinity ? lower : lower + ((upper - lower) * left) / count;
+      return upper === Infinity ? lower : lower + ((upper - lower) * remaining) / count;
     }
-    left -= count;
+    remaining -= count;
   }
   return latencyBoundMs(latencyBuckets - 2);
 }

@@ -135,7 +135,7 @@ export function holdersOf(layout: Maybe<Layout>): ReadonlySet<NodeId> {
 }
 
 /** Counts the available replicas of a partition; while it moves, in the group that has fewer. */
-export function replicasThere({ nodes, joining }: PartitionAssignment, isThere: (node: NodeId) => boolean): number {
-  const there = nodes.filter(isThere).length;
-  return joining.length > 0 ? Math.min(there, joining.filter(isThere).length) : there;
+export function replicasThere({ nodes, joining }: PartitionAssignment, isAvailable: (node: NodeId) => boolean): number {
+  const available = nodes.filter(isAvailable).length;
+  return joining.length > 0 ? Math.min(available, joining.filter(isAvailable).length) : available;
 }

@@ -40,7 +40,9 @@ export function quorumsFor(first: QuorumSettings, replicas: number): QuorumSetti
 }
 
 /**
- * The quorums that a bucket was created with, given its published form. @param replicas N, as published with the bucket
+ * The quorums that a bucket was created with, given its published form.
+ *
+ * @param replicas N, as published with the bucket
  */
 export function firstQuorumsOf(
   bucket: {

@@ -36,12 +36,12 @@ export class MarkHistory implements KnownMarks {
 
   /** Records the marks of a chosen value. Values normally arrive in the order in which they were chosen. */
   note({ marks: ring, fromStart }: KnownMarks): void {
-    if (newestOf(ring) < newestOf(this.#marks)) return;
+    if (newestCounterOf(ring) < newestCounterOf(this.#marks)) return;
     const last = this.#marks.at(-1);
-    const known = last ? ring.findLastIndex((mark) => isSame(mark, last)) : -1;
-    if (known >= 0) for (const mark of ring.slice(known + 1)) this.#marks.push(detached(mark));
+    const lastSharedIndex = last ? ring.findLastIndex((mark) => isSameMark(mark, last)) : -1;
+    if (lastSharedIndex >= 0) for (const mark of ring.slice(lastSharedIndex + 1)) this.#marks.push(copyMark(mark));
     else {
-      this.#marks = ring.map(detached);
+      this.#marks = ring.map(copyMark);
       this.#fromStart = fromStart;
     }
     if (this.#marks.length < 2 * marksMax) return;
@@ -52,22 +52,24 @@ export class MarkHistory implements KnownMarks {
 
 /** Extends a ring with the marks before it. Returns just the ring if `earlier` does not overlap it. */
 export function withEarlier(ring: readonly RequestMark[], earlier: KnownMarks | undefined): KnownMarks {
-  const alone = { marks: ring, fromStart: ring.length < ringSizeMax };
+  const ringOnly = { marks: ring, fromStart: ring.length < ringSizeMax };
   const oldest = earlier && ring.find((mark) => !isRefusal(mark));
-  if (!oldest) return alone;
-  const at = earlier.marks.findLastIndex((mark) => isSame(mark, oldest));
-  return at < 0 ? alone : { marks: [...earlier.marks.slice(0, at), ...ring], fromStart: earlier.fromStart };
+  if (!oldest) return ringOnly;
+  const overlapIndex = earlier.marks.findLastIndex((mark) => isSameMark(mark, oldest));
+  return overlapIndex < 0
+    ? ringOnly
+    : { marks: [...earlier.marks.slice(0, overlapIndex), ...ring], fromStart: earlier.fromStart };
 }
 
-function newestOf(marks: readonly RequestMark[]): number {
+function newestCounterOf(marks: readonly RequestMark[]): number {
   return marks.findLast((mark) => !isRefusal(mark))?.counter ?? 0;
 }
 
-function isSame(a: RequestMark, b: RequestMark): boolean {
+function isSameMark(a: RequestMark, b: RequestMark): boolean {
   return a.counter === b.counter && sameBytes(a.requestId, b.requestId);
 }
 
 /** Copies the id: a view would keep the whole message buffer in memory. */
-function detached({ requestId, counter }: RequestMark): RequestMark {
+function copyMark({ requestId, counter }: RequestMark): RequestMark {
   return { requestId: new Uint8Array(requestId), counter };
 }

@@ -162,7 +162,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   #round = 0;
   #timer = 0;
   #retries = 0;
-  #patienceArmed = false;
+  #isStragglerTimerSet = false;
   #highestCounter: number;
   #ballot: Ballot = zeroBallot;
   #replies = new Map<NodeId, ReplicaState>();
@@ -171,7 +171,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   /** Whether a replica has reported a higher promise than ours in this round. */
   #overtaken = false;
   /** The last value that this mutation proposed. */
-  #sent: Value | undefined;
+  #sentValue: Value | undefined;
   /**
    * The counter of the first ballot at which our value was sent. From then on, it may be chosen without our knowledge.
    */
@@ -196,7 +196,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
 
   onReply(round: number, from: NodeId, reply: ReplicaReply): Effects<MutationOutcome> {
     if (this.#phase === "done") return [];
-    this.#learn(reply);
+    this.#noteCounters(reply);
     if (round !== this.#round) return [];
     if (this.#phase === "prepare_here") {
       if (isEmptyPromise(reply, this.#ballot)) return this.#create();
@@ -207,10 +207,10 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
         return this.#finish({ kind: "stale_layout", layout: reply.layout, mayHaveRun: this.#mayTakeEffect });
       case "nack":
         this.#overtaken = true;
-        return this.#onNo(from, reasonOf(reply));
+        return this.#onNoVote(from, reasonOf(reply));
       case "corrupt":
       case "refused":
-        return this.#onNo(from, reasonOf(reply));
+        return this.#onNoVote(from, reasonOf(reply));
       case "state":
         return this.#onState(from, reply);
       case "ok":
@@ -220,8 +220,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
 
   onFailure(round: number, from: NodeId, reason: string): Effects<MutationOutcome> {
     if (this.#phase === "done" || round !== this.#round) return [];
-    if (this.#phase === "prepare_here") return [this.#prepareOthers(), ...this.#onNo(from, reason)];
-    return this.#onNo(from, reason);
+    if (this.#phase === "prepare_here") return [this.#prepareOthers(), ...this.#onNoVote(from, reason)];
+    return this.#onNoVote(from, reason);
   }
 
   onTimer(timer: number): Effects<MutationOutcome> {
@@ -237,10 +237,11 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   /** Even late replies to an earlier round show how high the next ballot has to be. */
-  #learn(reply: ReplicaReply): void {
+  #noteCounters(reply: ReplicaReply): void {
     if (reply.kind !== "nack" && reply.kind !== "state") return;
-    const heard = reply.kind === "nack" ? [reply.promised.counter] : [reply.accepted.counter, reply.committed.counter];
-    this.#highestCounter = Math.max(this.#highestCounter, reply.floor, ...heard);
+    const counters =
+      reply.kind === "nack" ? [reply.promised.counter] : [reply.accepted.counter, reply.committed.counter];
+    this.#highestCounter = Math.max(this.#highestCounter, reply.floor, ...counters);
   }
 
   /**
@@ -289,7 +290,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   #create(): Effects<MutationOutcome> {
     this.#phase = "create";
     this.#newRound("write");
-    this.#proposal = this.#ours(undefined, true);
+    this.#proposal = this.#ownProposal(undefined, true);
     return [this.#send(this.#others, this.#acceptRequest({ creates: true }))];
   }
 
@@ -316,7 +317,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     this.#round += 1;
     // Invalidate the timers of earlier rounds.
     this.#timer += 1;
-    this.#patienceArmed = false;
+    this.#isStragglerTimerSet = false;
     this.#overtaken = false;
     if (this.#replies.size > 0) this.#replies = new Map();
     this.#tally = new Tally(this.#request.voters, quorum);
@@ -335,13 +336,13 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     return this.#tally.result === "won" ? this.#chosen() : [];
   }
 
-  #onNo(from: NodeId, reason: string): Effects<MutationOutcome> {
+  #onNoVote(from: NodeId, reason: string): Effects<MutationOutcome> {
     if (!this.#tally.no(from, reason)) return [];
     if (this.#phase === "fetch") return this.#tally.allAnswered ? this.#retry() : [];
     if (this.#tally.result === "lost") return this.#onLost();
-    if (!this.#overtaken || this.#patienceArmed) return [];
+    if (!this.#overtaken || this.#isStragglerTimerSet) return [];
     // One replica refused. The others may still form a quorum, but one of them may be dead, so limit the wait.
-    this.#patienceArmed = true;
+    this.#isStragglerTimerSet = true;
     this.#timer += 1;
     return [{ kind: "timer", timer: this.#timer, purpose: "patience", attempt: 1 }];
   }
@@ -373,7 +374,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     const { condition, requestId } = this.#request;
     // The cached value may be stale. Proposing from it is safe, since the vote would then fail; refusing from it is
     // not.
-    if (findMark(this.#past(current).value, requestId) || !conditionHolds(condition, current)) return this.#prepare();
+    if (findMark(this.#historyOf(current).value, requestId) || !conditionHolds(condition, current))
+      return this.#prepare();
     if (this.#judge(current, 0) !== "apply") return this.#prepare();
     if (this.#isUnproven(current, 0)) return this.#finish({ kind: "unproven", version: revisionOf(current) });
     return this.#proposeOurs(current, true);
@@ -395,9 +397,9 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
 
     const lowest = this.#lowestPossibleVersion();
     const known = isKnown(finding, this.#replies, voters);
-    const mark = findMark(this.#past(current).value, requestId);
+    const mark = findMark(this.#historyOf(current).value, requestId);
     if (mark && current) return this.#settleMarked({ finding, known, current, mark });
-    if (lowest !== undefined && mayBeForgotten({ ...this.#past(current), erased: finding.erased, lowest })) {
+    if (lowest !== undefined && mayBeForgotten({ ...this.#historyOf(current), erased: finding.erased, lowest })) {
       return this.#finish({ kind: "unknown", reason: "the file has changed too often since then to tell" });
     }
     const verdict = conditionHolds(condition, current) ? this.#judge(current, finding.erased) : "refuse";
@@ -410,7 +412,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
       return this.#finish({ kind: "unproven", version: this.#ballot.counter - 1 });
     }
     if (known && !this.#mayTakeEffect) return this.#finish({ kind: "condition_failed", current, before: false });
-    const value = this.#refusing(current);
+    const value = this.#withRefusalMark(current);
     return this.#proposeCurrent(finding, { kind: "current", value, then: "condition_failed", before: false });
   }
 
@@ -478,12 +480,12 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   #isUnproven(current: Value | undefined, erased: number): boolean {
     const { mayBeRepeated, mayHaveRun, seenVersion } = this.#request;
     if (!mayBeRepeated || mayHaveRun || this.#inDoubt) return false;
-    const { value, fromStart } = this.#past(current);
+    const { value, fromStart } = this.#historyOf(current);
     return mayBeForgotten({ value, erased, lowest: seenVersion + 1, fromStart });
   }
 
   /** A value's history: its ring, extended with older marks if they are needed. */
-  #past(value: Value | undefined): {
+  #historyOf(value: Value | undefined): {
     readonly value: Pick<Value, "version" | "attributes" | "ring"> | undefined;
     readonly fromStart?: boolean;
   } {
@@ -499,14 +501,14 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   #proposeOurs(current: Value | undefined, followsChosen: boolean): Effects<MutationOutcome> {
-    return this.#accept(this.#ours(current, followsChosen));
+    return this.#accept(this.#ownProposal(current, followsChosen));
   }
 
-  #ours(current: Value | undefined, followsChosen: boolean): Proposal {
-    this.#sent = this.#newValue(current);
+  #ownProposal(current: Value | undefined, followsChosen: boolean): Proposal {
+    this.#sentValue = this.#newValue(current);
     this.#sentSince ??= this.#ballot.counter;
     const replaced = current && withoutContent(current);
-    return { kind: "ours", value: this.#sent, replaced, followsChosen };
+    return { kind: "ours", value: this.#sentValue, replaced, followsChosen };
   }
 
   /**
@@ -514,7 +516,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
    * delayed until the condition holds again, and take effect after the client was told that it failed. If there is no
    * file, a tombstone carries the mark.
    */
-  #refusing(current: Value | undefined): Value {
+  #withRefusalMark(current: Value | undefined): Value {
     const ring = withMark(current, refusalOf(this.#request.requestId));
     return current ? { ...current, ring } : { ...this.#tombstone(), ring };
   }
@@ -542,8 +544,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
 
   #proposeCurrent(finding: Finding, proposal: CurrentProposal): Effects<MutationOutcome> {
     if (hasContent(proposal.value)) return this.#accept(proposal);
-    if (this.#sent && sameBallot(this.#sent.version, proposal.value.version)) {
-      return this.#accept({ ...proposal, value: { ...proposal.value, content: this.#sent.content } });
+    if (this.#sentValue && sameBallot(this.#sentValue.version, proposal.value.version)) {
+      return this.#accept({ ...proposal, value: { ...proposal.value, content: this.#sentValue.content } });
     }
     const holders = this.#holders(finding);
     this.#phase = "fetch";

@@ -54,7 +54,7 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
   #phase: Phase = "ask";
   #round = 0;
   #timer = 0;
-  #patienceArmed = false;
+  #isStragglerTimerSet = false;
   #restarts = 0;
   #replies = new Map<NodeId, ReplicaState>();
   #tally: Tally;
@@ -144,13 +144,13 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
     this.#round += 1;
     // Invalidate the timers of earlier rounds.
     this.#timer += 1;
-    this.#patienceArmed = false;
+    this.#isStragglerTimerSet = false;
   }
 
   /** Starts the timer that limits the wait for stragglers, once per round. */
-  #armPatience(): Effects<ReadingOutcome> {
-    if (this.#patienceArmed) return [];
-    this.#patienceArmed = true;
+  #startStragglerTimer(): Effects<ReadingOutcome> {
+    if (this.#isStragglerTimerSet) return [];
+    this.#isStragglerTimerSet = true;
     this.#timer += 1;
     return [{ kind: "timer", timer: this.#timer, purpose: "patience", attempt: 1 }];
   }
@@ -176,7 +176,7 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
     const { voters } = this.#request;
     if (isNewest(finding, this.#replies, voters) && isKnown(finding, this.#replies, voters))
       return this.#answer(finding);
-    return this.#tally.allAnswered ? this.#settle() : this.#armPatience();
+    return this.#tally.allAnswered ? this.#settle() : this.#startStragglerTimer();
   }
 
   /**
@@ -262,7 +262,7 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
     switch (this.#tally.result) {
       case "pending":
         // One replica refused. The others may still form a quorum, but one of them may be dead, so limit the wait.
-        return this.#overtakenBy > 0 ? this.#armPatience() : [];
+        return this.#overtakenBy > 0 ? this.#startStragglerTimer() : [];
       case "won":
         return this.#answerWrittenBack();
       case "lost":

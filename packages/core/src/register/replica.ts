@@ -58,7 +58,7 @@ const ok: ReplicaReply = Object.freeze({ kind: "ok" });
 const corrupt: ReplicaReply = Object.freeze({ kind: "corrupt" });
 
 export function answer(view: ReplicaView, request: ReplicaRequest): ReplicaStep {
-  if (view.forgotten && request.kind !== "commit") return answerForgetful(view, request);
+  if (view.forgotten && request.kind !== "commit") return answerWithDamagedRecord(view, request);
   switch (request.kind) {
     case "read":
       return { reply: stateOf(view, request.withContent) };
@@ -115,7 +115,7 @@ function accept(view: ReplicaView, request: Extract<ReplicaRequest, { kind: "acc
 }
 
 /** Abstains until an ACCEPT above the ceiling arrives: the state after that does not depend on what was forgotten. */
-function answerForgetful({ forgotten, counterBase }: ReplicaView, request: ReplicaRequest): ReplicaStep {
+function answerWithDamagedRecord({ forgotten, counterBase }: ReplicaView, request: ReplicaRequest): ReplicaStep {
   const ceiling = forgotten?.ceiling;
   if (request.kind !== "accept" || ceiling === undefined) return { reply: corrupt };
   if (request.creates) return { reply: corrupt };

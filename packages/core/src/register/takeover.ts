@@ -62,13 +62,14 @@ export function takeoverOf({ self, from, answers }: TakeoverQuestion): Takeover 
   if (got < from.read) return { kind: "short", needed: from.read, got };
   if (isZeroBallot(highest)) return { kind: "nothing" };
   const holders: NodeId[] = [];
-  // Whether any member has a commit hint for the highest ballot.
-  let isTold = false;
+  let hasCommitHint = false;
   for (const node of from.members) {
     const held = answers.get(node);
     if (held?.kind !== "record") continue;
     if (sameBallot(held.accepted, highest)) holders.push(node);
-    if (sameBallot(held.committed, highest)) isTold = true;
+    if (sameBallot(held.committed, highest)) hasCommitHint = true;
   }
-  return isTold || holders.length >= from.write ? { kind: "chosen", ballot: highest, holders } : { kind: "unsettled" };
+  return hasCommitHint || holders.length >= from.write
+    ? { kind: "chosen", ballot: highest, holders }
+    : { kind: "unsettled" };
 }

@@ -41,9 +41,9 @@ export class DigestTable {
 
   apply({ partition, subRange, low, high }: DigestChange): void {
     assert(partition < this.partitions, "there is no such partition");
-    const at = (partition * subRangeCount + subRange) * 2;
-    xor(this.#halves, at, low);
-    xor(this.#halves, at + 1, high);
+    const position = (partition * subRangeCount + subRange) * 2;
+    xor(this.#halves, position, low);
+    xor(this.#halves, position + 1, high);
     xor(this.#partitionDigests, partition * 2, low);
     xor(this.#partitionDigests, partition * 2 + 1, high);
   }
@@ -76,6 +76,6 @@ export class DigestTable {
   }
 }
 
-function xor(halves: Uint32Array, at: number, half: number): void {
-  halves[at] = (halves[at] ?? 0) ^ half;
+function xor(halves: Uint32Array, position: number, half: number): void {
+  halves[position] = (halves[position] ?? 0) ^ half;
 }

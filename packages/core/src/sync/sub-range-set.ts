@@ -19,7 +19,7 @@ export class SubRangeSet {
 
   /**
    * @param bitmap 32 bytes, low bits first
-   * @throws QuorumError `invalid_argument`if the bitmap has another length
+   * @throws QuorumError `invalid_argument` if the bitmap has another length
    */
   static fromBitmap(bitmap: Uint8Array): SubRangeSet {
     if (bitmap.length === bitmapBytes) return new SubRangeSet(bitmap.slice());
@@ -48,8 +48,8 @@ export function differingSubRanges(a: Uint8Array, b: Uint8Array): SubRangeSet {
   const digestBytes = a.length / subRangeCount;
   const differing: number[] = [];
   for (let subRange = 0; subRange < subRangeCount; subRange += 1) {
-    for (let at = subRange * digestBytes; at < (subRange + 1) * digestBytes; at += 1) {
-      if (a[at] === b[at]) continue;
+    for (let offset = subRange * digestBytes; offset < (subRange + 1) * digestBytes; offset += 1) {
+      if (a[offset] === b[offset]) continue;
       differing.push(subRange);
       break;
     }

@@ -113,9 +113,9 @@ export function withBlock(attributes: Iterable<readonly [string, string]>, block
 /** The attributes that users see. */
 export function withoutBlock(attributes: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
   if (!attributes.has(blockName)) return attributes;
-  const own = new Map(attributes);
-  own.delete(blockName);
-  return own;
+  const visible = new Map(attributes);
+  visible.delete(blockName);
+  return visible;
 }
 
 /** Checks the attributes of a value from another node. @throws QuorumError `invalid_argument` */

@@ -91,10 +91,10 @@ export function planChange(change: VersionChange, history: History): ChangePlan 
   if (change.kind === "delete") return newVersion(history, {});
   if (change.kind === "reinstate") return reinstate(history, change);
   const { target } = history;
-  if (!target) return refused(history, { kind: "no_version" });
+  if (!target) return refusalPlan(history, { kind: "no_version" });
   if (change.kind === "purge") return purge(history, target, change.bypass);
   const block = blockOf(target);
-  if (block.isMarker) return refused(history, { kind: "marker", marker: block });
+  if (block.isMarker) return refusalPlan(history, { kind: "marker", marker: block });
   if (change.kind === "restore") return newVersion(history, { body: target, lock: change.lock });
   return amend(history, target, change);
 }
@@ -107,18 +107,18 @@ export function clearPending(head: Value): Update {
   return updateOf(head, () => ({ ...versionOf(head), attributes }));
 }
 
-/** @param made.body undefined for a delete marker */
+/** @param details.body undefined for a delete marker */
 function newVersion(
   history: History,
-  made: { readonly body?: Body; readonly lock?: VersionLock | undefined },
+  details: { readonly body?: Body; readonly lock?: VersionLock | undefined },
 ): ChangePlan {
   const { head, nowMs } = history;
-  const { body, lock } = made;
+  const { body, lock } = details;
   const before = blockOf(head);
   const isSuspended = history.isSuspended && !before.wasNullLocked;
   // A null version takes the place of the previous one.
-  const removed = isSuspended ? before.nullId : undefined;
-  const removesChunks = removed !== undefined && (removed !== before.id || hasChunks(head));
+  const removedId = isSuspended ? before.nullId : undefined;
+  const removesChunks = removedId !== undefined && (removedId !== before.id || hasChunks(head));
   const update = updateOf(head, (version) => {
     const id = version.counter;
     const block: VersionBlock = {
@@ -130,7 +130,7 @@ function newVersion(
       nullId: isSuspended ? id : before.nullId,
       wasNullLocked: before.wasNullLocked,
       chunksRemovedAt: removesChunks ? id : before.chunksRemovedAt,
-      pending: removed === undefined ? undefined : { kind: "remove", id: removed },
+      pending: removedId === undefined ? undefined : { kind: "remove", id: removedId },
     };
     if (!body) return { ...tombstoneAt(version, nowMs), attributes: withBlock([], block) };
     const { size, etag, content, attributes } = body;
@@ -144,14 +144,14 @@ function newVersion(
       attributes: withBlock(attributes, block),
     };
   });
-  return { update, copiesHead: before.id !== 0 && before.id !== removed };
+  return { update, copiesHead: before.id !== 0 && before.id !== removedId };
 }
 
 function purge(history: History, target: Value, bypass: boolean): ChangePlan {
   const { head, successor, nowMs, certainMs } = history;
   const { id, lock = {} } = blockOf(target);
   if (lock.legalHold || isRetained(lock.retention, { certainMs, bypass })) {
-    return refused(history, { kind: "locked", lock });
+    return refusalPlan(history, { kind: "locked", lock });
   }
   assert(head !== undefined, "a file with a version has a head");
   const before = blockOf(head);
@@ -170,7 +170,7 @@ function purge(history: History, target: Value, bypass: boolean): ChangePlan {
       return { ...versionOf(head), attributes: withBlock(head.attributes, { ...before, ...changed }) };
     if (!successor) return { ...tombstoneAt(ballot, nowMs), attributes: withBlock([], { id: 0, ...changed }) };
     // Keep the successor's entry: a listing that has already read the old head still needs it.
-    return promoted(successor, ballot, changed);
+    return promoteToHead(successor, ballot, changed);
   });
   return { update, copiesHead: false };
 }
@@ -179,7 +179,7 @@ function reinstate({ head }: History, { entry, nullId, isHeadCopied }: Reinstate
   const before = blockOf(head);
   const newest = head && before.id > blockOf(entry).id ? head : entry;
   const update = updateOf(head, (ballot) =>
-    promoted(newest, ballot, {
+    promoteToHead(newest, ballot, {
       revision: ballot.counter,
       nullId: Math.max(nullId ?? 0, before.nullId ?? 0) || undefined,
       wasNullLocked: before.wasNullLocked,
@@ -190,7 +190,7 @@ function reinstate({ head }: History, { entry, nullId, isHeadCopied }: Reinstate
 }
 
 /** Builds the head that makes an existing version current. The version keeps its id. */
-function promoted(version: Value, ballot: Ballot, changed: Partial<VersionBlock>): Omit<Value, "ring"> {
+function promoteToHead(version: Value, ballot: Ballot, changed: Partial<VersionBlock>): Omit<Value, "ring"> {
   const block = { ...blockOf(version), ...changed };
   const body = block.isMarker ? tombstoneAt(ballot, version.modifiedAtMs) : versionOf(version, ballot);
   return { ...body, attributes: withBlock(version.attributes, block) };
@@ -198,13 +198,16 @@ function promoted(version: Value, ballot: Ballot, changed: Partial<VersionBlock>
 
 function amend(history: History, target: Value, change: Amendment): ChangePlan {
   const { head, certainMs } = history;
-  const { id, lock: was = {} } = blockOf(target);
-  const retention = change.retention === "none" ? undefined : (change.retention ?? was.retention);
-  if (isRetained(was.retention, { certainMs, bypass: change.bypass }) && !isExtension(retention, was.retention)) {
-    return refused(history, { kind: "locked", lock: { retention: was.retention } });
+  const { id, lock: oldLock = {} } = blockOf(target);
+  const retention = change.retention === "none" ? undefined : (change.retention ?? oldLock.retention);
+  if (
+    isRetained(oldLock.retention, { certainMs, bypass: change.bypass }) &&
+    !isExtension(retention, oldLock.retention)
+  ) {
+    return refusalPlan(history, { kind: "locked", lock: { retention: oldLock.retention } });
   }
   assert(head !== undefined, "a file with a version has a head");
-  const legalHold = (change.legalHold ?? was.legalHold) || undefined;
+  const legalHold = (change.legalHold ?? oldLock.legalHold) || undefined;
   const lock = retention || legalHold ? { retention, legalHold } : undefined;
   const attributes = change.attributes ?? withoutBlock(target.attributes);
   const block = blockOf(head);
@@ -230,11 +233,11 @@ function isRetained(
   return retention.mode === "compliance" || !bypass;
 }
 
-function isExtension(wanted: Retention | undefined, present: Retention | undefined): boolean {
-  return wanted?.mode === present?.mode && (wanted?.untilMs ?? 0) >= (present?.untilMs ?? 0);
+function isExtension(requested: Retention | undefined, existing: Retention | undefined): boolean {
+  return requested?.mode === existing?.mode && (requested?.untilMs ?? 0) >= (existing?.untilMs ?? 0);
 }
 
-function refused({ head }: History, refusal: ChangeRefusal): ChangePlan {
+function refusalPlan({ head }: History, refusal: ChangeRefusal): ChangePlan {
   const update: Update = {
     kind: "update",
     judge: (current) => (isSameRevision(current, head) ? "refuse" : "outdated"),

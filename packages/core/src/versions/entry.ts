@@ -49,10 +49,10 @@ export function visibleEntry(head: VersionBlock, entry: Value): Value | undefine
   if (block.isNull && block.id !== head.nullId) return undefined;
   const { pending } = head;
   if (pending?.id !== block.id) return entry;
-  return pending.kind === "amend" ? amended(entry, pending) : undefined;
+  return pending.kind === "amend" ? applyAmendment(entry, pending) : undefined;
 }
 
-function amended(entry: Value, { attributes, lock }: Extract<PendingChange, { kind: "amend" }>): Value {
+function applyAmendment(entry: Value, { attributes, lock }: Extract<PendingChange, { kind: "amend" }>): Value {
   const { kind, version, size, etag, modifiedAtMs, content, ring } = entry;
   const changed = withBlock(attributes, { ...blockOf(entry), lock });
   return { kind, version, size, etag, modifiedAtMs, content, attributes: changed, ring };
@@ -65,7 +65,7 @@ function amended(entry: Value, { attributes, lock }: Extract<PendingChange, { ki
  * amendment shows in the entry's revision. A later removal leaves a tombstone above `unchangedSince`, which `erased`
  * still reveals after garbage collection.
  *
- * @param terms.unchangedSince every write to the entry for a later revision has a higher counter than this
+ * @param unchangedSince every write to the entry for a later revision has a higher counter than this
  */
 export function entryWrite(
   source: Value,

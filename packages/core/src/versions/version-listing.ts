@@ -76,9 +76,9 @@ export function mergeVersions(
 
 /** The last position that both pages cover; undefined if both reach the end of the listing. */
 function endOf(heads: Page, entries: Page): VersionPosition | undefined {
-  const ofHeads = heads.nextAfter === "" ? undefined : { path: heads.nextAfter, id: 0 };
-  if (entries.nextAfter === "") return ofHeads;
+  const endOfHeads = heads.nextAfter === "" ? undefined : { path: heads.nextAfter, id: 0 };
+  if (entries.nextAfter === "") return endOfHeads;
   const isEntry = entries.nextAfter.includes("\0");
-  const ofEntries = isEntry ? parseEntryPath(entries.nextAfter) : { path: entries.nextAfter, id: 0 };
-  return ofHeads && comparePaths(ofHeads.path, ofEntries.path) < 0 ? ofHeads : ofEntries;
+  const endOfEntries = isEntry ? parseEntryPath(entries.nextAfter) : { path: entries.nextAfter, id: 0 };
+  return endOfHeads && comparePaths(endOfHeads.path, endOfEntries.path) < 0 ? endOfHeads : endOfEntries;
 }

@@ -29,7 +29,7 @@ const setOf = (...credentials: readonly AccessCredential[]): AccessKeySet => ({
   anonymousRules: [parseAccessRule("read:site")],
 });
 
-describe("find", () => {
+describe("finding an access key", () => {
   const keys = new AccessKeys();
   keys.install(
     setOf(credential("GOOD"), credential("OFF", { isEnabled: false }), credential("OLD", { expiresAtMs: 100 })),

@@ -31,7 +31,7 @@ const allows = (rules: readonly string[], right: Right, name: string): boolean =
   return isAllowed(rules.map(parseAccessRule), request);
 };
 
-describe("parse", () => {
+describe("parsing an access rule", () => {
   test.each<readonly [string, AccessRule, string]>([
     ["read,write:builds", { rights: ["read", "write"], bucket: "builds", prefix: "" }, "read,write:builds"],
     ["write,read,read:builds/", { rights: ["read", "write"], bucket: "builds", prefix: "" }, "read,write:builds"],

@@ -6,12 +6,12 @@ const marker = { path: "logs/a", size: 0, attributes: {}, isDeleteMarker: true }
 const policyOf = (...rules) => new LifecyclePolicy(rules.map((rule, index) => ({ id: String(index), ...rule })));
 
 describe("a lifecycle policy", () => {
-  test("rounds an age up to midnight UTC, unless the day is shortened", () => {
+  test("rounds an expiry time up to midnight UTC, unless a test has shortened the day", () => {
     expect(policyOf({ expireDays: 2 }).current(file, 1).atMs).toBe(3 * dayMs);
     expect(new LifecyclePolicy([{ id: "a", expireDays: 2 }], 1000).current(file, 1).atMs).toBe(2001);
   });
 
-  test("takes the earliest of the enabled rules", () => {
+  test("uses the enabled rule that expires the file first", () => {
     const policy = policyOf({ expireDays: 9 }, { expireAtMs: 5 * dayMs }, { expireDays: 1, disabled: true });
     expect(policy.current(file, 0)).toMatchObject({ rule: { id: "1" }, atMs: 5 * dayMs });
   });

@@ -36,7 +36,7 @@ describe("retention rules", () => {
     expect(isNews(ballot(5), { counter: 5, node: 2, incarnation: 1 })).toBe(true);
   });
 
-  test("a lease is never shortened, and a referenced upload needs none", () => {
+  test("renewing never shortens a lease, and an upload that a version references needs no lease", () => {
     expect(renewed(undefined, { nowMs: 10, leaseMs })).toEqual({ kind: "leased", untilMs: 110, abortable: true });
     expect(renewed({ kind: "leased", untilMs: 500 }, { nowMs: 10, leaseMs })).toEqual({ kind: "leased", untilMs: 500 });
     expect(renewed(kept, { nowMs: 10, leaseMs })).toBe(kept);

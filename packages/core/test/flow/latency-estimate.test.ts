@@ -25,7 +25,7 @@ describe("latency estimate", () => {
     expect(estimate.p95Ms).toBeLessThan(5);
   });
 
-  it("a missed answer raises the percentile, but not the mean", () => {
+  it("an unanswered request raises the 95th percentile, but not the mean", () => {
     const estimate = estimateOf();
     estimate.measured(2, 0);
     const { p95Ms } = estimate;

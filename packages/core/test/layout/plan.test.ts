@@ -194,7 +194,7 @@ describe("plan", () => {
     expect(moves(before, after)).toBe(before.filter((list) => list.includes(nodeId(2))).length);
   });
 
-  test("a node that is closed to new partitions keeps the ones that it has", () => {
+  test("a node that may get no new partitions keeps the ones that it has", () => {
     const before = first(nodes(5));
     const noMore = new Set([nodeId(3)]);
     const after = planLayout({ current: before, nodes: nodes(6).slice(1), replicas: 3, noMore });
@@ -204,7 +204,7 @@ describe("plan", () => {
     expect(heldBy(after).get(nodeId(3))).toBeGreaterThan(500);
   });
 
-  test("a node that is closed to new partitions gets some if too few other nodes are left", () => {
+  test("a node that should get no new partitions still gets some if too few other nodes are left", () => {
     const before = first(nodes(4));
     const noMore = new Set([nodeId(3)]);
     const after = planLayout({ current: before, nodes: nodes(3), replicas: 3, noMore });

@@ -35,7 +35,7 @@ describe("list assembly", () => {
     expect(listPage(paths, everything, 100)).toMatchObject({ files: paths, nextAfter: "" });
   });
 
-  it("a page that is full exactly at the end is the last one", () => {
+  it("a page that the last file fills exactly is the last page", () => {
     expect(listPage(paths, { ...everything, limit: paths.length }, 100).nextAfter).toBe("");
   });
 
@@ -83,7 +83,7 @@ describe("list assembly", () => {
     expect(nextAfter).toBe(files.at(-1));
   });
 
-  it("a page that stops early resumes where it stopped", () => {
+  it("after a page that ends early, the next page starts where it ended", () => {
     const assembly = new ListAssembly(everything);
     assembly.add({ path: "a", value: value(1) });
     assembly.reached("k");

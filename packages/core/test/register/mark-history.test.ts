@@ -46,7 +46,7 @@ describe("the history of a file's mutations beyond its request ring", () => {
     expect([history.marks, history.fromStart]).toEqual([marks(10, 17), false]);
   });
 
-  test("ignores an older value that is noted late", () => {
+  test("ignores an older value that arrives after a newer one", () => {
     const history = new MarkHistory();
     for (const newest of [7, 10, 9]) noteRing(history, ringAt(newest));
     expect(history.marks).toEqual(marks(1, 10));

@@ -53,7 +53,7 @@ describe("request ring", () => {
     expect(findMark(undefined, id(1))).toBeUndefined();
   });
 
-  test("never rules out a mutation that has run", () => {
+  test("never concludes that a mutation has not run when it has", () => {
     fc.assert(
       fc.property(anyMarks, (marks) => {
         const value = valueAfter(marks);
@@ -65,7 +65,7 @@ describe("request ring", () => {
     );
   });
 
-  test("never rules out a mutation whose mark was erased with a collected tombstone", () => {
+  test("treats a mutation as possibly run if its mark may have been erased with a collected tombstone", () => {
     fc.assert(
       fc.property(anyMarks, fc.integer({ min: 1, max: 30 }), (marks, floor) => {
         const since = marks.map((mark) => (isRefusal(mark) ? mark : { ...mark, counter: mark.counter + floor }));

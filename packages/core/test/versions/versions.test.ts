@@ -76,7 +76,7 @@ test("a change applies only at the revision that it was planned for", () => {
   ]);
 });
 
-test("a retention ends only when the lower bound on the time has reached it", () => {
+test("a retention ends only when even the earliest possible current time is past its end", () => {
   const head = live({ id: 5, lock: { retention: { mode: "compliance", untilMs: 50 } } });
   const purge = { kind: "purge", version: 5, bypass: true };
   expect(plan(purge, { head, target: head, certainMs: 49 }).refusal?.kind).toBe("locked");
@@ -98,7 +98,7 @@ test("the version block is dropped with the last version, once that version's en
   expect(hasBlock(clearPending(emptied).make(at(7)))).toBe(false);
 });
 
-test("a purge counts as possibly evicted from the request ring even if the file's version is unchanged", () => {
+test("a purge that is missing from a full request ring may have run, even if the file's version is unchanged", () => {
   const ring = Array.from({ length: 8 }, (_, index) => ({ requestId: new Uint8Array(16), counter: 20 + index }));
   expect(mayBeForgotten({ value: { ...live({ id: 5, revision: 27 }), ring }, erased: 0, lowest: 10 })).toBe(true);
 });

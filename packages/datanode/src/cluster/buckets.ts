@@ -10,7 +10,7 @@ export class Buckets {
   /** Lets a gateway that is cut off from the SuperNode find out whether a bucket or its settings have changed. */
   readonly route: Route = unaryRoute(AdminServiceService.getBucket, async ({ name }) => {
     const { cluster } = this.#store;
-    const bucket = cluster?.buckets.find((known) => known.name === name);
+    const bucket = cluster?.buckets.find((candidate) => candidate.name === name);
     if (cluster && bucket) return { bucket, replicas: cluster.replicas };
     throw new QuorumError({ code: "not_found", message: `this DataNode knows no bucket ${JSON.stringify(name)}` });
   });

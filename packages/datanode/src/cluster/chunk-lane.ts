@@ -90,12 +90,12 @@ export class ChunkLane {
 
   #call(call: ChunkCall["call"], { timeoutMs, signal }: CallOptions): Promise<ChunkReply["reply"]> {
     return new Promise((resolve, reject) => {
-      if (signal?.aborted) return reject(cancelled);
+      if (signal?.aborted) return reject(cancelledError);
       // Cancelling only ends the wait: the peer still gets the call, and renews the chunks that it names.
-      const giveUp = () => reject(cancelled);
-      signal?.addEventListener("abort", giveUp, { once: true });
+      const onAbort = () => reject(cancelledError);
+      signal?.addEventListener("abort", onAbort, { once: true });
       this.#lane.call({ id: 0, call }, { timeoutMs }, (error, response) => {
-        signal?.removeEventListener("abort", giveUp);
+        signal?.removeEventListener("abort", onAbort);
         if (response) resolve(response.reply);
         else reject(QuorumError.from(error));
       });
@@ -107,7 +107,7 @@ export class ChunkLane {
  * One error object serves all calls, because most writes give up on their slowest replica and a stack trace for each is
  * expensive.
  */
-const cancelled = new QuorumError({ code: "cancelled", message: "the call was cancelled" });
+const cancelledError = new QuorumError({ code: "cancelled", message: "the call was cancelled" });
 
 function failureOf(reply: ChunkReply["reply"]): QuorumError {
   if (reply?.$case === "refused") return errorFromDetail(reply.value);

@@ -13,7 +13,7 @@ export interface ViewCompanion {
   /** Called at startup with the last stored view. */
   resume(view: ClusterView): void;
   /** Returns the writes to commit with a view, and a callback for when they are durable. Views arrive in order. */
-  prepare(view: ClusterView): { readonly writes: readonly TableWrite[]; readonly follow: () => void };
+  prepare(view: ClusterView): { readonly writes: readonly TableWrite[]; readonly onDurable: () => void };
 }
 
 /**
@@ -26,10 +26,10 @@ export class ClusterStore {
   readonly #log: Log;
   readonly #companion: ViewCompanion | undefined;
   readonly #self: Pick<LocalNode, "member"> | undefined;
-  readonly #listeners = new Set<(view: ClusterView, before: ClusterView) => void>();
+  readonly #listeners = new Set<(view: ClusterView, previousView: ClusterView) => void>();
   #view: ClusterView;
   /** Highest revision that is stored or being stored. */
-  #newest: number;
+  #newestRevision: number;
   /** The generation of the SuperNodes that published that revision. */
   #generation: number;
   /** Settles when that revision has taken effect. */
@@ -48,7 +48,7 @@ export class ClusterStore {
     this.#table = new SealedTable(options.disk.table("node"));
     const stored = this.#table.get(clusterKey);
     this.#view = stored ? ClusterView.of(Cluster.decode(stored)) : ClusterView.empty;
-    this.#newest = this.#view.revision;
+    this.#newestRevision = this.#view.revision;
     this.#generation = this.#view.superNodes?.generation ?? 0;
     this.#companion?.resume(this.#view);
   }
@@ -69,59 +69,59 @@ export class ClusterStore {
    * @throws QuorumError `permission_denied` if it describes another cluster, or one that has declared this node lost
    */
   async install(cluster: Cluster): Promise<void> {
-    const before = this.#view;
-    if (before.clusterId !== "" && cluster.clusterId !== before.clusterId) {
+    const previousView = this.#view;
+    if (previousView.clusterId !== "" && cluster.clusterId !== previousView.clusterId) {
       throw new QuorumError({
         code: "permission_denied",
-        message: `this DataNode belongs to cluster ${before.clusterId}, not ${cluster.clusterId}`,
+        message: `this DataNode belongs to cluster ${previousView.clusterId}, not ${cluster.clusterId}`,
       });
     }
     if (wasGivenUp(cluster.layout, this.#self?.member?.nodeId)) throw givenUpError();
     const generation = cluster.superNodes?.generation ?? 0;
-    if (generation < this.#generation && cluster.revision > this.#newest) {
+    if (generation < this.#generation && cluster.revision > this.#newestRevision) {
       const message = `this view comes from SuperNodes that generation ${this.#generation} has superseded`;
       throw new QuorumError({ code: "unavailable", message });
     }
     // This revision may still be on its way to the disk, so the caller waits for that commit.
-    if (cluster.revision <= this.#newest) return this.#installing;
+    if (cluster.revision <= this.#newestRevision) return this.#installing;
     const view = ClusterView.of(cluster);
-    if (view.layoutNumber < before.layoutNumber) {
+    if (view.layoutNumber < previousView.layoutNumber) {
       // The SuperNode was restored from an old backup, and would reuse layout numbers.
       throw new QuorumError({
         code: "internal",
         message:
-          `the SuperNode is at layout ${view.layoutNumber}, but the cluster has reached layout ${before.layoutNumber}; the SuperNode's store is ` +
+          `the SuperNode is at layout ${view.layoutNumber}, but the cluster has reached layout ${previousView.layoutNumber}; the SuperNode's store is ` +
           "out of date: rebuild it with quorumfs-supernode --reseed-from HOST:PORT,HOST:PORT of the DataNodes",
       });
     }
-    this.#newest = view.revision;
+    this.#newestRevision = view.revision;
     this.#generation = generation;
     // Installs run in sequence, because each view's companion state derives from the previous one.
-    const settled = this.#installing.catch(noop);
-    this.#installing = settled.then(() => this.#store(cluster, view));
+    const previousInstall = this.#installing.catch(noop);
+    this.#installing = previousInstall.then(() => this.#persist(cluster, view));
     return this.#installing;
   }
 
-  async #store(cluster: Cluster, view: ClusterView): Promise<void> {
+  async #persist(cluster: Cluster, view: ClusterView): Promise<void> {
     const companion = this.#companion?.prepare(view);
     const row = this.#table.write(clusterKey, Cluster.encode(cluster).finish());
     await this.#disk.commit([row, ...formatWrites(this.#disk, cluster), ...(companion?.writes ?? [])]);
-    companion?.follow();
-    this.#follow(view);
+    companion?.onDurable();
+    this.#activate(view);
   }
 
-  #follow(view: ClusterView): void {
-    const before = this.#view;
+  #activate(view: ClusterView): void {
+    const previousView = this.#view;
     this.#view = view;
     const { revision, layoutNumber: layout } = view;
-    if (layout !== before.layoutNumber)
+    if (layout !== previousView.layoutNumber)
       this.#log.info("layout.installed", { layout, revision, nodes: view.nodes.size });
     else this.#log.debug("cluster.revision", { revision });
-    for (const listener of this.#listeners) listener(view, before);
+    for (const listener of this.#listeners) listener(view, previousView);
   }
 
   /** Calls `listener` with every newer view. Returns an unsubscribe function. */
-  onInstalled(listener: (view: ClusterView, before: ClusterView) => void): () => void {
+  onInstalled(listener: (view: ClusterView, previousView: ClusterView) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }

@@ -111,15 +111,15 @@ export class ClusterView {
   /** Includes twins (the hidden buckets of older versions), which cannot be found by name. */
   readonly buckets: ReadonlyMap<BucketId, BucketView>;
   readonly tlsMode: "off" | "optional" | "required";
-  readonly #nodeNumbers: ReadonlySet<number>;
-  readonly #numbersByCertificate: ReadonlyMap<string, number>;
-  readonly #formerNumbers: ReadonlySet<number>;
+  readonly #nodeIds: ReadonlySet<number>;
+  readonly #nodeIdsByCertificate: ReadonlyMap<string, number>;
+  readonly #formerNodeIds: ReadonlySet<number>;
   readonly #bucketsByName: ReadonlyMap<string, BucketView>;
   /** A cache of places, by bucket and then by partition. It is filled on demand. */
   readonly #places = new Map<BucketId, (FilePlace | undefined)[]>();
   /** Shared by places with the same voters, like the assignments in {@link layoutFrom}. */
   readonly #electorates = new Map<string, Electorate>();
-  readonly #atRisk = new Map<BucketId, ReadonlySet<number>>();
+  readonly #partitionsAtRisk = new Map<BucketId, ReadonlySet<number>>();
 
   private constructor(cluster: Cluster) {
     this.clusterId = cluster.clusterId;
@@ -130,20 +130,20 @@ export class ClusterView {
     this.replicas = cluster.replicas;
     this.nodes = new Map(cluster.nodes.map(nodeView).map((node) => [node.id, node]));
     this.earlierNodes = cluster.nodes.filter(runsEarlierRelease).map(({ id }) => id);
-    this.#nodeNumbers = new Set(this.nodes.keys());
+    this.#nodeIds = new Set(this.nodes.keys());
     this.tlsMode = tlsModes[cluster.tls];
-    this.#numbersByCertificate = new Map(
+    this.#nodeIdsByCertificate = new Map(
       // The certificate of a lost node no longer identifies a member.
       cluster.nodes
         .filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST)
         .map(({ certificateId, id }) => [certificateId, id]),
     );
-    this.#formerNumbers = new Set(cluster.formerNodes);
-    const named = cluster.buckets.map((bucket) => bucketView(bucket, cluster.replicas));
-    const twins = named.filter(({ versioning }) => versioning).map(twinOf);
-    this.buckets = new Map([...named, ...twins].map((bucket) => [bucket.id, bucket]));
-    this.#bucketsByName = new Map(named.map((bucket) => [bucket.name, bucket]));
-    if (this.replicas > 0) for (const { quorums } of named) checkQuorum(quorums);
+    this.#formerNodeIds = new Set(cluster.formerNodes);
+    const namedBuckets = cluster.buckets.map((bucket) => bucketView(bucket, cluster.replicas));
+    const twins = namedBuckets.filter(({ versioning }) => versioning).map(twinOf);
+    this.buckets = new Map([...namedBuckets, ...twins].map((bucket) => [bucket.id, bucket]));
+    this.#bucketsByName = new Map(namedBuckets.map((bucket) => [bucket.name, bucket]));
+    if (this.replicas > 0) for (const { quorums } of namedBuckets) checkQuorum(quorums);
   }
 
   /** @throws QuorumError `internal` when the message contradicts itself */
@@ -168,9 +168,9 @@ export class ClusterView {
     tls: TlsMode.TLS_MODE_UNSPECIFIED,
   });
 
-  /** Number of the member whose certificate has this id. */
+  /** The node id of the member whose certificate has this id. */
   nodeWithCertificate(certificateId: string): number | undefined {
-    return certificateId === "" ? undefined : this.#numbersByCertificate.get(certificateId);
+    return certificateId === "" ? undefined : this.#nodeIdsByCertificate.get(certificateId);
   }
 
   bucketNamed(name: string): BucketView | undefined {
@@ -185,17 +185,17 @@ export class ClusterView {
 
   /** How many DataNodes have left the cluster so far. */
   get formerNodeCount(): number {
-    return this.#formerNumbers.size;
+    return this.#formerNodeIds.size;
   }
 
   /** Whether a DataNode of the cluster has this id. Accepts unvalidated ids. */
   hasNode(id: number): boolean {
-    return this.#nodeNumbers.has(id);
+    return this.#nodeIds.has(id);
   }
 
   /** Whether a current or former DataNode has this id. Records still hold ballots of nodes that have left. */
   hasHadNode(id: number): boolean {
-    return this.#nodeNumbers.has(id) || this.#formerNumbers.has(id);
+    return this.#nodeIds.has(id) || this.#formerNodeIds.has(id);
   }
 
   /** Number of the layout; 0 while the cluster is forming. */
@@ -231,8 +231,8 @@ export class ClusterView {
 
   /** Whether an unfinished recovery may have lost acknowledged writes to this file. */
   isAtRisk(bucket: BucketView, path: string): boolean {
-    const partitions = this.#atRisk.get(bucket.id) ?? partitionsAtRisk(this.layout?.recovery, bucket.quorums);
-    this.#atRisk.set(bucket.id, partitions);
+    const partitions = this.#partitionsAtRisk.get(bucket.id) ?? partitionsAtRisk(this.layout?.recovery, bucket.quorums);
+    this.#partitionsAtRisk.set(bucket.id, partitions);
     return partitions.has(filePartition(this.layout, bucket.id, path));
   }
 
@@ -254,13 +254,13 @@ export class ClusterView {
  */
 function layoutFrom({ number, replicas, resizedAt, recovery, partitions }: LayoutMessage): Layout {
   const distinct = new Map<string, PartitionAssignment>();
-  const share = ({ nodes, joining, layout, survivors }: Partition): PartitionAssignment => {
+  const deduplicate = ({ nodes, joining, layout, survivors }: Partition): PartitionAssignment => {
     const assignment = { nodes: nodes.map(nodeId), joining: joining.map(nodeId), layout, survivors };
     const key = keyOf(assignment);
     if (!distinct.has(key)) distinct.set(key, assignment);
     return distinct.get(key) ?? assignment;
   };
-  return { number, replicas, resizedAt, recovery, partitions: partitions.map(share) };
+  return { number, replicas, resizedAt, recovery, partitions: partitions.map(deduplicate) };
 }
 
 function keyOf({ nodes, joining, layout, survivors = false }: PartitionAssignment): string {

@@ -16,8 +16,8 @@ export interface ClusterWatchOptions {
 /** Keeps the cluster view current: watches the SuperNode for changes, and fetches the latest view on demand. */
 export class ClusterWatch {
   readonly #options: ClusterWatchOptions;
-  #refreshing: Promise<void> | undefined;
-  #refreshNext: Promise<void> | undefined;
+  #currentRefresh: Promise<void> | undefined;
+  #nextRefresh: Promise<void> | undefined;
 
   constructor(options: ClusterWatchOptions) {
     this.#options = options;
@@ -48,16 +48,16 @@ export class ClusterWatch {
    * @throws QuorumError `unavailable` when no SuperNode answers
    */
   refresh(signal: AbortSignal): Promise<void> {
-    if (!this.#refreshing) {
-      this.#refreshing = this.#refreshOnce(signal).finally(() => (this.#refreshing = undefined));
-      return this.#refreshing;
+    if (!this.#currentRefresh) {
+      this.#currentRefresh = this.#refreshOnce(signal).finally(() => (this.#currentRefresh = undefined));
+      return this.#currentRefresh;
     }
     // The answer in flight may predate what the caller knows, so callers that arrive now share the next request.
-    this.#refreshNext ??= this.#refreshing.catch(noop).then(() => {
-      this.#refreshNext = undefined;
+    this.#nextRefresh ??= this.#currentRefresh.catch(noop).then(() => {
+      this.#nextRefresh = undefined;
       return this.refresh(signal);
     });
-    return this.#refreshNext;
+    return this.#nextRefresh;
   }
 
   async #refreshOnce(signal: AbortSignal): Promise<void> {

@@ -76,9 +76,9 @@ export class Cluster {
     const { refresh } = this;
     this.#options = options;
     this.#superNode = new SuperNode({ network, address: supernode, self, store, clock });
-    const stop = () => options.onFatal(givenUpError());
+    const stopNode = () => options.onFatal(givenUpError());
     // Record this on disk. Otherwise the node would briefly serve again after each restart.
-    const onGivenUp = () => void rememberFault(disk, "given_up").then(stop, stop);
+    const onGivenUp = () => void rememberFault(disk, "given_up").then(stopNode, stopNode);
     const peers = (this.peers = new Peers({ self, store, network, clock, random, log, lanes, onGivenUp }));
     const superNode = this.#superNode;
     this.#access = new NodeAccess({
@@ -132,26 +132,26 @@ export class Cluster {
     const { identity, self, store } = local;
     const { storeId, runId, fault } = identity;
     const ownOptions = { superNode: this.#superNode, store, self, storeId, runId, fault, clock, random, log };
-    const onJoined = () => this.#access.hurry();
+    const onJoined = () => this.#access.refreshKeys();
     const membership = (this.#membership = new Membership({ ...options, ...ownOptions, onJoined }));
-    const giveUp = () => void membership.close();
-    if (signal?.aborted) giveUp();
-    signal?.addEventListener("abort", giveUp, { once: true });
+    const onAbort = () => void membership.close();
+    if (signal?.aborted) onAbort();
+    signal?.addEventListener("abort", onAbort, { once: true });
     try {
       await membership.enter();
       await this.#access.start();
     } finally {
-      signal?.removeEventListener("abort", giveUp);
+      signal?.removeEventListener("abort", onAbort);
     }
   }
 
-  /** @throws QuorumError `unavailable` */
+  /** Reports the head of the audit log to the SuperNode. @throws QuorumError `unavailable` */
   readonly recordAuditHead = (request: RecordAuditHeadRequest, isLast: boolean): Promise<void> =>
     isLast ? this.#superNode.recordLastAuditHead(request) : this.#superNode.recordAuditHead(request);
 
   /** Sends the next heartbeat now. */
   hurry(): void {
-    this.#membership?.hurry();
+    this.#membership?.sendHeartbeatNow();
   }
 
   /** Starts accepting calls, sending heartbeats and watching the layout. */
@@ -173,8 +173,8 @@ export class Cluster {
 }
 
 /**
- * MaintenanceService: GetMemory. Always answered, without authentication, because the SuperNode that asks has lost its
- * credentials.
+ * Serves GetMemory, which returns this node's identity and its last cluster description. It needs no authentication,
+ * because a SuperNode that is being rebuilt from these answers has lost its credentials.
  */
 function memoryRoutes({ storeId, self, store }: MemoryRoutesOptions): readonly Route[] {
   return [

@@ -9,10 +9,10 @@ import type { ClusterView } from "./cluster-view.js";
 /** Version of the file rules that this release supports, reported on joining; see `JoinRequest`. */
 export const fileRules = 3;
 
-const earlierPath =
+const oldPathPattern =
   /^(?!\.{1,2}(?:\/|$))[^/\u0000-\u001f\u007f-\u009f]+(?:\/(?!\.{1,2}(?:\/|$))[^/\u0000-\u001f\u007f-\u009f]+)*$/u;
-const earlierAttributesMax = 16;
-const earlierAttributesLength = 2048;
+const oldAttributesMax = 16;
+const oldAttributesBytesMax = 2048;
 
 /** @throws QuorumError `invalid_argument`: the file cannot be stored until all nodes are upgraded */
 export function checkFileRules(
@@ -21,20 +21,20 @@ export function checkFileRules(
 ): void {
   if (view.earlierNodes.length === 0) return;
   const { path, attributes = new Map<string, string>() } = file;
-  const what = !earlierPath.test(path)
+  const offendingPart = !oldPathPattern.test(path)
     ? "path"
-    : fitsEarlierLimits(attributes)
+    : fitsOldLimits(attributes)
       ? undefined
       : "number or size of attributes";
-  if (what === undefined) return;
+  if (offendingPart === undefined) return;
   throw invalidArgument(
-    `a file with this ${what} cannot be stored yet: DataNodes ${view.earlierNodes.join(", ")} run an earlier release; upgrade them first`,
+    `a file with this ${offendingPart} cannot be stored yet: DataNodes ${view.earlierNodes.join(", ")} run an earlier release; upgrade them first`,
   );
 }
 
-function fitsEarlierLimits(attributes: ReadonlyMap<string, string>): boolean {
-  if (attributes.size > earlierAttributesMax) return false;
+function fitsOldLimits(attributes: ReadonlyMap<string, string>): boolean {
+  if (attributes.size > oldAttributesMax) return false;
   let bytes = 0;
   for (const [name, value] of attributes) bytes += Buffer.byteLength(name) + Buffer.byteLength(value);
-  return bytes <= earlierAttributesLength;
+  return bytes <= oldAttributesBytesMax;
 }

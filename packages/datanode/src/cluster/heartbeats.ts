@@ -39,7 +39,7 @@ export class Heartbeats {
   }
 
   /** Sends the next heartbeat now. */
-  hurry(): void {
+  sendNow(): void {
     this.#sendNow();
   }
 
@@ -76,7 +76,7 @@ export class Heartbeats {
       this.#isOpen = true;
       stream.onMessage(({ eventsThrough }) => {
         onAnswered();
-        if (events.delivered(eventsThrough)) this.hurry();
+        if (events.delivered(eventsThrough)) this.sendNow();
       });
       stream.onDrain(() => (isWritable = true));
       stream.onEnd((error) => {

@@ -39,12 +39,12 @@ const storeIdBytes = 16;
 const runIdBytes = 16;
 const incarnationMax = 0xffff_ffff;
 
-const text = new TextEncoder();
+const encoder = new TextEncoder();
 const keys = {
-  storeId: text.encode("store-id"),
-  incarnation: text.encode("incarnation"),
-  member: text.encode("member"),
-  fault: text.encode("fault"),
+  storeId: encoder.encode("store-id"),
+  incarnation: encoder.encode("incarnation"),
+  member: encoder.encode("member"),
+  fault: encoder.encode("fault"),
 };
 
 /**
@@ -53,7 +53,7 @@ const keys = {
  *
  * A permanently refused store is left unchanged: each run would make it look newer, until the cluster accepted it.
  *
- * @throws QuorumError `corrupt` if the stored identity is invalid
+ * @throws QuorumError `corruptError` if the stored identity is invalid
  */
 export async function openIdentity(options: {
   readonly disk: Disk;
@@ -64,7 +64,7 @@ export async function openIdentity(options: {
   const { disk, random, forgive = false } = options;
   const table = new SealedTable(disk.table("node"));
   const storeId = table.get(keys.storeId) ?? random.bytes(storeIdBytes);
-  if (storeId.length !== storeIdBytes) throw corrupt("store id");
+  if (storeId.length !== storeIdBytes) throw corruptError("store id");
   const member = readMember(table);
   const fault = forgive ? undefined : readFault(table);
   const runId = random.bytes(runIdBytes);
@@ -72,7 +72,7 @@ export async function openIdentity(options: {
   const incarnation = readIncarnation(table) + 1;
   await disk.commit([
     table.write(keys.storeId, storeId),
-    table.write(keys.incarnation, text.encode(String(incarnation))),
+    table.write(keys.incarnation, encoder.encode(String(incarnation))),
     ...(forgive ? [table.write(keys.fault, undefined)] : []),
   ]);
   return { storeId, incarnation, runId, member, fault };
@@ -81,20 +81,21 @@ export async function openIdentity(options: {
 /** Durably records that the cluster has permanently refused this store. */
 export async function rememberFault(disk: Disk, fault: RememberedFault): Promise<void> {
   const table = new SealedTable(disk.table("node"));
-  await disk.commit([table.write(keys.fault, text.encode(fault))]);
+  await disk.commit([table.write(keys.fault, encoder.encode(fault))]);
 }
 
 /** Durably records the membership that the SuperNode assigned. */
-export async function rememberMember(disk: Disk, member: Member): Promise<void> {
+export async function storeMember(disk: Disk, member: Member): Promise<void> {
   const table = new SealedTable(disk.table("node"));
-  await disk.commit([table.write(keys.member, text.encode(`${member.nodeId} ${member.clusterId}`))]);
+  await disk.commit([table.write(keys.member, encoder.encode(`${member.nodeId} ${member.clusterId}`))]);
 }
 
 function readIncarnation(table: SealedTable): number {
   const stored = table.get(keys.incarnation);
   if (!stored) return 0;
   const incarnation = Number(new TextDecoder().decode(stored));
-  if (!Number.isInteger(incarnation) || incarnation < 1 || incarnation >= incarnationMax) throw corrupt("incarnation");
+  if (!Number.isInteger(incarnation) || incarnation < 1 || incarnation >= incarnationMax)
+    throw corruptError("incarnation");
   return incarnation;
 }
 
@@ -102,7 +103,7 @@ function readMember(table: SealedTable): Member | undefined {
   const stored = table.get(keys.member);
   if (!stored) return undefined;
   const [, id, clusterId] = /^([1-9]\d*) (\S+)$/.exec(new TextDecoder().decode(stored)) ?? [];
-  if (id === undefined || clusterId === undefined) throw corrupt("membership");
+  if (id === undefined || clusterId === undefined) throw corruptError("membership");
   return { clusterId, nodeId: nodeId(Number(id)) };
 }
 
@@ -111,10 +112,10 @@ function readFault(table: SealedTable): RememberedFault | undefined {
   if (!stored) return undefined;
   const fault = new TextDecoder().decode(stored);
   if (fault === "rolled_back" || fault === "retired" || fault === "given_up") return fault;
-  throw corrupt("record of the cluster's refusal");
+  throw corruptError("record of the cluster's refusal");
 }
 
-function corrupt(what: string): QuorumError {
+function corruptError(what: string): QuorumError {
   return new QuorumError({
     code: "corrupt",
     message: `the ${what} in this DataNode's store is damaged; start it with an empty data directory, as a new node`,

@@ -34,7 +34,8 @@ export class LocalNode {
     return this.#member;
   }
 
-  become(member: Member): void {
+  /** Adopts the cluster id and node id that the SuperNode assigned at the first Join. */
+  setMember(member: Member): void {
     this.#member = member;
   }
 

@@ -48,7 +48,7 @@ export interface PartitionVersion {
 }
 
 const keyBytes = 4;
-const at = { state: 0, joined: 1, synced: 9, end: 17 } as const;
+const offsets = { state: 0, joined: 1, synced: 9, end: 17 } as const;
 const states = ["held", "dropping"] as const;
 
 export interface LocalPartitionsOptions {
@@ -77,7 +77,7 @@ export class LocalPartitions implements ViewCompanion {
     this.#options = options;
     this.#table = new SealedTable(options.disk.table("holdings"));
     const rows = this.#table.entries().filter(({ key }) => !isFormatKey(key));
-    this.#written = new Map(rows.map(({ key, value }) => [partitionIn(key), decode(value)]));
+    this.#written = new Map(rows.map(({ key, value }) => [partitionOfKey(key), decode(value)]));
     for (const [partition, entry] of this.#written) this.#setDurable(partition, entry);
   }
 
@@ -88,7 +88,7 @@ export class LocalPartitions implements ViewCompanion {
 
   /** Whether this node holds every partition that it should vote on. */
   get holdsAll(): boolean {
-    return (this.#holdsAll ??= this.#lacksNone());
+    return (this.#holdsAll ??= this.#holdsAllAssigned());
   }
 
   /** Partitions that may still have obsolete data here. */
@@ -112,8 +112,8 @@ export class LocalPartitions implements ViewCompanion {
     this.#view = view;
     if (this.#written.size > 0 || !view.layout) return;
     // A store that predates this table holds whatever its layout assigns to it.
-    const changes = this.#changesBy(view, { isFirst: true });
-    const writes = this.#write(changes);
+    const changes = this.#changesFor(view, { isFirst: true });
+    const writes = this.#stageWrites(changes);
     for (const [partition, entry] of this.#written) this.#setDurable(partition, entry);
     // No need to wait: a restart before the commit derives the same rows.
     if (writes.length > 0) {
@@ -123,15 +123,15 @@ export class LocalPartitions implements ViewCompanion {
     }
   }
 
-  prepare(view: ClusterView): { readonly writes: readonly TableWrite[]; readonly follow: () => void } {
+  prepare(view: ClusterView): { readonly writes: readonly TableWrite[]; readonly onDurable: () => void } {
     const isFirst = !this.#view?.layout;
     this.#view = view;
-    const changes = this.#changesBy(view, { isFirst });
-    const follow = () => {
+    const changes = this.#changesFor(view, { isFirst });
+    const onDurable = () => {
       this.#holdsAll = undefined;
       this.#onDurable(changes);
     };
-    return { writes: this.#write(changes), follow };
+    return { writes: this.#stageWrites(changes), onDurable };
   }
 
   /**
@@ -139,56 +139,56 @@ export class LocalPartitions implements ViewCompanion {
    * Resolves when durable.
    */
   async begin(partitions: readonly PartitionVersion[]): Promise<void> {
-    const isDue = ({ partition, layout }: PartitionVersion) =>
+    const canBegin = ({ partition, layout }: PartitionVersion) =>
       this.#written.get(partition)?.state === "dropping" &&
       this.#roleIn(this.#view, partition) === "joins" &&
       layoutNumberAt(this.#view?.layout, partition) === layout;
-    await this.#change(
+    await this.#commitRows(
       partitions
-        .filter(isDue)
+        .filter(canBegin)
         .map(({ partition, layout }) => [partition, { state: "held", joined: layout, synced: 0 }]),
     );
   }
 
   /** Records that all data for these joint layouts has been copied. Resolves when durable. */
   async markSynced(partitions: readonly PartitionVersion[]): Promise<void> {
-    await this.#change(
+    await this.#commitRows(
       partitions.flatMap(({ partition, layout }) => {
-        const before = this.#written.get(partition);
-        return before?.state === "held" ? [[partition, { ...before, synced: layout }]] : [];
+        const previous = this.#written.get(partition);
+        return previous?.state === "held" ? [[partition, { ...previous, synced: layout }]] : [];
       }),
     );
   }
 
   /** Records that these partitions have been fully deleted. Resolves when durable. */
   async forget(partitions: readonly PartitionId[]): Promise<void> {
-    const isDue = (partition: PartitionId) =>
+    const canForget = (partition: PartitionId) =>
       this.#written.get(partition)?.state === "dropping" && this.#roleIn(this.#view, partition) === "none";
-    await this.#change(partitions.filter(isDue).map((partition) => [partition, undefined]));
+    await this.#commitRows(partitions.filter(canForget).map((partition) => [partition, undefined]));
   }
 
-  async #change(rows: readonly (readonly [PartitionId, LocalPartition | undefined])[]): Promise<void> {
+  async #commitRows(rows: readonly (readonly [PartitionId, LocalPartition | undefined])[]): Promise<void> {
     if (rows.length === 0) return;
     const changes = new Map(rows);
-    await this.#options.disk.commit(this.#write(changes));
+    await this.#options.disk.commit(this.#stageWrites(changes));
     this.#onDurable(changes);
   }
 
-  #changesBy(view: ClusterView, { isFirst }: { readonly isFirst: boolean }): Changes {
+  #changesFor(view: ClusterView, { isFirst }: { readonly isFirst: boolean }): Changes {
     const changes = new Map<PartitionId, LocalPartition>();
     for (const [index, { layout }] of assignmentsOf(view.layout).entries()) {
       const partition = index as PartitionId;
-      const before = this.#written.get(partition);
+      const previous = this.#written.get(partition);
       const role = this.#roleIn(view, partition);
       if (role === "holds") {
-        if (before?.state === "held") continue;
+        if (previous?.state === "held") continue;
         // In the first layout all nodes start empty. After that, a node must join a partition to hold it.
         if (isFirst) changes.set(partition, { state: "held", joined: 0, synced: 0 });
-        else this.#options.log.error("holdings.not-joined", { partition, layout, state: before?.state });
-      } else if (role === "joins" && !before) {
+        else this.#options.log.error("holdings.not-joined", { partition, layout, state: previous?.state });
+      } else if (role === "joins" && !previous) {
         changes.set(partition, { state: "held", joined: layout, synced: 0 });
-      } else if (before?.state === "held" && (role === "none" || before.joined !== layout)) {
-        changes.set(partition, { ...before, state: "dropping" });
+      } else if (previous?.state === "held" && (role === "none" || previous.joined !== layout)) {
+        changes.set(partition, { ...previous, state: "dropping" });
       }
     }
     return changes;
@@ -201,13 +201,13 @@ export class LocalPartitions implements ViewCompanion {
     return isAssignedByRecovery && this.#written.get(partition)?.state !== "held" ? "joins" : role;
   }
 
-  #lacksNone(): boolean {
+  #holdsAllAssigned(): boolean {
     return assignmentsOf(this.#view?.layout).every((_, index) => {
       return this.holds(index) || this.#roleIn(this.#view, index as PartitionId) === "none";
     });
   }
 
-  #write(changes: Changes): readonly TableWrite[] {
+  #stageWrites(changes: Changes): readonly TableWrite[] {
     return [...changes].map(([partition, entry]) => {
       if (entry) this.#written.set(partition, entry);
       else this.#written.delete(partition);
@@ -239,24 +239,24 @@ function keyOf(partition: PartitionId): Buffer {
   return key;
 }
 
-function partitionIn(key: Uint8Array): PartitionId {
+function partitionOfKey(key: Uint8Array): PartitionId {
   return Buffer.from(key).readUInt32BE(0) as PartitionId;
 }
 
 /** A row is the state (u8), then `joined` and `synced` (f64 each). */
 function encode({ state, joined, synced }: LocalPartition): Buffer {
-  const row = Buffer.allocUnsafe(at.end);
-  row.writeUInt8(states.indexOf(state), at.state);
-  row.writeDoubleLE(joined, at.joined);
-  row.writeDoubleLE(synced, at.synced);
+  const row = Buffer.allocUnsafe(offsets.end);
+  row.writeUInt8(states.indexOf(state), offsets.state);
+  row.writeDoubleLE(joined, offsets.joined);
+  row.writeDoubleLE(synced, offsets.synced);
   return row;
 }
 
 /** @throws QuorumError `corrupt` */
 function decode(value: Uint8Array): LocalPartition {
   const row = Buffer.from(value);
-  const state = row.length === at.end ? states[row.readUInt8(at.state)] : undefined;
+  const state = row.length === offsets.end ? states[row.readUInt8(offsets.state)] : undefined;
   if (!state)
     throw new QuorumError({ code: "corrupt", message: "a row of the table localPartitions has an unknown format" });
-  return { state, joined: row.readDoubleLE(at.joined), synced: row.readDoubleLE(at.synced) };
+  return { state, joined: row.readDoubleLE(offsets.joined), synced: row.readDoubleLE(offsets.synced) };
 }

@@ -9,12 +9,12 @@ import { ClusterWatch, type ClusterWatchOptions } from "./cluster-watch.js";
 import { fileRules } from "./file-rules.js";
 import { givenUpError } from "./given-up.js";
 import { Heartbeats, type HeartbeatsOptions } from "./heartbeats.js";
-import { type Identity, isFinalFault, rememberMember } from "./identity.js";
+import { type Identity, isFinalFault, storeMember } from "./identity.js";
 import {
   foreignClusterError,
   isFinalRefusal,
-  machinesUnsupported,
-  refusedBefore,
+  machinesUnsupportedError,
+  refusedEarlierError,
   stoppedError,
 } from "./join-errors.js";
 import type { LocalNode } from "./local-node.js";
@@ -71,7 +71,7 @@ export class Membership {
   readonly #unsubscribe: () => void;
   #loops: readonly Promise<void>[] = [];
   /** False until a Join succeeds, and again after the heartbeat stream is lost. */
-  #joined = false;
+  #isJoined = false;
   /** The id to request at the first Join; 0 accepts any. */
   #wantedNodeId: number;
 
@@ -79,7 +79,7 @@ export class Membership {
     this.#options = options;
     this.#unsubscribe = options.store.onInstalled((view, before) => {
       // The SuperNode waits until enough nodes report that they use the new layout.
-      if (view.layoutNumber !== before.layoutNumber) this.hurry();
+      if (view.layoutNumber !== before.layoutNumber) this.sendHeartbeatNow();
     });
     this.#backOff = new BackOff(superNodeRetry, options.random);
     this.#heartbeats = new Heartbeats({ ...options, onAnswered: () => this.#backOff.reset() });
@@ -101,7 +101,7 @@ export class Membership {
     const { self, log, fault } = this.#options;
     const { signal } = this.#stop;
     if (fault === "given_up") throw givenUpError();
-    if (fault !== undefined) throw await this.#refusals.whenDispensable(refusedBefore(fault), signal);
+    if (fault !== undefined) throw await this.#refusals.awaitDispensable(refusedEarlierError(fault), signal);
     while (!signal.aborted) {
       try {
         await this.#join(self.member ? firstReplyTimeoutMs : undefined);
@@ -110,7 +110,7 @@ export class Membership {
         const error = QuorumError.from(thrown);
         const { storeFault } = error.details;
         if (signal.aborted) break;
-        if (isFinalFault(storeFault)) throw await this.#refusals.refuseForGood(error, storeFault, signal);
+        if (isFinalFault(storeFault)) throw await this.#refusals.recordAndAwaitDispensable(error, storeFault, signal);
         const isNumberTaken = storeFault === "number_taken";
         if (isNumberTaken && !self.member && this.#wantedNodeId !== 0) {
           log.warn("membership.number-taken", { wanted: this.#wantedNodeId, reason: error.message });
@@ -143,8 +143,8 @@ export class Membership {
   }
 
   /** Sends the next heartbeat now, because partition moves wait for it. */
-  hurry(): void {
-    this.#heartbeats.hurry();
+  sendHeartbeatNow(): void {
+    this.#heartbeats.sendNow();
   }
 
   /** Idempotent. */
@@ -160,41 +160,41 @@ export class Membership {
   async #flushEvents(): Promise<void> {
     const { events } = this.#options;
     if (!this.#heartbeats.isOpen || this.#stop.signal.aborted || events.undelivered === 0) return;
-    this.hurry();
+    this.sendHeartbeatNow();
     await events.allDelivered(flushTimeoutMs);
   }
 
   async #join(timeoutMs?: number): Promise<void> {
-    const { superNode, store, self, disk, log, storeId, runId, ...rest } = this.#options;
+    const { superNode, store, self, disk, log, storeId, runId, ...settings } = this.#options;
     const { member } = self;
-    const joined = await superNode.join(
+    const joinResult = await superNode.join(
       {
         clusterId: member?.clusterId ?? "",
         nodeId: member?.nodeId ?? this.#wantedNodeId,
         storeId,
-        address: rest.address,
-        zone: rest.zone,
-        machine: rest.machine,
-        machineGenerated: rest.machineGenerated,
-        processes: rest.processes,
-        disk: rest.diskPath,
-        capacityBytes: rest.capacityBytes,
+        address: settings.address,
+        zone: settings.zone,
+        machine: settings.machine,
+        machineGenerated: settings.machineGenerated,
+        processes: settings.processes,
+        disk: settings.diskPath,
+        capacityBytes: settings.capacityBytes,
         incarnation: self.incarnation,
         layout: store.view.layoutNumber,
         version: self.version,
         runId,
         commits: disk.commits,
         revision: store.view.revision,
-        metricsAddress: rest.metricsAddress,
+        metricsAddress: settings.metricsAddress,
         fileRules,
-        encrypts: rest.encrypts,
+        encrypts: settings.encrypts,
       },
       { signal: this.#stop.signal, ...(timeoutMs !== undefined && { timeoutMs }) },
     );
-    const assigned = { clusterId: joined.clusterId, nodeId: nodeId(joined.nodeId) };
+    const assigned = { clusterId: joinResult.clusterId, nodeId: nodeId(joinResult.nodeId) };
     if (!member) {
-      await rememberMember(disk, assigned);
-      self.become(assigned);
+      await storeMember(disk, assigned);
+      self.setMember(assigned);
       superNode.reconnect();
     } else if (member.clusterId !== assigned.clusterId || member.nodeId !== assigned.nodeId) {
       throw new QuorumError({
@@ -202,12 +202,12 @@ export class Membership {
         message: `this is node ${member.nodeId} of cluster ${member.clusterId}, but the SuperNode took it for node ${assigned.nodeId} of cluster ${assigned.clusterId}`,
       });
     }
-    const listed = joined.cluster?.nodes.find(({ id }) => id === joined.nodeId);
-    if (rest.machine !== undefined && listed?.machine === undefined) throw machinesUnsupported();
-    await store.install(joined.cluster);
-    this.#joined = true;
+    const ownEntry = joinResult.cluster?.nodes.find(({ id }) => id === joinResult.nodeId);
+    if (settings.machine !== undefined && ownEntry?.machine === undefined) throw machinesUnsupportedError();
+    await store.install(joinResult.cluster);
+    this.#isJoined = true;
     this.#refusals.markAccepted();
-    rest.onJoined();
+    settings.onJoined();
     log.info("membership.joined", {
       node: assigned.nodeId,
       cluster: assigned.clusterId,
@@ -221,7 +221,7 @@ export class Membership {
     while (!signal.aborted) {
       try {
         // After a disconnect, the SuperNode may have forgotten this node's state or address.
-        if (!this.#joined) await this.#join();
+        if (!this.#isJoined) await this.#join();
         await this.#heartbeats.run(signal);
       } catch (thrown) {
         const error = QuorumError.from(thrown);
@@ -230,7 +230,7 @@ export class Membership {
         const isCopy = error.details.storeFault === "in_use";
         if ((isFinalRefusal(error) || isCopy) && (await this.#refusals.stopIfLegitimate(error, signal))) return;
       }
-      this.#joined = false;
+      this.#isJoined = false;
       await pause(this.#options.clock, this.#backOff.nextMs(), signal);
     }
   }

@@ -67,12 +67,12 @@ export function peerMetrics(metrics: Metrics, sources: () => PeerSources | undef
 
 function peerSamples(peers: Peers, read: (peer: Peer) => number): readonly Sample[] {
   const all = Array.from(peers.all());
-  const sample = (labels: Labels, some: readonly Peer[]): Sample => ({
+  const sample = (labels: Labels, group: readonly Peer[]): Sample => ({
     labels,
-    value: some.reduce((sum, peer) => sum + read(peer), 0),
+    value: group.reduce((sum, peer) => sum + read(peer), 0),
   });
-  const single = all.slice(0, peersMax).map((peer) => sample({ peer: String(peer.id) }, [peer]));
-  return all.length > peersMax ? [...single, sample({ peer: "other" }, all.slice(peersMax))] : single;
+  const perPeerSamples = all.slice(0, peersMax).map((peer) => sample({ peer: String(peer.id) }, [peer]));
+  return all.length > peersMax ? [...perPeerSamples, sample({ peer: "other" }, all.slice(peersMax))] : perPeerSamples;
 }
 
 /** Declares the metrics of this node's place in the cluster. */
@@ -98,9 +98,9 @@ export function clusterMetrics(metrics: Metrics, sources: () => ClusterSources |
     labels: ["what"],
     read: one(({ self, store }) => {
       const partitions = assignmentsOf(store.view.layout);
-      const own = self.member?.nodeId;
+      const ownId = self.member?.nodeId;
       const countOf = (key: "nodes" | "joining") =>
-        partitions.filter((partition) => own !== undefined && partition[key].includes(own)).length;
+        partitions.filter((partition) => ownId !== undefined && partition[key].includes(ownId)).length;
       return [
         { labels: { what: "held" }, value: countOf("nodes") },
         { labels: { what: "joining" }, value: countOf("joining") },

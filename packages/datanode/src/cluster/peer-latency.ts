@@ -4,28 +4,28 @@ import { LatencyEstimate } from "@quorumfs/core";
 // promptly at little cost.
 const timedEvery = 8;
 // The assumed latency of a peer that has not answered yet.
-const firstMs = 1;
+const initialLatencyMs = 1;
 
 /** Start time of a timed vote; undefined if the vote is not timed. */
-export type TimedSince = number | undefined;
+export type VoteStartTime = number | undefined;
 
 /** Estimates a peer's vote latency from its recent answers and from how long a pending vote has waited. */
 export class PeerLatency {
   // Votes are frequent, so old samples decay quickly. That also gives a once-slow peer another chance.
-  readonly #answers = new LatencyEstimate({ meanGain: 0.2, p95FirstMs: 10, forgetHalfMs: 2_000 });
-  #untimed = 0;
+  readonly #estimate = new LatencyEstimate({ meanGain: 0.2, p95FirstMs: 10, forgetHalfMs: 2_000 });
+  #votesSinceTimed = 0;
   /** Start time of one pending timed vote. Answers arrive roughly in order. */
   #waitingSinceMs: number | undefined;
 
   constructor() {
-    this.#answers.measured(firstMs, -Infinity);
+    this.#estimate.measured(initialLatencyMs, -Infinity);
   }
 
   /** Called when a vote is sent. */
-  begin(clock: { nowMs(): number }): TimedSince {
-    this.#untimed += 1;
-    if (this.#waitingSinceMs !== undefined && this.#untimed < timedEvery) return undefined;
-    this.#untimed = 0;
+  begin(clock: { nowMs(): number }): VoteStartTime {
+    this.#votesSinceTimed += 1;
+    if (this.#waitingSinceMs !== undefined && this.#votesSinceTimed < timedEvery) return undefined;
+    this.#votesSinceTimed = 0;
     const nowMs = clock.nowMs();
     this.#waitingSinceMs ??= nowMs;
     return nowMs;
@@ -33,7 +33,7 @@ export class PeerLatency {
 
   /** Called when a timed vote was answered or abandoned. */
   end(sinceMs: number, nowMs: number): void {
-    this.#answers.measured(nowMs - sinceMs, nowMs);
+    this.#estimate.measured(nowMs - sinceMs, nowMs);
     this.drop(sinceMs);
   }
 
@@ -45,11 +45,11 @@ export class PeerLatency {
   /** The expected latency of the next vote. */
   expectedMs(nowMs: number): number {
     const waitedMs = this.#waitingSinceMs === undefined ? 0 : nowMs - this.#waitingSinceMs;
-    return Math.max(waitedMs, this.#answers.expectedMs(nowMs));
+    return Math.max(waitedMs, this.#estimate.expectedMs(nowMs));
   }
 
   /** The 95th percentile of the latency. */
   get p95Ms(): number {
-    return this.#answers.p95Ms;
+    return this.#estimate.p95Ms;
   }
 }

@@ -26,7 +26,7 @@ export interface PeerViewsOptions {
  */
 export class PeerViews {
   readonly #options: PeerViewsOptions;
-  #following: Promise<boolean> | undefined;
+  #peerQuery: Promise<boolean> | undefined;
 
   constructor(options: PeerViewsOptions) {
     this.#options = options;
@@ -47,8 +47,8 @@ export class PeerViews {
     });
     if (answer === "answered") return;
     // Concurrent callers share one request.
-    this.#following ??= this.#askPeers().finally(() => (this.#following = undefined));
-    if (await this.#following) {
+    this.#peerQuery ??= this.#askPeers().finally(() => (this.#peerQuery = undefined));
+    if (await this.#peerQuery) {
       refreshing.catch(noop);
       return;
     }
@@ -58,7 +58,7 @@ export class PeerViews {
   /** @returns whether a newer view was found and installed */
   async #askPeers(): Promise<boolean> {
     const { store, log } = this.#options;
-    const before = store.view.revision;
+    const previousRevision = store.view.revision;
     const views = await Promise.all([...store.view.nodes.keys()].map((node) => this.#viewOf(node)));
     for (const cluster of views) {
       if (!cluster || cluster.clusterId !== store.view.clusterId || cluster.revision <= store.view.revision) continue;
@@ -69,7 +69,7 @@ export class PeerViews {
         log.warn("cluster.neighbour-refused", { reason: QuorumError.from(thrown).message });
       }
     }
-    return store.view.revision > before;
+    return store.view.revision > previousRevision;
   }
 
   async #viewOf(node: NodeId): Promise<Cluster | undefined> {

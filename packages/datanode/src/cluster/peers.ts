@@ -36,9 +36,9 @@ export class Peer {
   contentBytes = 0;
   /** Whether the peer has announced support for `AcceptVote.record` on the current stream. */
   takesRecords = false;
-  /** Likewise, whether it supports `ReplicaRequest.create`. */
+  /** Whether it has announced support for `ReplicaRequest.create`. */
   takesCreates = false;
-  /** Likewise, whether it supports `ReplicaRequest.range`. */
+  /** Whether it has announced support for `ReplicaRequest.range`. */
   takesRanges = false;
   readonly #connect: (purpose: "votes" | "bulk") => Channel;
   readonly #votesChannel: Channel;
@@ -134,8 +134,8 @@ export class Peers {
 
   constructor(options: PeersOptions) {
     this.#options = options;
-    this.#unsubscribe = options.store.onInstalled((view) => this.#follow(view));
-    this.#follow(options.store.view);
+    this.#unsubscribe = options.store.onInstalled((view) => this.#updatePeers(view));
+    this.#updatePeers(options.store.view);
   }
 
   /** Undefined if no address is known, or if it is this node itself. */
@@ -162,7 +162,7 @@ export class Peers {
     this.#peers.clear();
   }
 
-  #follow(view: ClusterView): void {
+  #updatePeers(view: ClusterView): void {
     const { self, log, ...ports } = this.#options;
     // Before the first Join this node has no id, and peers would reject it.
     if (this.#closed || !self.member) return;

@@ -66,32 +66,32 @@ export class Refusals {
       return false;
     }
     if (isFinalFault(storeFault)) {
-      const isLeaving = this.#wasToldToLeave();
+      const isLeaving = this.#wasAskedToLeave();
       // Ignore a failed write: a disk failure stops this node anyway.
       await rememberFault(disk, storeFault).catch(noop);
       if (storeFault === "retired" && isLeaving) onLeft();
       else onRefused(error);
       return true;
     }
-    if (await this.#isOfAnotherCluster(signal)) return false;
+    if (await this.#hasSuperNodeSwitchedCluster(signal)) return false;
     onRefused(error);
     return true;
   }
 
-  #wasToldToLeave(): boolean {
+  #wasAskedToLeave(): boolean {
     const { store, self } = this.#options;
     const { nodes = [], formerNodes = [] } = store.cluster ?? {};
-    const own = nodes.find(({ id }) => id === self.member?.nodeId);
+    const ownEntry = nodes.find(({ id }) => id === self.member?.nodeId);
     // The SuperNode publishes a node's departure before it tells the node, so the view may already list it as a former
     // node.
-    return own ? own.role === NodeRole.NODE_ROLE_LEAVING : formerNodes.includes(self.id);
+    return ownEntry ? ownEntry.role === NodeRole.NODE_ROLE_LEAVING : formerNodes.includes(self.id);
   }
 
-  /** Like {@link whenDispensable}, but first records the refusal, so that it also applies to later runs. */
-  async refuseForGood(error: QuorumError, fault: FinalFault, signal: AbortSignal): Promise<QuorumError> {
+  /** Like {@link awaitDispensable}, but first records the refusal, so that it also applies to later runs. */
+  async recordAndAwaitDispensable(error: QuorumError, fault: FinalFault, signal: AbortSignal): Promise<QuorumError> {
     // Record the refusal. Otherwise a later attempt might be accepted, because every start makes the store look newer.
     await rememberFault(this.#options.disk, fault);
-    return this.whenDispensable(error, signal);
+    return this.awaitDispensable(error, signal);
   }
 
   /**
@@ -101,7 +101,7 @@ export class Refusals {
    *
    * @returns the refusal, for the caller to throw
    */
-  async whenDispensable(refusal: QuorumError, signal: AbortSignal): Promise<QuorumError> {
+  async awaitDispensable(refusal: QuorumError, signal: AbortSignal): Promise<QuorumError> {
     const { superNode, self, store, clock, log, backOff } = this.#options;
     const { member } = self;
     if (!member) return refusal;
@@ -130,7 +130,7 @@ export class Refusals {
    * Whether the SuperNode has switched clusters since it accepted this node, because it lost its store or another one
    * took its address. Its refusal is then ignored: a control plane failure must not stop the cluster.
    */
-  async #isOfAnotherCluster(signal: AbortSignal): Promise<boolean> {
+  async #hasSuperNodeSwitchedCluster(signal: AbortSignal): Promise<boolean> {
     const { superNode, self, log } = this.#options;
     if (!this.#wasAccepted) return false;
     try {
@@ -160,17 +160,17 @@ export class Refusals {
 export function isDispensable(cluster: Cluster, node: number): boolean {
   const { layout, buckets, nodes } = cluster;
   if (!layout) return true;
-  const up = new Set(nodes.filter(({ state }) => state === NodeState.NODE_STATE_UP).map(({ id }) => id));
-  const isOtherUp = (id: number): boolean => id !== node && up.has(id);
-  const lacking = tablesInUse(cluster).flatMap((table) => groupsLackingShards(table, isOtherUp));
-  if (lacking.some((group) => group.includes(node))) return false;
-  const reports = nodes.flatMap(({ id, load }) => (isOtherUp(id) ? (load?.coding ?? []) : []));
-  if (reports.some(({ scanning, degraded }) => scanning || degraded.some(({ spare }) => spare < 0))) return false;
+  const upNodes = new Set(nodes.filter(({ state }) => state === NodeState.NODE_STATE_UP).map(({ id }) => id));
+  const isOtherUp = (id: number): boolean => id !== node && upNodes.has(id);
+  const unreadableGroups = tablesInUse(cluster).flatMap((table) => groupsLackingShards(table, isOtherUp));
+  if (unreadableGroups.some((group) => group.includes(node))) return false;
+  const codingReports = nodes.flatMap(({ id, load }) => (isOtherUp(id) ? (load?.coding ?? []) : []));
+  if (codingReports.some(({ scanning, degraded }) => scanning || degraded.some(({ spare }) => spare < 0))) return false;
   const quorums = buckets.map((bucket) => firstQuorumsOf(bucket, cluster.replicas));
-  const needed = (size: number): number =>
+  const readQuorumOf = (size: number): number =>
     Math.max(Math.floor(size / 2) + 1, ...quorums.map((first) => quorumsFor(first, size).read));
   const keepsQuorum = (group: readonly number[]): boolean =>
-    !group.includes(node) || group.filter(isOtherUp).length >= needed(group.length);
+    !group.includes(node) || group.filter(isOtherUp).length >= readQuorumOf(group.length);
   return assignmentsOf(layout).every(
     ({ nodes: holders, joining, survivors }) =>
       (survivors ? !holders.includes(node) : keepsQuorum(holders)) && keepsQuorum(joining),

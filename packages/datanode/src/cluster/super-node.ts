@@ -56,7 +56,7 @@ export class SuperNode {
 
   /** Addresses of all known SuperNodes. */
   get addresses(): readonly string[] {
-    return this.#open().addresses;
+    return this.#leaderChannel().addresses;
   }
 
   async join(
@@ -64,7 +64,11 @@ export class SuperNode {
     { signal, timeoutMs = callTimeoutMs }: { readonly signal: AbortSignal; readonly timeoutMs?: number },
   ): Promise<Joined> {
     const options = { timeoutMs, signal };
-    const { clusterId, nodeId, cluster } = await this.#open().unary(ClusterServiceService.join, request, options);
+    const { clusterId, nodeId, cluster } = await this.#leaderChannel().unary(
+      ClusterServiceService.join,
+      request,
+      options,
+    );
     if (!cluster)
       throw new QuorumError({ code: "internal", message: "the SuperNode's answer to Join does not name the cluster" });
     return { clusterId, nodeId, cluster };
@@ -77,12 +81,12 @@ export class SuperNode {
   }
 
   heartbeat(signal: AbortSignal): Duplex<HeartbeatRequest, HeartbeatResponse> {
-    return this.#open().duplex(ClusterServiceService.heartbeat, { signal });
+    return this.#leaderChannel().duplex(ClusterServiceService.heartbeat, { signal });
   }
 
   /** Yields every cluster description newer than `revision`, interleaved with node loads. */
   async *watch(revision: number, signal: AbortSignal): AsyncGenerator<WatchUpdate> {
-    for await (const { update } of this.#open().serverStream(
+    for await (const { update } of this.#leaderChannel().serverStream(
       ClusterServiceService.watchLayout,
       { revision },
       { signal },
@@ -94,7 +98,7 @@ export class SuperNode {
   /** Fetches the current cluster description. */
   async cluster(signal: AbortSignal): Promise<Cluster> {
     const options = { timeoutMs: callTimeoutMs, signal };
-    const { cluster } = await this.#open().unary(AdminServiceService.getStatus, {}, options);
+    const { cluster } = await this.#leaderChannel().unary(AdminServiceService.getStatus, {}, options);
     if (!cluster)
       throw new QuorumError({ code: "internal", message: "the SuperNode's status does not name the cluster" });
     return cluster;
@@ -102,15 +106,15 @@ export class SuperNode {
 
   /** Yields all access keys, immediately and after each change. */
   accessKeys(signal: CancelSignal): AsyncIterable<WatchAccessKeysResponse> {
-    return this.#open().serverStream(AccessServiceService.watchAccessKeys, {}, { signal });
+    return this.#leaderChannel().serverStream(AccessServiceService.watchAccessKeys, {}, { signal });
   }
 
   async revokeAccessKey(request: RevokeAccessKeyRequest): Promise<void> {
-    await this.#open().unary(AccessServiceService.revokeAccessKey, request, { timeoutMs: callTimeoutMs });
+    await this.#leaderChannel().unary(AccessServiceService.revokeAccessKey, request, { timeoutMs: callTimeoutMs });
   }
 
   async recordAuditHead(request: RecordAuditHeadRequest): Promise<void> {
-    await this.#open().unary(AuditServiceService.recordAuditHead, request, { timeoutMs: callTimeoutMs });
+    await this.#leaderChannel().unary(AuditServiceService.recordAuditHead, request, { timeoutMs: callTimeoutMs });
   }
 
   /** Works after {@link close}: the audit log closes last, so that it records the final client operations. */
@@ -136,7 +140,7 @@ export class SuperNode {
     return channel;
   }
 
-  #open(): LeaderChannel {
+  #leaderChannel(): LeaderChannel {
     return (this.#channel ??= this.#newChannel());
   }
 }

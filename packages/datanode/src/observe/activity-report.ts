@@ -16,7 +16,7 @@ import {
 const hotFilesMax = 10;
 
 /** A file with less than one operation in this many seconds is never hot. */
-const hotSecondsMax = 5;
+const hotIntervalSecondsMax = 5;
 
 export interface ActivityReportOptions {
   readonly meter: OperationMeter;
@@ -37,8 +37,8 @@ interface ReportedTotals {
 
 export class ActivityReport {
   readonly #options: ActivityReportOptions;
-  readonly #kinds = new Map<MeteredKind, ReportedTotals>();
-  #buckets = new Map<string, BucketActivity>();
+  readonly #reportedByKind = new Map<MeteredKind, ReportedTotals>();
+  #reportedByBucket = new Map<string, BucketActivity>();
   #chunkBytesRead = 0;
   #chunkBytesWritten = 0;
   #sinceMs: number;
@@ -69,7 +69,7 @@ export class ActivityReport {
       buckets,
       hotFiles: hotFiles
         .hottest(hotFilesMax)
-        .filter(({ readsPerSecond, writesPerSecond }) => readsPerSecond + writesPerSecond >= 1 / hotSecondsMax)
+        .filter(({ readsPerSecond, writesPerSecond }) => readsPerSecond + writesPerSecond >= 1 / hotIntervalSecondsMax)
         .map((file) => ({ ...file })),
       chunkBytesRead: bytesRead - this.#chunkBytesRead,
       chunkBytesWritten: bytesWritten - this.#chunkBytesWritten,
@@ -82,10 +82,10 @@ export class ActivityReport {
 
   #operationsOf(kind: MeteredKind, counts: KindCounts): readonly OperationActivity[] {
     const { answered, failed, refused } = counts;
-    const reported = this.#kinds.get(kind) ?? { answered: 0, failed: 0, refused: 0, latencies: [] };
+    const reported = this.#reportedByKind.get(kind) ?? { answered: 0, failed: 0, refused: 0, latencies: [] };
     if (answered === reported.answered && failed === reported.failed && refused === reported.refused) return [];
     const latencies = [...counts.latencies];
-    this.#kinds.set(kind, { answered, failed, refused, latencies });
+    this.#reportedByKind.set(kind, { answered, failed, refused, latencies });
     const latencyCounts = latencies.map((count, bucket) => count - (reported.latencies[bucket] ?? 0));
     return [
       {
@@ -100,14 +100,14 @@ export class ActivityReport {
 
   /** The buckets with activity since the previous report, busiest first. */
   #bucketsOf(meter: OperationMeter): BucketActivity[] {
-    const before = this.#buckets;
-    this.#buckets = new Map();
+    const previous = this.#reportedByBucket;
+    this.#reportedByBucket = new Map();
     const active: BucketActivity[] = [];
     for (const counts of meter.buckets()) {
-      const now = totalsOf(counts);
-      this.#buckets.set(counts.bucket, now);
-      const since = difference(now, before.get(counts.bucket));
-      if (since.reads + since.writes + since.lists + since.failed > 0) active.push(since);
+      const current = totalsOf(counts);
+      this.#reportedByBucket.set(counts.bucket, current);
+      const delta = difference(current, previous.get(counts.bucket));
+      if (delta.reads + delta.writes + delta.lists + delta.failed > 0) active.push(delta);
     }
     return active.sort((a, b) => callsOf(b) - callsOf(a)).slice(0, bucketsMeteredMax);
   }
@@ -129,17 +129,17 @@ function totalsOf(counts: BucketCounts): BucketActivity {
 }
 
 /** A count can decrease if its bucket was deleted and recreated. */
-function difference(now: BucketActivity, before: BucketActivity | undefined): BucketActivity {
-  if (!before) return { ...now };
-  const since = (count: number, earlier: number): number => (count >= earlier ? count - earlier : count);
+function difference(current: BucketActivity, previous: BucketActivity | undefined): BucketActivity {
+  if (!previous) return { ...current };
+  const increase = (count: number, earlier: number): number => (count >= earlier ? count - earlier : count);
   return {
-    bucket: now.bucket,
-    reads: since(now.reads, before.reads),
-    writes: since(now.writes, before.writes),
-    lists: since(now.lists, before.lists),
-    failed: since(now.failed, before.failed),
-    bytesRead: since(now.bytesRead, before.bytesRead),
-    bytesWritten: since(now.bytesWritten, before.bytesWritten),
+    bucket: current.bucket,
+    reads: increase(current.reads, previous.reads),
+    writes: increase(current.writes, previous.writes),
+    lists: increase(current.lists, previous.lists),
+    failed: increase(current.failed, previous.failed),
+    bytesRead: increase(current.bytesRead, previous.bytesRead),
+    bytesWritten: increase(current.bytesWritten, previous.bytesWritten),
   };
 }
 

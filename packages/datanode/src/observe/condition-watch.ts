@@ -30,30 +30,30 @@ export interface ConditionWatchOptions {
 
 export class ConditionWatch {
   readonly #options: ConditionWatchOptions;
-  readonly #found: Readonly<Record<DamagedKind, BurstCounter>> = {
+  readonly #damageFound: Readonly<Record<DamagedKind, BurstCounter>> = {
     record: new BurstCounter(),
     chunk: new BurstCounter(),
   };
-  readonly #repaired: Readonly<Record<DamagedKind, BurstCounter>> = {
+  readonly #damageRepaired: Readonly<Record<DamagedKind, BurstCounter>> = {
     record: new BurstCounter(),
     chunk: new BurstCounter(),
   };
-  #cancel: CancelTimer | undefined;
+  #cancelTimer: CancelTimer | undefined;
   /** When space became free again after the disk was reported full. */
   #hasRoomSinceMs: number | undefined;
   #isFull = false;
-  #refusedBefore = 0;
+  #previousRefusedTotal = 0;
   /** The current period of refusals; undefined while the node is not refusing load. */
-  #refusing: { refused: number; readonly sinceMs: number; lastMs: number } | undefined;
+  #overload: { refused: number; readonly sinceMs: number; lastMs: number } | undefined;
   /** The current catch-up; undefined if there is none. */
-  #fetching: { readonly sinceMs: number; records: number; isReported: boolean } | undefined;
+  #catchUp: { readonly sinceMs: number; records: number; isReported: boolean } | undefined;
 
   constructor(options: ConditionWatchOptions) {
     this.#options = options;
   }
 
   start(): void {
-    this.#cancel = this.#options.clock.after(checkEveryMs, () => {
+    this.#cancelTimer = this.#options.clock.after(checkEveryMs, () => {
       this.check();
       this.start();
     });
@@ -61,27 +61,27 @@ export class ConditionWatch {
 
   /** Idempotent. */
   close(): void {
-    this.#cancel?.();
+    this.#cancelTimer?.();
   }
 
-  /** Reports new damage. @param what names the damaged item */
-  found(kind: DamagedKind, what: string): void {
-    this.#found[kind].add(what);
+  /** Reports new damage. @param description names the damaged item */
+  found(kind: DamagedKind, description: string): void {
+    this.#damageFound[kind].add(description);
   }
 
-  repaired(kind: DamagedKind, what: string): void {
-    this.#repaired[kind].add(what);
+  repaired(kind: DamagedKind, description: string): void {
+    this.#damageRepaired[kind].add(description);
   }
 
   /** Reports that missing records are being fetched from another replica. */
   fetching(): void {
-    this.#fetching ??= { sinceMs: this.#options.clock.nowMs(), records: 0, isReported: false };
+    this.#catchUp ??= { sinceMs: this.#options.clock.nowMs(), records: 0, isReported: false };
   }
 
   /** Reports how many records were fetched. */
   fetched(records: number): void {
     this.fetching();
-    if (this.#fetching) this.#fetching.records += records;
+    if (this.#catchUp) this.#catchUp.records += records;
   }
 
   /** Runs all checks. Called once a second. */
@@ -96,14 +96,14 @@ export class ConditionWatch {
   #checkDamage(nowMs: number): void {
     const { events } = this.#options;
     for (const kind of ["record", "chunk"] as const) {
-      const found = this.#found[kind].due(nowMs);
+      const found = this.#damageFound[kind].due(nowMs);
       if (found) {
-        const message = `${countPhrase(found.count, kind)} found damaged: ${found.example}${others(found.count)}`;
+        const message = `${countPhrase(found.count, kind)} found damaged: ${found.example}${othersPhrase(found.count)}`;
         events.notice("damage.found", message, { kind, count: found.count, example: found.example });
       }
-      const repaired = this.#repaired[kind].due(nowMs);
+      const repaired = this.#damageRepaired[kind].due(nowMs);
       if (repaired) {
-        const message = `${countPhrase(repaired.count, kind)} repaired: ${repaired.example}${others(repaired.count)}`;
+        const message = `${countPhrase(repaired.count, kind)} repaired: ${repaired.example}${othersPhrase(repaired.count)}`;
         events.notice("damage.repaired", message, { kind, count: repaired.count, example: repaired.example });
       }
     }
@@ -127,19 +127,19 @@ export class ConditionWatch {
   #checkRefusals(nowMs: number): void {
     const { events, meter } = this.#options;
     const refusedTotal = operationKinds.reduce((sum, kind) => sum + meter.kind(kind).refused, 0);
-    const refused = refusedTotal - this.#refusedBefore;
-    this.#refusedBefore = refusedTotal;
-    if (this.#refusing) {
-      this.#refusing.refused += refused;
-      if (refused > 0) this.#refusing.lastMs = nowMs;
-      if (nowMs - this.#refusing.lastMs < overloadEndsAfterMs) return;
-      const { sinceMs, lastMs, refused: all } = this.#refusing;
-      this.#refusing = undefined;
+    const refused = refusedTotal - this.#previousRefusedTotal;
+    this.#previousRefusedTotal = refusedTotal;
+    if (this.#overload) {
+      this.#overload.refused += refused;
+      if (refused > 0) this.#overload.lastMs = nowMs;
+      if (nowMs - this.#overload.lastMs < overloadEndsAfterMs) return;
+      const { sinceMs, lastMs, refused: refusedCount } = this.#overload;
+      this.#overload = undefined;
       const elapsedMs = Math.round(lastMs - sinceMs);
-      const message = `no longer overloaded; ${all} requests were refused in ${seconds(elapsedMs + checkEveryMs)}`;
-      events.notice("overload.over", message, { refused: all, elapsed_ms: elapsedMs });
+      const message = `no longer overloaded; ${refusedCount} requests were refused in ${formatSeconds(elapsedMs + checkEveryMs)}`;
+      events.notice("overload.over", message, { refused: refusedCount, elapsed_ms: elapsedMs });
     } else if (refused >= refusedPerSecondMin) {
-      this.#refusing = { refused, sinceMs: nowMs, lastMs: nowMs };
+      this.#overload = { refused, sinceMs: nowMs, lastMs: nowMs };
       const message = `overloaded: ${refused} requests refused in the last second`;
       events.notice("overload.refusing", message, { refused });
     }
@@ -149,20 +149,20 @@ export class ConditionWatch {
     const { events, sync } = this.#options;
     const { state, behindRecords, behindBytes, behindChunks } = sync();
     if (state === SyncState.SYNC_STATE_CATCHING_UP) this.fetching();
-    const fetching = this.#fetching;
-    if (!fetching) return;
-    if (!fetching.isReported) {
-      fetching.isReported = true;
-      const records = behindRecords + fetching.records;
+    const catchUp = this.#catchUp;
+    if (!catchUp) return;
+    if (!catchUp.isReported) {
+      catchUp.isReported = true;
+      const records = behindRecords + catchUp.records;
       const chunks = behindChunks === 0 ? "" : ` and ${behindChunks} chunks`;
       const fields = { records, bytes: behindBytes, chunks: behindChunks };
       events.notice("repair.started", `catching up: ${records} records${chunks} to fetch from other replicas`, fields);
     }
     if (state !== SyncState.SYNC_STATE_IN_SYNC) return;
-    this.#fetching = undefined;
-    const elapsedMs = Math.round(nowMs - fetching.sinceMs);
-    const message = `back in sync; fetched ${fetching.records} records in ${seconds(elapsedMs)}`;
-    events.notice("repair.completed", message, { records: fetching.records, elapsed_ms: elapsedMs });
+    this.#catchUp = undefined;
+    const elapsedMs = Math.round(nowMs - catchUp.sinceMs);
+    const message = `back in sync; fetched ${catchUp.records} records in ${formatSeconds(elapsedMs)}`;
+    events.notice("repair.completed", message, { records: catchUp.records, elapsed_ms: elapsedMs });
   }
 }
 
@@ -170,16 +170,16 @@ function countPhrase(count: number, kind: DamagedKind): string {
   return count === 1 ? `a ${kind} was` : `${count} ${kind}s were`;
 }
 
-function others(count: number): string {
+function othersPhrase(count: number): string {
   return count === 1 ? "" : ", and others";
 }
 
-function seconds(ms: number): string {
+function formatSeconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)} s`;
 }
 
 /** Minimum time between two reports, so that an hour-long burst produces about one screen of events. */
-const quietMs = 60_000;
+const reportIntervalMinMs = 60_000;
 
 /** Aggregates bursts: reports the first occurrence at once, and later ones as a periodic sum. */
 class BurstCounter {
@@ -194,7 +194,7 @@ class BurstCounter {
 
   /** @returns the occurrences since the last report; undefined if there are none or it is too soon */
   due(nowMs: number): { readonly count: number; readonly example: string } | undefined {
-    if (this.#count === 0 || nowMs - this.#reportedAtMs < quietMs) return undefined;
+    if (this.#count === 0 || nowMs - this.#reportedAtMs < reportIntervalMinMs) return undefined;
     const burst = { count: this.#count, example: this.#example };
     this.#count = 0;
     this.#reportedAtMs = nowMs;

@@ -21,7 +21,7 @@ export interface EventOutboxOptions {
 export type EventFields = Readonly<Record<string, string | number>>;
 
 /** The kinds of events that DataNodes emit. */
-const noticedKinds = [
+const nodeEventKinds = [
   "node.full",
   "node.has-room",
   "node.disk-failed",
@@ -36,11 +36,11 @@ const noticedKinds = [
   "overload.over",
 ] as const satisfies readonly EventKind[];
 
-type NoticedKind = (typeof noticedKinds)[number];
+type NodeEventKind = (typeof nodeEventKinds)[number];
 
 /** An event that happened before the node started, and so could not be reported yet. */
 export interface EarlierEvent {
-  readonly kind: NoticedKind;
+  readonly kind: NodeEventKind;
   readonly message: string;
   readonly fields?: EventFields;
 }
@@ -48,7 +48,7 @@ export interface EarlierEvent {
 export class EventOutbox {
   readonly #options: EventOutboxOptions;
   readonly #pending: NoticedEvent[] = [];
-  readonly #counts = new Map<NoticedKind, number>(noticedKinds.map((kind) => [kind, 0]));
+  readonly #counts = new Map<NodeEventKind, number>(nodeEventKinds.map((kind) => [kind, 0]));
   #sequence = 0;
   #onDelivered: () => void = noop;
 
@@ -57,7 +57,7 @@ export class EventOutbox {
   }
 
   /** Events of each kind since the start, including zero counts. */
-  get counts(): ReadonlyMap<NoticedKind, number> {
+  get counts(): ReadonlyMap<NodeEventKind, number> {
     return this.#counts;
   }
 
@@ -66,7 +66,8 @@ export class EventOutbox {
     return this.#pending.length;
   }
 
-  notice(kind: NoticedKind, message: string, fields: EventFields = {}): void {
+  /** Queues an event for the SuperNode, counts it and logs it. */
+  notice(kind: NodeEventKind, message: string, fields: EventFields = {}): void {
     const { clock, log } = this.#options;
     this.#sequence += 1;
     this.#pending.push({
@@ -88,11 +89,11 @@ export class EventOutbox {
   }
 
   /** Drops the events up to this confirmed sequence number. @returns whether more are waiting */
-  delivered(through: number): boolean {
-    const index = this.#pending.findIndex(({ sequence }) => sequence > through);
-    const done = index === -1 ? this.#pending.length : index;
-    if (done === 0) return false;
-    this.#pending.splice(0, done);
+  delivered(lastSequence: number): boolean {
+    const index = this.#pending.findIndex(({ sequence }) => sequence > lastSequence);
+    const confirmedCount = index === -1 ? this.#pending.length : index;
+    if (confirmedCount === 0) return false;
+    this.#pending.splice(0, confirmedCount);
     if (this.#pending.length === 0) this.#onDelivered();
     return this.#pending.length > 0;
   }

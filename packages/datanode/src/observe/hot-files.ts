@@ -43,53 +43,53 @@ export class HotFiles {
   readonly #counters = new Map<string, Counter>();
   /** The same counters as an array. Every new file scans them, and iterating a map is several times slower. */
   #list: Counter[] = [];
-  #seen = 0;
+  #accessesSinceDecay = 0;
   /** Whether operations were sampled before the last decay step. */
   #isSampled = false;
   /** Generator state. Any non-zero seed works; a fixed one keeps runs repeatable. */
   #randomState = 0x9e3779b9;
 
   /** Counts a read or a write of a file. */
-  touched(bucket: string, path: string, how: "read" | "write"): void {
-    this.#seen += 1;
-    if (this.#seen <= exactCountMax) this.#count(bucket, path, how, 1);
-    else if (this.#nextRandom() % sampleEvery === 0) this.#count(bucket, path, how, sampleEvery);
+  touched(bucket: string, path: string, access: "read" | "write"): void {
+    this.#accessesSinceDecay += 1;
+    if (this.#accessesSinceDecay <= exactCountMax) this.#count(bucket, path, access, 1);
+    else if (this.#nextRandom() % sampleEvery === 0) this.#count(bucket, path, access, sampleEvery);
   }
 
   /** Decays the counts by the elapsed time. */
   fade(elapsedMs: number): void {
-    this.#isSampled = this.#seen > exactCountMax;
-    this.#seen = 0;
+    this.#isSampled = this.#accessesSinceDecay > exactCountMax;
+    this.#accessesSinceDecay = 0;
     if (this.#counters.size === 0) return;
-    const left = Math.exp(-elapsedMs / decayMs);
+    const decayFactor = Math.exp(-elapsedMs / decayMs);
     for (const counter of this.#list) {
-      counter.count *= left;
-      counter.reads *= left;
-      counter.writes *= left;
+      counter.count *= decayFactor;
+      counter.reads *= decayFactor;
+      counter.writes *= decayFactor;
       if (counter.count < countMin) this.#counters.delete(counter.key);
     }
     if (this.#counters.size < this.#list.length) this.#list = [...this.#counters.values()];
   }
 
-  /** Returns up to `atMost` files, busiest first. */
-  hottest(atMost: number): readonly HotFile[] {
-    const least = this.#isSampled ? samplesMin * sampleEvery : 0;
+  /** Returns up to `limit` files, busiest first. */
+  hottest(limit: number): readonly HotFile[] {
+    const accessesMin = this.#isSampled ? samplesMin * sampleEvery : 0;
     return this.#list
-      .filter(({ reads, writes }) => reads + writes >= least)
+      .filter(({ reads, writes }) => reads + writes >= accessesMin)
       .sort((a, b) => b.reads + b.writes - (a.reads + a.writes))
-      .slice(0, atMost)
+      .slice(0, limit)
       .map(({ bucket, path, reads, writes }) => {
         // At a constant rate, the count converges to rate times `decayMs`.
         return { bucket, path, readsPerSecond: (reads * 1000) / decayMs, writesPerSecond: (writes * 1000) / decayMs };
       });
   }
 
-  #count(bucket: string, path: string, how: "read" | "write", weight: number): void {
+  #count(bucket: string, path: string, access: "read" | "write", weight: number): void {
     // The key is unambiguous, because bucket names cannot contain a slash.
     const key = `${bucket}/${path}`;
     const counter = this.#counters.get(key) ?? this.#counterFor(key, bucket, path);
     counter.count += weight;
-    if (how === "read") counter.reads += weight;
+    if (access === "read") counter.reads += weight;
     else counter.writes += weight;
   }
 

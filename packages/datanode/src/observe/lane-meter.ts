@@ -7,6 +7,7 @@ export const frameSizeBounds = exponentialBounds({ from: 1, factor: 2, count: 13
 export const laneKinds = ["votes", "answers", "sessions"] as const;
 export type LaneKind = (typeof laneKinds)[number];
 
+/** Counts how many messages share a frame on the lanes, the long-lived streams that send messages in batches. */
 export class LaneMeter {
   readonly #frames: Readonly<Record<LaneKind, Histogram>> = {
     votes: new Histogram(frameSizeBounds),

@@ -13,12 +13,12 @@ export interface Readings<Sources> {
 export function readings<Sources>(sources: () => Sources | undefined): Readings<Sources> {
   return {
     one: (read) => () => {
-      const now = sources();
-      return now && read(now);
+      const current = sources();
+      return current && read(current);
     },
     many: (read) => () => {
-      const now = sources();
-      return now ? read(now) : [];
+      const current = sources();
+      return current ? read(current) : [];
     },
   };
 }

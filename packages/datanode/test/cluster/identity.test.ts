@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@jest/globals";
 import { nodeId } from "@quorumfs/core";
-import { openIdentity, rememberFault, rememberMember } from "../../src/cluster/identity.js";
+import { openIdentity, rememberFault, storeMember } from "../../src/cluster/identity.js";
 import { MemoryDisk } from "../support/memory-disk.js";
 import { CountingRandom } from "../support/small-cluster.js";
 import { settle } from "../support/step-clock.js";
@@ -39,7 +39,7 @@ describe("identity", () => {
   it("restores the membership after a restart", async () => {
     const disk = new MemoryDisk();
     await openIdentity({ disk, random });
-    await rememberMember(disk, { clusterId: "c-1", nodeId: nodeId(7) });
+    await storeMember(disk, { clusterId: "c-1", nodeId: nodeId(7) });
     expect((await openIdentity({ disk: disk.crash(), random })).member).toEqual({ clusterId: "c-1", nodeId: 7 });
   });
 

@@ -54,14 +54,14 @@ const first = 0 as PartitionId;
 const others = [1, 2, 3];
 
 describe("local partitions", () => {
-  test("a node holds its share of the first layout, also after a restart", async () => {
+  test("a node holds its share of the first layout, even after a restart", async () => {
     const subject = new Subject(new MemoryDisk());
     await subject.follow({ nodes: [1, 2, 4], layout: 1 }, { nodes: others, layout: 1 });
     expect(subject.held(2)).toEqual([true, false]);
     expect(subject.restarted().held(2)).toEqual([true, false]);
   });
 
-  test("a store that predates the table holds what its layout assigns", async () => {
+  test("a store from before the holdings table existed holds the partitions that its layout assigns to it", async () => {
     const disk = new MemoryDisk();
     await new ClusterStore({ disk, log: silentLog }).install(clusterOf(1, [{ nodes: [1, 2, 4], layout: 1 }]));
     const subject = new Subject(disk.crash());

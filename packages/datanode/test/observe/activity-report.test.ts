@@ -25,14 +25,14 @@ beforeEach(() => {
 });
 
 describe("activity report", () => {
-  test("holds only the time span if nothing happened", async () => {
+  test("contains only the time span if nothing happened", async () => {
     await clock.pass(500);
     const activity = report.take();
     expect(activity).toEqual(Activity.fromPartial({ spanMs: 500 }));
     expect(Activity.encode(activity).finish().length).toBeLessThanOrEqual(4);
   });
 
-  test("holds only the activity since the previous report", async () => {
+  test("contains only the activity since the previous report", async () => {
     meter.ended(get);
     meter.ended({ ...get, kind: "put", bucket: "photos", bytesRead: 0, bytesWritten: 7 });
     chunkTraffic.clients.bytesRead += 4096;

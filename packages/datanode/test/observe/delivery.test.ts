@@ -6,7 +6,9 @@ import { settle } from "../support/step-clock.js";
 let cluster: SmallCluster;
 afterEach(() => cluster.close());
 
-const news = [{ kind: "node.set-aside", message: "set an old store aside", fields: { to: "aside-1" } }] as const;
+const earlierEvents = [
+  { kind: "node.set-aside", message: "set an old store aside", fields: { to: "aside-1" } },
+] as const;
 
 async function restart(index: number, more: Parameters<SmallCluster["startNode"]>[2]): Promise<void> {
   await cluster.nodes[index]?.close();
@@ -21,7 +23,7 @@ function arrived(): readonly string[] {
 describe("event delivery", () => {
   test("events from before the start are sent with the first heartbeat", async () => {
     cluster = await SmallCluster.start();
-    await restart(1, { earlierNews: news });
+    await restart(1, { earlierEvents });
     await settle();
     expect(arrived()).toEqual(["1 node.set-aside"]);
     expect(cluster.superNode.events[0]?.fields).toEqual(new Map([["to", "aside-1"]]));
@@ -30,7 +32,7 @@ describe("event delivery", () => {
   test("an event is sent with every heartbeat until it is acknowledged", async () => {
     cluster = await SmallCluster.start();
     cluster.superNode.acknowledgesEvents = false;
-    await restart(1, { earlierNews: news });
+    await restart(1, { earlierEvents });
     await cluster.clock.pass(1600);
     expect(arrived()).toEqual(Array(4).fill("1 node.set-aside"));
     cluster.superNode.acknowledgesEvents = true;
@@ -40,8 +42,8 @@ describe("event delivery", () => {
 
   test("a backlog is delivered without waiting for regular heartbeats", async () => {
     cluster = await SmallCluster.start();
-    const many = Array.from({ length: 200 }, (_, index) => ({ ...news[0], message: `store ${index}` }));
-    await restart(1, { earlierNews: many });
+    const many = Array.from({ length: 200 }, (_, index) => ({ ...earlierEvents[0], message: `store ${index}` }));
+    await restart(1, { earlierEvents: many });
     await settle();
     const messages = new Set(cluster.superNode.events.map(({ message }) => message));
     expect(messages.size).toBe(200);
@@ -52,7 +54,7 @@ describe("event delivery", () => {
   test("events that occur during a SuperNode outage are delivered when the SuperNode is back", async () => {
     cluster = await SmallCluster.start();
     cluster.network.kill("super:1");
-    await restart(1, { earlierNews: news });
+    await restart(1, { earlierEvents });
     await cluster.clock.pass(5000);
     expect(arrived()).toEqual([]);
     await cluster.network.listen({ host: "super", port: 1, routes: cluster.superNode.routes });
@@ -77,7 +79,7 @@ describe("event delivery", () => {
   test("a SuperNode that does not acknowledge events does not block shutdown", async () => {
     cluster = await SmallCluster.start();
     cluster.superNode.acknowledgesEvents = false;
-    await restart(0, { earlierNews: news });
+    await restart(0, { earlierEvents });
     const closing = cluster.nodes[0]?.close();
     await cluster.clock.pass(5000);
     await closing;

@@ -17,7 +17,7 @@ function notice(count: number): void {
 }
 
 describe("event outbox", () => {
-  test("offers events for every heartbeat until they are delivered", () => {
+  test("includes events in every heartbeat until they are acknowledged", () => {
     notice(3);
     expect(events.due().map(({ sequence }) => sequence)).toEqual([1, 2, 3]);
     expect(events.delivered(2)).toBe(true);

@@ -76,7 +76,7 @@ export class SmallCluster {
   async startNode(
     index: number,
     disk: MemoryDisk,
-    more: Partial<Pick<DataNodeOptions, "metricsAddress" | "earlierNews" | "network" | "certificateId">> = {},
+    more: Partial<Pick<DataNodeOptions, "metricsAddress" | "earlierEvents" | "network" | "certificateId">> = {},
   ): Promise<DataNode> {
     const content = (this.contents[index] ??= new MemoryContentFiles(this.#volume));
     const metrics = (this.metrics[index] = new Metrics());

@@ -126,9 +126,9 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
   readonly #rewriter: Rewriter | undefined;
   readonly #unlock: () => void;
   readonly #drafts = new Set<FileDraft>();
-  #draftsMade = 0;
+  #draftCount = 0;
   /** The calls in progress, which `close` waits for. */
-  readonly #running = new Set<Promise<unknown>>();
+  readonly #runningCalls = new Set<Promise<unknown>>();
   #closing: Promise<void> | undefined;
 
   constructor(
@@ -179,16 +179,16 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
         trust,
         draft: `${directory}/drafts/rewritten`,
         directories: async () => [...(await this.#shelfNames()), "quarantine"].map((name) => `${directory}/${name}`),
-        onReplaced: (path) => this.#forget(path),
+        onReplaced: (path) => this.#closeCached(path),
       });
   }
 
   create(name: string): ContentDraft {
     assert(namePattern.test(name), "the name of a content file must be 1 to 64 lower-case hexadecimal digits");
-    this.#draftsMade += 1;
+    this.#draftCount += 1;
     const draft = new FileDraft({
       name,
-      path: `${this.#directory}/drafts/${name}.${this.#draftsMade}`,
+      path: `${this.#directory}/drafts/${name}.${this.#draftCount}`,
       fileSystem: this.#fileSystem,
       trust: this.#trust,
       publisher: this.#publisher,
@@ -196,8 +196,8 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     });
     this.#drafts.add(draft);
     return {
-      write: (bytes) => this.#run(() => draft.write(bytes)),
-      publish: () => this.#run(() => draft.publish()),
+      write: (bytes) => this.#track(() => draft.write(bytes)),
+      publish: () => this.#track(() => draft.publish()),
       discard: () => draft.discard(),
     };
   }
@@ -206,24 +206,26 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     const path = this.#pathOf(place);
     if (path === undefined) return undefined;
     const files = options?.bypassCache ? this.#uncachedFiles : this.#openFiles;
-    return this.#run(() => files.use(path, async (file) => readFully(file, offset, target))).catch((error: unknown) => {
-      throw readingErrorOf(error);
-    });
+    return this.#track(() => files.use(path, async (file) => readFully(file, offset, target))).catch(
+      (error: unknown) => {
+        throw readErrorOf(error);
+      },
+    );
   }
 
   async size(place: string): Promise<number | undefined> {
     const path = this.#pathOf(place);
     if (path === undefined) return undefined;
     try {
-      return await this.#run(() => this.#fileSystem.size(path));
+      return await this.#track(() => this.#fileSystem.size(path));
     } catch (error) {
       if (isMissing(error)) return undefined;
-      throw readingErrorOf(error);
+      throw readErrorOf(error);
     }
   }
 
   remove(places: readonly string[]): Promise<void> {
-    return this.#run(async () => {
+    return this.#track(async () => {
       const shelves = new Set<number>();
       for (const place of places) {
         const path = this.#pathOf(place);
@@ -233,7 +235,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
             if (!isMissing(error)) throw QuorumError.from(error);
           }),
         );
-        await this.#forget(path);
+        await this.#closeCached(path);
         shelves.add(shelfOf(place));
       }
       await this.#shelves.removeEmpty(shelves);
@@ -243,13 +245,13 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
   async quarantine(place: string): Promise<void> {
     const path = this.#pathOf(place);
     if (path === undefined) return;
-    await this.#run(async () => {
+    await this.#track(async () => {
       try {
         await this.#whileRemoving(path, () => this.#quarantine.take(path, place.replace("/", "-")));
       } catch (error) {
         throw exhaustionOf(error) ?? QuorumError.from(error);
       }
-      await this.#forget(path);
+      await this.#closeCached(path);
       await this.#shelves.removeEmpty([shelfOf(place)]);
     });
   }
@@ -263,7 +265,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
   }
 
   async rewriteSome(): Promise<RewriteStep | undefined> {
-    return this.#closing ? undefined : this.#run(async () => this.#rewriter?.rewriteSome());
+    return this.#closing ? undefined : this.#track(async () => this.#rewriter?.rewriteSome());
   }
 
   space(): { readonly freeBytes: number; readonly totalBytes: number } {
@@ -277,24 +279,24 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
 
   async #close(): Promise<void> {
     await Promise.all([...this.#drafts].map((draft) => draft.discard()));
-    await Promise.allSettled(this.#running);
+    await Promise.allSettled(this.#runningCalls);
     await Promise.all([this.#openFiles.close(), this.#uncachedFiles.close()]);
     await this.#shelves.close();
     this.#unlock();
   }
 
-  async #run<T>(action: () => Promise<T>): Promise<T> {
+  async #track<T>(action: () => Promise<T>): Promise<T> {
     if (this.#closing) throw new QuorumError({ code: "unavailable", message: "the content files are closed" });
     const running = action();
-    this.#running.add(running);
+    this.#runningCalls.add(running);
     try {
       return await running;
     } finally {
-      this.#running.delete(running);
+      this.#runningCalls.delete(running);
     }
   }
 
-  async #forget(path: string): Promise<void> {
+  async #closeCached(path: string): Promise<void> {
     await Promise.all([this.#openFiles.forget(path), this.#uncachedFiles.forget(path)]);
   }
 
@@ -309,7 +311,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
 
   async #namesIn(directory: string): Promise<readonly string[]> {
     try {
-      return await this.#run(() => this.#fileSystem.list(directory));
+      return await this.#track(() => this.#fileSystem.list(directory));
     } catch (error) {
       if (isMissing(error)) return [];
       throw QuorumError.from(error);
@@ -331,17 +333,17 @@ async function readFully(
   offset: number,
   target: Uint8Array,
 ): Promise<number> {
-  let done = 0;
-  while (done < target.byteLength) {
-    const taken = await file.read(target.subarray(done), offset + done);
-    if (taken === 0) break;
-    done += taken;
+  let total = 0;
+  while (total < target.byteLength) {
+    const bytesRead = await file.read(target.subarray(total), offset + total);
+    if (bytesRead === 0) break;
+    total += bytesRead;
   }
-  return done;
+  return total;
 }
 
 /** An unreadable file is reported as corrupt, since other nodes have copies. */
-function readingErrorOf(error: unknown): QuorumError {
+function readErrorOf(error: unknown): QuorumError {
   if (error instanceof QuorumError) return error;
   if (systemCodeOf(error) !== "EIO") return exhaustionOf(error) ?? QuorumError.from(error);
   return new QuorumError({ code: "corrupt", message: "the disk cannot read a content file", cause: error });

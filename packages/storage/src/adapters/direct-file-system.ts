@@ -1,6 +1,6 @@
 import { constants } from "node:fs";
-import { DirectReading } from "../content/direct-reading.js";
-import { DirectWriting } from "../content/direct-writing.js";
+import { DirectReader } from "../content/direct-reading.js";
+import { DirectWriter } from "../content/direct-writing.js";
 import type { FileSystem, OpenFile } from "../content/file-system.js";
 import { systemCodeOf } from "../content/system-error.js";
 import { nodeFileSystem, openFile } from "./node-file-system.js";
@@ -20,13 +20,13 @@ export function directFileSystem(): FileSystem {
 
 async function create(path: string): Promise<OpenFile> {
   const file = await nodeFileSystem.create(path);
-  return new DirectWriting({ file, openDirect: () => openFile(path, constants.O_WRONLY | constants.O_DIRECT) });
+  return new DirectWriter({ file, openDirect: () => openFile(path, constants.O_WRONLY | constants.O_DIRECT) });
 }
 
 async function openDirect(path: string): Promise<OpenFile> {
   const openCached = () => nodeFileSystem.open(path);
   try {
-    return new DirectReading({ file: await openFile(path, constants.O_RDONLY | constants.O_DIRECT), openCached });
+    return new DirectReader({ file: await openFile(path, constants.O_RDONLY | constants.O_DIRECT), openCached });
   } catch (error) {
     if (systemCodeOf(error) === "EINVAL") return openCached();
     throw error;

@@ -21,7 +21,7 @@ const rootRow = 0;
 const tablesMax = 250;
 
 /** Changes applied or rows encrypted per event loop turn. Each takes about 20 µs. */
-const perTurn = 64;
+const itemsPerTurn = 64;
 
 // Limits of one rewrite step: rows checked for an old data key, and bytes re-encrypted.
 const rowsPerRewrite = 1024;
@@ -46,10 +46,10 @@ export class EncryptedTables implements Tables {
   readonly #states = new Map<string, TableState>();
   readonly #tables = new Map<string, EncryptedTable>();
   /** Tree rows that are not durable yet. If a write fails, the next one includes them again. */
-  readonly #unwritten = new Map<number, Uint8Array | undefined>();
+  readonly #unwrittenRows = new Map<number, Uint8Array | undefined>();
   /** The last row checked for an old data key. */
-  #rewrittenTo = -1;
-  #isRewritten = false;
+  #lastCheckedRow = -1;
+  #isRewriteComplete = false;
   /** Serializes changes. */
   #queue: Promise<unknown> = Promise.resolve();
 
@@ -63,7 +63,7 @@ export class EncryptedTables implements Tables {
     this.#cipher = new RowCipher({ keys, salt: randomBytes(saltBytes) });
     const root = this.#readRoot();
     for (const [name, state] of root?.tables ?? []) this.#states.set(name, { ...state });
-    this.#tree = new OrderedTree({ read: (id) => this.#read(id) }, root?.place ?? emptyTree);
+    this.#tree = new OrderedTree({ read: (id) => this.#read(id) }, root?.treeState ?? emptyTree);
   }
 
   table(name: string): Table {
@@ -78,15 +78,15 @@ export class EncryptedTables implements Tables {
   apply(writes: readonly LmdbWrite[]): Promise<void> {
     return this.#serialize(async () => {
       const changes = this.#changesOf(writes);
-      for (let start = 0; start < changes.length; start += perTurn) {
+      for (let start = 0; start < changes.length; start += itemsPerTurn) {
         if (start > 0) await endOfTurn();
-        this.#change(changes.slice(start, start + perTurn));
+        this.#applyToTree(changes.slice(start, start + itemsPerTurn));
       }
       const rows = this.#rowsToWrite();
       const encrypted: LmdbWrite[] = [];
-      for (let start = 0; start < rows.length; start += perTurn) {
+      for (let start = 0; start < rows.length; start += itemsPerTurn) {
         await endOfTurn();
-        encrypted.push(...this.#encrypted(rows.slice(start, start + perTurn)));
+        encrypted.push(...this.#encryptRows(rows.slice(start, start + itemsPerTurn)));
       }
       await this.#lmdb.apply(encrypted);
       this.#markDurable();
@@ -94,13 +94,13 @@ export class EncryptedTables implements Tables {
   }
 
   applySync(writes: readonly LmdbWrite[]): void {
-    this.#change(this.#changesOf(writes));
-    this.#lmdb.applySync(this.#encrypted(this.#rowsToWrite()));
+    this.#applyToTree(this.#changesOf(writes));
+    this.#lmdb.applySync(this.#encryptRows(this.#rowsToWrite()));
     this.#markDurable();
   }
 
   async rewriteSome(): Promise<RewriteStep | undefined> {
-    return this.#isRewritten ? undefined : this.#serialize(() => this.#rewrite());
+    return this.#isRewriteComplete ? undefined : this.#serialize(() => this.#rewrite());
   }
 
   async close(): Promise<void> {
@@ -110,24 +110,24 @@ export class EncryptedTables implements Tables {
 
   async #rewrite(): Promise<RewriteStep> {
     const writes: LmdbWrite[] = [];
-    let last = this.#rewrittenTo;
-    let seen = 0;
+    let lastRow = this.#lastCheckedRow;
+    let rowsChecked = 0;
     let bytes = 0;
-    for (const { key, value } of this.#rows.range({ start: keyOf(last + 1) })) {
-      if (seen === rowsPerRewrite || bytes >= bytesPerRewrite) break;
-      seen += 1;
+    for (const { key, value } of this.#rows.range({ start: keyOf(lastRow + 1) })) {
+      if (rowsChecked === rowsPerRewrite || bytes >= bytesPerRewrite) break;
+      rowsChecked += 1;
       const id = Buffer.from(key);
-      last = id.readUIntBE(0, keyBytes);
+      lastRow = id.readUIntBE(0, keyBytes);
       // A damaged row is re-encrypted with whatever is still readable.
-      const text = this.#cipher.isOutdated(value) ? this.#cipher.decrypt(id, value) : undefined;
-      if (!text) continue;
+      const plaintext = this.#cipher.isOutdated(value) ? this.#cipher.decrypt(id, value) : undefined;
+      if (!plaintext) continue;
       bytes += value.length;
-      writes.push({ table: rowsTable, key: id, value: this.#cipher.encrypt(id, text) });
+      writes.push({ table: rowsTable, key: id, value: this.#cipher.encrypt(id, plaintext) });
     }
     if (writes.length > 0) await this.#lmdb.apply(writes);
-    this.#rewrittenTo = last;
-    this.#isRewritten = seen === 0;
-    return { bytes, share: this.#isRewritten ? 1 : this.#rewrittenTo / this.#tree.place.nextRow };
+    this.#lastCheckedRow = lastRow;
+    this.#isRewriteComplete = rowsChecked === 0;
+    return { bytes, share: this.#isRewriteComplete ? 1 : this.#lastCheckedRow / this.#tree.state.nextRow };
   }
 
   #serialize<T>(action: () => Promise<T>): Promise<T> {
@@ -144,27 +144,27 @@ export class EncryptedTables implements Tables {
   }
 
   #markDurable(): void {
-    this.#unwritten.clear();
-    this.#tree.settled();
+    this.#unwrittenRows.clear();
+    this.#tree.markDurable();
   }
 
-  #change(changes: readonly TreeChange[]): void {
+  #applyToTree(changes: readonly TreeChange[]): void {
     const counts = new Map<number, number>();
     const changed = this.#tree.change(changes, (key, difference) => {
       const number = key.charCodeAt(0);
       counts.set(number, (counts.get(number) ?? 0) + difference);
     });
-    for (const [id, bytes] of changed) this.#unwritten.set(id, bytes);
+    for (const [id, bytes] of changed) this.#unwrittenRows.set(id, bytes);
     for (const state of this.#states.values()) state.count += counts.get(state.number) ?? 0;
   }
 
   /** Sorted by row number, because adjacent rows share a page. */
   #rowsToWrite(): readonly Row[] {
-    const root = encodeRoot({ place: this.#tree.place, tables: this.#states });
-    return [...this.#unwritten, [rootRow, root] as const].sort(([a], [b]) => a - b);
+    const root = encodeRoot({ treeState: this.#tree.state, tables: this.#states });
+    return [...this.#unwrittenRows, [rootRow, root] as const].sort(([a], [b]) => a - b);
   }
 
-  #encrypted(rows: readonly Row[]): readonly LmdbWrite[] {
+  #encryptRows(rows: readonly Row[]): readonly LmdbWrite[] {
     return rows.map(([id, bytes]) => {
       const key = keyOf(id);
       return { table: rowsTable, key, value: bytes && this.#cipher.encrypt(key, bytes) };

@@ -23,7 +23,7 @@ export const segmentBytes = 8 * 1024 * 1024;
 
 // With O_DSYNC, a durable write costs one system call. Other platforms lack the flag, or (macOS) it does not flush the
 // disk's cache, which fdatasync does there.
-const writesThrough = process.platform === "linux";
+const usesDsync = process.platform === "linux";
 
 // Larger frames always go through the thread pool, since even a fast disk would block the main thread for too long.
 // They also skip direct I/O, for which they would have to be copied.
@@ -53,15 +53,15 @@ export class JournalFile {
   #offset = 0;
 
   constructor(directory: string, { mayBlock = false, directIo = false }: JournalOptions = {}) {
-    this.#blocking = mayBlock && writesThrough ? new BlockingWrites() : undefined;
-    const flags = constants.O_RDWR | constants.O_CREAT | (writesThrough ? constants.O_DSYNC : 0);
+    this.#blocking = mayBlock && usesDsync ? new BlockingWrites() : undefined;
+    const flags = constants.O_RDWR | constants.O_CREAT | (usesDsync ? constants.O_DSYNC : 0);
     this.#files = openSegments(directory, flags);
-    if (!directIo || !writesThrough) return;
+    if (!directIo || !usesDsync) return;
     try {
       const files = openSegments(directory, flags | constants.O_DIRECT);
       this.#direct = { files, buffer: alignedBuffer(smallFrameBytesMax) };
     } catch (error) {
-      if (!refusesDirectIo(error)) throw error;
+      if (!isDirectIoUnsupported(error)) throw error;
     }
   }
 
@@ -80,7 +80,7 @@ export class JournalFile {
       try {
         return await this.#write(files[this.#current], buffer.subarray(0, frame.length), offset);
       } catch (error) {
-        if (!refusesDirectIo(error)) throw error;
+        if (!isDirectIoUnsupported(error)) throw error;
         this.#closeDirect();
       }
     }
@@ -88,7 +88,7 @@ export class JournalFile {
   }
 
   /** Switches to the start of the other segment, whose contents must already be in the tables. */
-  turn(): void {
+  switchSegment(): void {
     this.#current = this.#current === 0 ? 1 : 0;
     this.#offset = 0;
   }
@@ -110,8 +110,9 @@ export class JournalFile {
       this.#blocking.record({ fromMs, untilMs: performance.now() });
       return;
     }
-    for (let done = 0; done < frame.length;) done += await writeSome(file, frame.subarray(done), offset + done);
-    if (!writesThrough) await promisify(fdatasync)(file);
+    for (let totalWritten = 0; totalWritten < frame.length;)
+      totalWritten += await writeSome(file, frame.subarray(totalWritten), offset + totalWritten);
+    if (!usesDsync) await promisify(fdatasync)(file);
   }
 }
 
@@ -123,7 +124,7 @@ function openSegments(directory: string, flags: number): Segments {
  * Whether the file system has no direct I/O, or needs larger blocks. Unlike an I/O error, that is no sign of a bad
  * disk.
  */
-function refusesDirectIo(error: unknown): boolean {
+function isDirectIoUnsupported(error: unknown): boolean {
   return systemCodeOf(error) === "EINVAL";
 }
 
@@ -131,7 +132,7 @@ function writeSome(file: number, bytes: Uint8Array, offset: number): Promise<num
   return new Promise((resolve, reject) => {
     write(file, bytes, 0, bytes.length, offset, (error, written) => {
       if (error) reject(error);
-      else if (written === 0) reject(new Error("the disk took nothing"));
+      else if (written === 0) reject(new Error("the disk accepted no bytes"));
       else resolve(written);
     });
   });
@@ -164,10 +165,10 @@ export function readSegments(directory: string): readonly Buffer[] {
 }
 
 function writeAllSync(file: number, bytes: Uint8Array, offset: number): void {
-  for (let done = 0; done < bytes.length;) {
-    const written = writeSync(file, bytes, done, bytes.length - done, offset + done);
-    if (written === 0) throw new Error("the disk took nothing");
-    done += written;
+  for (let totalWritten = 0; totalWritten < bytes.length;) {
+    const written = writeSync(file, bytes, totalWritten, bytes.length - totalWritten, offset + totalWritten);
+    if (written === 0) throw new Error("the disk accepted no bytes");
+    totalWritten += written;
   }
 }
 

@@ -107,16 +107,16 @@ function keysFrom(
   texts: readonly (string | undefined)[],
   { dataDirectory, isEncrypted, key, oldKey, log }: KeyRingOptions,
 ): StoredKeys & { readonly isNew: boolean } {
-  const stored = storedIn(texts, key);
+  const stored = unwrapFirstIntact(texts, key);
   if (typeof stored === "object") return { ...stored, isNew: false };
-  const before = oldKey && storedIn(texts, oldKey);
-  if (typeof before === "object") {
-    const next = nextKey(before);
+  const previousKeys = oldKey && unwrapFirstIntact(texts, oldKey);
+  if (typeof previousKeys === "object") {
+    const next = nextKey(previousKeys);
     log.info("encryption.key-rotated", { dataKey: next.number });
-    return { dataKeys: [...before.dataKeys, next], isComplete: false, isNew: true };
+    return { dataKeys: [...previousKeys.dataKeys, next], isComplete: false, isNew: true };
   }
-  if (stored === "another key") throw wrongKey(dataDirectory, oldKey !== undefined);
-  if (isEncrypted || texts.some((text) => text !== undefined)) throw keysLost(dataDirectory);
+  if (stored === "another key") throw wrongKeyError(dataDirectory, oldKey !== undefined);
+  if (isEncrypted || texts.some((text) => text !== undefined)) throw keysLostError(dataDirectory);
   log.info("encryption.enabled", { dataDirectory });
   return { dataKeys: [nextKey()], isComplete: false, isNew: true };
 }
@@ -127,7 +127,10 @@ export function hasDataKeys(dataDirectory: string): boolean {
 }
 
 /** Uses the first intact file. */
-function storedIn(texts: readonly (string | undefined)[], key: Uint8Array): StoredKeys | "another key" | undefined {
+function unwrapFirstIntact(
+  texts: readonly (string | undefined)[],
+  key: Uint8Array,
+): StoredKeys | "another key" | undefined {
   for (const text of texts) {
     const stored = text === undefined ? undefined : unwrapKeys(text, key);
     if (stored) return stored;
@@ -135,8 +138,8 @@ function storedIn(texts: readonly (string | undefined)[], key: Uint8Array): Stor
   return undefined;
 }
 
-function nextKey(before?: StoredKeys): { readonly number: number; readonly bytes: Uint8Array } {
-  return { number: (before?.dataKeys.at(-1)?.number ?? 0) + 1, bytes: randomBytes(dataKeyBytes) };
+function nextKey(previousKeys?: StoredKeys): { readonly number: number; readonly bytes: Uint8Array } {
+  return { number: (previousKeys?.dataKeys.at(-1)?.number ?? 0) + 1, bytes: randomBytes(dataKeyBytes) };
 }
 
 function readIfExists(path: string): string | undefined {
@@ -148,7 +151,7 @@ function readIfExists(path: string): string | undefined {
   }
 }
 
-function wrongKey(dataDirectory: string, hasOldKey: boolean): QuorumError {
+function wrongKeyError(dataDirectory: string, hasOldKey: boolean): QuorumError {
   const message = hasOldKey
     ? `the data in ${dataDirectory} is encrypted with neither the key of --encrypt-with nor that of --old-key`
     : `the data in ${dataDirectory} is encrypted with another key than that of --encrypt-with; ` +
@@ -156,7 +159,7 @@ function wrongKey(dataDirectory: string, hasOldKey: boolean): QuorumError {
   return new QuorumError({ code: "permission_denied", message });
 }
 
-function keysLost(dataDirectory: string): QuorumError {
+function keysLostError(dataDirectory: string): QuorumError {
   const message =
     `the data in ${dataDirectory} is encrypted, and its keys are missing or damaged: ` +
     `restore ${fileNames[0]} from a backup, or start the node again with an empty data directory`;

@@ -113,7 +113,7 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
   }
 }
 
-interface Replayed {
+interface ReplayResult {
   /** The salt for new frames. */
   readonly salt: Uint8Array;
   /** Number of the last frame that is in the tables. */
@@ -126,7 +126,7 @@ interface Replayed {
  * Applies the journal frames that the tables lack, then picks a new salt. That invalidates all frames of earlier runs,
  * including a killed process's last write that reaches the disk late.
  */
-function replay(tables: Tables, directory: string, keys: DataKeys | undefined): Replayed {
+function replay(tables: Tables, directory: string, keys: DataKeys | undefined): ReplayResult {
   const meta = new SealedTable(tables.table(journalTable));
   const stored = meta.get(appliedKey);
   const applied = stored ? Buffer.from(stored).readUIntLE(0, 6) : 0;
@@ -188,14 +188,14 @@ class JournaledDisk implements Disk, Rewritable {
   readonly #settleMs: number;
   readonly #unlock: () => void;
   readonly #onCommit: ((group: CommittedGroup) => void) | undefined;
-  readonly #layered = new Map<string, LayeredTable>();
-  readonly #group: GroupCommit;
+  readonly #layeredTables = new Map<string, LayeredTable>();
+  readonly #groupCommit: GroupCommit;
   /** Frames of the active segment. */
-  #upper = new Layer();
+  #activeLayer = new Layer();
   /** Frames of the other segment, while they are being applied to the tables. */
-  #lower: Layer | undefined;
+  #checkpointLayer: Layer | undefined;
   #layers: readonly Layer[] = [];
-  #number: number;
+  #lastFrameNumber: number;
   #isAppending = false;
   #isCheckpointDue = false;
   #checkpointTimer: NodeJS.Timeout | undefined;
@@ -206,7 +206,7 @@ class JournaledDisk implements Disk, Rewritable {
     directory: string;
     tables: Tables;
     journal: JournalFile;
-    start: Replayed;
+    start: ReplayResult;
     settleMs: number;
     unlock: () => void;
     onCommit: ((group: CommittedGroup) => void) | undefined;
@@ -218,20 +218,20 @@ class JournaledDisk implements Disk, Rewritable {
     this.#salt = options.start.salt;
     this.#cipher = options.start.cipher;
     this.#settleMs = options.settleMs;
-    this.#number = options.start.applied;
+    this.#lastFrameNumber = options.start.applied;
     this.#unlock = options.unlock;
     this.#onCommit = options.onCommit;
-    this.#group = new GroupCommit({
+    this.#groupCommit = new GroupCommit({
       apply: (writes) => this.#apply(writes),
       endOfTurn: (action) => void setImmediate(action),
     });
   }
 
   table(name: string): Table {
-    let table = this.#layered.get(name);
+    let table = this.#layeredTables.get(name);
     if (!table) {
       table = new LayeredTable(this.#tables.table(name), () => this.#layers);
-      this.#layered.set(name, table);
+      this.#layeredTables.set(name, table);
     }
     return table;
   }
@@ -239,20 +239,21 @@ class JournaledDisk implements Disk, Rewritable {
   commit(writes: readonly TableWrite[]): Promise<void> {
     // Validate before queueing anything: a write rejected midway would split the commit.
     for (const { table, key } of writes) {
-      if (this.#layered.get(table.name) !== table) throw new RangeError(`table ${table.name} belongs to another disk`);
+      if (this.#layeredTables.get(table.name) !== table)
+        throw new RangeError(`table ${table.name} belongs to another disk`);
       if (key.length >= 1 && key.length <= keyBytesMax) continue;
       throw new RangeError(`a key must be 1 to ${keyBytesMax} bytes long, got ${key.length}`);
     }
-    return this.#group.commit(writes);
+    return this.#groupCommit.commit(writes);
   }
 
   /** Makes all later commits fail. */
   refuse(error: QuorumError): void {
-    this.#group.refuse(error);
+    this.#groupCommit.refuse(error);
   }
 
   get commits(): number {
-    return this.#number;
+    return this.#lastFrameNumber;
   }
 
   space(): { readonly freeBytes: number; readonly totalBytes: number } {
@@ -269,8 +270,8 @@ class JournaledDisk implements Disk, Rewritable {
   }
 
   async #close(): Promise<void> {
-    this.#group.refuse(new QuorumError({ code: "unavailable", message: "the store is closed" }));
-    await this.#group.idle();
+    this.#groupCommit.refuse(new QuorumError({ code: "unavailable", message: "the store is closed" }));
+    await this.#groupCommit.idle();
     clearTimeout(this.#checkpointTimer);
     try {
       await this.#checkpointing;
@@ -291,16 +292,19 @@ class JournaledDisk implements Disk, Rewritable {
       await this.#checkpointing;
       this.#checkpoint();
     }
-    // The upper layer owns the frame's memory, so the layers must not be switched until the frame has been added.
+    // The active layer owns the frame's memory, so the layers must not be switched until the frame has been added.
     this.#isAppending = true;
-    const frame = encodeFrame({ salt: this.#salt, number: this.#number + 1, writes }, this.#upper.allocate(bytes));
+    const frame = encodeFrame(
+      { salt: this.#salt, number: this.#lastFrameNumber + 1, writes },
+      this.#activeLayer.allocate(bytes),
+    );
     const stored = this.#cipher ? encryptFrame(frame, this.#cipher) : frame;
     const sinceMs = performance.now();
     await this.#journal.append(stored);
     this.#isAppending = false;
     this.#onCommit?.({ writes: writes.length, bytes: stored.length, elapsedMs: performance.now() - sinceMs });
-    this.#number += 1;
-    this.#upper.addFrame(frame);
+    this.#lastFrameNumber += 1;
+    this.#activeLayer.addFrame(frame);
     this.#updateLayers();
     if (this.#isCheckpointDue) this.#checkpoint();
     else this.#checkpointTimer ??= setTimeout(() => this.#checkpointWhenDue(), this.#settleMs).unref();
@@ -318,23 +322,23 @@ class JournaledDisk implements Disk, Rewritable {
     this.#isCheckpointDue = false;
     clearTimeout(this.#checkpointTimer);
     this.#checkpointTimer = undefined;
-    if (this.#upper.isEmpty) return;
+    if (this.#activeLayer.isEmpty) return;
     if (this.#checkpointing) {
       // The other segment is not free yet. Try again after the next frame, or when this timer fires.
       this.#checkpointTimer = setTimeout(() => this.#checkpointWhenDue(), this.#settleMs).unref();
       return;
     }
-    const layer = this.#upper;
+    const layer = this.#activeLayer;
     layer.isCheckpointing = true;
-    this.#lower = layer;
-    this.#upper = new Layer();
+    this.#checkpointLayer = layer;
+    this.#activeLayer = new Layer();
     this.#updateLayers();
-    this.#journal.turn();
-    this.#checkpointing = this.#applyToTables(layer, this.#number);
+    this.#journal.switchSegment();
+    this.#checkpointing = this.#applyToTables(layer, this.#lastFrameNumber);
     this.#checkpointing.then(
       () => (this.#checkpointing = undefined),
       // The promise stays rejected, so every commit that needs the segment fails.
-      (error: unknown) => this.#group.refuse(refusalOf(error)),
+      (error: unknown) => this.#groupCommit.refuse(writeFailureOf(error)),
     );
   }
 
@@ -347,18 +351,18 @@ class JournaledDisk implements Disk, Rewritable {
       batch = [];
     }
     await this.#tables.apply([...batch, appliedWrite(this.#meta, number)]);
-    this.#lower = undefined;
+    this.#checkpointLayer = undefined;
     this.#updateLayers();
     layer.release();
   }
 
   #updateLayers(): void {
-    const layers = this.#lower ? [this.#upper, this.#lower] : [this.#upper];
+    const layers = this.#checkpointLayer ? [this.#activeLayer, this.#checkpointLayer] : [this.#activeLayer];
     this.#layers = layers.filter((layer) => !layer.isEmpty);
   }
 }
 
-function refusalOf(error: unknown): QuorumError {
+function writeFailureOf(error: unknown): QuorumError {
   const reason = error instanceof Error ? error.message : String(error);
   const message = `the disk refused a write (${reason}); the process acknowledges nothing more until it is restarted`;
   return new QuorumError({ code: "unavailable", message, cause: error });

@@ -3,7 +3,7 @@ import { QuorumError } from "@quorumfs/core";
 import { treeFlags } from "../lmdb/tree-page.js";
 
 // Offsets from mdb.c of lmdb-js: a 24-byte page header that includes the page kind, then the meta page's fields.
-const at = { kind: 18, magic: 24, version: 28, pageBytes: 48, freeTreeFlags: 52 } as const;
+const offsets = { kind: 18, magic: 24, version: 28, pageBytes: 48, freeTreeFlags: 52 } as const;
 const metaPage = 0x08;
 const magic = 0xbeefc0de;
 const version = 2;
@@ -23,10 +23,10 @@ export function checkLmdbHeader(path: string): void {
   try {
     const { size } = fstatSync(file);
     if (size === 0) return;
-    const first = read(file, 0);
-    const pageBytes = first.readUInt32LE(at.pageBytes);
-    const isPossible = pageBytes >= pageBytesMin && pageBytes <= pageBytesMax && size >= 2 * pageBytes;
-    if (isPossible && [first, read(file, pageBytes)].every((head) => isMeta(head, pageBytes))) return;
+    const first = readHead(file, 0);
+    const pageBytes = first.readUInt32LE(offsets.pageBytes);
+    const isPlausible = pageBytes >= pageBytesMin && pageBytes <= pageBytesMax && size >= 2 * pageBytes;
+    if (isPlausible && [first, readHead(file, pageBytes)].every((head) => isMetaPage(head, pageBytes))) return;
   } finally {
     closeSync(file);
   }
@@ -36,17 +36,17 @@ export function checkLmdbHeader(path: string): void {
   });
 }
 
-function isMeta(head: Buffer, pageBytes: number): boolean {
+function isMetaPage(head: Buffer, pageBytes: number): boolean {
   return (
-    head.readUInt16LE(at.kind) === metaPage &&
-    head.readUInt32LE(at.magic) === magic &&
-    head.readUInt32LE(at.version) === version &&
-    head.readUInt32LE(at.pageBytes) === pageBytes &&
-    head.readUInt16LE(at.freeTreeFlags) === treeFlags.numbers
+    head.readUInt16LE(offsets.kind) === metaPage &&
+    head.readUInt32LE(offsets.magic) === magic &&
+    head.readUInt32LE(offsets.version) === version &&
+    head.readUInt32LE(offsets.pageBytes) === pageBytes &&
+    head.readUInt16LE(offsets.freeTreeFlags) === treeFlags.numbers
   );
 }
 
-function read(file: number, position: number): Buffer {
+function readHead(file: number, position: number): Buffer {
   const head = Buffer.alloc(headBytes);
   readSync(file, head, 0, headBytes, position);
   return head;

@@ -10,8 +10,8 @@ import {
   writeSync,
 } from "node:fs";
 import { type Log, QuorumError } from "@quorumfs/core";
-import { damageOfTrees, type PageFile } from "../lmdb/tree-check.js";
-import { wrongBit } from "../lmdb/tree-mend.js";
+import { findTreeDamage, type PageFile } from "../lmdb/tree-check.js";
+import { locateFlippedBit } from "../lmdb/tree-mend.js";
 
 /** A store up to this size is checked completely when it is opened, which takes a second or two at most. */
 export const checkedAtStartBytesMax = 2 ** 30;
@@ -19,9 +19,9 @@ export const checkedAtStartBytesMax = 2 ** 30;
 // Offset of the page size in a meta page; see lmdb-header.ts.
 const pageBytesOffset = 48;
 const slabBytes = 32 * 1024;
-const warmBytes = 1024 * 1024;
+const warmReadBytes = 1024 * 1024;
 
-const markerOf = (path: string): string => `${path}.damaged`;
+const markerPathOf = (path: string): string => `${path}.damaged`;
 
 /**
  * Checks all trees of a store that is small, or in which the last run found damage. Corrects a single flipped bit if it can be
@@ -34,17 +34,17 @@ export function checkLmdbTrees(path: string, log?: Log): void {
   if (descriptor === undefined) return;
   try {
     const { size } = fstatSync(descriptor);
-    if (size === 0 || (size > checkedAtStartBytesMax && !existsSync(markerOf(path)))) return;
+    if (size === 0 || (size > checkedAtStartBytesMax && !existsSync(markerPathOf(path)))) return;
     if (size <= checkedAtStartBytesMax) warmCache(descriptor, size);
     const file = pageFile(() => descriptor);
-    const damage = damageOfTrees(file);
+    const damage = findTreeDamage(file);
     if (damage) {
-      const wrong = wrongBit(file, damage);
-      if (!wrong) throw damaged(path, damage);
-      flipBack(path, wrong.page * file.pageBytes * 8 + wrong.bit);
-      log?.warn("store.bit-put-right", { path, page: wrong.page, bit: wrong.bit, damage: damage.message });
+      const flipped = locateFlippedBit(file, damage);
+      if (!flipped) throw uncorrectableError(path, damage);
+      flipBack(path, flipped.page * file.pageBytes * 8 + flipped.bit);
+      log?.warn("store.bit-put-right", { path, page: flipped.page, bit: flipped.bit, damage: damage.message });
     }
-    rmSync(markerOf(path), { force: true });
+    rmSync(markerPathOf(path), { force: true });
   } finally {
     closeSync(descriptor);
   }
@@ -53,7 +53,7 @@ export function checkLmdbTrees(path: string, log?: Log): void {
 /** Makes the next start check the whole store. @returns the error to report now */
 export function markDamaged(path: string, cause: Error): QuorumError {
   try {
-    writeFileSync(markerOf(path), `${cause.message}\n`);
+    writeFileSync(markerPathOf(path), `${cause.message}\n`);
   } catch {
     // If the marker cannot be written, the next run finds the damage when it reads that page.
   }
@@ -63,7 +63,7 @@ export function markDamaged(path: string, cause: Error): QuorumError {
   return new QuorumError({ code: "corrupt", message, cause });
 }
 
-function damaged(path: string, cause: Error): QuorumError {
+function uncorrectableError(path: string, cause: Error): QuorumError {
   const message =
     `${path} is damaged (${cause.message}): acknowledged writes may be missing from it; ` +
     "start the node again with an empty data directory";
@@ -85,8 +85,9 @@ function flipBack(path: string, bit: number): void {
 }
 
 /**
- * Opens a view of the file at its current size. @param descriptor returns the file descriptor; it throws once the file
- * is closed, since the number may then be reused
+ * Opens a view of the file at its current size.
+ *
+ * @param descriptor returns the file descriptor; it throws once the file is closed, since the number may then be reused
  */
 export function pageFile(descriptor: () => number): PageFile {
   const { size } = fstatSync(descriptor());
@@ -120,7 +121,7 @@ function allocate(length: number): Buffer {
 
 /** Reads the file sequentially to warm the page cache, so that the check does not wait for each page. */
 function warmCache(descriptor: number, size: number): void {
-  const bytes = Buffer.alloc(Math.min(size, warmBytes));
+  const bytes = Buffer.alloc(Math.min(size, warmReadBytes));
   for (let position = 0; position < size; position += bytes.length) {
     if (readSync(descriptor, bytes, 0, bytes.length, position) === 0) return;
   }

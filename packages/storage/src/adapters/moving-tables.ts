@@ -15,8 +15,8 @@ const bytesPerStep = 256 * 1024;
 
 const moveTable = "quorumfs.move";
 const positionKey = Buffer.from("position");
-const lowest = Buffer.of(0);
-const nothing = Buffer.alloc(0);
+const zeroByte = Buffer.of(0);
+const emptyKey = Buffer.alloc(0);
 
 /** Stored as the length of the table's name (u8), the name, and the key. */
 interface Position {
@@ -28,7 +28,7 @@ interface Position {
 
 /** Whether all rows of the plaintext store have reached the encrypted one. */
 export function isMoveComplete(encrypted: EncryptedTables): boolean {
-  return positionIn(encrypted)?.table === "";
+  return readPosition(encrypted)?.table === "";
 }
 
 export class MovingTables implements Tables {
@@ -68,7 +68,7 @@ export class MovingTables implements Tables {
   }
 
   async rewriteSome(): Promise<RewriteStep | undefined> {
-    return this.#isMoved ? this.#encrypted.rewriteSome() : this.#serialize(() => this.#move());
+    return this.#isMoved ? this.#encrypted.rewriteSome() : this.#serialize(() => this.#moveBatch());
   }
 
   async close(): Promise<void> {
@@ -76,19 +76,19 @@ export class MovingTables implements Tables {
     await Promise.all([this.#plain.close(), this.#encrypted.close()]);
   }
 
-  async #move(): Promise<RewriteStep> {
+  async #moveBatch(): Promise<RewriteStep> {
     const names = [...this.#plain.names()].sort();
-    const { table, after } = positionIn(this.#encrypted) ?? { table: names[0] ?? "", after: nothing };
+    const { table, after } = readPosition(this.#encrypted) ?? { table: names[0] ?? "", after: emptyKey };
     const writes: LmdbWrite[] = [];
     let bytes = 0;
-    const start = after.length === 0 ? lowest : Buffer.concat([after, lowest]);
+    const start = after.length === 0 ? zeroByte : Buffer.concat([after, zeroByte]);
     for (const { key, value } of this.#plain.table(table).range({ start })) {
       writes.push({ table, key: Buffer.from(key), value: Buffer.from(value) });
       bytes += key.length + value.length;
       if (writes.length === rowsPerStep || bytes >= bytesPerStep) break;
     }
     const last = writes.at(-1)?.key;
-    const next = last ? { table, after: last } : { table: names.find((name) => name > table) ?? "", after: nothing };
+    const next = last ? { table, after: last } : { table: names.find((name) => name > table) ?? "", after: emptyKey };
     await this.#encrypted.apply([...writes, { table: moveTable, key: positionKey, value: encode(next) }]);
     if (next.table === "") {
       this.#isMoved = true;
@@ -100,18 +100,18 @@ export class MovingTables implements Tables {
         if (process.platform !== "win32") throw error;
       }
     }
-    return { bytes, share: this.#shareUpTo(next.table, names) };
+    return { bytes, share: this.#fractionMoved(next.table, names) };
   }
 
-  #shareUpTo(table: string, names: readonly string[]): number {
+  #fractionMoved(table: string, names: readonly string[]): number {
     if (table === "") return 1;
     const counts = names.map((name) => this.#plain.table(name).count());
-    const all = counts.reduce((sum, count) => sum + count, 0);
+    const totalRows = counts.reduce((sum, count) => sum + count, 0);
     const moved = names.map((name, index) => {
       if (name === table) return Math.min(counts[index] ?? 0, this.#encrypted.table(name).count());
       return name < table ? (counts[index] ?? 0) : 0;
     });
-    return moved.reduce((sum, count) => sum + count, 0) / Math.max(1, all);
+    return moved.reduce((sum, count) => sum + count, 0) / Math.max(1, totalRows);
   }
 
   #serialize<T>(action: () => Promise<T>): Promise<T> {
@@ -143,7 +143,7 @@ class MovingTable implements Table {
   }
 }
 
-function positionIn(encrypted: EncryptedTables): Position | undefined {
+function readPosition(encrypted: EncryptedTables): Position | undefined {
   const row = encrypted.table(moveTable).get(positionKey);
   if (!row) return undefined;
   const bytes = Buffer.from(row);

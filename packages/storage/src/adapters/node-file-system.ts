@@ -46,19 +46,19 @@ class NodeFile implements OpenFile {
 
   read(target: Uint8Array, position: number): Promise<number> {
     return new Promise((resolve, reject) => {
-      read(this.#descriptor, target, 0, target.byteLength, position, (error, taken) => {
+      read(this.#descriptor, target, 0, target.byteLength, position, (error, bytesRead) => {
         if (error) reject(error);
-        else resolve(taken);
+        else resolve(bytesRead);
       });
     });
   }
 
   sync(): Promise<void> {
-    return settled((done) => fdatasync(this.#descriptor, done));
+    return promisified((done) => fdatasync(this.#descriptor, done));
   }
 
   close(): Promise<void> {
-    return settled((done) => close(this.#descriptor, done));
+    return promisified((done) => close(this.#descriptor, done));
   }
 }
 
@@ -70,11 +70,11 @@ class NodeDirectory implements OpenDirectory {
   }
 
   sync(): Promise<void> {
-    return settled((done) => fsync(this.#descriptor, done));
+    return promisified((done) => fsync(this.#descriptor, done));
   }
 
   close(): Promise<void> {
-    return settled((done) => close(this.#descriptor, done));
+    return promisified((done) => close(this.#descriptor, done));
   }
 }
 
@@ -87,7 +87,7 @@ function descriptorOf(path: string, flags: OpenMode): Promise<number> {
   });
 }
 
-function settled(start: (done: (error: Error | null) => void) => void): Promise<void> {
+function promisified(start: (done: (error: Error | null) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     start((error) => {
       if (error) reject(error);

@@ -32,7 +32,7 @@ export function openTables(
 ): Tables {
   const { directory, keys } = options;
   if (!keys) {
-    if (isEncrypted(directory)) throw keyNeeded(directory);
+    if (isEncrypted(directory)) throw keyNeededError(directory);
     return new LmdbTables(directory, options);
   }
   const plainDirectory = join(directory, "plain");
@@ -46,7 +46,7 @@ export function openTables(
       dropPlain();
       return encrypted;
     }
-    requireRoom(plainDirectory, encryptedDirectory);
+    requireFreeSpace(plainDirectory, encryptedDirectory);
     return new MovingTables({ plain: new LmdbTables(plainDirectory, options), encrypted, onMoved: dropPlain });
   } catch (error) {
     // Nothing is pending, so the store closes immediately.
@@ -60,7 +60,7 @@ export function isEncrypted(directory: string): boolean {
   return existsSync(path) && statSync(path).size === notice.length && readFileSync(path, "utf8") === notice;
 }
 
-export function keyNeeded(directory: string): QuorumError {
+export function keyNeededError(directory: string): QuorumError {
   const message = `${directory} is encrypted; start the node with --encrypt-with and its key`;
   return new QuorumError({ code: "permission_denied", message });
 }
@@ -75,8 +75,10 @@ function encryptedTables(lmdb: LmdbTables, keys: DataKeys): EncryptedTables {
 }
 
 /** Running out of space mid-migration would stop the node, and make every later start fail too. */
-function requireRoom(plainDirectory: string, encryptedDirectory: string): void {
-  const [plain, encrypted] = [plainDirectory, encryptedDirectory].map((one) => statSync(join(one, "data.mdb")).size);
+function requireFreeSpace(plainDirectory: string, encryptedDirectory: string): void {
+  const [plain, encrypted] = [plainDirectory, encryptedDirectory].map(
+    (storeDirectory) => statSync(join(storeDirectory, "data.mdb")).size,
+  );
   const neededBytes = (plain ?? 0) * growthMax - (encrypted ?? 0);
   const { freeBytes } = volumeSpace(plainDirectory);
   if (freeBytes >= neededBytes) return;

@@ -9,7 +9,7 @@ import { systemCodeOf } from "./system-error.js";
  */
 const directBytesMin = 512 * 1024;
 
-export interface DirectWritingOptions {
+export interface DirectWriterOptions {
   /** A new, empty file. */
   readonly file: OpenFile;
   /** Reopens the file for writes that bypass the page cache. */
@@ -21,33 +21,33 @@ export interface DirectWritingOptions {
  * unaligned end of the file goes through the page cache, and so does everything that the file system refuses to write
  * directly.
  */
-export class DirectWriting implements OpenFile {
-  readonly #options: DirectWritingOptions;
-  #direct: Promise<OpenFile | undefined> | undefined;
+export class DirectWriter implements OpenFile {
+  readonly #options: DirectWriterOptions;
+  #directFileBytes: Promise<OpenFile | undefined> | undefined;
   #written = 0;
   #buffer: Uint8Array | undefined;
-  #buffered = 0;
+  #bufferedBytes = 0;
 
-  constructor(options: DirectWritingOptions) {
+  constructor(options: DirectWriterOptions) {
     this.#options = options;
   }
 
   async write(bytes: Uint8Array, position: number): Promise<number> {
-    assert(position === this.#written + this.#buffered, "direct writes can only append");
-    if (this.#buffered === 0 && bytes.length >= directBytesMin && isAligned(bytes)) {
+    assert(position === this.#written + this.#bufferedBytes, "direct writes can only append");
+    if (this.#bufferedBytes === 0 && bytes.length >= directBytesMin && isAligned(bytes)) {
       const pages = bytes.subarray(0, bytes.length - (bytes.length % pageBytes));
       await this.#writePages(pages);
       return pages.length;
     }
     const buffer = (this.#buffer ??= alignedBuffers.take(bulkPieceBytesMax));
-    const taken = bytes.subarray(0, buffer.length - this.#buffered);
-    buffer.set(taken, this.#buffered);
-    this.#buffered += taken.length;
-    if (this.#buffered === buffer.length) {
+    const part = bytes.subarray(0, buffer.length - this.#bufferedBytes);
+    buffer.set(part, this.#bufferedBytes);
+    this.#bufferedBytes += part.length;
+    if (this.#bufferedBytes === buffer.length) {
       await this.#writePages(buffer);
-      this.#buffered = 0;
+      this.#bufferedBytes = 0;
     }
-    return taken.length;
+    return part.length;
   }
 
   read(): Promise<number> {
@@ -55,37 +55,37 @@ export class DirectWriting implements OpenFile {
   }
 
   async finish(): Promise<void> {
-    if (this.#buffer) await writeAll(this.#options.file, this.#buffer.subarray(0, this.#buffered), this.#written);
-    this.#buffered = 0;
-    this.#release();
+    if (this.#buffer) await writeAll(this.#options.file, this.#buffer.subarray(0, this.#bufferedBytes), this.#written);
+    this.#bufferedBytes = 0;
+    this.#releaseBuffer();
   }
 
   /** The sync also covers the direct writes, which may still be in the disk's own cache. */
   sync(): Promise<void> {
-    assert(this.#buffered === 0, "a file must be finished before it is synced");
+    assert(this.#bufferedBytes === 0, "a file must be finished before it is synced");
     return this.#options.file.sync();
   }
 
   async close(): Promise<void> {
-    this.#release();
-    const direct = await this.#direct;
+    this.#releaseBuffer();
+    const direct = await this.#directFileBytes;
     await Promise.all([direct?.close(), this.#options.file.close()]);
   }
 
   async #writePages(pages: Uint8Array): Promise<void> {
     const { file, openDirect } = this.#options;
-    const direct = await (this.#direct ??= openDirect().catch(() => undefined));
-    let done = 0;
+    const direct = await (this.#directFileBytes ??= openDirect().catch(() => undefined));
+    let bytesWritten = 0;
     try {
-      if (direct) done = await direct.write(pages, this.#written);
+      if (direct) bytesWritten = await direct.write(pages, this.#written);
     } catch (error) {
       if (systemCodeOf(error) !== "EINVAL") throw error;
     }
-    if (done < pages.length) await writeAll(file, pages.subarray(done), this.#written + done);
+    if (bytesWritten < pages.length) await writeAll(file, pages.subarray(bytesWritten), this.#written + bytesWritten);
     this.#written += pages.length;
   }
 
-  #release(): void {
+  #releaseBuffer(): void {
     if (this.#buffer) alignedBuffers.giveBack(this.#buffer);
     this.#buffer = undefined;
   }

@@ -32,7 +32,7 @@ export function diskProbe({ fileSystem, directory, clock }: DiskProbeOptions): D
   const content = new Uint8Array(fileBytes).fill(0x51);
   let isRunning = false;
 
-  const once = async (): Promise<number> => {
+  const measureOneFile = async (): Promise<number> => {
     await fileSystem.unlink(path).catch(ignoreMissing);
     const file = await fileSystem.create(path);
     try {
@@ -55,7 +55,7 @@ export function diskProbe({ fileSystem, directory, clock }: DiskProbeOptions): D
       const startedAtMs = clock.nowMs();
       const tookMs: number[] = [];
       try {
-        while (tookMs.length < files && clock.nowMs() - startedAtMs < budgetMs) tookMs.push(await once());
+        while (tookMs.length < files && clock.nowMs() - startedAtMs < budgetMs) tookMs.push(await measureOneFile());
         return tookMs;
       } catch (error) {
         const message = `the disk cannot be measured: ${error instanceof Error ? error.message : String(error)}`;

@@ -30,7 +30,8 @@ export class DiskTrust {
     this.check();
   }
 
-  /** Returns the error to report for an operation that failed before its sync. */
+  /** Returns the error to report for an operation that failed before its sync. Anything other than a lack of space or
+   * descriptors marks the disk as failed. */
   refusalOf(error: unknown): QuorumError {
     return exhaustionOf(error) ?? this.#fail(error);
   }

@@ -49,13 +49,13 @@ export class FileDraft implements ContentDraft {
     this.#state = "publishing";
     const { name, path, publisher } = this.#options;
     try {
-      const file = await this.#opened();
+      const file = await this.#ensureOpen();
       // Flush separately from the sync, so that a full disk does not mark the disk as failed.
       await file.finish?.();
       this.#file = undefined;
       return await publisher.publish(file, path, name);
     } catch (error) {
-      await this.#drop();
+      await this.#deleteFile();
       throw error instanceof QuorumError ? error : this.#options.trust.refusalOf(error);
     } finally {
       this.#end();
@@ -66,7 +66,7 @@ export class FileDraft implements ContentDraft {
     if (this.#state !== "open") return;
     this.#state = "ended";
     await this.#writing?.catch(() => undefined);
-    await this.#drop();
+    await this.#deleteFile();
     this.#end();
   }
 
@@ -78,16 +78,16 @@ export class FileDraft implements ContentDraft {
   }
 
   async #write(bytes: Uint8Array): Promise<void> {
-    await writeAll(await this.#opened(), bytes, this.#length);
+    await writeAll(await this.#ensureOpen(), bytes, this.#length);
     this.#length += bytes.length;
   }
 
-  async #opened(): Promise<OpenFile> {
+  async #ensureOpen(): Promise<OpenFile> {
     this.#file ??= await this.#options.fileSystem.create(this.#options.path);
     return this.#file;
   }
 
-  async #drop(): Promise<void> {
+  async #deleteFile(): Promise<void> {
     const file = this.#file;
     this.#file = undefined;
     await file?.close().catch(() => undefined);

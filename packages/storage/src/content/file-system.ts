@@ -45,9 +45,9 @@ export interface OpenDirectory {
 }
 
 export async function writeAll(file: OpenFile, bytes: Uint8Array, position: number): Promise<void> {
-  for (let done = 0; done < bytes.length;) {
-    const taken = await file.write(bytes.subarray(done), position + done);
-    if (taken === 0) throw new Error("the disk took nothing");
-    done += taken;
+  for (let total = 0; total < bytes.length;) {
+    const written = await file.write(bytes.subarray(total), position + total);
+    if (written === 0) throw new Error("the disk accepted no bytes");
+    total += written;
   }
 }

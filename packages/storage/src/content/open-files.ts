@@ -8,8 +8,8 @@ import { isMissing } from "./system-error.js";
 interface Entry {
   /** Resolves to undefined if there is no such file. */
   readonly file: Promise<OpenFile | undefined>;
-  users: number;
-  isForgotten: boolean;
+  readers: number;
+  isEvicted: boolean;
 }
 
 export class OpenFiles {
@@ -29,13 +29,13 @@ export class OpenFiles {
     const entry = this.#entries.get(path) ?? this.#open(path);
     this.#entries.delete(path);
     this.#entries.set(path, entry);
-    entry.users += 1;
+    entry.readers += 1;
     try {
       const file = await entry.file;
       return file && (await action(file));
     } finally {
-      entry.users -= 1;
-      if (entry.isForgotten) await this.#closeUnused(entry);
+      entry.readers -= 1;
+      if (entry.isEvicted) await this.#closeUnused(entry);
       else await this.#trim();
     }
   }
@@ -45,7 +45,7 @@ export class OpenFiles {
     const entry = this.#entries.get(path);
     if (!entry) return;
     this.#entries.delete(path);
-    entry.isForgotten = true;
+    entry.isEvicted = true;
     await this.#closeUnused(entry);
   }
 
@@ -55,7 +55,7 @@ export class OpenFiles {
   }
 
   #open(path: string): Entry {
-    const opening = async (): Promise<OpenFile | undefined> => {
+    const openOrUndefined = async (): Promise<OpenFile | undefined> => {
       try {
         return await this.#openFile(path);
       } catch (error) {
@@ -65,21 +65,21 @@ export class OpenFiles {
         throw error;
       }
     };
-    const entry: Entry = { file: opening(), users: 0, isForgotten: false };
+    const entry: Entry = { file: openOrUndefined(), readers: 0, isEvicted: false };
     return entry;
   }
 
   async #trim(): Promise<void> {
     if (this.#entries.size <= this.#max) return;
-    for (const [path, { users }] of this.#entries) {
-      if (users > 0) continue;
+    for (const [path, { readers }] of this.#entries) {
+      if (readers > 0) continue;
       await this.forget(path);
       if (this.#entries.size <= this.#max) return;
     }
   }
 
   async #closeUnused(entry: Entry): Promise<void> {
-    if (entry.users > 0) return;
+    if (entry.readers > 0) return;
     const file = await entry.file.catch(() => undefined);
     await file?.close().catch(() => undefined);
   }

@@ -12,7 +12,7 @@ import { systemCodeOf } from "./system-error.js";
 /** The most files linked per batch: far more than arrive during one fsync, but few enough to keep the wait short. */
 const batchMax = 256;
 
-interface Written {
+interface SyncedFile {
   readonly path: string;
   readonly name: string;
   readonly resolve: (place: string) => void;
@@ -24,10 +24,10 @@ export class Publisher {
   readonly #trust: DiskTrust;
   readonly #shelves: Shelves;
   readonly #syncsMax: number;
-  #syncing = 0;
+  #activeSyncs = 0;
   readonly #waitingToSync: (() => void)[] = [];
-  readonly #ready: Written[] = [];
-  #running = false;
+  readonly #readyToLink: SyncedFile[] = [];
+  #isPublishing = false;
 
   /** @param options.syncsMax maximum number of concurrent file syncs */
   constructor(options: {
@@ -54,27 +54,27 @@ export class Publisher {
       await file.close().catch(() => undefined);
     }
     return new Promise<string>((resolve, reject) => {
-      this.#ready.push({ path, name, resolve, reject });
-      if (!this.#running) void this.#run();
+      this.#readyToLink.push({ path, name, resolve, reject });
+      if (!this.#isPublishing) void this.#publishReady();
     });
   }
 
   async #sync(file: OpenFile): Promise<void> {
-    if (this.#syncing < this.#syncsMax) this.#syncing += 1;
+    if (this.#activeSyncs < this.#syncsMax) this.#activeSyncs += 1;
     else await new Promise<void>((resolve) => this.#waitingToSync.push(resolve));
     try {
       await this.#trust.sync(() => file.sync());
     } finally {
       const next = this.#waitingToSync.shift();
       if (next) next();
-      else this.#syncing -= 1;
+      else this.#activeSyncs -= 1;
     }
   }
 
-  async #run(): Promise<void> {
-    this.#running = true;
-    while (this.#ready.length > 0) {
-      const batch = this.#ready.splice(0, batchMax);
+  async #publishReady(): Promise<void> {
+    this.#isPublishing = true;
+    while (this.#readyToLink.length > 0) {
+      const batch = this.#readyToLink.splice(0, batchMax);
       try {
         await this.#publishBatch(batch);
       } catch (error) {
@@ -82,23 +82,23 @@ export class Publisher {
         for (const { reject } of batch) reject(refusal);
       }
     }
-    this.#running = false;
+    this.#isPublishing = false;
   }
 
-  async #publishBatch(batch: readonly Written[]): Promise<void> {
+  async #publishBatch(batch: readonly SyncedFile[]): Promise<void> {
     this.#trust.check();
     const shelf = await this.#shelves.current();
-    const linked: Written[] = [];
-    const collided: Written[] = [];
+    const linked: SyncedFile[] = [];
+    const collided: SyncedFile[] = [];
     await Promise.all(
-      batch.map(async (written) => {
+      batch.map(async (synced) => {
         try {
-          await this.#fileSystem.link(written.path, placeIn(shelf, written).path);
-          linked.push(written);
+          await this.#fileSystem.link(synced.path, placeIn(shelf, synced).path);
+          linked.push(synced);
         } catch (error) {
           // The name exists, perhaps left by a crash. Files are never replaced, so this one goes to the next shelf.
-          if (systemCodeOf(error) === "EEXIST") collided.push(written);
-          else written.reject(this.#trust.refusalOf(error));
+          if (systemCodeOf(error) === "EEXIST") collided.push(synced);
+          else synced.reject(this.#trust.refusalOf(error));
         }
       }),
     );
@@ -108,13 +108,13 @@ export class Publisher {
       const unlinked = linked.map(({ path }) => this.#fileSystem.unlink(path).catch(() => undefined));
       await Promise.all([this.#trust.sync(() => shelf.handle.sync()), ...unlinked]);
     }
-    for (const written of linked) written.resolve(placeIn(shelf, written).place);
+    for (const synced of linked) synced.resolve(placeIn(shelf, synced).place);
     if (collided.length === 0) return;
-    this.#ready.unshift(...collided);
+    this.#readyToLink.unshift(...collided);
     await this.#shelves.rotate();
   }
 }
 
-function placeIn(shelf: Shelf, { name }: Written): { readonly path: string; readonly place: string } {
+function placeIn(shelf: Shelf, { name }: SyncedFile): { readonly path: string; readonly place: string } {
   return { path: `${shelf.path}/${name}`, place: `${shelf.name}/${name}` };
 }

@@ -19,7 +19,7 @@ export class Quarantine {
   readonly #bytesMax: number;
   /** The quarantined files, oldest first. */
   #entries: Entry[] | undefined;
-  #next = 1;
+  #nextNumber = 1;
   /** Serializes moves. */
   #queue: Promise<unknown> = Promise.resolve();
 
@@ -38,11 +38,11 @@ export class Quarantine {
 
   async #take(path: string, label: string): Promise<void> {
     this.#entries ??= await this.#load();
-    const name = `${String(this.#next).padStart(12, "0")}-${label}`;
+    const name = `${String(this.#nextNumber).padStart(12, "0")}-${label}`;
     try {
       const bytes = await this.#fileSystem.size(path);
       await this.#fileSystem.rename(path, `${this.#directory}/${name}`);
-      this.#next += 1;
+      this.#nextNumber += 1;
       this.#entries.push({ name, bytes });
     } catch (error) {
       if (isMissing(error)) return;
@@ -66,7 +66,7 @@ export class Quarantine {
     const entries: Entry[] = [];
     for (const name of names) {
       entries.push({ name, bytes: await this.#fileSystem.size(`${this.#directory}/${name}`) });
-      this.#next = Number(entryPattern.exec(name)?.[1] ?? 0) + 1;
+      this.#nextNumber = Number(entryPattern.exec(name)?.[1] ?? 0) + 1;
     }
     return entries;
   }

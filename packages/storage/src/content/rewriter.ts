@@ -28,7 +28,7 @@ export class Rewriter implements Rewritable {
   readonly #options: RewriterOptions;
   #paths: AsyncGenerator<string, void, undefined> | undefined;
   #isDone = false;
-  #share = 0;
+  #fractionChecked = 0;
   /** The file being rewritten. */
   #current: { readonly path: string; isGone: boolean } | undefined;
   /** Files that are being removed. */
@@ -62,27 +62,27 @@ export class Rewriter implements Rewritable {
   }
 
   async #rewriteNext(paths: AsyncGenerator<string, void, undefined>): Promise<RewriteStep | undefined> {
-    for (let seen = 0; seen < filesPerStep; seen += 1) {
+    for (let checked = 0; checked < filesPerStep; checked += 1) {
       const next = await paths.next();
       if (next.done === true) {
         this.#isDone = true;
         return undefined;
       }
       const bytes = await this.#rewrite(next.value);
-      if (bytes > 0) return { bytes, share: this.#share };
+      if (bytes > 0) return { bytes, share: this.#fractionChecked };
     }
-    return { bytes: 0, share: this.#share };
+    return { bytes: 0, share: this.#fractionChecked };
   }
 
   async *#walk(): AsyncGenerator<string, void, undefined> {
     const { fileSystem, trust, directories } = this.#options;
-    const all = await directories();
-    for (const [index, directory] of all.entries()) {
-      this.#share = index / all.length;
-      const names = await fileSystem.list(directory).catch(unlessMissing);
+    const allDirectories = await directories();
+    for (const [index, directory] of allDirectories.entries()) {
+      this.#fractionChecked = index / allDirectories.length;
+      const names = await fileSystem.list(directory).catch(ignoreMissing);
       for (const name of names ?? []) yield `${directory}/${name}`;
       // Sync the directory: until the renames are durable, a crash would bring the old files back.
-      const handle = await fileSystem.openDirectory(directory).catch(unlessMissing);
+      const handle = await fileSystem.openDirectory(directory).catch(ignoreMissing);
       try {
         await trust.sync(async () => handle?.sync());
       } finally {
@@ -101,7 +101,7 @@ export class Rewriter implements Rewritable {
       const bytes = await this.#copy(path, draft);
       if (!current.isGone) await fileSystem.rename(draft, path);
       // The file was removed during the rename, which may have recreated it.
-      if (current.isGone) await fileSystem.unlink(path).catch(unlessMissing);
+      if (current.isGone) await fileSystem.unlink(path).catch(ignoreMissing);
       await onReplaced(path);
       return bytes;
     } catch (error) {
@@ -123,10 +123,11 @@ export class Rewriter implements Rewritable {
         const piece = Buffer.allocUnsafe(pieceBytes);
         let length = 0;
         for (;;) {
-          const taken = await source.read(piece, length);
-          if (taken === 0) break;
-          for (let done = 0; done < taken;) done += await target.write(piece.subarray(done, taken), length + done);
-          length += taken;
+          const bytesRead = await source.read(piece, length);
+          if (bytesRead === 0) break;
+          for (let written = 0; written < bytesRead;)
+            written += await target.write(piece.subarray(written, bytesRead), length + written);
+          length += bytesRead;
         }
         await target.finish?.();
         await trust.sync(() => target.sync());
@@ -140,6 +141,6 @@ export class Rewriter implements Rewritable {
   }
 }
 
-function unlessMissing(error: unknown): undefined {
+function ignoreMissing(error: unknown): undefined {
   if (!isMissing(error)) throw error;
 }

@@ -35,8 +35,8 @@ export class Shelves {
   readonly #trust: DiskTrust;
   readonly #filesMax: number;
   /** The number of the newest shelf, which may not exist yet. */
-  #number: number;
-  #files: number;
+  #newestNumber: number;
+  #newestFileCount: number;
   #shelf: Shelf | undefined;
 
   constructor(options: {
@@ -51,30 +51,30 @@ export class Shelves {
     this.#fileSystem = options.fileSystem;
     this.#trust = options.trust;
     this.#filesMax = options.filesMax;
-    this.#number = options.newest.number;
-    this.#files = options.newest.files;
+    this.#newestNumber = options.newest.number;
+    this.#newestFileCount = options.newest.files;
   }
 
   /** Returns the shelf for new files, once its directory is durable. Calls must not overlap. */
   async current(): Promise<Shelf> {
-    if ((this.#shelf?.files ?? this.#files) >= this.#filesMax) await this.rotate();
+    if ((this.#shelf?.files ?? this.#newestFileCount) >= this.#filesMax) await this.rotate();
     this.#shelf ??= await this.#open();
     return this.#shelf;
   }
 
   /** Starts a new shelf, even if the current one is not full. Must not overlap with `current`. */
   async rotate(): Promise<void> {
-    const before = this.#number;
+    const previousNumber = this.#newestNumber;
     await this.close();
-    this.#number += 1;
-    this.#files = 0;
-    await this.removeEmpty([before]);
+    this.#newestNumber += 1;
+    this.#newestFileCount = 0;
+    await this.removeEmpty([previousNumber]);
   }
 
   /** Removes those of the given shelves that are now empty, except the newest. */
   async removeEmpty(numbers: Iterable<number>): Promise<void> {
     for (const number of new Set(numbers)) {
-      if (number >= this.#number) continue;
+      if (number >= this.#newestNumber) continue;
       // Ignore failures. Usually the shelf is not empty or is already gone, and a real problem will surface in another
       // operation.
       await this.#fileSystem.removeDirectory(this.#pathOf(number)).catch(() => undefined);
@@ -85,12 +85,12 @@ export class Shelves {
     const shelf = this.#shelf;
     this.#shelf = undefined;
     if (!shelf) return;
-    this.#files = shelf.files;
+    this.#newestFileCount = shelf.files;
     await shelf.handle.close().catch(() => undefined);
   }
 
   async #open(): Promise<Shelf> {
-    const path = this.#pathOf(this.#number);
+    const path = this.#pathOf(this.#newestNumber);
     await this.#fileSystem.makeDirectory(path).catch((error: unknown) => {
       if (systemCodeOf(error) !== "EEXIST") throw error;
     });
@@ -102,7 +102,7 @@ export class Shelves {
     }
     // Keep the handle open: the kernel reports a failed write-back only to handles that were open when it failed.
     const handle = await this.#fileSystem.openDirectory(path);
-    return { name: shelfNameOf(this.#number), path, files: this.#files, handle };
+    return { name: shelfNameOf(this.#newestNumber), path, files: this.#newestFileCount, handle };
   }
 
   #pathOf(number: number): string {

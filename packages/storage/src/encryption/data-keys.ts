@@ -35,7 +35,7 @@ export class DataKeys {
 
   /** @returns undefined if there is no such key (any more) */
   derive(number: number, purpose: string, salt: Uint8Array): Buffer | undefined {
-    const key = this.all.find((one) => one.number === number);
+    const key = this.all.find((candidate) => candidate.number === number);
     return key && derivedKey(key.bytes, purpose, salt);
   }
 }

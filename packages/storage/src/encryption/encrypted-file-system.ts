@@ -18,7 +18,7 @@ import { algorithm, type DataKeys, nonceBytes, saltBytes, tagBytes } from "./dat
 
 const format = 1;
 const magic = Buffer.from("QFSCRYPT");
-const at = { format: 8, key: 10, salt: 16, mac: 32 } as const;
+const offsets = { format: 8, key: 10, salt: 16, mac: 32 } as const;
 const headerBytes = 48;
 
 /** The unit of encryption. Partial reads of a chunk start at a multiple of this. */
@@ -56,11 +56,11 @@ export function encryptedFileSystem(options: {
     }
   };
 
-  const open = async (path: string, isChecked: boolean, reading?: ReadOptions): Promise<OpenFile> => {
-    const file = await fileSystem.open(path, reading);
+  const open = async (path: string, verifiesTags: boolean, readOptions?: ReadOptions): Promise<OpenFile> => {
+    const file = await fileSystem.open(path, readOptions);
     try {
       const header = await readHeader(file, keys);
-      return header ? new EncryptedReading({ file, key: header.key, isChecked }) : file;
+      return header ? new EncryptedReader({ file, key: header.key, verifiesTags }) : file;
     } catch (error) {
       await file.close().catch(() => undefined);
       throw error;
@@ -78,9 +78,9 @@ export function encryptedFileSystem(options: {
     space: (path) => fileSystem.space(path),
     create: async (path) => {
       const header = newHeader(keys, newSalt());
-      return new EncryptedWriting({ file: await fileSystem.create(path), ...header });
+      return new EncryptedWriter({ file: await fileSystem.create(path), ...header });
     },
-    open: (path, reading) => open(path, true, reading),
+    open: (path, readOptions) => open(path, true, readOptions),
     openUnchecked: (path) => open(path, false),
     size: async (path) => {
       const [bytes, header] = [await fileSystem.size(path), await headerOf(path)];
@@ -102,61 +102,65 @@ function newHeader(keys: DataKeys, salt: Uint8Array): { readonly header: Buffer;
   const { number } = keys.current;
   const header = Buffer.alloc(headerBytes);
   header.set(magic);
-  header.writeUInt16LE(format, at.format);
-  header.writeUInt16LE(number, at.key);
-  header.set(salt, at.salt);
-  header.set(macOf(keys, number, header) ?? [], at.mac);
+  header.writeUInt16LE(format, offsets.format);
+  header.writeUInt16LE(number, offsets.key);
+  header.set(salt, offsets.salt);
+  header.set(macOf(keys, number, header) ?? [], offsets.mac);
   return { header, key: fileKey(keys, number, header) };
 }
 
 async function readHeader(file: OpenFile, keys: DataKeys): Promise<FileHeader | undefined> {
   const header = Buffer.alloc(headerBytes);
-  if ((await readAll(file, header, 0)) < headerBytes || !header.subarray(0, at.format).equals(magic)) return undefined;
-  const number = header.readUInt16LE(at.key);
-  if (!macOf(keys, number, header)?.equals(header.subarray(at.mac))) return undefined;
-  const found = header.readUInt16LE(at.format);
-  if (found === format) return { number, key: fileKey(keys, number, header) };
-  const message = `a content file has format ${found}, and this release knows only ${format}; start a newer release`;
+  if ((await readAll(file, header, 0)) < headerBytes || !header.subarray(0, offsets.format).equals(magic))
+    return undefined;
+  const number = header.readUInt16LE(offsets.key);
+  if (!macOf(keys, number, header)?.equals(header.subarray(offsets.mac))) return undefined;
+  const storedFormat = header.readUInt16LE(offsets.format);
+  if (storedFormat === format) return { number, key: fileKey(keys, number, header) };
+  const message = `a content file has format ${storedFormat}, and this release knows only ${format}; start a newer release`;
   throw new QuorumError({ code: "unavailable", message });
 }
 
 function macOf(keys: DataKeys, number: number, header: Buffer): Buffer | undefined {
-  return keys.derive(number, "file header", header.subarray(0, at.mac))?.subarray(0, headerBytes - at.mac);
+  return keys.derive(number, "file header", header.subarray(0, offsets.mac))?.subarray(0, headerBytes - offsets.mac);
 }
 
 function fileKey(keys: DataKeys, number: number, header: Buffer): Buffer {
-  const key = keys.derive(number, "file", header.subarray(at.salt, at.salt + saltBytes));
+  const key = keys.derive(number, "file", header.subarray(offsets.salt, offsets.salt + saltBytes));
   assert(key !== undefined, "a file whose header was checked has a data key");
   return key;
 }
 
-class EncryptedReading implements OpenFile {
+class EncryptedReader implements OpenFile {
   readonly #file: OpenFile;
   readonly #key: Buffer;
-  readonly #isChecked: boolean;
+  readonly #verifiesTags: boolean;
 
-  constructor(options: { readonly file: OpenFile; readonly key: Buffer; readonly isChecked: boolean }) {
+  constructor(options: { readonly file: OpenFile; readonly key: Buffer; readonly verifiesTags: boolean }) {
     this.#file = options.file;
     this.#key = options.key;
-    this.#isChecked = options.isChecked;
+    this.#verifiesTags = options.verifiesTags;
   }
 
   async read(target: Uint8Array, position: number): Promise<number> {
-    const first = Math.floor(position / blockBytes);
-    const behind = Math.min(Math.ceil((position + target.length) / blockBytes), first + blocksMax);
+    const firstBlock = Math.floor(position / blockBytes);
+    const endBlock = Math.min(Math.ceil((position + target.length) / blockBytes), firstBlock + blocksMax);
     const memory = plainBuffers.take(storedBytesMax);
     try {
-      const wanted = memory.subarray(0, (behind - first) * storedBlockBytes);
-      const stored = wanted.subarray(0, await readAll(this.#file, wanted, headerBytes + first * storedBlockBytes));
-      let done = 0;
+      const readBuffer = memory.subarray(0, (endBlock - firstBlock) * storedBlockBytes);
+      const stored = readBuffer.subarray(
+        0,
+        await readAll(this.#file, readBuffer, headerBytes + firstBlock * storedBlockBytes),
+      );
+      let total = 0;
       for (let start = 0; start < stored.length; start += storedBlockBytes) {
-        const block = first + start / storedBlockBytes;
-        const text = this.#decrypt(block, stored.subarray(start, start + storedBlockBytes));
-        const part = text.subarray(position + done - block * blockBytes).subarray(0, target.length - done);
-        target.set(part, done);
-        done += part.length;
+        const block = firstBlock + start / storedBlockBytes;
+        const plaintext = this.#decrypt(block, stored.subarray(start, start + storedBlockBytes));
+        const part = plaintext.subarray(position + total - block * blockBytes).subarray(0, target.length - total);
+        target.set(part, total);
+        total += part.length;
       }
-      return done;
+      return total;
     } finally {
       plainBuffers.giveBack(memory);
     }
@@ -177,11 +181,11 @@ class EncryptedReading implements OpenFile {
   #decrypt(block: number, stored: Buffer): Buffer {
     const end = Math.max(0, stored.length - tagBytes);
     const decipher = createDecipheriv(algorithm, this.#key, nonceOf(block));
-    const text = decipher.update(stored.subarray(0, end));
-    if (!this.#isChecked) return text;
+    const plaintext = decipher.update(stored.subarray(0, end));
+    if (!this.#verifiesTags) return plaintext;
     try {
       decipher.setAuthTag(stored.subarray(end)).final();
-      return text;
+      return plaintext;
     } catch (cause) {
       throw new QuorumError({ code: "corrupt", message: `block ${block} of a content file is damaged`, cause });
     }
@@ -189,16 +193,16 @@ class EncryptedReading implements OpenFile {
 }
 
 /** Appends only. The last block is written by `finish`. */
-class EncryptedWriting implements OpenFile {
+class EncryptedWriter implements OpenFile {
   readonly #file: OpenFile;
   readonly #key: Buffer;
   /** The file's header, which is written together with the first block. */
   readonly #header: Buffer;
   /** Content of the block that is not full yet. */
-  readonly #rest: Buffer[] = [];
-  #restBytes = 0;
+  readonly #partialBlock: Buffer[] = [];
+  #partialBlockBytes = 0;
   #length = 0;
-  #blocks = 0;
+  #blockCount = 0;
   #storedBytes = 0;
 
   constructor(options: { readonly file: OpenFile; readonly header: Buffer; readonly key: Buffer }) {
@@ -209,23 +213,23 @@ class EncryptedWriting implements OpenFile {
 
   async write(bytes: Uint8Array, position: number): Promise<number> {
     assert(position === this.#length, "an encrypted file is written from its beginning to its end");
-    const taken = bytes.subarray(0, (blocksMax - 1) * blockBytes);
+    const accepted = bytes.subarray(0, (blocksMax - 1) * blockBytes);
     const blocks: Uint8Array[][] = [];
     let start = 0;
-    while (this.#restBytes + taken.length - start >= blockBytes) {
-      const end = start + blockBytes - this.#restBytes;
-      blocks.push([...this.#rest.splice(0), taken.subarray(start, end)]);
-      this.#restBytes = 0;
+    while (this.#partialBlockBytes + accepted.length - start >= blockBytes) {
+      const end = start + blockBytes - this.#partialBlockBytes;
+      blocks.push([...this.#partialBlock.splice(0), accepted.subarray(start, end)]);
+      this.#partialBlockBytes = 0;
       start = end;
     }
-    if (start < taken.length) {
+    if (start < accepted.length) {
       // Copy, because the caller reuses its buffer once this resolves.
-      this.#rest.push(Buffer.from(taken.subarray(start)));
-      this.#restBytes += taken.length - start;
+      this.#partialBlock.push(Buffer.from(accepted.subarray(start)));
+      this.#partialBlockBytes += accepted.length - start;
     }
-    this.#length += taken.length;
+    this.#length += accepted.length;
     if (blocks.length > 0) await this.#writeBlocks(blocks);
-    return taken.length;
+    return accepted.length;
   }
 
   read(): Promise<number> {
@@ -233,13 +237,13 @@ class EncryptedWriting implements OpenFile {
   }
 
   async finish(): Promise<void> {
-    if (this.#restBytes > 0) await this.#writeBlocks([this.#rest.splice(0)]);
-    this.#restBytes = 0;
+    if (this.#partialBlockBytes > 0) await this.#writeBlocks([this.#partialBlock.splice(0)]);
+    this.#partialBlockBytes = 0;
     await this.#file.finish?.();
   }
 
   sync(): Promise<void> {
-    assert(this.#restBytes === 0, "an encrypted file is finished before it is synced");
+    assert(this.#partialBlockBytes === 0, "an encrypted file is finished before it is synced");
     return this.#file.sync();
   }
 
@@ -252,8 +256,8 @@ class EncryptedWriting implements OpenFile {
     try {
       let length = this.#storedBytes === 0 ? this.#header.copy(memory) : 0;
       for (const parts of blocks) {
-        const cipher = createCipheriv(algorithm, this.#key, nonceOf(this.#blocks));
-        this.#blocks += 1;
+        const cipher = createCipheriv(algorithm, this.#key, nonceOf(this.#blockCount));
+        this.#blockCount += 1;
         for (const part of parts) length += cipher.update(part).copy(memory, length);
         cipher.final();
         length += cipher.getAuthTag().copy(memory, length);
@@ -273,11 +277,11 @@ function nonceOf(block: number): Buffer {
 }
 
 async function readAll(file: OpenFile, target: Buffer, position: number): Promise<number> {
-  let done = 0;
-  while (done < target.length) {
-    const taken = await file.read(target.subarray(done), position + done);
-    if (taken === 0) break;
-    done += taken;
+  let total = 0;
+  while (total < target.length) {
+    const bytesRead = await file.read(target.subarray(total), position + total);
+    if (bytesRead === 0) break;
+    total += bytesRead;
   }
-  return done;
+  return total;
 }

@@ -18,31 +18,31 @@ export class FrameCipher {
   }
 
   /** @returns ciphertext of the same length, followed by a tag */
-  encrypt(text: Uint8Array, frame: number): Buffer {
-    const cipher = createCipheriv(algorithm, this.#key, nonceOf(frame));
-    const encrypted = cipher.update(text);
+  encrypt(plaintext: Uint8Array, frameNumber: number): Buffer {
+    const cipher = createCipheriv(algorithm, this.#key, nonceOf(frameNumber));
+    const encrypted = cipher.update(plaintext);
     cipher.final();
     return Buffer.concat([encrypted, cipher.getAuthTag()]);
   }
 
   /** @returns undefined if this was not written with the same key */
-  decrypt(encrypted: Uint8Array, frame: number): Buffer | undefined {
+  decrypt(encrypted: Uint8Array, frameNumber: number): Buffer | undefined {
     const end = encrypted.length - tagBytes;
     if (end < 0) return undefined;
-    const decipher = createDecipheriv(algorithm, this.#key, nonceOf(frame));
+    const decipher = createDecipheriv(algorithm, this.#key, nonceOf(frameNumber));
     decipher.setAuthTag(encrypted.subarray(end));
-    const text = decipher.update(encrypted.subarray(0, end));
+    const plaintext = decipher.update(encrypted.subarray(0, end));
     try {
       decipher.final();
-      return text;
+      return plaintext;
     } catch {
       return undefined;
     }
   }
 }
 
-function nonceOf(frame: number): Buffer {
+function nonceOf(frameNumber: number): Buffer {
   const nonce = Buffer.alloc(nonceBytes);
-  nonce.writeUIntLE(frame, 0, 6);
+  nonce.writeUIntLE(frameNumber, 0, 6);
   return nonce;
 }

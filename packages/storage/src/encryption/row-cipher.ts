@@ -15,19 +15,19 @@ import { crc32 } from "node:zlib";
 import { flippedBit, isSingleBit } from "../journal/flipped-bit.js";
 import { algorithm, type DataKeys, derivedKey, nonceBytes, saltBytes, tagBytes } from "./data-keys.js";
 
-const at = { key: 0, salt: 2, counter: 18, text: 24 } as const;
+const offsets = { key: 0, salt: 2, counter: 18, text: 24 } as const;
 const counterBytes = 6;
 const checksumBytes = 4;
 
 /** Bytes that encryption adds to a row. */
-export const rowOverheadBytes = at.text + checksumBytes + tagBytes;
+export const rowOverheadBytes = offsets.text + checksumBytes + tagBytes;
 
 /** Size of the run key cache. There is one key for each process run whose rows still exist. */
 const runKeysMax = 1024;
 
 export class RowCipher {
   readonly #keys: DataKeys;
-  readonly #head: Buffer;
+  readonly #rowPrefix: Buffer;
   readonly #runKey: Buffer;
   #counter = 0;
   readonly #runKeys = new Map<string, Buffer>();
@@ -36,23 +36,23 @@ export class RowCipher {
   constructor(options: { readonly keys: DataKeys; readonly salt: Uint8Array }) {
     const { keys, salt } = options;
     this.#keys = keys;
-    this.#head = Buffer.alloc(at.counter);
-    this.#head.writeUInt16LE(keys.current.number, at.key);
-    this.#head.set(salt, at.salt);
+    this.#rowPrefix = Buffer.alloc(offsets.counter);
+    this.#rowPrefix.writeUInt16LE(keys.current.number, offsets.key);
+    this.#rowPrefix.set(salt, offsets.salt);
     this.#runKey = derivedKey(keys.current.bytes, "rows", salt);
   }
 
   /** @param id the key under which the row will be stored */
   encrypt(id: Uint8Array, text: Uint8Array): Buffer {
     const row = Buffer.allocUnsafe(text.length + rowOverheadBytes);
-    row.set(this.#head);
+    row.set(this.#rowPrefix);
     this.#counter += 1;
-    row.writeUIntLE(this.#counter, at.counter, counterBytes);
+    row.writeUIntLE(this.#counter, offsets.counter, counterBytes);
     const cipher = createCipheriv(algorithm, this.#runKey, nonceOf(row)).setAAD(id);
     const checksum = Buffer.allocUnsafe(checksumBytes);
     checksum.writeUInt32LE(crc32(text, crc32(id)));
-    row.set(cipher.update(text), at.text);
-    row.set(cipher.update(checksum), at.text + text.length);
+    row.set(cipher.update(text), offsets.text);
+    row.set(cipher.update(checksum), offsets.text + text.length);
     cipher.final();
     row.set(cipher.getAuthTag(), row.length - tagBytes);
     return row;
@@ -66,14 +66,14 @@ export class RowCipher {
   decrypt(id: Uint8Array, row: Uint8Array): Buffer | undefined {
     if (row.length < rowOverheadBytes) return undefined;
     const bytes = Buffer.from(row.buffer, row.byteOffset, row.length);
-    const found = this.#decrypt(id, bytes);
-    if (found?.isAuthentic) return found.text.subarray(0, -checksumBytes);
-    return this.#corrected(id, bytes, found?.text);
+    const decrypted = this.#decrypt(id, bytes);
+    if (decrypted?.isAuthentic) return decrypted.text.subarray(0, -checksumBytes);
+    return this.#correctSingleBit(id, bytes, decrypted?.text);
   }
 
   /** Whether a row was written with an earlier data key. */
   isOutdated(row: Uint8Array): boolean {
-    return (row[at.key] ?? 0) + (row[at.key + 1] ?? 0) * 256 !== this.#keys.current.number;
+    return (row[offsets.key] ?? 0) + (row[offsets.key + 1] ?? 0) * 256 !== this.#keys.current.number;
   }
 
   #decrypt(id: Uint8Array, row: Buffer): { readonly text: Buffer; readonly isAuthentic: boolean } | undefined {
@@ -82,7 +82,7 @@ export class RowCipher {
     if (!key) return undefined;
     const decipher = createDecipheriv(algorithm, key, nonceOf(row)).setAAD(id);
     decipher.setAuthTag(row.subarray(row.length - tagBytes));
-    const text = decipher.update(row.subarray(at.text, row.length - tagBytes));
+    const text = decipher.update(row.subarray(offsets.text, row.length - tagBytes));
     try {
       decipher.final();
       return { text, isAuthentic: true };
@@ -92,17 +92,17 @@ export class RowCipher {
   }
 
   /** Tries to correct a single flipped bit. @param text the decrypted text, including any damage */
-  #corrected(id: Uint8Array, row: Buffer, text: Buffer | undefined): Buffer | undefined {
-    for (let bit = 0; bit < at.text * 8; bit += 1) {
-      const near = Buffer.from(row);
-      flip(near, bit);
-      const found = this.#decrypt(id, near);
-      if (found?.isAuthentic) return found.text.subarray(0, -checksumBytes);
+  #correctSingleBit(id: Uint8Array, row: Buffer, text: Buffer | undefined): Buffer | undefined {
+    for (let bit = 0; bit < offsets.text * 8; bit += 1) {
+      const candidate = Buffer.from(row);
+      flip(candidate, bit);
+      const decrypted = this.#decrypt(id, candidate);
+      if (decrypted?.isAuthentic) return decrypted.text.subarray(0, -checksumBytes);
     }
     // LMDB stores the row's length. If a bit of that length flipped from 0 to 1, the real row ends earlier.
     for (let bytes = 1; bytes < row.length; bytes *= 2) {
-      const found = (row.length & bytes) === 0 ? undefined : this.#decrypt(id, row.subarray(0, row.length - bytes));
-      if (found?.isAuthentic) return found.text.subarray(0, -checksumBytes);
+      const decrypted = (row.length & bytes) === 0 ? undefined : this.#decrypt(id, row.subarray(0, row.length - bytes));
+      if (decrypted?.isAuthentic) return decrypted.text.subarray(0, -checksumBytes);
     }
     if (!text) return undefined;
     const bytes = text.subarray(0, -checksumBytes);
@@ -113,12 +113,16 @@ export class RowCipher {
   }
 
   #keyOf(row: Buffer): Buffer | undefined {
-    const head = row.subarray(0, at.counter);
-    if (head.equals(this.#head)) return this.#runKey;
+    const head = row.subarray(0, offsets.counter);
+    if (head.equals(this.#rowPrefix)) return this.#runKey;
     const name = head.toString("latin1");
-    const known = this.#runKeys.get(name);
-    if (known) return known;
-    const key = this.#keys.derive(row.readUInt16LE(at.key), "rows", row.subarray(at.salt, at.salt + saltBytes));
+    const cached = this.#runKeys.get(name);
+    if (cached) return cached;
+    const key = this.#keys.derive(
+      row.readUInt16LE(offsets.key),
+      "rows",
+      row.subarray(offsets.salt, offsets.salt + saltBytes),
+    );
     if (!key) return undefined;
     if (this.#runKeys.size >= runKeysMax) this.#runKeys.clear();
     this.#runKeys.set(name, key);
@@ -128,7 +132,7 @@ export class RowCipher {
 
 function nonceOf(row: Buffer): Buffer {
   const nonce = Buffer.alloc(nonceBytes);
-  row.copy(nonce, 0, at.counter, at.text);
+  row.copy(nonce, 0, offsets.counter, offsets.text);
   return nonce;
 }
 

@@ -9,7 +9,7 @@
 /** The reflected polynomial of zlib's CRC-32. */
 const polynomial = 0xedb88320;
 
-const afterByte = Uint32Array.from({ length: 256 }, (_, byte) => {
+const crcTable = Uint32Array.from({ length: 256 }, (_, byte) => {
   let register = byte;
   for (let bit = 0; bit < 8; bit += 1) register = (register >>> 1) ^ (register & 1 ? polynomial : 0);
   return register;
@@ -22,12 +22,12 @@ const afterByte = Uint32Array.from({ length: 256 }, (_, byte) => {
  */
 export function flippedBit(length: number, difference: number): number | undefined {
   // The effect on the checksum of each bit of the current byte.
-  const effects = Uint32Array.from({ length: 8 }, (_, bit) => afterByte[1 << bit] ?? 0);
+  const effects = Uint32Array.from({ length: 8 }, (_, bit) => crcTable[1 << bit] ?? 0);
   for (let byte = length - 1; byte >= 0; byte -= 1) {
     for (let bit = 0; bit < 8; bit += 1) {
       const effect = effects[bit] ?? 0;
       if (effect === difference >>> 0) return byte * 8 + bit;
-      effects[bit] = (effect >>> 8) ^ (afterByte[effect & 0xff] ?? 0);
+      effects[bit] = (effect >>> 8) ^ (crcTable[effect & 0xff] ?? 0);
     }
   }
   return undefined;
@@ -44,12 +44,12 @@ export function differByOneBit(a: Uint8Array, b: Uint8Array): boolean {
 
 /** Whether `a` differs by exactly one bit from the same number of bytes of `b`, starting at `offset`. */
 export function differsByOneBitAt(a: Uint8Array, b: Uint8Array, offset: number): boolean {
-  let isFound = false;
+  let hasDifference = false;
   for (let index = a.length - 1; index >= 0; index -= 1) {
     const difference = (a[index] ?? 0) ^ (b[offset + index] ?? 0);
     if (difference === 0) continue;
-    if (isFound || !isSingleBit(difference)) return false;
-    isFound = true;
+    if (hasDifference || !isSingleBit(difference)) return false;
+    hasDifference = true;
   }
-  return isFound;
+  return hasDifference;
 }

@@ -95,7 +95,7 @@ export function encodeFrame(
     offset += value?.length ?? 0;
   }
   assert(Math.ceil(offset / frameAlign) * frameAlign === frame.length, "a frame ends in its last block");
-  finish(frame, offset);
+  writeLengthAndChecksum(frame, offset);
   return frame;
 }
 
@@ -120,14 +120,14 @@ function decryptFrame(frame: Buffer, cipher: FrameCipher): Buffer | undefined {
 /** Copies a frame, replacing everything after its number with `body`. */
 function frameWith(frame: Buffer, body: Buffer): Buffer {
   const length = tablesOffset + body.length;
-  const other = Buffer.allocUnsafeSlow(Math.ceil(length / frameAlign) * frameAlign);
-  frame.copy(other, 0, 0, tablesOffset);
-  other.set(body, tablesOffset);
-  finish(other, length);
-  return other;
+  const copy = Buffer.allocUnsafeSlow(Math.ceil(length / frameAlign) * frameAlign);
+  frame.copy(copy, 0, 0, tablesOffset);
+  copy.set(body, tablesOffset);
+  writeLengthAndChecksum(copy, length);
+  return copy;
 }
 
-function finish(frame: Buffer, length: number): void {
+function writeLengthAndChecksum(frame: Buffer, length: number): void {
   frame.fill(0, length);
   frame.writeUInt32LE(length, lengthOffset);
   frame.writeUInt32LE(crc32(frame.subarray(lengthOffset, length)), crcOffset);
@@ -156,7 +156,7 @@ export function decodeFrame(
  *
  * @returns what {@link decodeFrame} would, had the bit not flipped
  */
-export function decodeMendedFrame(
+export function decodeCorrectedFrame(
   bytes: Buffer,
   offset: number,
   salt: Uint8Array,
@@ -164,9 +164,9 @@ export function decodeMendedFrame(
 ): { frame: Frame; end: number } | undefined {
   if (offset + headerBytes > bytes.length) return undefined;
   const head = bytes.subarray(offset, offset + headerBytes);
-  const saltDifferences = salt.reduce((count, byte, index) => count + bitsIn(byte ^ (head[index] ?? 0)), 0);
+  const saltDifferences = salt.reduce((count, byte, index) => count + countSetBits(byte ^ (head[index] ?? 0)), 0);
   if (saltDifferences > 1) return undefined;
-  for (const length of lengthsNear(head.readUInt32LE(lengthOffset))) {
+  for (const length of candidateLengths(head.readUInt32LE(lengthOffset))) {
     if (length < headerBytes || offset + length > bytes.length) continue;
     // Work on a copy, so that the correction does not change the input.
     const frame = Buffer.from(bytes.subarray(offset, offset + length));
@@ -202,13 +202,13 @@ function tryDecode(frame: Buffer, salt: Uint8Array, cipher: FrameCipher | undefi
 }
 
 /** The length itself, then every value that differs from it by one bit. */
-function lengthsNear(length: number): readonly number[] {
+function candidateLengths(length: number): readonly number[] {
   return [length, ...Array.from({ length: 32 }, (_, bit) => (length ^ (1 << bit)) >>> 0)];
 }
 
-function bitsIn(byte: number): number {
+function countSetBits(byte: number): number {
   let count = 0;
-  for (let left = byte; left !== 0; left &= left - 1) count += 1;
+  for (let remainingBits = byte; remainingBits !== 0; remainingBits &= remainingBits - 1) count += 1;
   return count;
 }
 
@@ -220,12 +220,12 @@ export function writeCountOf(frame: Buffer): number {
 export function* framedWrites(frame: Buffer): Generator<FramedWrite> {
   const names: string[] = [];
   let offset = headerBytes;
-  for (let left = frame.readUInt8(tablesOffset); left > 0; left -= 1) {
+  for (let remaining = frame.readUInt8(tablesOffset); remaining > 0; remaining -= 1) {
     const end = offset + 1 + frame.readUInt8(offset);
     names.push(frame.toString("utf8", offset + 1, end));
     offset = end;
   }
-  for (let left = writeCountOf(frame); left > 0; left -= 1) {
+  for (let remaining = writeCountOf(frame); remaining > 0; remaining -= 1) {
     const table = names[frame.readUInt8(offset)];
     assert(table !== undefined, "a frame's writes are to its tables");
     const isPut = frame.readUInt8(offset + 1) === kindPut;

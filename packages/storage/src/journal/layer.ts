@@ -34,26 +34,26 @@ export class Layer {
   #unindexedWrites = 0;
   /** Set while the layer is being applied in batches, during which the tables below it change. */
   isCheckpointing = false;
-  readonly #taken: Buffer[] = [];
+  readonly #slabs: Buffer[] = [];
   /** The unused end of the last slab. */
-  #free: Buffer = Buffer.alloc(0);
+  #freeSpace: Buffer = Buffer.alloc(0);
   #isReleased = false;
 
   /** Uninitialized memory for a frame, valid until {@link release}. */
   allocate(bytes: number): Buffer {
-    if (bytes > this.#free.length) {
-      this.#free = slabs.take(Math.max(bytes, slabBytes));
-      this.#taken.push(this.#free);
+    if (bytes > this.#freeSpace.length) {
+      this.#freeSpace = slabs.take(Math.max(bytes, slabBytes));
+      this.#slabs.push(this.#freeSpace);
     }
-    const frame = this.#free.subarray(0, bytes);
-    this.#free = this.#free.subarray(bytes);
+    const frame = this.#freeSpace.subarray(0, bytes);
+    this.#freeSpace = this.#freeSpace.subarray(bytes);
     return frame;
   }
 
   /** Gives up the memory of the frames. The keys stay readable, but the values do not. */
   release(): void {
     this.#isReleased = true;
-    for (const slab of this.#taken) slabs.giveBack(slab);
+    for (const slab of this.#slabs) slabs.giveBack(slab);
   }
 
   get isReleased(): boolean {
@@ -98,8 +98,8 @@ export class Layer {
     if (entries.length === 0) return;
     const from = lowerBound(entries, latin1(start));
     const to = end ? lowerBound(entries, latin1(end)) : entries.length;
-    for (let passed = 0; passed < to - from; passed += 1) {
-      const entry = entries[reverse ? to - 1 - passed : from + passed];
+    for (let step = 0; step < to - from; step += 1) {
+      const entry = entries[reverse ? to - 1 - step : from + step];
       if (entry) yield entry;
     }
   }
@@ -133,28 +133,28 @@ interface MutableEntry extends LayerEntry {
 class SortedEntries {
   readonly #byKey = new Map<string, MutableEntry>();
   #sorted: readonly MutableEntry[] = [];
-  #added: MutableEntry[] = [];
+  #unsorted: MutableEntry[] = [];
 
   get(key: string): LayerEntry | undefined {
     return this.#byKey.get(key);
   }
 
   set(key: string, value: FramedValue | undefined): void {
-    const known = this.#byKey.get(key);
-    if (known) {
-      known.value = value;
+    const existing = this.#byKey.get(key);
+    if (existing) {
+      existing.value = value;
       return;
     }
     const entry: MutableEntry = { key, value };
     this.#byKey.set(key, entry);
-    this.#added.push(entry);
+    this.#unsorted.push(entry);
   }
 
   sorted(): readonly LayerEntry[] {
-    if (this.#added.length > 0) {
-      const added = this.#added.sort((a, b) => (a.key < b.key ? -1 : 1));
+    if (this.#unsorted.length > 0) {
+      const added = this.#unsorted.sort((a, b) => (a.key < b.key ? -1 : 1));
       this.#sorted = this.#sorted.length === 0 ? added : mergeSorted(this.#sorted, added);
-      this.#added = [];
+      this.#unsorted = [];
     }
     return this.#sorted;
   }

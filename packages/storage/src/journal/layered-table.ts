@@ -38,8 +38,8 @@ export class LayeredTable implements Table {
     const layers = this.#layers();
     const [newer, older] = layers.map((layer) => layer.within(this.name, range));
     if (!newer) return base;
-    const above = older ? newest(newer, older, reverse) : newer;
-    const first = above.next();
+    const overlay = older ? mergeLayers(newer, older, reverse) : newer;
+    const first = overlay.next();
     if (first.done === true) return base;
     const read = ({ key: text, value: framed }: LayerEntry): Entry | undefined => {
       if (!framed) return undefined;
@@ -48,7 +48,7 @@ export class LayeredTable implements Table {
       const value = layers.some((layer) => layer.isReleased) ? this.get(key) : bytesOf(framed);
       return value && { key, value };
     };
-    return merged({ base, first, above, reverse, read });
+    return mergeWithBase({ base, first, overlay, reverse, read });
   }
 
   /** Costs one lookup per key in the layers, a few thousand at most. Results are cached, except during a checkpoint. */
@@ -57,7 +57,8 @@ export class LayeredTable implements Table {
     this.#layers().forEach((layer, index, layers) => {
       const below = layers[index + 1];
       for (const entry of layer.entries(this.name)) {
-        const existsBelow = (layer.isCheckpointing ? undefined : entry.existsBelow) ?? this.#isIn(entry.key, below);
+        const existsBelow =
+          (layer.isCheckpointing ? undefined : entry.existsBelow) ?? this.#existsInLayerOrBase(entry.key, below);
         entry.existsBelow = existsBelow;
         count += Number(entry.value !== undefined) - Number(existsBelow);
       }
@@ -65,7 +66,7 @@ export class LayeredTable implements Table {
     return count;
   }
 
-  #isIn(key: string, layer: Layer | undefined): boolean {
+  #existsInLayerOrBase(key: string, layer: Layer | undefined): boolean {
     const entry = layer?.find(this.name, key);
     return entry ? entry.value !== undefined : this.#base.get(Buffer.from(key, "latin1")) !== undefined;
   }
@@ -74,35 +75,35 @@ export class LayeredTable implements Table {
 type Step = IteratorResult<LayerEntry, undefined>;
 
 /** Merges the layers into the base table. Inputs and output are in scan order. */
-function* merged(options: {
+function* mergeWithBase(options: {
   readonly base: Iterable<Entry>;
-  /** The item that was already taken from `above`. */
+  /** The item that was already taken from `overlay`. */
   readonly first: Step;
-  readonly above: Iterator<LayerEntry, undefined>;
+  readonly overlay: Iterator<LayerEntry, undefined>;
   readonly reverse: boolean;
   /** Returns undefined if the key has been removed. */
   readonly read: (entry: LayerEntry) => Entry | undefined;
 }): Generator<Entry> {
-  const { base, first, above, reverse, read } = options;
+  const { base, first, overlay, reverse, read } = options;
   let next = first;
   for (const entry of base) {
     const key = latin1(entry.key);
     let isReplaced = false;
-    for (; next.done !== true && hasReached(next.value.key, key, reverse); next = above.next()) {
+    for (; next.done !== true && hasReached(next.value.key, key, reverse); next = overlay.next()) {
       isReplaced ||= next.value.key === key;
       const layered = read(next.value);
       if (layered) yield layered;
     }
     if (!isReplaced) yield entry;
   }
-  for (; next.done !== true; next = above.next()) {
+  for (; next.done !== true; next = overlay.next()) {
     const layered = read(next.value);
     if (layered) yield layered;
   }
 }
 
 /** Yields the newest entry of each key, in scan order. */
-function* newest(
+function* mergeLayers(
   newer: Iterable<LayerEntry>,
   older: Iterator<LayerEntry, undefined>,
   reverse: boolean,

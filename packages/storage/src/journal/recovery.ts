@@ -1,6 +1,6 @@
 import { QuorumError } from "@quorumfs/core";
 import type { FrameCipher } from "../encryption/frame-cipher.js";
-import { decodeFrame, decodeMendedFrame, type Frame, frameAlign } from "./frame.js";
+import { decodeFrame, decodeCorrectedFrame, type Frame, frameAlign } from "./frame.js";
 
 /**
  * Returns the journal frames that the tables lack, in order.
@@ -41,9 +41,9 @@ export function framesToReplay(options: {
 function framesIn(segment: Buffer, salt: Uint8Array, cipher: FrameCipher | undefined): Frame[] {
   const frames: Frame[] = [];
   for (let offset = 0; offset < segment.length;) {
-    const found = decodeFrame(segment, offset, salt, cipher) ?? decodeMendedFrame(segment, offset, salt, cipher);
-    if (found) frames.push(found.frame);
-    offset = found?.end ?? offset + frameAlign;
+    const decoded = decodeFrame(segment, offset, salt, cipher) ?? decodeCorrectedFrame(segment, offset, salt, cipher);
+    if (decoded) frames.push(decoded.frame);
+    offset = decoded?.end ?? offset + frameAlign;
   }
   return frames;
 }

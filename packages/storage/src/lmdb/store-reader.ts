@@ -29,7 +29,7 @@ interface Row {
   readonly value: Buffer;
 }
 
-interface Version {
+interface CommitView {
   readonly snapshot: Snapshot;
   readonly trees: ReadonlyMap<string, Tree>;
   readonly readers: Map<string, TreeReader>;
@@ -38,15 +38,15 @@ interface Version {
 /** All methods throw QuorumError `corrupt`. */
 export class StoreReader {
   readonly #options: StoreReaderOptions;
-  #version: Version;
+  #commitView: CommitView;
 
   constructor(options: StoreReaderOptions) {
     this.#options = options;
-    this.#version = this.#newest(undefined);
+    this.#commitView = this.#readNewestCommit(undefined);
   }
 
   get names(): readonly string[] {
-    return [...this.#version.trees.keys()];
+    return [...this.#commitView.trees.keys()];
   }
 
   /**
@@ -54,7 +54,7 @@ export class StoreReader {
    * the next one, so this must be called after each commit, and never during one.
    */
   refresh(): void {
-    this.#version = this.#newest(this.#version.snapshot);
+    this.#commitView = this.#readNewestCommit(this.#commitView.snapshot);
   }
 
   /** A table that does not exist is empty. */
@@ -63,7 +63,7 @@ export class StoreReader {
       name,
       get: (key) => this.#get(name, bufferOf(key)),
       range: (range) => this.#range(name, range),
-      count: () => this.#version.trees.get(name)?.entries ?? 0,
+      count: () => this.#commitView.trees.get(name)?.entries ?? 0,
     };
   }
 
@@ -91,15 +91,15 @@ export class StoreReader {
     let [from, to] = [bufferOf(start), end && bufferOf(end)];
     try {
       commits: for (;;) {
-        const version = this.#version;
+        const commitView = this.#commitView;
         const reader = this.#reader(table);
-        for (const { page, first, behind } of reader.range(from, to, reverse)) {
-          for (let passed = 0; passed < behind - first; passed += 1) {
-            const index = reverse ? behind - 1 - passed : first + passed;
+        for (const { page, first, endIndex } of reader.range(from, to, reverse)) {
+          for (let step = 0; step < endIndex - first; step += 1) {
+            const index = reverse ? endIndex - 1 - step : first + step;
             const key = page.key(index);
             const value = reader.value(page, index);
             yield reuseBuffer ? { key, value } : { key: Buffer.from(key), value: Buffer.from(value) };
-            if (version === this.#version) continue;
+            if (commitView === this.#commitView) continue;
             // The pages of an earlier commit may be overwritten by now: continue after this key in the newest one.
             if (reverse) to = key;
             else from = Buffer.concat([key, lowestByte]);
@@ -114,7 +114,7 @@ export class StoreReader {
   }
 
   #reader(table: string): TreeReader {
-    const { snapshot, trees, readers } = this.#version;
+    const { snapshot, trees, readers } = this.#commitView;
     let reader = readers.get(table);
     if (!reader) {
       reader = new TreeReader(snapshot, trees.get(table) ?? emptyTree, this.#options.rowChecks[table]);
@@ -123,16 +123,16 @@ export class StoreReader {
     return reader;
   }
 
-  #newest(before: Snapshot | undefined): Version {
+  #readNewestCommit(previous: Snapshot | undefined): CommitView {
     try {
       const file = this.#options.file();
       const commit = newestCommit(file);
-      if (before && commit.txn < before.commit.txn) throw new TreeDamage("the newest commit has disappeared");
+      if (previous && commit.txn < previous.commit.txn) throw new TreeDamage("the newest commit has disappeared");
       const trees = tablesOf(file, commit);
       for (const name of Object.keys(this.#options.rowChecks)) checkName(name, trees);
-      const isRecent = before && (commit.txn - before.free.txn) * freePagesPerCommit < before.free.count;
-      const free = isRecent ? before.free : freePagesOf(file, commit);
-      const snapshot = { file, commit, free, isWhollyChecked: before?.isWhollyChecked ?? false };
+      const isFreeListRecent = previous && (commit.txn - previous.free.txn) * freePagesPerCommit < previous.free.count;
+      const free = isFreeListRecent ? previous.free : freePagesOf(file, commit);
+      const snapshot = { file, commit, free, isWhollyChecked: previous?.isWhollyChecked ?? false };
       return { snapshot, trees, readers: new Map() };
     } catch (thrown) {
       throw this.#report(thrown);
@@ -149,9 +149,9 @@ export class StoreReader {
 /** Detects a flipped bit in a table's name, which would otherwise make the table look empty. */
 function checkName(name: string, trees: ReadonlyMap<string, Tree>): void {
   if (trees.has(name)) return;
-  const wanted = Buffer.from(name, "latin1");
-  const near = [...trees.keys()].find((other) => differByOneBit(Buffer.from(other, "latin1"), wanted));
-  if (near !== undefined) throw new TreeDamage(`table ${name} is stored as ${JSON.stringify(near)}`);
+  const nameBytes = Buffer.from(name, "latin1");
+  const similarName = [...trees.keys()].find((other) => differByOneBit(Buffer.from(other, "latin1"), nameBytes));
+  if (similarName !== undefined) throw new TreeDamage(`table ${name} is stored as ${JSON.stringify(similarName)}`);
 }
 
 function bufferOf(bytes: Uint8Array): Buffer {

@@ -37,7 +37,7 @@ export interface PageFile {
 
 const metaPages = 2;
 // Offsets in a meta page, after the page header.
-const at = { freeTree: 24, mainTree: 72, lastPage: 120, txn: 128 } as const;
+const metaOffsets = { freeTree: 24, mainTree: 72, lastPage: 120, txn: 128 } as const;
 
 // The most trailing pages that can be free without ever having been written; more indicate damage.
 const unwrittenPagesMax = 2 ** 20;
@@ -60,12 +60,12 @@ export interface FreePages {
 }
 
 /**
- * @param given the commit to check; default: the newest
+ * @param commitToCheck the commit to check; default: the newest
  * @returns the damage found, or undefined
  */
-export function damageOfTrees(file: PageFile, given?: Commit): TreeDamage | undefined {
+export function findTreeDamage(file: PageFile, commitToCheck?: Commit): TreeDamage | undefined {
   try {
-    const commit = given ?? newestCommit(file);
+    const commit = commitToCheck ?? newestCommit(file);
     const check = new TreeCheck(file, commit);
     for (const [name, tree] of check.tables(commit.main)) check.table(name, tree);
     check.freeList(commit.free);
@@ -79,12 +79,12 @@ export function damageOfTrees(file: PageFile, given?: Commit): TreeDamage | unde
 export function newestCommit(file: PageFile): Commit {
   const metas = file.read(0, metaPages);
   const [first, second] = [metas.subarray(pageHeaderBytes), metas.subarray(file.pageBytes + pageHeaderBytes)];
-  const newest = numberAt(first, at.txn) > numberAt(second, at.txn) ? first : second;
+  const newest = numberAt(first, metaOffsets.txn) > numberAt(second, metaOffsets.txn) ? first : second;
   return {
-    txn: numberAt(newest, at.txn),
-    lastPage: numberAt(newest, at.lastPage),
-    main: treeAt(newest, at.mainTree),
-    free: treeAt(newest, at.freeTree, treeFlags.numbers),
+    txn: numberAt(newest, metaOffsets.txn),
+    lastPage: numberAt(newest, metaOffsets.lastPage),
+    main: treeAt(newest, metaOffsets.mainTree),
+    free: treeAt(newest, metaOffsets.freeTree, treeFlags.numbers),
   };
 }
 
@@ -110,7 +110,8 @@ export function freePagesOf(file: PageFile, commit: Commit): FreePages {
 export function overflowValue(file: PageFile, value: Overflow): Buffer {
   const end = pageHeaderBytes + value.bytes;
   const pages = Math.ceil(end / file.pageBytes);
-  if (pages > value.pages || value.page + pages > file.pages) throw new TreeDamage("a value that does not fit");
+  if (pages > value.pages || value.page + pages > file.pages)
+    throw new TreeDamage("a value that does not fit its overflow pages");
   return file.read(value.page, pages).subarray(pageHeaderBytes, end);
 }
 
@@ -126,7 +127,7 @@ export function checkOverflowHeader(file: PageFile, value: Overflow, txn: number
 export function damageFrom(thrown: unknown): TreeDamage {
   if (thrown instanceof TreeDamage) return thrown;
   // An offset was out of bounds.
-  if (thrown instanceof RangeError) return new TreeDamage(`an impossible position: ${thrown.message}`);
+  if (thrown instanceof RangeError) return new TreeDamage(`an offset out of bounds: ${thrown.message}`);
   throw thrown;
 }
 
@@ -202,15 +203,15 @@ class TreeCheck {
   #visit(visit: Visit): number {
     const { page: number, bounds, compare } = visit;
     const isLeaf = visit.levels === 1;
-    const at = { page: number, isLeaf, bounds, compare, txn: this.#txn };
+    const expected = { page: number, isLeaf, bounds, compare, txn: this.#txn };
     try {
       this.#markSeen(number, 1);
-      const page = new TreePage(this.#file.read(visit.page, 1), at);
-      page.checkOrder(at);
+      const page = new TreePage(this.#file.read(visit.page, 1), expected);
+      page.checkOrder(expected);
       return isLeaf ? this.#visitLeaf(page, visit) : this.#visitBranch(page, visit);
     } catch (thrown) {
       const damage = damageFrom(thrown);
-      damage.path.push(at);
+      damage.path.push(expected);
       throw damage;
     }
   }
@@ -241,7 +242,7 @@ class TreeCheck {
     const value = page.value(index);
     if (value.kind !== "overflow") return;
     if (value.pages * this.#file.pageBytes < pageHeaderBytes + value.bytes)
-      throw new TreeDamage("a value that does not fit");
+      throw new TreeDamage("a value that does not fit its overflow pages");
     this.#markSeen(value.page, value.pages);
     checkOverflowHeader(this.#file, value, this.#txn);
   }
@@ -250,7 +251,7 @@ class TreeCheck {
   #markFreePages(page: TreePage, index: number): void {
     const value = page.value(index);
     const list =
-      value.kind === "here" ? value.bytes : value.kind === "overflow" ? overflowValue(this.#file, value) : undefined;
+      value.kind === "inline" ? value.bytes : value.kind === "overflow" ? overflowValue(this.#file, value) : undefined;
     if (!list) throw new TreeDamage("an entry that is not a list");
     const count = numberAt(list, 0);
     for (let entry = 1; entry <= count; entry += 1) {
@@ -269,9 +270,9 @@ class TreeCheck {
       throw new TreeDamage(`a page beyond the file, ${page}`);
     }
     this.seenCount += count;
-    for (let taken = page; taken < page + count; taken += 1) {
-      if (this.seen[taken] === 1) throw new TreeDamage(`page ${taken} is in use twice, or free and in use`);
-      this.seen[taken] = 1;
+    for (let pageNumber = page; pageNumber < page + count; pageNumber += 1) {
+      if (this.seen[pageNumber] === 1) throw new TreeDamage(`page ${pageNumber} is in use twice, or free and in use`);
+      this.seen[pageNumber] = 1;
     }
   }
 }

@@ -10,9 +10,9 @@
  * Neither are two wrong bits.
  */
 import type { Buffer } from "node:buffer";
-import { damageOfTrees, type PageFile } from "./tree-check.js";
+import { findTreeDamage, type PageFile } from "./tree-check.js";
 import {
-  type DamagedPage,
+  type PageExpectation,
   isOverflowHeader,
   type Overflow,
   pageHeaderBytes,
@@ -31,20 +31,20 @@ export interface FileBit {
 const candidatesMax = 8;
 
 /** @returns the bit to flip, if there is exactly one that repairs the trees */
-export function wrongBit(file: PageFile, damage: TreeDamage): FileBit | undefined {
-  const [lowest, above] = damage.path;
-  if (!lowest) return undefined;
-  if (damage.overflow) return repairingBits(file, bitsOfOverflowHeader(file, damage.overflow, lowest.txn))[0];
-  const [mended, ...more] = repairingBits(file, bitsOfPage(file, lowest));
-  if (mended && more.length === 0) return mended;
-  if (!above) return undefined;
+export function locateFlippedBit(file: PageFile, damage: TreeDamage): FileBit | undefined {
+  const [damagedPage, parentPage] = damage.path;
+  if (!damagedPage) return undefined;
+  if (damage.overflow) return repairingBits(file, bitsOfOverflowHeader(file, damage.overflow, damagedPage.txn))[0];
+  const [repairingBit, ...more] = repairingBits(file, bitsOfPage(file, damagedPage));
+  if (repairingBit && more.length === 0) return repairingBit;
+  if (!parentPage) return undefined;
   // A branch's separator keys only need to be consistent, so any flip that makes them consistent will do.
-  return repairingBits(file, bitsOfParent(file, { child: lowest, parent: above }))[0];
+  return repairingBits(file, bitsOfParent(file, { child: damagedPage, parent: parentPage }))[0];
 }
 
 function repairingBits(file: PageFile, candidates: readonly FileBit[]): readonly FileBit[] {
   if (candidates.length > candidatesMax) return [];
-  return candidates.filter((bit) => damageOfTrees(withFlipped(file, bit)) === undefined);
+  return candidates.filter((bit) => findTreeDamage(withFlipped(file, bit)) === undefined);
 }
 
 /** Several different flips may make a too-high transaction number valid. Any will do, so only the first is returned. */
@@ -61,19 +61,19 @@ function bitsOfOverflowHeader(file: PageFile, value: Overflow, txn: number): rea
 }
 
 /** Finds the bits that, when flipped, make the page pass its own checks. */
-function bitsOfPage(file: PageFile, at: DamagedPage): readonly FileBit[] {
+function bitsOfPage(file: PageFile, expected: PageExpectation): readonly FileBit[] {
   // A page beyond the end of the file means that the pointer is wrong, not the page.
-  if (at.page >= file.pages) return [];
-  const bytes = file.read(at.page, 1);
+  if (expected.page >= file.pages) return [];
+  const bytes = file.read(expected.page, 1);
   // If the page already passes its checks, flipping any bit of a value would look like a repair.
-  if (isValidPage(bytes, at)) return [];
+  if (isValidPage(bytes, expected)) return [];
   const bits: FileBit[] = [];
   // Nearly all of the 32,768 attempts throw, and recording their stacks would take most of the time.
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
   for (let bit = 0; bit < bytes.length * 8; bit += 1) {
     flip(bytes, bit);
-    if (isValidPage(bytes, at)) bits.push({ page: at.page, bit });
+    if (isValidPage(bytes, expected)) bits.push({ page: expected.page, bit });
     flip(bytes, bit);
   }
   Error.stackTraceLimit = stackTraceLimit;
@@ -85,7 +85,7 @@ function bitsOfPage(file: PageFile, at: DamagedPage): readonly FileBit[] {
  */
 function bitsOfParent(
   file: PageFile,
-  { child, parent }: { readonly child: DamagedPage; readonly parent: DamagedPage },
+  { child, parent }: { readonly child: PageExpectation; readonly parent: PageExpectation },
 ): readonly FileBit[] {
   const bytes = file.read(parent.page, 1);
   const index = indexOfChild(bytes, parent, child.page);
@@ -102,20 +102,20 @@ function bitsOfParent(
   return bits;
 }
 
-function indexOfChild(bytes: Buffer, parent: DamagedPage, child: number): number | undefined {
+function indexOfChild(bytes: Buffer, parent: PageExpectation, child: number): number | undefined {
   const page = new TreePage(bytes, parent);
   for (let index = 0; index < page.count; index += 1) if (page.child(index) === child) return index;
   return undefined;
 }
 
 /** The offsets of the bytes that hold a child's page number and the keys at both ends of its range. */
-function childByteOffsets(bytes: Buffer, parent: DamagedPage, index: number): readonly number[] {
+function childByteOffsets(bytes: Buffer, parent: PageExpectation, index: number): readonly number[] {
   const page = new TreePage(bytes, parent);
-  const about = bytesFrom(page.offset(index), 6);
+  const offsets = bytesFrom(page.offset(index), 6);
   for (const end of [index, index + 1]) {
-    if (end > 0 && end < page.count) about.push(...bytesFrom(page.offset(end) + 8, page.key(end).length));
+    if (end > 0 && end < page.count) offsets.push(...bytesFrom(page.offset(end) + 8, page.key(end).length));
   }
-  return about;
+  return offsets;
 }
 
 function bytesFrom(start: number, length: number): number[] {
@@ -126,9 +126,9 @@ function isValidChild(
   file: PageFile,
   options: {
     readonly bytes: Buffer;
-    readonly parent: DamagedPage;
+    readonly parent: PageExpectation;
     readonly index: number;
-    readonly child: DamagedPage;
+    readonly child: PageExpectation;
   },
 ): boolean {
   const { bytes, parent, index, child } = options;
@@ -142,11 +142,11 @@ function isValidChild(
   });
 }
 
-function isValidPage(bytes: Buffer, at: DamagedPage): boolean {
+function isValidPage(bytes: Buffer, expected: PageExpectation): boolean {
   try {
-    const page = new TreePage(bytes, at);
-    page.checkOrder(at);
-    for (let index = 0; at.isLeaf && index < page.count; index += 1) page.value(index);
+    const page = new TreePage(bytes, expected);
+    page.checkOrder(expected);
+    for (let index = 0; expected.isLeaf && index < page.count; index += 1) page.value(index);
     return true;
   } catch {
     return false;

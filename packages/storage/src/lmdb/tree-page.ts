@@ -19,8 +19,8 @@ const branchFlag = 1;
 const leafFlag = 2;
 
 const nodeHeaderBytes = 8;
-const onOverflowPages = 1;
-const subTree = 2;
+const overflowNodeFlag = 1;
+const subTreeNodeFlag = 2;
 /** The size of a leaf's reference to an overflow value: page number, txn and page count. */
 const overflowBytes = 24;
 
@@ -28,12 +28,13 @@ const overflowBytes = 24;
 export class TreeDamage extends Error {
   override readonly name = "TreeDamage";
   /** The damaged page, followed by its ancestors. */
-  readonly path: DamagedPage[] = [];
+  readonly path: PageExpectation[] = [];
   /** Set if the damage is in the header of this value's overflow pages. */
   overflow: Overflow | undefined;
 }
 
-export interface DamagedPage {
+/** A page's number, and what its place in the tree requires of it. */
+export interface PageExpectation {
   readonly page: number;
   readonly isLeaf: boolean;
   /** The newest transaction. LMDB would treat a page from a later one as in-memory and write to it in place. */
@@ -83,7 +84,7 @@ const depthMax = 32;
 export const treeFlags = { bytes: 0x0000, numbers: 0x0008 } as const;
 
 export function treeAt(bytes: Buffer, offset: number, flags: number = treeFlags.bytes): Tree {
-  if (bytes.readUInt16LE(offset + 4) !== flags) throw new TreeDamage("a tree with other keys");
+  if (bytes.readUInt16LE(offset + 4) !== flags) throw new TreeDamage("a tree with the wrong key type");
   const depth = bytes.readUInt16LE(offset + 6);
   const entries = numberAt(bytes, offset + 32);
   if (depth > depthMax) throw new TreeDamage("a tree that is impossibly deep");
@@ -104,7 +105,7 @@ export function numberAt(bytes: Buffer, offset: number): number {
 }
 
 export type LeafValue =
-  | { readonly kind: "here"; readonly bytes: Buffer }
+  | { readonly kind: "inline"; readonly bytes: Buffer }
   | { readonly kind: "tree"; readonly tree: Tree }
   | Overflow;
 
@@ -143,9 +144,9 @@ export class TreePage {
   readonly #upper: number;
 
   /** @throws TreeDamage if the page number or kind is wrong, or the nodes do not fill the page contiguously */
-  constructor(bytes: Buffer, { page, isLeaf, txn }: Pick<DamagedPage, "page" | "isLeaf" | "txn">) {
+  constructor(bytes: Buffer, { page, isLeaf, txn }: Pick<PageExpectation, "page" | "isLeaf" | "txn">) {
     this.#bytes = bytes;
-    if (numberAt(bytes, 0) !== page) throw new TreeDamage("the number of another page");
+    if (numberAt(bytes, 0) !== page) throw new TreeDamage("a page with the wrong page number");
     this.#isLeaf = isLeaf;
     this.txn = numberAt(bytes, 8);
     if (this.txn > txn) throw new TreeDamage("a page from a future transaction");
@@ -167,7 +168,7 @@ export class TreePage {
     nodeStarts.fill(0, 0, bytes.length / 2);
     for (let index = 0; index < this.count; index += 1) nodeStarts[this.#nodeAt(index) >>> 1] = 1;
     let end = pageHeaderBytes + this.#upper;
-    for (let left = this.count; left > 0; left -= 1) {
+    for (let remaining = this.count; remaining > 0; remaining -= 1) {
       if (nodeStarts[end / 2] !== 1) throw new TreeDamage("nodes that do not fill their page");
       const node = nodeHeaderBytes + this.#u16(end + 6) + (isLeaf ? this.#valueBytes(end) : 0);
       end += node + (node % 2);
@@ -225,7 +226,7 @@ export class TreePage {
   }
 
   /** @throws TreeDamage if the keys are not in order, or not within the bounds */
-  checkOrder({ isLeaf, bounds, compare }: Pick<DamagedPage, "isLeaf" | "bounds" | "compare">): void {
+  checkOrder({ isLeaf, bounds, compare }: Pick<PageExpectation, "isLeaf" | "bounds" | "compare">): void {
     // A branch's first key is ignored.
     const first = isLeaf ? 0 : 1;
     if (first === this.count) return;
@@ -257,13 +258,13 @@ export class TreePage {
     const flags = this.#u16(offset + 4);
     const start = offset + nodeHeaderBytes + this.#u16(offset + 6);
     const bytes = this.#u32(offset);
-    if (flags === onOverflowPages) {
+    if (flags === overflowNodeFlag) {
       const [page, pages] = [numberAt(this.#bytes, start), numberAt(this.#bytes, start + 16)];
       return { kind: "overflow", bytes, page, pages };
     }
-    if (flags === subTree && bytes === treeBytes) return { kind: "tree", tree: treeAt(this.#bytes, start) };
+    if (flags === subTreeNodeFlag && bytes === treeBytes) return { kind: "tree", tree: treeAt(this.#bytes, start) };
     if (flags !== 0) throw new TreeDamage("a node of an unknown kind");
-    return { kind: "here", bytes: this.#bytes.subarray(start, start + bytes) };
+    return { kind: "inline", bytes: this.#bytes.subarray(start, start + bytes) };
   }
 
   #compareWith(index: number, other: Buffer, start: number, length: number): number {
@@ -280,7 +281,7 @@ export class TreePage {
   }
 
   #valueBytes(offset: number): number {
-    const isOverflow = this.#u16(offset + 4) === onOverflowPages;
+    const isOverflow = this.#u16(offset + 4) === overflowNodeFlag;
     return isOverflow ? overflowBytes : this.#u32(offset);
   }
 

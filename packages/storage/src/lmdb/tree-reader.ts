@@ -14,7 +14,7 @@ import type { Buffer } from "node:buffer";
 import {
   checkOverflowHeader,
   type Commit,
-  damageOfTrees,
+  findTreeDamage,
   type FreePages,
   overflowValue,
   type PageFile,
@@ -33,9 +33,9 @@ const cachedBranchesMax = 1024;
 const cachedLeavesMax = 32;
 
 /** How many adjacent leaves a scan fetches with one read. */
-const runPagesMax = 16;
+const readAheadPagesMax = 16;
 
-const everyKey: Bounds = { low: undefined, high: undefined };
+const unbounded: Bounds = { low: undefined, high: undefined };
 
 interface CheckedPage {
   readonly page: TreePage;
@@ -49,7 +49,7 @@ interface CheckedPage {
   /** The children read so far, by index. */
   readonly children: Map<number, CheckedPage> | undefined;
   /** Leaves only: whether the page has been verified to belong to this table. */
-  isOwn: boolean;
+  belongsToTable: boolean;
 }
 
 /** What the readers of one commit share. */
@@ -61,11 +61,11 @@ export interface Snapshot {
   isWhollyChecked: boolean;
 }
 
-/** A leaf's rows from index `first` (inclusive) to `behind` (exclusive). */
+/** A leaf's rows from index `first` (inclusive) to `endIndex` (exclusive). */
 export interface LeafRows {
   readonly page: TreePage;
   readonly first: number;
-  readonly behind: number;
+  readonly endIndex: number;
 }
 
 /** One table. Keys and values are views of pages, and must not be changed. All methods throw `TreeDamage` or `RangeError`. */
@@ -78,7 +78,7 @@ export class TreeReader {
   /** The cached leaves, oldest first. */
   readonly #cachedLeaves: CheckedPage[] = [];
   /** Pages that were read ahead. Each is checked when it is used. */
-  #run: { readonly first: number; readonly bytes: Buffer } | undefined;
+  #readAheadPages: { readonly first: number; readonly bytes: Buffer } | undefined;
 
   constructor(snapshot: Snapshot, tree: Tree, isIntact: RowCheck | undefined) {
     this.#snapshot = snapshot;
@@ -95,7 +95,7 @@ export class TreeReader {
     if (page.hasAt(index, key)) return this.value(page, index);
     this.#checkOwner(leaf);
     this.#checkEdge(leaf, index);
-    const misplaced = this.#misplaced(page, key, index);
+    const misplaced = this.#findMisplaced(page, key, index);
     return misplaced === undefined ? undefined : this.value(page, misplaced);
   }
 
@@ -106,38 +106,38 @@ export class TreeReader {
    * @returns the damaged key under which the row is now stored, if any
    */
   checkForWrite(key: Buffer, { isRemoval }: { readonly isRemoval: boolean }): Buffer | undefined {
-    const leaf = this.#leafBy((branch) => branch.childFor(key), isRemoval);
+    const leaf = this.#descend((branch) => branch.childFor(key), isRemoval);
     if (!leaf) return undefined;
     this.#checkOwner(leaf);
     const { page } = leaf;
     const index = page.search(key);
-    const isThere = page.hasAt(index, key);
-    if (!isThere) this.#checkEdge(leaf, index);
-    const row = isThere ? index : this.#misplaced(page, key, index);
+    const exists = page.hasAt(index, key);
+    if (!exists) this.#checkEdge(leaf, index);
+    const row = exists ? index : this.#findMisplaced(page, key, index);
     if (row === undefined) return undefined;
     const replaced = page.value(row);
     if (replaced.kind === "overflow") checkOverflowHeader(this.#snapshot.file, replaced, this.#snapshot.commit.txn);
-    return isThere ? undefined : page.key(row);
+    return exists ? undefined : page.key(row);
   }
 
   /** The rows from `start` (inclusive) to `end` (exclusive), a leaf at a time, in either direction. */
   *range(start: Buffer, end: Buffer | undefined, reverse: boolean): Generator<LeafRows, undefined> {
     if (end && compareBytes(start, end) >= 0) return;
     let leaf = reverse ? this.#leafBelow(end) : this.#leafOf(start);
-    for (let passed = 0; leaf; passed += 1) {
+    for (let leavesRead = 0; leaf; leavesRead += 1) {
       this.#checkOwner(leaf);
       const { page, bounds } = leaf;
       const hasStart = !bounds.low || compareBytes(bounds.low, start) <= 0;
       const hasEnd = !bounds.high || (end !== undefined && compareBytes(end, bounds.high) <= 0);
       const first = hasStart ? page.search(start) : 0;
-      const behind = hasEnd && end ? page.search(end) : page.count;
-      if (passed === 0) this.#checkEdge(leaf, reverse ? behind : first);
-      yield { page, first, behind };
+      const endIndex = hasEnd && end ? page.search(end) : page.count;
+      if (leavesRead === 0) this.#checkEdge(leaf, reverse ? endIndex : first);
+      yield { page, first, endIndex };
       if (reverse ? hasStart : hasEnd) {
-        this.#checkEdge(leaf, reverse ? first : behind);
+        this.#checkEdge(leaf, reverse ? first : endIndex);
         return;
       }
-      leaf = reverse ? this.#leafBelow(bounds.low) : this.#nextLeaf(leaf, passed + 1);
+      leaf = reverse ? this.#leafBelow(bounds.low) : this.#nextLeaf(leaf, leavesRead + 1);
     }
   }
 
@@ -145,46 +145,48 @@ export class TreeReader {
   value(leaf: TreePage, index: number): Buffer {
     const value = leaf.value(index);
     if (value.kind === "tree") throw new TreeDamage("a table inside a table");
-    return value.kind === "here" ? value.bytes : overflowValue(this.#snapshot.file, value);
+    return value.kind === "inline" ? value.bytes : overflowValue(this.#snapshot.file, value);
   }
 
-  /** @param passed how many leaves the scan has read so far; longer scans read further ahead */
-  #nextLeaf({ parent, index, bounds }: CheckedPage, passed: number): CheckedPage | undefined {
+  /** @param leavesRead how many leaves the scan has read so far; longer scans read further ahead */
+  #nextLeaf({ parent, index, bounds }: CheckedPage, leavesRead: number): CheckedPage | undefined {
     if (!parent || index + 1 === parent.page.count) return bounds.high && this.#leafOf(bounds.high);
-    if (!parent.children?.has(index + 1)) this.#readAhead(parent.page, index + 1, Math.min(passed, runPagesMax));
+    if (!parent.children?.has(index + 1))
+      this.#readAhead(parent.page, index + 1, Math.min(leavesRead, readAheadPagesMax));
     return this.#child(parent, index + 1);
   }
 
   /** Leaves that were written in one commit often lie side by side in the file, and one read then fetches several. */
   #readAhead(branch: TreePage, index: number, pagesMax: number): void {
     const first = branch.child(index);
-    if (this.#fromRun(first)) return;
+    if (this.#fromReadAhead(first)) return;
     let pages = 1;
     while (pages < pagesMax && index + pages < branch.count && branch.child(index + pages) === first + pages)
       pages += 1;
     const { file, commit } = this.#snapshot;
-    if (pages > 1 && first + pages <= commit.lastPage + 1) this.#run = { first, bytes: file.read(first, pages) };
+    if (pages > 1 && first + pages <= commit.lastPage + 1)
+      this.#readAheadPages = { first, bytes: file.read(first, pages) };
   }
 
-  #fromRun(number: number): Buffer | undefined {
-    if (!this.#run) return undefined;
+  #fromReadAhead(number: number): Buffer | undefined {
+    if (!this.#readAheadPages) return undefined;
     const { pageBytes } = this.#snapshot.file;
-    const { first, bytes } = this.#run;
+    const { first, bytes } = this.#readAheadPages;
     const start = (number - first) * pageBytes;
     return start >= 0 && start + pageBytes <= bytes.length ? bytes.subarray(start, start + pageBytes) : undefined;
   }
 
   #leafOf(key: Buffer): CheckedPage | undefined {
-    return this.#leafBy((branch) => branch.childFor(key));
+    return this.#descend((branch) => branch.childFor(key));
   }
 
   /** The leaf with the highest keys below `key`, or the last one. */
   #leafBelow(key: Buffer | undefined): CheckedPage | undefined {
-    return this.#leafBy((branch) => (key ? branch.search(key) : branch.count) - 1);
+    return this.#descend((branch) => (key ? branch.search(key) : branch.count) - 1);
   }
 
   /** @returns undefined if the table is empty */
-  #leafBy(pick: (branch: TreePage) => number, withNeighbors = false): CheckedPage | undefined {
+  #descend(pick: (branch: TreePage) => number, withNeighbors = false): CheckedPage | undefined {
     if (this.#tree.depth === 0) return undefined;
     if (!this.#root || this.#cachedBranches > cachedBranchesMax) {
       this.#cachedBranches = 0;
@@ -217,25 +219,25 @@ export class TreeReader {
   #read(parent: CheckedPage | undefined, index: number): CheckedPage {
     const number = parent ? parent.page.child(index) : this.#tree.root;
     const level = parent ? parent.level - 1 : this.#tree.depth;
-    const bounds = parent ? parent.page.boundsOfChild(index, parent.bounds) : everyKey;
+    const bounds = parent ? parent.page.boundsOfChild(index, parent.bounds) : unbounded;
     const { file, commit, free } = this.#snapshot;
     if (number > commit.lastPage) throw new TreeDamage(`a page beyond the file, ${number}`);
     const isLeaf = level === 1;
-    const at = { page: number, isLeaf, txn: commit.txn, bounds, compare: compareBytes };
-    const page = new TreePage(this.#fromRun(number) ?? file.read(number, 1), at);
-    page.checkOrder(at);
+    const expected = { page: number, isLeaf, txn: commit.txn, bounds, compare: compareBytes };
+    const page = new TreePage(this.#fromReadAhead(number) ?? file.read(number, 1), expected);
+    page.checkOrder(expected);
     if (page.txn <= free.txn && free.pages[number] === 1) throw new TreeDamage(`page ${number} is free and in use`);
     if (!isLeaf) this.#cachedBranches += 1;
-    return { page, bounds, parent, index, level, children: isLeaf ? undefined : new Map(), isOwn: false };
+    return { page, bounds, parent, index, level, children: isLeaf ? undefined : new Map(), belongsToTable: false };
   }
 
   /**
    * A damaged branch key shifts the boundary between two leaves, which shows only in the leaf with keys beyond the new
    * boundary. So a missing key at the edge of a leaf is only certain once the adjacent leaf has passed its check too.
    */
-  #checkEdge({ page, bounds }: CheckedPage, gap: number): void {
-    if (gap === 0 && bounds.low) this.#leafBelow(bounds.low);
-    if (gap === page.count && bounds.high) this.#leafOf(bounds.high);
+  #checkEdge({ page, bounds }: CheckedPage, insertionIndex: number): void {
+    if (insertionIndex === 0 && bounds.low) this.#leafBelow(bounds.low);
+    if (insertionIndex === page.count && bounds.high) this.#leafOf(bounds.high);
   }
 
   /**
@@ -245,24 +247,24 @@ export class TreeReader {
     const { page } = leaf;
     const snapshot = this.#snapshot;
     if (!this.#isIntact || snapshot.isWhollyChecked) return;
-    for (let index = 0; !leaf.isOwn && index < page.count; index += 1) {
-      leaf.isOwn = this.#isIntact(page.key(index), this.value(page, index));
+    for (let index = 0; !leaf.belongsToTable && index < page.count; index += 1) {
+      leaf.belongsToTable = this.#isIntact(page.key(index), this.value(page, index));
     }
-    if (leaf.isOwn) return;
-    const damage = damageOfTrees(snapshot.file, snapshot.commit);
+    if (leaf.belongsToTable) return;
+    const damage = findTreeDamage(snapshot.file, snapshot.commit);
     if (damage) throw damage;
     snapshot.isWhollyChecked = true;
   }
 
   /**
-   * Finds a row with a damaged key whose checksum matches `key`. It is next to `gap`, where the key would be, unless
+   * Finds a row with a damaged key whose checksum matches `key`. It is next to `insertionIndex`, where the key would be, unless
    * rows were inserted since the damage.
    */
-  #misplaced(leaf: TreePage, key: Buffer, gap: number): number | undefined {
+  #findMisplaced(leaf: TreePage, key: Buffer, insertionIndex: number): number | undefined {
     if (!this.#isIntact) return undefined;
     for (let index = 0; index < leaf.count; index += 1) {
       if (leaf.keyLength(index) !== key.length) continue;
-      if (index !== gap && index !== gap - 1 && !leaf.differsByOneBit(index, key)) continue;
+      if (index !== insertionIndex && index !== insertionIndex - 1 && !leaf.differsByOneBit(index, key)) continue;
       const value = this.value(leaf, index);
       if (this.#isIntact(key, value) && !this.#isIntact(leaf.key(index), value)) return index;
     }

@@ -1,5 +1,5 @@
 import type { Buffer } from "node:buffer";
-import { entryBytes, type Leaf, nodeBytes, type OutsideValue, type TreeNode } from "./tree-node.js";
+import { entryBytes, type Leaf, nodeBytes, type ExternalValue, type TreeNode } from "./tree-node.js";
 
 export interface TreeChange {
   readonly key: string;
@@ -10,8 +10,8 @@ export interface TreeChange {
 /** Callbacks that store values too large for a leaf, and that count keys. */
 export interface LeafChanges {
   /** Releases a value that is no longer needed. */
-  readonly releaseValue: (value: Buffer | OutsideValue) => void;
-  readonly storeValue: (value: Uint8Array) => Buffer | OutsideValue;
+  readonly releaseValue: (value: Buffer | ExternalValue) => void;
+  readonly storeValue: (value: Uint8Array) => Buffer | ExternalValue;
   /** Called when a key is added (1) or removed (-1). */
   readonly onCount: (key: string, difference: 1 | -1) => void;
 }
@@ -23,31 +23,31 @@ export function mergedLeaf(
   { releaseValue, storeValue, onCount }: LeafChanges,
 ): Leaf {
   const keys: string[] = [];
-  const values: (Buffer | OutsideValue)[] = [];
+  const values: (Buffer | ExternalValue)[] = [];
   let index = 0;
-  const keepBelow = (key: string | undefined): void => {
+  const copyEntriesBelow = (key: string | undefined): void => {
     for (; index < leaf.keys.length; index += 1) {
-      const kept = leaf.keys[index] ?? "";
+      const existingKey = leaf.keys[index] ?? "";
       const value = leaf.values[index];
-      if ((key !== undefined && kept >= key) || !value) return;
-      keys.push(kept);
+      if ((key !== undefined && existingKey >= key) || !value) return;
+      keys.push(existingKey);
       values.push(value);
     }
   };
   for (const { key, value } of changes) {
-    keepBelow(key);
-    const before = leaf.keys[index] === key ? leaf.values[index] : undefined;
-    if (before) {
-      releaseValue(before);
+    copyEntriesBelow(key);
+    const oldValue = leaf.keys[index] === key ? leaf.values[index] : undefined;
+    if (oldValue) {
+      releaseValue(oldValue);
       index += 1;
     }
     if (value) {
       keys.push(key);
       values.push(storeValue(value));
     }
-    if (Boolean(before) !== Boolean(value)) onCount(key, value ? 1 : -1);
+    if (Boolean(oldValue) !== Boolean(value)) onCount(key, value ? 1 : -1);
   }
-  keepBelow(undefined);
+  copyEntriesBelow(undefined);
   return { kind: "leaf", keys, values };
 }
 
@@ -60,13 +60,13 @@ export function splitNode(node: TreeNode, bytesMax: number): readonly TreeNode[]
   const partBytes = bytes / Math.ceil(bytes / (bytesMax * 0.8));
   const parts: TreeNode[] = [];
   let start = 0;
-  let filled = 0;
+  let filledBytes = 0;
   for (let index = 0; index < node.keys.length; index += 1) {
-    filled += entryBytes(node, index);
-    if (filled < partBytes && index < node.keys.length - 1) continue;
+    filledBytes += entryBytes(node, index);
+    if (filledBytes < partBytes && index < node.keys.length - 1) continue;
     parts.push(sliceOf(node, start, index + 1));
     start = index + 1;
-    filled = 0;
+    filledBytes = 0;
   }
   return parts;
 }

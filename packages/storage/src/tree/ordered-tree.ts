@@ -9,7 +9,7 @@
 import { Buffer } from "node:buffer";
 import { QuorumError } from "@quorumfs/core";
 import type { LeafChanges, TreeChange } from "./node-change.js";
-import { decodeNode, encodeNode, type Leaf, type OutsideValue, type TreeNode } from "./tree-node.js";
+import { decodeNode, encodeNode, type Leaf, type ExternalValue, type TreeNode } from "./tree-node.js";
 import { TreeUpdate } from "./tree-update.js";
 
 /** Nodes per cache generation, 16 MiB. There are at most two generations. */
@@ -22,14 +22,14 @@ export interface TreeRows {
 }
 
 /** The state needed to reopen a tree. */
-export interface TreePlace {
+export interface TreeState {
   /** The root's row number; 0 if the tree is empty. */
   readonly root: number;
   /** The number of the next new row. Rows are numbered in order of creation. */
   readonly nextRow: number;
 }
 
-export const emptyTree: TreePlace = { root: 0, nextRow: 1 };
+export const emptyTree: TreeState = { root: 0, nextRow: 1 };
 
 interface FoundLeaf {
   readonly leaf: Leaf;
@@ -41,20 +41,20 @@ interface FoundLeaf {
 
 export class OrderedTree {
   readonly #rows: TreeRows;
-  #place: TreePlace;
+  #state: TreeState;
   /** Nodes that are not durable yet. */
   readonly #dirtyNodes = new Map<number, TreeNode>();
   readonly #dirtyValues = new Map<number, Buffer>();
-  #young = new Map<number, TreeNode>();
-  #old = new Map<number, TreeNode>();
+  #youngCache = new Map<number, TreeNode>();
+  #oldCache = new Map<number, TreeNode>();
 
-  constructor(rows: TreeRows, place: TreePlace) {
+  constructor(rows: TreeRows, state: TreeState) {
     this.#rows = rows;
-    this.#place = place;
+    this.#state = state;
   }
 
-  get place(): TreePlace {
-    return this.#place;
+  get state(): TreeState {
+    return this.#state;
   }
 
   /** @returns a copy of the value. @throws QuorumError `corrupt` */
@@ -81,8 +81,8 @@ export class OrderedTree {
       const { leaf, lower, upper } = reverse ? this.#leafBelow(to) : this.#leafAt(from);
       const first = lowerBound(leaf.keys, from);
       const last = lowerBound(leaf.keys, to);
-      for (let passed = 0; passed < last - first; passed += 1) {
-        const index = reverse ? last - 1 - passed : first + passed;
+      for (let step = 0; step < last - first; step += 1) {
+        const index = reverse ? last - 1 - step : first + step;
         const key = leaf.keys[index] ?? "";
         const value = leaf.values[index];
         // The value's row is gone if the key was overwritten during the scan.
@@ -97,15 +97,14 @@ export class OrderedTree {
   }
 
   /**
-   * Applies changes in memory. The caller must persist the returned rows and {@link place} atomically, then call {@link
-   * settled}.
+   * Applies changes in memory. The caller must persist the returned rows and {@link state} atomically, then call {@link markDurable}.
    *
    * @param changes sorted by key, without duplicates
    * @returns the rows to write; an undefined value means delete
    * @throws QuorumError `corrupt`, in which case nothing has changed
    */
   change(changes: readonly TreeChange[], onCount: LeafChanges["onCount"]): ReadonlyMap<number, Uint8Array | undefined> {
-    const { root, nextRow } = this.#place;
+    const { root, nextRow } = this.#state;
     const update = new TreeUpdate({ stored: (id) => this.#node(id), nextRow, onCount });
     const newRoot = update.run(root, changes);
     const rows = new Map<number, Buffer | undefined>(update.values);
@@ -114,16 +113,16 @@ export class OrderedTree {
       rows.set(id, bytes);
       this.#evict(id);
       // Decode the encoded node, because the caller will reuse the memory that the original values point to.
-      const kept = bytes && decodeNode(bytes);
-      if (kept) this.#dirtyNodes.set(id, kept);
+      const decodedNode = bytes && decodeNode(bytes);
+      if (decodedNode) this.#dirtyNodes.set(id, decodedNode);
     }
-    this.#place = { root: newRoot, nextRow: update.nextRow };
+    this.#state = { root: newRoot, nextRow: update.nextRow };
     for (const [id, value] of update.values) if (value) this.#dirtyValues.set(id, Buffer.from(value));
     return rows;
   }
 
   /** Call once all changes so far are durable. */
-  settled(): void {
+  markDurable(): void {
     for (const [id, node] of this.#dirtyNodes) this.#cache(id, node);
     this.#dirtyNodes.clear();
     this.#dirtyValues.clear();
@@ -131,18 +130,18 @@ export class OrderedTree {
 
   /** The leaf that holds `key`, or would hold it. */
   #leafAt(key: string): FoundLeaf {
-    return this.#leafBy((keys) => lowerBound(keys, `${key}\0`) - 1);
+    return this.#descend((keys) => lowerBound(keys, `${key}\0`) - 1);
   }
 
   /** The leaf that holds the highest key below `key`, or would hold it. */
   #leafBelow(key: string): FoundLeaf {
-    return this.#leafBy((keys) => lowerBound(keys, key) - 1);
+    return this.#descend((keys) => lowerBound(keys, key) - 1);
   }
 
-  #leafBy(pick: (keys: readonly string[]) => number): FoundLeaf {
+  #descend(pick: (keys: readonly string[]) => number): FoundLeaf {
     let lower: string | undefined;
     let upper: string | undefined;
-    let node = this.#place.root === 0 ? emptyLeaf : this.#node(this.#place.root);
+    let node = this.#state.root === 0 ? emptyLeaf : this.#node(this.#state.root);
     while (node.kind === "branch") {
       const index = Math.max(0, pick(node.keys));
       if (index > 0) lower = node.keys[index];
@@ -153,38 +152,38 @@ export class OrderedTree {
   }
 
   /** A damaged value is returned as it is: the caller's own checksum detects the damage. */
-  #bytesOf(value: Buffer | OutsideValue): Buffer | undefined {
+  #bytesOf(value: Buffer | ExternalValue): Buffer | undefined {
     return "row" in value ? (this.#dirtyValues.get(value.row) ?? this.#rows.read(value.row)) : value;
   }
 
   #node(id: number): TreeNode {
-    const known = this.#dirtyNodes.get(id) ?? this.#young.get(id);
-    if (known) return known;
-    const row = this.#old.has(id) ? undefined : this.#rows.read(id);
-    const node = this.#old.get(id) ?? (row && decodeNode(row));
-    if (!node) throw damaged(id);
+    const cached = this.#dirtyNodes.get(id) ?? this.#youngCache.get(id);
+    if (cached) return cached;
+    const row = this.#oldCache.has(id) ? undefined : this.#rows.read(id);
+    const node = this.#oldCache.get(id) ?? (row && decodeNode(row));
+    if (!node) throw damagedRowError(id);
     this.#cache(id, node);
     return node;
   }
 
   #cache(id: number, node: TreeNode): void {
-    if (this.#young.size >= cachedMax) {
-      this.#old = this.#young;
-      this.#young = new Map();
+    if (this.#youngCache.size >= cachedMax) {
+      this.#oldCache = this.#youngCache;
+      this.#youngCache = new Map();
     }
-    this.#young.set(id, node);
+    this.#youngCache.set(id, node);
   }
 
   #evict(id: number): void {
     this.#dirtyNodes.delete(id);
-    this.#young.delete(id);
-    this.#old.delete(id);
+    this.#youngCache.delete(id);
+    this.#oldCache.delete(id);
   }
 }
 
 const emptyLeaf: TreeNode = { kind: "leaf", keys: [], values: [] };
 
-function damaged(row: number): QuorumError {
+function damagedRowError(row: number): QuorumError {
   const message =
     `row ${row} of the encrypted store is damaged or missing: acknowledged writes may be missing from it; ` +
     "start the node again with an empty data directory";

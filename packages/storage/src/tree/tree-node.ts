@@ -13,7 +13,7 @@ import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 
 /** A value stored in a separate row. */
-export interface OutsideValue {
+export interface ExternalValue {
   readonly row: number;
 }
 
@@ -21,7 +21,7 @@ export interface Leaf {
   readonly kind: "leaf";
   /** Latin-1 strings, in ascending order. */
   readonly keys: readonly string[];
-  readonly values: readonly (Buffer | OutsideValue)[];
+  readonly values: readonly (Buffer | ExternalValue)[];
 }
 
 /**
@@ -40,7 +40,7 @@ const entryHeadBytes = 6;
 const rowBytes = 6;
 const leafKind = 1;
 const branchKind = 2;
-const outside = 0xffff_ffff;
+const separateRowMarker = 0xffff_ffff;
 
 /** The encoded size of an entry. */
 export function entryBytes(node: TreeNode, index: number): number {
@@ -63,7 +63,7 @@ export function encodeNode(node: TreeNode): Buffer {
     const value = node.kind === "leaf" ? node.values[index] : undefined;
     const row = node.kind === "leaf" ? (value && "row" in value ? value.row : undefined) : node.children[index];
     bytes.writeUInt16LE(key.length, offset);
-    bytes.writeUInt32LE(value instanceof Buffer ? value.length : outside, offset + 2);
+    bytes.writeUInt32LE(value instanceof Buffer ? value.length : separateRowMarker, offset + 2);
     offset += entryHeadBytes + bytes.write(key, offset + entryHeadBytes, "latin1");
     if (row !== undefined) offset = bytes.writeUIntLE(row, offset, rowBytes);
   }
@@ -81,20 +81,20 @@ export function decodeNode(bytes: Buffer): TreeNode | undefined {
   const rows: number[] = [];
   const lengths: number[] = [];
   let offset = headBytes;
-  for (let left = bytes.readUInt32LE(1); left > 0; left -= 1) {
+  for (let remaining = bytes.readUInt32LE(1); remaining > 0; remaining -= 1) {
     if (offset + entryHeadBytes > bytes.length) return undefined;
     const length = bytes.readUInt32LE(offset + 2);
     const end = offset + entryHeadBytes + bytes.readUInt16LE(offset);
     keys.push(bytes.toString("latin1", offset + entryHeadBytes, end));
-    if (end + (length === outside ? rowBytes : 0) > bytes.length) return undefined;
-    rows.push(length === outside ? bytes.readUIntLE(end, rowBytes) : 0);
+    if (end + (length === separateRowMarker ? rowBytes : 0) > bytes.length) return undefined;
+    rows.push(length === separateRowMarker ? bytes.readUIntLE(end, rowBytes) : 0);
     lengths.push(length);
-    offset = end + (length === outside ? rowBytes : 0);
+    offset = end + (length === separateRowMarker ? rowBytes : 0);
   }
   if (checksumOf(bytes, offset) !== bytes.readUInt32LE(5)) return undefined;
   if (bytes[0] === branchKind) return { kind: "branch", keys, children: rows };
   const values = lengths.map((length, index) => {
-    if (length === outside) return { row: rows[index] ?? 0 };
+    if (length === separateRowMarker) return { row: rows[index] ?? 0 };
     offset += length;
     return bytes.subarray(offset - length, offset);
   });

@@ -8,10 +8,10 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { QuorumError } from "@quorumfs/core";
-import type { TreePlace } from "./ordered-tree.js";
+import type { TreeState } from "./ordered-tree.js";
 
 const format = 1;
-const at = { checksum: 2, root: 6, nextRow: 12, tables: 18 } as const;
+const offsets = { checksum: 2, root: 6, nextRow: 12, tables: 18 } as const;
 const tableHeadBytes = 8;
 
 export interface TableState {
@@ -21,15 +21,15 @@ export interface TableState {
 }
 
 export interface TreeRoot {
-  readonly place: TreePlace;
+  readonly treeState: TreeState;
   readonly tables: ReadonlyMap<string, TableState>;
 }
 
-export function encodeRoot({ place, tables }: TreeRoot): Buffer {
-  const head = Buffer.alloc(at.tables);
+export function encodeRoot({ treeState, tables }: TreeRoot): Buffer {
+  const head = Buffer.alloc(offsets.tables);
   head.writeUInt16LE(format);
-  head.writeUIntLE(place.root, at.root, 6);
-  head.writeUIntLE(place.nextRow, at.nextRow, 6);
+  head.writeUIntLE(treeState.root, offsets.root, 6);
+  head.writeUIntLE(treeState.nextRow, offsets.nextRow, 6);
   const entries = [...tables].map(([name, { number, count }]) => {
     const entry = Buffer.alloc(tableHeadBytes + Buffer.byteLength(name));
     entry[0] = number;
@@ -38,25 +38,28 @@ export function encodeRoot({ place, tables }: TreeRoot): Buffer {
     return entry;
   });
   const bytes = Buffer.concat([head, ...entries]);
-  bytes.writeUInt32LE(crc32(bytes.subarray(at.root)), at.checksum);
+  bytes.writeUInt32LE(crc32(bytes.subarray(offsets.root)), offsets.checksum);
   return bytes;
 }
 
 /** @returns undefined if it is damaged. @throws QuorumError `unavailable`: a newer release wrote it */
 export function decodeRoot(bytes: Buffer): TreeRoot | undefined {
-  if (bytes.length < at.tables) return undefined;
-  const found = bytes.readUInt16LE();
-  if (found !== format) {
-    const message = `the encrypted store has format ${found}, and this release knows only ${format}; start a newer release`;
+  if (bytes.length < offsets.tables) return undefined;
+  const storedFormat = bytes.readUInt16LE();
+  if (storedFormat !== format) {
+    const message = `the encrypted store has format ${storedFormat}, and this release knows only ${format}; start a newer release`;
     throw new QuorumError({ code: "unavailable", message });
   }
-  if (crc32(bytes.subarray(at.root)) !== bytes.readUInt32LE(at.checksum)) return undefined;
+  if (crc32(bytes.subarray(offsets.root)) !== bytes.readUInt32LE(offsets.checksum)) return undefined;
   const tables = new Map<string, TableState>();
-  for (let offset: number = at.tables; offset < bytes.length;) {
+  for (let offset: number = offsets.tables; offset < bytes.length;) {
     const end = offset + tableHeadBytes + bytes.readUInt8(offset + 7);
     const name = bytes.toString("utf8", offset + tableHeadBytes, end);
     tables.set(name, { number: bytes.readUInt8(offset), count: bytes.readUIntLE(offset + 1, 6) });
     offset = end;
   }
-  return { place: { root: bytes.readUIntLE(at.root, 6), nextRow: bytes.readUIntLE(at.nextRow, 6) }, tables };
+  return {
+    treeState: { root: bytes.readUIntLE(offsets.root, 6), nextRow: bytes.readUIntLE(offsets.nextRow, 6) },
+    tables,
+  };
 }

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { splitNode, mergeSiblings, type LeafChanges, mergedLeaf, type TreeChange } from "./node-change.js";
-import type { Branch, Leaf, OutsideValue, TreeNode } from "./tree-node.js";
+import type { Branch, Leaf, ExternalValue, TreeNode } from "./tree-node.js";
 
 /**
  * A node of this size fills two 4 KiB LMDB pages, including the encryption overhead and LMDB's header. Smaller nodes
@@ -9,7 +9,7 @@ import type { Branch, Leaf, OutsideValue, TreeNode } from "./tree-node.js";
 const nodeBytesMax = 8100;
 
 /** Longer values get their own rows, so that they and their neighbours are not rewritten together. */
-const insideBytesMax = 1024;
+const inlineValueBytesMax = 1024;
 
 /** A node and the lower bound of its keys. */
 interface Child {
@@ -50,12 +50,12 @@ export class TreeUpdate {
    * @returns the new root
    */
   run(root: number, changes: readonly TreeChange[]): number {
-    let top =
+    let topLevel =
       root === 0
         ? this.#store({ key: "", id: this.#newRow() }, mergedLeaf(emptyLeaf, changes, this.#leafChanges))
         : this.#update({ key: "", id: root }, changes);
-    while (top.length > 1) top = this.#store({ key: "", id: this.#newRow() }, branchOf(top));
-    return this.#collapseRoot(top[0]?.id ?? 0);
+    while (topLevel.length > 1) topLevel = this.#store({ key: "", id: this.#newRow() }, branchOf(topLevel));
+    return this.#collapseRoot(topLevel[0]?.id ?? 0);
   }
 
   /** Replaces a root that has a single child with that child. */
@@ -72,9 +72,9 @@ export class TreeUpdate {
    * @param changes only those within this node's range
    * @returns the nodes that replace it
    */
-  #update(at: Child, changes: readonly TreeChange[]): readonly Child[] {
-    const node = this.#node(at.id);
-    if (node.kind === "leaf") return this.#store(at, mergedLeaf(node, changes, this.#leafChanges));
+  #update(target: Child, changes: readonly TreeChange[]): readonly Child[] {
+    const node = this.#node(target.id);
+    if (node.kind === "leaf") return this.#store(target, mergedLeaf(node, changes, this.#leafChanges));
     const children: Child[] = [];
     let from = 0;
     for (const [index, id] of node.children.entries()) {
@@ -86,38 +86,38 @@ export class TreeUpdate {
       else children.push(...this.#update(child, changes.slice(from, to)));
       from = to;
     }
-    return this.#store(at, branchOf(this.#mergeSmall(children)));
+    return this.#store(target, branchOf(this.#mergeSmall(children)));
   }
 
   /** Merges small nodes with a sibling. Only considers nodes that are being written anyway. */
   #mergeSmall(children: readonly Child[]): readonly Child[] {
-    const joined: Child[] = [];
+    const result: Child[] = [];
     for (const child of children) {
-      const before = joined.at(-1);
-      const isWritten = this.nodes.has(child.id) || (before && this.nodes.has(before.id));
-      const [a, b] = before && isWritten ? [this.#node(before.id), this.#node(child.id)] : [];
-      const together = a && b && mergeSiblings({ a, b, bKey: child.key, bytesMax: nodeBytesMax });
-      if (before && together) {
-        this.nodes.set(before.id, together);
+      const previous = result.at(-1);
+      const isWritten = this.nodes.has(child.id) || (previous && this.nodes.has(previous.id));
+      const [a, b] = previous && isWritten ? [this.#node(previous.id), this.#node(child.id)] : [];
+      const mergedNode = a && b && mergeSiblings({ a, b, bKey: child.key, bytesMax: nodeBytesMax });
+      if (previous && mergedNode) {
+        this.nodes.set(previous.id, mergedNode);
         this.nodes.set(child.id, undefined);
-      } else joined.push(child);
+      } else result.push(child);
     }
-    return joined;
+    return result;
   }
 
-  #store(at: Child, node: TreeNode): readonly Child[] {
+  #store(target: Child, node: TreeNode): readonly Child[] {
     const parts = splitNode(node, nodeBytesMax);
-    if (parts.length === 0) this.nodes.set(at.id, undefined);
+    if (parts.length === 0) this.nodes.set(target.id, undefined);
     return parts.map((part, index) => {
-      const child = index === 0 ? at : { key: part.keys[0] ?? "", id: this.#newRow() };
+      const child = index === 0 ? target : { key: part.keys[0] ?? "", id: this.#newRow() };
       this.nodes.set(child.id, part);
       return child;
     });
   }
 
-  #storeValue(value: Uint8Array): Buffer | OutsideValue {
+  #storeValue(value: Uint8Array): Buffer | ExternalValue {
     const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
-    if (bytes.length <= insideBytesMax) return bytes;
+    if (bytes.length <= inlineValueBytesMax) return bytes;
     const row = this.#newRow();
     this.values.set(row, bytes);
     return { row };

@@ -52,7 +52,7 @@ async function opened(options: Partial<ContentFilesOptions> & { in?: TemporaryDi
 
 const hex = (number: number): string => number.toString(16).padStart(4, "0");
 
-describe("directory", () => {
+describe("content files in a directory", () => {
   test("open refuses a directory that is already in use", async () => {
     const { directory, files } = await opened();
     expect(() => openContentFiles({ directory })).toThrow(`is in use by process ${process.pid}`);
@@ -120,7 +120,7 @@ describe("directory", () => {
     expect(fileSystem.count("syncDirectory") - directorySyncs).toBeLessThanOrEqual(4);
   });
 
-  test("numbered directories fill in turn, continue after reopening and are removed when empty", async () => {
+  test("numbered directories are filled one after another, even across reopening, and are removed when empty", async () => {
     const directory = await temporaryDirectory();
     const first = await opened({ in: directory, shelfFilesMax: 4 });
     const places: string[] = [];

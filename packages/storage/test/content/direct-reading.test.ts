@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { pageBytes } from "@quorumfs/platform";
 import fc from "fast-check";
-import { DirectReading } from "../../src/content/direct-reading.js";
+import { DirectReader } from "../../src/content/direct-reading.js";
 import type { OpenFile } from "../../src/content/file-system.js";
 import { openContentFiles } from "../../src/index.js";
 import { testKeys } from "../encryption/test-keys.js";
@@ -21,7 +21,7 @@ describe("a file system that fails direct reads", () => {
       sync: async () => undefined,
       close: async () => void calls.push(`close ${name}`),
     });
-    const file = new DirectReading({
+    const file = new DirectReader({
       file: fileOf("direct", () => {
         throw Object.assign(new Error(code), { code });
       }),

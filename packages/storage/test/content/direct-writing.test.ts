@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "@jest/globals";
 import { alignedBuffer } from "@quorumfs/platform";
-import { DirectWriting } from "../../src/content/direct-writing.js";
+import { DirectWriter } from "../../src/content/direct-writing.js";
 import { type OpenFile, writeAll } from "../../src/content/file-system.js";
 import { openContentFiles } from "../../src/index.js";
 import { cachedBytes, testCache } from "../page-cache.js";
@@ -32,7 +32,7 @@ describe("the writes of a new file", () => {
         close: async () => void (open -= 1),
       };
     };
-    const file = new DirectWriting({
+    const file = new DirectWriter({
       file: fileOf("cached", (length) => length),
       openDirect: async () => (opens ? fileOf("direct", take) : Promise.reject(systemError("EINVAL"))),
     });

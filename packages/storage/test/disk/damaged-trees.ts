@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type Disk, type Log, type LogFields, QuorumError } from "@quorumfs/core";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import { LmdbTables } from "../../src/adapters/lmdb-tables.js";
-import { damageOfTrees } from "../../src/lmdb/tree-check.js";
+import { findTreeDamage } from "../../src/lmdb/tree-check.js";
 import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
 import { inMemory, pathTo, readStore } from "./paged-store.js";
 
@@ -69,7 +69,7 @@ async function expectWritable(directory: string): Promise<void> {
   } finally {
     await tables.close();
   }
-  expect(damageOfTrees(inMemory(readStore(directory)))).toBeUndefined();
+  expect(findTreeDamage(inMemory(readStore(directory)))).toBeUndefined();
 }
 
 class WarningLog implements Log {

@@ -87,7 +87,7 @@ describe("group commit", () => {
     await script.commits.idle();
   });
 
-  test("idle waits for running commits, and refused commits do not run", async () => {
+  test("idle() waits for running commits, and commits after refuse() do not run", async () => {
     const script = new Script();
     const first = script.commits.commit([write("a")]);
     script.commits.refuse(new QuorumError({ code: "unavailable", message: "closed" }));

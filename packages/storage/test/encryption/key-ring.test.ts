@@ -73,7 +73,7 @@ describe("key ring", () => {
     expect(ringWith(secondKey)).toEqual({ ...rotated, numbers: [2], isComplete: true });
   });
 
-  test("either file is enough, and the other one is restored from it", async () => {
+  test("either of the two key files is enough, and the other is restored from it", async () => {
     const made = ringWith(firstKey);
     for (const name of files) {
       await writeFile(join(directory.path, name), "{ damaged");

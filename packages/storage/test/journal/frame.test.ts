@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import type { Table, TableWrite } from "@quorumfs/core";
 import fc from "fast-check";
-import { decodeFrame, decodeMendedFrame, encodeFrame, frameAlign, type Frame } from "../../src/journal/frame.js";
+import { decodeFrame, decodeCorrectedFrame, encodeFrame, frameAlign, type Frame } from "../../src/journal/frame.js";
 import { framesToReplay } from "../../src/journal/recovery.js";
 
 const salt = Buffer.from("8 bytes!");
@@ -77,7 +77,7 @@ describe("a frame with one flipped bit", () => {
     for (let bit = 0; bit < used * 8; bit += 1) {
       const damaged = Buffer.from(encoded);
       damaged[bit >>> 3] = (damaged[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
-      const found = decodeMendedFrame(Buffer.concat([Buffer.alloc(frameAlign), damaged]), frameAlign, salt);
+      const found = decodeCorrectedFrame(Buffer.concat([Buffer.alloc(frameAlign), damaged]), frameAlign, salt);
       expect([bit, found?.frame.number, found?.end]).toEqual([bit, 7, 2 * frameAlign]);
       expect(found && plainOf(found.frame)).toEqual([["t", hex(Buffer.from("k")), hex(Buffer.from("frame 7"))]]);
     }
@@ -89,7 +89,7 @@ describe("a frame with one flipped bit", () => {
     for (let bit = 5; bit < used * 8; bit += 250_007) {
       const damaged = Buffer.from(encoded);
       damaged[bit >>> 3] = (damaged[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
-      expect(decodeMendedFrame(damaged, 0, salt)?.frame.number).toBe(7);
+      expect(decodeCorrectedFrame(damaged, 0, salt)?.frame.number).toBe(7);
     }
   });
 
@@ -97,13 +97,13 @@ describe("a frame with one flipped bit", () => {
     const encoded = frame(7, "y".repeat(20_000));
     const twice = Buffer.from(encoded);
     for (const byte of [100, 9000]) twice[byte] = (twice[byte] ?? 0) ^ 2;
-    expect(decodeMendedFrame(twice, 0, salt)).toBeUndefined();
+    expect(decodeCorrectedFrame(twice, 0, salt)).toBeUndefined();
     for (let kept = 4096; kept < encoded.length; kept += 4096) {
       const torn = Buffer.concat([encoded.subarray(0, kept), Buffer.alloc(encoded.length - kept)]);
-      expect(decodeMendedFrame(torn, 0, salt)).toBeUndefined();
+      expect(decodeCorrectedFrame(torn, 0, salt)).toBeUndefined();
     }
-    expect(decodeMendedFrame(encoded, 0, Buffer.from("9 bytes!"))?.frame.number).toBe(7);
-    expect(decodeMendedFrame(encoded, 0, Buffer.from("other  !"))).toBeUndefined();
+    expect(decodeCorrectedFrame(encoded, 0, Buffer.from("9 bytes!"))?.frame.number).toBe(7);
+    expect(decodeCorrectedFrame(encoded, 0, Buffer.from("other  !"))).toBeUndefined();
   });
 
   test("is recovered in the middle or at the end of the journal", () => {

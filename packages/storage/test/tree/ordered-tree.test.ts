@@ -1,11 +1,11 @@
 import { describe, expect, test } from "@jest/globals";
 import fc from "fast-check";
-import { emptyTree, OrderedTree, type TreePlace } from "../../src/tree/ordered-tree.js";
+import { emptyTree, OrderedTree, type TreeState } from "../../src/tree/ordered-tree.js";
 
 /** In-memory rows, and the state needed to reopen their tree. */
 class Rows {
   readonly stored = new Map<number, Buffer>();
-  place: TreePlace = emptyTree;
+  treeState: TreeState = emptyTree;
 
   read(id: number): Buffer | undefined {
     return this.stored.get(id);
@@ -31,8 +31,8 @@ class Rows {
       if (bytes) this.stored.set(id, Buffer.from(bytes));
       else this.stored.delete(id);
     }
-    this.place = tree.place;
-    tree.settled();
+    this.treeState = tree.state;
+    tree.markDurable();
   }
 }
 
@@ -67,7 +67,7 @@ describe("ordered tree", () => {
           let tree = new OrderedTree(rows, emptyTree);
           for (const [index, batch] of batches.entries()) {
             rows.write(tree, model, batch);
-            if (index % 3 === 2) tree = new OrderedTree(rows, rows.place);
+            if (index % 3 === 2) tree = new OrderedTree(rows, rows.treeState);
             expect(entriesOf(tree, "", "\xff\xff\xff\xff")).toEqual(expected(model, "", "\xff\xff\xff\xff"));
             expect(entriesOf(tree, start, end)).toEqual(expected(model, start, end));
             expect(entriesOf(tree, start, end, true)).toEqual(expected(model, start, end).reverse());
@@ -88,7 +88,7 @@ describe("ordered tree", () => {
   test("reads a leaf whose last key and values are only a few bytes long", () => {
     const rows = new Rows();
     rows.write(new OrderedTree(rows, emptyTree), new Map(), [["a", ""]]);
-    expect(entriesOf(new OrderedTree(rows, rows.place), "", "b")).toEqual([["a", ""]]);
+    expect(entriesOf(new OrderedTree(rows, rows.treeState), "", "b")).toEqual([["a", ""]]);
   });
 
   test("stays shallow and well filled as it grows, and shrinks again", () => {

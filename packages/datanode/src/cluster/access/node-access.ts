@@ -45,7 +45,7 @@ export class NodeAccess {
   constructor(options: NodeAccessOptions) {
     const { self, store, insecure, disk, clock, log } = options;
     this.#options = options;
-    const known = () => this.#keys;
+    const cachedKeys = () => this.#keys;
     const callers = new Callers({
       clusterId: () => self.member?.clusterId,
       tlsMode: () => (insecure ? "off" : store.view.tlsMode),
@@ -53,12 +53,12 @@ export class NodeAccess {
       nodeOf: (certificateId) => store.view.nodeWithCertificate(certificateId),
       keys: {
         get isKnown() {
-          return known()?.isKnown ?? false;
+          return cachedKeys()?.isKnown ?? false;
         },
-        find: (accessKey) => known()?.find(accessKey),
-        named: (name, issuedAtMs) => known()?.named(name, issuedAtMs),
+        find: (accessKey) => cachedKeys()?.find(accessKey),
+        named: (name, issuedAtMs) => cachedKeys()?.named(name, issuedAtMs),
         get anonymousRules() {
-          return known()?.anonymousRules ?? [];
+          return cachedKeys()?.anonymousRules ?? [];
         },
       },
       clock,
@@ -96,7 +96,7 @@ export class NodeAccess {
   }
 
   /** Fetches the keys at once if the connection to the SuperNode was lost, since they may have changed meanwhile. */
-  hurry(): void {
+  refreshKeys(): void {
     this.#keys?.hurry();
   }
 
@@ -112,8 +112,10 @@ export class NodeAccess {
       yield accessKeySetOf(update);
       // Report revocations to a SuperNode that missed them, or it would hand the revoked key to new nodes.
       for (const [name, revokedAtMs] of this.#revocations.all) {
-        const isKnownThere = update.keys.every(({ key }) => key?.name !== name || key.revokedAtMs >= revokedAtMs);
-        if (!isKnownThere) await superNode.revokeAccessKey({ name, revokedAtMs });
+        const superNodeKnowsRevocation = update.keys.every(
+          ({ key }) => key?.name !== name || key.revokedAtMs >= revokedAtMs,
+        );
+        if (!superNodeKnowsRevocation) await superNode.revokeAccessKey({ name, revokedAtMs });
       }
     }
   }

@@ -10,7 +10,7 @@ export interface RevocationsOptions {
   readonly file: PrivateFile;
   /** Applies the revocation locally. @returns whether it was new */
   readonly revoke: (name: string, atMs: number) => boolean;
-  /** Tells the other DataNodes. */
+  /** Sends the revocation to the other DataNodes. */
   readonly forward: (name: string, atMs: number) => void;
   readonly clock: Clock;
   readonly log: Log;
@@ -19,7 +19,7 @@ export interface RevocationsOptions {
 export class Revocations {
   readonly #options: RevocationsOptions;
   /** Revocation times by key name. */
-  readonly #known = new Map<string, number>();
+  readonly #revokedAtMs = new Map<string, number>();
 
   constructor(options: RevocationsOptions) {
     this.#options = options;
@@ -31,14 +31,14 @@ export class Revocations {
     const text = await file.read();
     if (text === undefined) return;
     for (const [name, atMs] of JSON.parse(text) as readonly (readonly [string, number])[]) {
-      this.#known.set(name, atMs);
+      this.#revokedAtMs.set(name, atMs);
       revoke(name, atMs);
     }
   }
 
   /** The revocation time of each key, by name. Credentials issued up to that time are invalid. */
   get all(): ReadonlyMap<string, number> {
-    return this.#known;
+    return this.#revokedAtMs;
   }
 
   get route(): Route {
@@ -56,10 +56,10 @@ export class Revocations {
     const { file, revoke, forward, log } = this.#options;
     if (!revoke(name, atMs)) return;
     log.warn("access.revoked", { key: name });
-    this.#known.set(name, atMs);
+    this.#revokedAtMs.set(name, atMs);
     forward(name, atMs);
     try {
-      await file.write(JSON.stringify([...this.#known]));
+      await file.write(JSON.stringify([...this.#revokedAtMs]));
     } catch (thrown) {
       log.error("access.revocation-not-stored", { key: name, reason: QuorumError.from(thrown).message });
       throw thrown;

@@ -15,20 +15,20 @@ export interface AuditBlock {
 }
 
 export class AuditBlocks {
-  readonly #full: AuditBlock[] = [];
-  #fullBytes = 0;
+  readonly #finishedBlocks: AuditBlock[] = [];
+  #finishedBytes = 0;
   #buffer: Buffer | undefined;
   #length = 0;
   #entries = 0;
   /** The buffer of a finished block, kept for reuse. */
-  #spare: Buffer | undefined;
+  #spareBuffer: Buffer | undefined;
 
   get bytes(): number {
-    return this.#fullBytes + this.#length;
+    return this.#finishedBytes + this.#length;
   }
 
   get isEmpty(): boolean {
-    return this.#entries === 0 && this.#full.length === 0;
+    return this.#entries === 0 && this.#finishedBlocks.length === 0;
   }
 
   add(entry: string): void {
@@ -42,33 +42,33 @@ export class AuditBlocks {
 
   /** Adds an empty block, which only records the log's position. */
   addEmpty(): void {
-    this.#full.push({ text: new Uint8Array(0), entries: 0 });
+    this.#finishedBlocks.push({ text: new Uint8Array(0), entries: 0 });
   }
 
   /** The oldest block. It stays queued until {@link done} is called. */
   next(): AuditBlock | undefined {
-    if (this.#full.length === 0 && this.#entries > 0) this.#finishBlock();
-    return this.#full[0];
+    if (this.#finishedBlocks.length === 0 && this.#entries > 0) this.#finishBlock();
+    return this.#finishedBlocks[0];
   }
 
   /** Releases the oldest block. */
   done(): void {
-    const text = this.#full.shift()?.text;
-    this.#fullBytes -= text?.length ?? 0;
-    if (text?.buffer.byteLength === blockBytesMax) this.#spare = Buffer.from(text.buffer);
+    const text = this.#finishedBlocks.shift()?.text;
+    this.#finishedBytes -= text?.length ?? 0;
+    if (text?.buffer.byteLength === blockBytesMax) this.#spareBuffer = Buffer.from(text.buffer);
   }
 
   #newBuffer(bytesMin: number): Buffer {
-    const spare = this.#spare;
-    this.#spare = undefined;
+    const spare = this.#spareBuffer;
+    this.#spareBuffer = undefined;
     if (spare && bytesMin <= spare.length) return spare;
     return Buffer.allocUnsafeSlow(Math.max(blockBytesMax, bytesMin));
   }
 
   #finishBlock(): void {
     if (!this.#buffer) return;
-    this.#full.push({ text: this.#buffer.subarray(0, this.#length), entries: this.#entries });
-    this.#fullBytes += this.#length;
+    this.#finishedBlocks.push({ text: this.#buffer.subarray(0, this.#length), entries: this.#entries });
+    this.#finishedBytes += this.#length;
     this.#buffer = undefined;
     this.#length = 0;
     this.#entries = 0;

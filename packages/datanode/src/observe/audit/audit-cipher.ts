@@ -18,19 +18,19 @@ const saltBytes = 16;
 const purpose = "audit key";
 
 /** Returns fresh random bytes. */
-export type NewBytes = (length: number) => Uint8Array;
+export type RandomBytes = (length: number) => Uint8Array;
 
-export function newAuditKey(newBytes: NewBytes): Uint8Array {
-  return newBytes(keyBytes);
+export function newAuditKey(randomBytes: RandomBytes): Uint8Array {
+  return randomBytes(keyBytes);
 }
 
 /** Encrypts the key with the current data key, and returns the line to store. */
-export function wrapAuditKey(key: Uint8Array, keys: DataKeys, newBytes: NewBytes): string {
+export function wrapAuditKey(key: Uint8Array, keys: DataKeys, randomBytes: RandomBytes): string {
   const { number } = keys.current;
-  const salt = Buffer.from(newBytes(saltBytes));
-  const wrapping = keys.derive(number, purpose, salt);
-  assert(wrapping !== undefined, "a node has its current data key");
-  return `${number} ${salt.toString("hex")} ${encrypt(wrapping, key, newBytes)}\n`;
+  const salt = Buffer.from(randomBytes(saltBytes));
+  const wrappingKey = keys.derive(number, purpose, salt);
+  assert(wrappingKey !== undefined, "a node has its current data key");
+  return `${number} ${salt.toString("hex")} ${encrypt(wrappingKey, key, randomBytes)}\n`;
 }
 
 /** @returns undefined if the line is damaged, or its data key is gone */
@@ -39,20 +39,20 @@ export function unwrapAuditKey(
   keys: DataKeys,
 ): { readonly key: Uint8Array; readonly isOutdated: boolean } | undefined {
   const [number = "", salt = "", wrapped = ""] = line.trim().split(" ");
-  const wrapping = keys.derive(Number(number), purpose, Buffer.from(salt, "hex"));
-  const key = wrapping && decrypt(wrapping, wrapped);
+  const wrappingKey = keys.derive(Number(number), purpose, Buffer.from(salt, "hex"));
+  const key = wrappingKey && decrypt(wrappingKey, wrapped);
   return key && { key, isOutdated: Number(number) !== keys.current.number };
 }
 
-export function auditCipher(key: Uint8Array, newBytes: NewBytes): AuditCipher {
+export function auditCipher(key: Uint8Array, randomBytes: RandomBytes): AuditCipher {
   return {
-    encrypt: (text) => encrypt(key, text, newBytes),
+    encrypt: (text) => encrypt(key, text, randomBytes),
     decrypt: (text) => decrypt(key, text)?.toString("utf8"),
   };
 }
 
-function encrypt(key: Uint8Array, plain: Uint8Array, newBytes: NewBytes): string {
-  const nonce = newBytes(nonceBytes);
+function encrypt(key: Uint8Array, plain: Uint8Array, randomBytes: RandomBytes): string {
+  const nonce = randomBytes(nonceBytes);
   const cipher = createCipheriv(algorithm, key, nonce);
   return Buffer.concat([nonce, cipher.update(plain), cipher.final(), cipher.getAuthTag()]).toString("base64");
 }

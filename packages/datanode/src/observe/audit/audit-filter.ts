@@ -15,11 +15,11 @@ export function auditMatcher(filter: AuditFilter | undefined): (line: string) =>
   if (!filter) return () => true;
   const { bucket, prefix, key, sinceMs, untilMs, outcome } = filter;
   // Most lines can be rejected without parsing.
-  const texts = [
+  const requiredSubstrings = [
     ...(bucket === "" ? [] : [`"bucket":${JSON.stringify(bucket)}`]),
     ...(key === "" ? [] : [`"key":${JSON.stringify(key)}`]),
   ];
-  const fits = ({ at, ...entry }: Entry): boolean => {
+  const matches = ({ at, ...entry }: Entry): boolean => {
     if (at < sinceMs || (untilMs !== 0 && at > untilMs)) return false;
     if (bucket !== "" && entry.bucket !== undefined && entry.bucket !== bucket) return false;
     if (entry.outcome === undefined) return true;
@@ -29,9 +29,9 @@ export function auditMatcher(filter: AuditFilter | undefined): (line: string) =>
     return (entry.path ?? "").startsWith(prefix);
   };
   return (line) => {
-    if (!line.includes('"op":"note"') && !texts.every((text) => line.includes(text))) return false;
+    if (!line.includes('"op":"note"') && !requiredSubstrings.every((text) => line.includes(text))) return false;
     const entry = parse(line);
-    return entry !== undefined && fits(entry);
+    return entry !== undefined && matches(entry);
   };
 }
 

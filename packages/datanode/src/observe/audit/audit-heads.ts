@@ -7,7 +7,7 @@ import { type CancelTimer, type Clock, type Log, QuorumError } from "@quorumfs/c
 import type { RecordAuditHeadRequest } from "@quorumfs/proto";
 import type { AuditLog } from "./audit-log.js";
 
-const everyMs = 10_000;
+const reportEveryMs = 10_000;
 
 export interface AuditHeadsOptions {
   readonly audit: AuditLog;
@@ -20,7 +20,7 @@ export interface AuditHeadsOptions {
 export class AuditHeads {
   readonly #options: AuditHeadsOptions;
   #cancelTimer: CancelTimer | undefined;
-  /** The last report. */
+  /** A summary of the last successful report, so that an unchanged head is not sent again. */
   #lastReported = "";
 
   constructor(options: AuditHeadsOptions) {
@@ -28,7 +28,7 @@ export class AuditHeads {
   }
 
   start(): void {
-    this.#cancelTimer = this.#options.clock.after(everyMs, () => {
+    this.#cancelTimer = this.#options.clock.after(reportEveryMs, () => {
       this.#options.audit.rotateIfIdle();
       void this.report().then(() => this.#cancelTimer && this.start());
     });

@@ -42,30 +42,30 @@ export class AuditLog {
   readonly #segments: AuditSegment[];
   readonly #blocks = new AuditBlocks();
   readonly #name: string;
-  #point: AuditPoint;
+  #durableEnd: AuditPoint;
   #cancelTimer: CancelTimer | undefined;
   #writing: Promise<void> | undefined;
   /** The block being written. After a failure it is retried unchanged. */
-  #sealed: SealedWrite | undefined;
+  #pendingWrite: SealedWrite | undefined;
   #failure: string | undefined;
   #isClosed = false;
   /** The number of entries dropped for lack of room. */
-  #missed = 0;
+  #droppedEntries = 0;
   readonly counts = { entries: 0, bytes: 0, failures: 0 };
 
-  private constructor(options: AuditLogOptions, found: Awaited<ReturnType<typeof findAudit>>, name: string) {
+  private constructor(options: AuditLogOptions, existingLog: Awaited<ReturnType<typeof findAudit>>, name: string) {
     this.#options = options;
     this.#name = name;
-    this.#segments = found?.segments ?? [];
-    this.#point = found?.point ?? firstAuditPoint;
+    this.#segments = existingLog?.segments ?? [];
+    this.#durableEnd = existingLog?.point ?? firstAuditPoint;
   }
 
   static async open(options: AuditLogOptions): Promise<AuditLog> {
     const { files, random, log } = options;
     const newName = () => Buffer.from(random.bytes(16)).toString("hex");
-    const found = await findAudit(files, { newName, log });
-    const audit = new AuditLog(options, found, found?.log ?? newName());
-    if (found?.isClosed === false) {
+    const existingLog = await findAudit(files, { newName, log });
+    const audit = new AuditLog(options, existingLog, existingLog?.log ?? newName());
+    if (existingLog?.isClosed === false) {
       audit.note("the node ended without closing this log: operations of the second before may be missing here");
     }
     return audit;
@@ -79,7 +79,7 @@ export class AuditLog {
 
   /** The durable end of the log; undefined if nothing was ever recorded. */
   get position(): AuditPosition | undefined {
-    return this.#segments.length === 0 ? undefined : { log: this.#name, ...this.#point };
+    return this.#segments.length === 0 ? undefined : { log: this.#name, ...this.#durableEnd };
   }
 
   /** @param entry a line of JSON */
@@ -92,12 +92,12 @@ export class AuditLog {
   /** Appends an entry that callers can trigger without limit. If there is no room, it is only counted. */
   appendIfRoom(entry: string): void {
     if (this.refusal === undefined) this.append(entry);
-    else this.#missed += 1;
+    else this.#droppedEntries += 1;
   }
 
   /** Appends a note about the log itself. */
-  note(text: string, about: { readonly bucket?: string } = {}): void {
-    this.append(JSON.stringify({ at: this.#options.clock.wallMs(), op: "note", ...about, note: text }));
+  note(text: string, fields: { readonly bucket?: string } = {}): void {
+    this.append(JSON.stringify({ at: this.#options.clock.wallMs(), op: "note", ...fields, note: text }));
   }
 
   /** How many entries have expired. They may be deleted once the SuperNode knows; see {@link removeExpired}. */
@@ -115,7 +115,7 @@ export class AuditLog {
     }
   }
 
-  /** The raw files, up to their last seal. */
+  /** The raw files, up to their last seal (the line that ends a block with its hash). */
   async *read(): AsyncGenerator<{ readonly file: string; readonly content: Uint8Array }, void, undefined> {
     for (const segment of this.#segments.map(({ name, bytes }) => ({ name, bytes }))) {
       let file = segment.name;
@@ -138,16 +138,16 @@ export class AuditLog {
     const { files } = this.#options;
     const reader = new AuditChainReader((await readStart(files, segment.name))?.hash ?? firstAuditPoint.hash);
     for await (const piece of readPieces(files, segment)) {
-      for (const { text } of reader.read(piece)) yield this.#decrypted(text.toString("utf8"));
+      for (const { text } of reader.read(piece)) yield this.#decryptLines(text.toString("utf8"));
     }
   }
 
-  #decrypted(text: string): readonly string[] {
+  #decryptLines(text: string): readonly string[] {
     const lines = text.split("\n").filter((line) => line !== "" && !line.startsWith('{"log":'));
     return lines.flatMap((line) => {
       if (!line.startsWith('{"box":"')) return [line];
       const plain = this.#options.files.cipher?.decrypt(line.slice('{"box":"'.length, -'"}'.length));
-      return plain === undefined ? [] : plain.split("\n").filter((one) => one !== "");
+      return plain === undefined ? [] : plain.split("\n").filter((plainLine) => plainLine !== "");
     });
   }
 
@@ -160,7 +160,7 @@ export class AuditLog {
   /** Rotates an old, idle file so that it can expire. */
   rotateIfIdle(): void {
     const last = this.#segments.at(-1);
-    if (!last || !this.#blocks.isEmpty || last.entries === this.#point.entries) return;
+    if (!last || !this.#blocks.isEmpty || last.entries === this.#durableEnd.entries) return;
     if (!isSegmentFull(last, this.#options.clock.wallMs())) return;
     this.#blocks.addEmpty();
     this.#schedule(writeEveryMs);
@@ -197,42 +197,42 @@ export class AuditLog {
         await this.#store(block, false);
         this.#blocks.done();
       }
-      this.#recovered();
+      this.#onWriteSuccess();
     } catch (thrown) {
-      this.#failed(QuorumError.from(thrown).message);
+      this.#onWriteFailure(QuorumError.from(thrown).message);
     }
   }
 
-  #failed(reason: string): void {
+  #onWriteFailure(reason: string): void {
     this.counts.failures += 1;
     if (this.#failure === undefined) this.#options.log.error("audit.not-written", { reason });
     this.#failure = reason;
   }
 
-  #recovered(): void {
+  #onWriteSuccess(): void {
     if (this.#failure !== undefined) this.#options.log.info("audit.written-again");
     this.#failure = undefined;
-    if (this.#missed === 0) return;
-    const missed = this.#missed;
-    this.#missed = 0;
-    this.note(`${missed} refused operations were not recorded, since the log could not be written`);
+    if (this.#droppedEntries === 0) return;
+    const droppedEntries = this.#droppedEntries;
+    this.#droppedEntries = 0;
+    this.note(`${droppedEntries} refused operations were not recorded, since the log could not be written`);
   }
 
   async #store(block: AuditBlock, isClosing: boolean): Promise<void> {
     const { files } = this.#options;
-    const write = (this.#sealed ??= this.#seal(block, isClosing));
+    const write = (this.#pendingWrite ??= this.#seal(block, isClosing));
     const { segment, bytes, point } = write;
     await files.write(segment.name, segment.bytes, bytes);
     if (segment !== this.#segments.at(-1)) this.#segments.push(segment);
     segment.bytes += bytes.length;
-    this.#point = point;
-    this.#sealed = undefined;
+    this.#durableEnd = point;
+    this.#pendingWrite = undefined;
     this.counts.bytes += bytes.length;
   }
 
   #seal({ text, entries }: AuditBlock, isClosing: boolean): SealedWrite {
     const { files, clock } = this.#options;
-    const before = this.#point;
+    const before = this.#durableEnd;
     const atMs = clock.wallMs();
     const last = this.#segments.at(-1);
     const isNew = !last || (isSegmentFull(last, atMs) && last.entries < before.entries);

@@ -15,7 +15,7 @@ const segmentBytesMax = 64 * 1024 * 1024;
 const segmentAgeMaxMs = 24 * 60 * 60 * 1000;
 
 const namePattern = /^audit-(\d{15})\.log$/;
-const startBytesMax = 256;
+const headerBytesMax = 256;
 const pieceBytes = 256 * 1024;
 
 export interface AuditRetention {
@@ -33,7 +33,7 @@ export interface AuditSegment {
 }
 
 /** The state in which an earlier run left the log. */
-export interface FoundAudit {
+export interface ExistingAuditLog {
   readonly log: string;
   readonly point: AuditPoint;
   /** Whether the node had time to close the log. */
@@ -54,7 +54,7 @@ export function segmentName(entries: number): string {
 export async function findAudit(
   files: AuditFiles,
   { newName, log }: { readonly newName: () => string; readonly log: Log },
-): Promise<FoundAudit | undefined> {
+): Promise<ExistingAuditLog | undefined> {
   const segments: AuditSegment[] = [];
   let name: string | undefined;
   for (const file of await files.list()) {
@@ -81,7 +81,7 @@ export async function findAudit(
 }
 
 export async function readStart(files: AuditFiles, name: string) {
-  const head = Buffer.from(await files.read(name, 0, startBytesMax)).toString("latin1");
+  const head = Buffer.from(await files.read(name, 0, headerBytesMax)).toString("latin1");
   return readAuditFileStart(head.slice(0, Math.max(0, head.indexOf("\n"))));
 }
 
@@ -90,15 +90,15 @@ async function endOf(files: AuditFiles, segment: AuditSegment): Promise<SegmentE
   const reader = new AuditChainReader((await readStart(files, segment.name))?.hash ?? firstAuditPoint.hash);
   let end: SegmentEnd = { seal: undefined, bytes: 0 };
   let beforeLast = end;
-  let isWhole = true;
+  let isLastBlockIntact = true;
   for await (const piece of readPieces(files, segment)) {
-    for (const { seal, bytes, isWhole: isThisWhole } of reader.read(piece)) {
+    for (const { seal, bytes, isWhole: isIntact } of reader.read(piece)) {
       beforeLast = end;
       end = { seal, bytes: end.bytes + bytes };
-      isWhole = isThisWhole;
+      isLastBlockIntact = isIntact;
     }
   }
-  return isWhole ? end : beforeLast;
+  return isLastBlockIntact ? end : beforeLast;
 }
 
 interface SegmentEnd {

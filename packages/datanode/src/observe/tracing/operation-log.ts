@@ -24,9 +24,9 @@ export interface LoggedOperation {
 export class OperationLog {
   readonly #clock: Clock;
   readonly #log: Log;
-  #second = -1;
-  #lines = 0;
-  #leftOut = 0;
+  #currentSecond = -1;
+  #linesThisSecond = 0;
+  #droppedLines = 0;
 
   constructor(options: { readonly clock: Clock; readonly log: Log }) {
     this.#clock = options.clock;
@@ -34,16 +34,16 @@ export class OperationLog {
   }
 
   /** Logs a failed operation. Errors that occur in normal use go to `debug`. */
-  failed(about: LoggedOperation, error: QuorumError, tookMs: number): void {
+  failed(operation: LoggedOperation, error: QuorumError, tookMs: number): void {
     const { code, message: reason } = error;
-    const fields = { ...about, requestId: new Hex(about.requestId), code, reason, tookMs: Math.round(tookMs) };
+    const fields = { ...operation, requestId: new Hex(operation.requestId), code, reason, tookMs: Math.round(tookMs) };
     if (isOrdinary(code)) this.#log.debug("file.failed", fields);
     else this.#warn("file.failed", fields);
   }
 
   /** Logs a successful operation that took longer than {@link slowOperationMs}. */
-  slow(about: LoggedOperation, tookMs: number): void {
-    this.#warn("file.slow", { ...about, requestId: new Hex(about.requestId), tookMs: Math.round(tookMs) });
+  slow(operation: LoggedOperation, tookMs: number): void {
+    this.#warn("file.slow", { ...operation, requestId: new Hex(operation.requestId), tookMs: Math.round(tookMs) });
   }
 
   /** Logs a vote that took longer than {@link slowVoteMs}. */
@@ -56,17 +56,17 @@ export class OperationLog {
 
   #warn(event: string, fields: object): void {
     const second = Math.floor(this.#clock.nowMs() / 1000);
-    if (second !== this.#second) {
-      this.#second = second;
-      this.#lines = 0;
+    if (second !== this.#currentSecond) {
+      this.#currentSecond = second;
+      this.#linesThisSecond = 0;
     }
-    if (this.#lines >= linesPerSecondMax) {
-      this.#leftOut += 1;
+    if (this.#linesThisSecond >= linesPerSecondMax) {
+      this.#droppedLines += 1;
       return;
     }
-    this.#lines += 1;
-    const leftOut = this.#leftOut;
-    this.#leftOut = 0;
+    this.#linesThisSecond += 1;
+    const leftOut = this.#droppedLines;
+    this.#droppedLines = 0;
     this.#log.warn(event, leftOut === 0 ? { ...fields } : { ...fields, leftOut });
   }
 }

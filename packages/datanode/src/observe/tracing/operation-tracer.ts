@@ -85,13 +85,13 @@ export class OperationTracer {
     this.#steps?.add(TraceKind.TRACE_KIND_ASKED, { node, detail: kind });
   }
 
-  /** @param of identifies the request; an answer to an earlier round is recorded as too late */
+  /** @param sent identifies the request; an answer to an earlier round is recorded as too late */
   answered(
-    of: { readonly round: number; readonly node: NodeId; readonly request: ReplicaRequest },
+    sent: { readonly round: number; readonly node: NodeId; readonly request: ReplicaRequest },
     reply: ReplicaReply | undefined,
     reason: string,
   ): void {
-    const { round, node, request } = of;
+    const { round, node, request } = sent;
     const tookMs = this.#clock.nowMs() - (this.#askedAtMs.get(`${round}/${node}`) ?? this.#arrivedAtMs);
     if (round !== this.#round) {
       const detail = `too late for the ${request.kind} round`;
@@ -154,7 +154,7 @@ function answerText(
   const { accepted, value } = reply;
   const prefix = request.kind === "prepare" ? "promised; " : "";
   if (isZeroBallot(accepted) || !value) return { detail: `${prefix}has nothing` };
-  const what =
+  const stateText =
     value.kind === "live" ? `has version ${value.version.counter}` : `has a delete, version ${value.version.counter}`;
-  return { ballot: accepted, detail: `${prefix}${what}` };
+  return { ballot: accepted, detail: `${prefix}${stateText}` };
 }

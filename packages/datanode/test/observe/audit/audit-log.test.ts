@@ -181,7 +181,7 @@ test("while the disk fails, audited operations are refused and pending entries a
   expect((await blocksOf(audit)).every(({ isWhole }) => isWhole)).toBe(true);
 });
 
-test("an encrypting node hides names in the log, also after a key rotation", async () => {
+test("a node with encryption hides names in the log, even after a key rotation", async () => {
   const ring = (key: number, oldKey?: number) =>
     KeyRing.open({
       dataDirectory: root,
@@ -206,7 +206,7 @@ test("an encrypting node hides names in the log, also after a key rotation", asy
   expect((await blocksOf(last)).every(({ isWhole }) => isWhole)).toBe(true);
 });
 
-test("others on the machine cannot read the log", async () => {
+test("other users of the machine cannot read the log", async () => {
   const audit = await open();
   audit.append(entry(1));
   await audit.close();

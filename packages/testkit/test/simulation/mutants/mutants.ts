@@ -440,8 +440,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/mutation.ts`,
-        find: "this.#learn(reply);\n    if (round !== this.#round) return [];",
-        replace: "this.#learn(reply);",
+        find: "this.#noteCounters(reply);\n    if (round !== this.#round) return [];",
+        replace: "this.#noteCounters(reply);",
       },
     ],
     plan: drawn("3/2/2", duelling),
@@ -482,7 +482,7 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/mutation.ts`,
-        find: "if (findMark(this.#past(current).value, requestId) || !conditionHolds(condition, current)) return this.#prepare();",
+        find: "if (findMark(this.#historyOf(current).value, requestId) || !conditionHolds(condition, current)) return this.#prepare();",
         replace:
           'if (!conditionHolds(condition, current)) return this.#finish({ kind: "condition_failed", current, before: false });',
       },
@@ -561,7 +561,7 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/mutation.ts`,
-        find: "const mark = findMark(this.#past(current).value, requestId);",
+        find: "const mark = findMark(this.#historyOf(current).value, requestId);",
         replace: "const mark = current && false ? findMark(current, requestId) : undefined;",
       },
     ],
@@ -812,7 +812,7 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/takeover.ts`,
-        find: 'return isTold || holders.length >= from.write ? { kind: "chosen", ballot: highest, holders } : { kind: "unsettled" };',
+        find: 'return hasCommitHint || holders.length >= from.write ? { kind: "chosen", ballot: highest, holders } : { kind: "unsettled" };',
         replace: 'return { kind: "chosen", ballot: highest, holders };',
       },
     ],

@@ -68,7 +68,7 @@ function openCipher(options: {
 }): AuditCipher {
   const { directory, keys, log } = options;
   const path = join(directory, keyFile);
-  const line = readIfThere(path);
+  const line = readIfExists(path);
   const stored = line === undefined ? undefined : unwrapAuditKey(line, keys);
   if (line !== undefined && !stored) log.error("audit.key-lost", { file: path });
   const key = stored?.key ?? newAuditKey(randomBytes);
@@ -80,7 +80,7 @@ function openCipher(options: {
   return auditCipher(key, randomBytes);
 }
 
-function readIfThere(path: string): string | undefined {
+function readIfExists(path: string): string | undefined {
   try {
     return readFileSync(path, "utf8");
   } catch (error) {
