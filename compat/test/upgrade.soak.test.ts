@@ -205,10 +205,20 @@ function contentOf({ path, size }) {
 
 async function check(client, file) {
   if (!contentOf(file).equals(await client.get(file.path))) throw new Error(`${file.path} has the wrong content`);
+  if (client.isListed && !(await client.isListed(file.path))) throw new Error(`${file.path} is not listed`);
 }
 
 function throughSdk(client) {
-  return { put: (path, content) => client.put(path, content), get: async (path) => (await client.get(path)).content };
+  return {
+    put: (path, content) => client.put(path, content),
+    get: async (path) => (await client.get(path)).content,
+    // New DataNodes fetch such a short page from each other with a request that old ones do not know.
+    async isListed(path) {
+      const prefix = path.slice("files/".length);
+      for await (const entry of client.list("files", { prefix, pageSize: 1 })) return entry.path === prefix;
+      return false;
+    },
+  };
 }
 
 /** Does not retry, so every error of the gateway counts. */
