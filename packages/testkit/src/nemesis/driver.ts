@@ -37,6 +37,11 @@ const retryMs = 100;
 const faultRetriesMax = 5;
 /** How long a solo fault waits for the other faults to end. */
 const soloWaitMs = 4_000;
+/**
+ * How long new faults may disturb a repair. Every kill and every change of scheme makes the DataNodes check their shards
+ * again, so a cluster under constant faults would never count as in sync.
+ */
+const faultsDuringRepairMs = 20_000;
 
 interface ActiveFault {
   readonly fault: Fault;
@@ -59,6 +64,8 @@ export class Driver {
    * data.
    */
   #isDegraded = false;
+  /** Set while a slow repair holds back new faults. */
+  #isPaused = false;
   #untilMs = 0;
   #faultRetriesLeft = faultRetriesMax;
 
@@ -107,7 +114,7 @@ export class Driver {
     const lane = {};
     while (!this.#isOver) {
       const kind = shuffle.draw();
-      const shouldRun = !this.#isTimeUp || !this.#kindsInjected.has(kind.name);
+      const shouldRun = !this.#isPaused && (!this.#isTimeUp || !this.#kindsInjected.has(kind.name));
       // Leaders should also be killed during joins and drains, so leader faults do not wait for those to finish.
       if (shouldRun && tools.leaderKills === 0 && tools.dice.chance(soloShare)) await this.#acquireSolo(lane);
       const plannedFault =
@@ -210,9 +217,15 @@ export class Driver {
     onRecord({ name, what, count: count(), injectedAt, healedAt, servedAt, syncedAt, alone, beyond, trouble });
   }
 
-  #untilInSync(): Promise<void> {
-    const { health } = this.#options.tools;
-    return health.until("every file is on all its replicas again", () => health.inSync());
+  async #untilInSync(): Promise<void> {
+    const { clock, tools } = this.#options;
+    const cancelTimer = clock.after(faultsDuringRepairMs, () => (this.#isPaused = true));
+    try {
+      await tools.health.until("every file is on all its replicas again", () => tools.health.inSync());
+    } finally {
+      cancelTimer();
+      this.#isPaused = false;
+    }
   }
 
   /** Resolves early if the run is stopped. */

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "@jest/globals";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { Driver } from "../../src/nemesis/driver.js";
@@ -44,4 +45,41 @@ test("a node may exit shortly after a fault with a delayed effect, but no other 
   expect([driver.expectsExitOf(1), driver.expectsExitOf(2)]).toEqual([true, false]);
   time.nowMs = 3000;
   expect(driver.expectsExitOf(1)).toBe(false);
+});
+
+test("faults pause until a slow repair has finished, and then resume", async () => {
+  const clock = systemClock();
+  const stop = new AbortController();
+  const nothing = async () => undefined;
+  const fault = { what: "", impairs: [], mayExit: [], holdMs: 0, inject: nothing, heal: nothing };
+  const state = { killsAtLastCheck: -1, kills: 0, isRepaired: false, hasResumed: false };
+  const health = {
+    // The repair finishes only if no kill happens between two checks.
+    async until() {
+      for (; state.kills !== state.killsAtLastCheck; await sleep(50)) state.killsAtLastCheck = state.kills;
+      state.isRepaired = true;
+    },
+  };
+  const dice = { shuffled: (kinds) => [...kinds], chance: () => false, between: () => 0 };
+  const driver = new Driver({
+    kinds: [
+      { name: "kill", lane: "transient", weight: 1, plan: () => ({ ...fault, name: "kill" }) },
+      { name: "join", lane: "lasting", weight: 1, plan: () => ({ ...fault, name: "join" }) },
+    ],
+    tools: { bed: { dataNodes: [] }, dice, health, replicas: 3, leaderKills: 0, pace: 0 },
+    // Runs a hundred times as fast.
+    clock: { ...clock, after: (ms, callback) => clock.after(ms / 100, callback) },
+    signal: stop.signal,
+    progress: new Progress({ clock, printLine: () => undefined }),
+    untilServing: nothing,
+    onRecord: () => undefined,
+    onInjected({ name }) {
+      if (name !== "kill") return;
+      state.kills += 1;
+      state.hasResumed = state.isRepaired;
+      if (state.hasResumed) stop.abort();
+    },
+  });
+  await driver.run(Infinity);
+  expect(state).toMatchObject({ isRepaired: true, hasResumed: true });
 });
