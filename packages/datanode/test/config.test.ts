@@ -15,18 +15,18 @@ describe("DataNode configuration", () => {
     expect(dataNodeConfig({ supernode: "127.0.0.1:7000" })).toMatchObject({ host: "127.0.0.1", nodeId: 0 });
   });
 
-  it("scrubs every two weeks by default, and can turn that off", () => {
+  it("scrubs every two weeks by default, and lets the operator turn scrubbing off", () => {
     const supernode = "127.0.0.1:7000";
     expect(dataNodeConfig({ supernode }).scrubPeriodMs).toBe(14 * 86_400_000);
     expect(dataNodeConfig({ supernode, scrubPeriodMs: 0 }).scrubPeriodMs).toBe(0);
   });
 
-  it("keeps uploads for a day, retired chunks for ten minutes, and a twentieth of the disk free", () => {
+  it("by default keeps uploads for a day and retired chunks for ten minutes, and leaves 5% of the disk free", () => {
     const config = dataNodeConfig({ supernode: "127.0.0.1:7000" });
     expect(config).toMatchObject({ uploadLeaseMs: 86_400_000, retireAfterMs: 600_000, fullBelow: 0.05 });
   });
 
-  it("keeps journal writes off the main thread if a flag or the environment says so", async () => {
+  it("keeps journal writes off the main thread if a flag or an environment variable requests it", async () => {
     expect(await configOf([])).toMatchObject({ blockingJournal: true });
     expect(await configOf(["--no-blocking-journal"])).toMatchObject({ blockingJournal: false });
     expect(await configOf([], { QUORUMFS_BLOCKING_JOURNAL: "false" })).toMatchObject({ blockingJournal: false });

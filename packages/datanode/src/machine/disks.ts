@@ -52,10 +52,10 @@ const inspectionsWaitMs = 5000;
 /**
  * Parses `--disks` without touching the disks.
  *
- * @param elsewhere directories, keyed by their flag, that must not be on any of the disks
+ * @param offDiskDirectories directories, keyed by their flag, that must not be on any of the disks
  * @throws QuorumError `invalid_argument`
  */
-export function parseDisks(text: string, elsewhere: Readonly<Record<string, string>>): readonly string[] {
+export function parseDisks(text: string, offDiskDirectories: Readonly<Record<string, string>>): readonly string[] {
   if (text === "") return [];
   const entries = text.split(",").map((entry) => entry.trim());
   if (entries.length > processesMax || entries.some((entry) => entry === "" || /\p{Cc}/u.test(entry))) {
@@ -63,10 +63,10 @@ export function parseDisks(text: string, elsewhere: Readonly<Record<string, stri
   }
   const paths = entries.map((entry) => resolve(entry));
   for (const [index, path] of paths.entries()) {
-    const other = paths.find((one, at) => at !== index && contains(path, one));
+    const other = paths.find((candidate, otherIndex) => otherIndex !== index && contains(path, candidate));
     if (other === path) throw invalidArgument(`--disks lists ${path} twice`);
     if (other !== undefined) throw invalidArgument(`--disks lists ${other}, which is inside ${path}`);
-    for (const [flag, directory] of Object.entries(elsewhere)) {
+    for (const [flag, directory] of Object.entries(offDiskDirectories)) {
       if (!contains(path, directory)) continue;
       throw invalidArgument(`${flag} is on the disk ${path}, so all disks would fail with that one; move it elsewhere`);
     }
@@ -80,13 +80,13 @@ function contains(outer: string, inner: string): boolean {
 }
 
 /** Known paths keep their numbers, whatever their order. New ones get the lowest numbers that are free. */
-export function rosterFor(paths: readonly string[], before: readonly RosterEntry[]): readonly RosterEntry[] {
-  const roster = before.filter(({ path }) => paths.includes(path));
+export function rosterFor(paths: readonly string[], previousRoster: readonly RosterEntry[]): readonly RosterEntry[] {
+  const roster = previousRoster.filter(({ path }) => paths.includes(path));
   for (const path of paths) {
     if (roster.some((entry) => entry.path === path)) continue;
-    const taken = new Set(roster.map(({ number }) => number));
+    const takenNumbers = new Set(roster.map(({ number }) => number));
     let number = 1;
-    while (taken.has(number)) number += 1;
+    while (takenNumbers.has(number)) number += 1;
     roster.push({ path, number });
   }
   return roster.sort((a, b) => a.number - b.number);
@@ -116,26 +116,29 @@ export class Disks {
       this.#onAllReported = resolve;
       void pause(this.#clock, inspectionsWaitMs).then(resolve);
     });
-    this.#report(number, facts);
+    this.#recordReport(number, facts);
     await this.#firstReports;
-    const all = this.roster.flatMap((entry) => {
+    const inspectedDisks = this.roster.flatMap((entry) => {
       const report = this.#reports.get(entry.number);
       return report ? [{ ...entry, ...report }] : [];
     });
-    const own = all.find((disk) => disk.number === number);
-    const message = own ? refusalOf(own, all) : "its process has exited";
+    const thisDisk = inspectedDisks.find((disk) => disk.number === number);
+    const message = thisDisk ? refusalOf(thisDisk, inspectedDisks) : "its process has exited";
     if (message !== undefined) throw new QuorumError({ code: "precondition_failed", message });
-    const admitted = all.filter((disk) => refusalOf(disk, all) === undefined);
-    return { count: admitted.length, onVolume: admitted.filter(({ volume }) => volume === facts.volume).length };
+    const admittedDisks = inspectedDisks.filter((disk) => refusalOf(disk, inspectedDisks) === undefined);
+    return {
+      count: admittedDisks.length,
+      onVolume: admittedDisks.filter(({ volume }) => volume === facts.volume).length,
+    };
   }
 
   /** Records that a child failed before it could report. */
-  unreadable(number: number): void {
-    this.#report(number, undefined);
+  markUnreadable(number: number): void {
+    this.#recordReport(number, undefined);
   }
 
   /** Records that a disk has a store from now on. @returns whether that changed the roster */
-  serving(number: number): boolean {
+  markServing(number: number): boolean {
     const entry = this.#roster.get(number);
     const usedAs = this.#reports.get(number)?.isMountPoint === true ? "mount" : "directory";
     if (!entry || entry.usedAs === usedAs) return false;
@@ -143,27 +146,28 @@ export class Disks {
     return true;
   }
 
-  #report(number: number, facts: DiskFacts | undefined): void {
+  #recordReport(number: number, facts: DiskFacts | undefined): void {
     this.#reports.set(number, facts);
     if (this.#reports.size === this.#roster.size) this.#onAllReported();
   }
 }
 
 /** Why a disk must not start; undefined if it may. */
-function refusalOf(disk: InspectedDisk, all: readonly InspectedDisk[]): string | undefined {
+function refusalOf(disk: InspectedDisk, inspectedDisks: readonly InspectedDisk[]): string | undefined {
   const { path, number, usedAs, isMountPoint } = disk;
   if (usedAs === "mount" && !isMountPoint) return `${path} is not mounted`;
-  const onVolume = all.filter((other) => other !== disk && other.volume === disk.volume);
-  const duplicate = onVolume.find((other) => other.inode === disk.inode && other.number < number);
+  const othersOnVolume = inspectedDisks.filter((other) => other !== disk && other.volume === disk.volume);
+  const duplicate = othersOnVolume.find((other) => other.inode === disk.inode && other.number < number);
   if (duplicate) return `${path} is the same directory as ${duplicate.path}`;
+  // Neither an existing store nor a join file shows that the operator wants this disk to be used.
   const isUnconfirmed = !disk.hasStore && !disk.hasJoinFile;
-  const confirm = `create the file ${path}/${joinFile}`;
+  const confirmHint = `create the file ${path}/${joinFile}`;
   if (isUnconfirmed && usedAs === undefined && !isMountPoint) {
-    return `${path} is not a mount point; mount its disk or, to use the directory as it is, ${confirm}`;
+    return `${path} is not a mount point; mount its disk or, to use the directory as it is, ${confirmHint}`;
   }
   if (disk.writeFailure !== undefined) return `cannot write to ${path}: ${disk.writeFailure}`;
   if (!isUnconfirmed) return undefined;
-  if (usedAs !== undefined) return `${path} had a store and has none now; if this is a new disk, ${confirm}`;
-  const [neighbour] = onVolume;
-  return neighbour && `${path} is on the same volume as ${neighbour.path}; to use it anyway, ${confirm}`;
+  if (usedAs !== undefined) return `${path} had a store and has none now; if this is a new disk, ${confirmHint}`;
+  const [neighbour] = othersOnVolume;
+  return neighbour && `${path} is on the same volume as ${neighbour.path}; to use it anyway, ${confirmHint}`;
 }

@@ -16,7 +16,7 @@ export interface VoteSources {
 /** Declares the coordinator's metrics: rounds, votes, hedges and retries. */
 export function voteMetrics(metrics: Metrics, sources: () => VoteSources | undefined): void {
   const { one, many } = readings(sources);
-  const each = (read: (counts: VoteCounts) => number) =>
+  const perOperation = (read: (counts: VoteCounts) => number) =>
     one(({ votes }) =>
       votedOperations.map((operation) => ({ labels: { operation }, value: read(votes.of(operation)) })),
     );
@@ -37,7 +37,7 @@ export function voteMetrics(metrics: Metrics, sources: () => VoteSources | undef
     type: "counter",
     help: "Requests that operations sent to replicas, including the one on this node.",
     labels: ["operation"],
-    read: each(({ asked }) => asked),
+    read: perOperation(({ asked }) => asked),
   });
   metrics.gauge({
     name: "quorumfs_datanode_votes_answered_total",
@@ -51,35 +51,35 @@ export function voteMetrics(metrics: Metrics, sources: () => VoteSources | undef
     type: "counter",
     help: "Rounds that asked for votes on a value; for reads, unfinished writes that they had to complete.",
     labels: ["operation"],
-    read: each(({ proposed }) => proposed),
+    read: perOperation(({ proposed }) => proposed),
   });
   metrics.gauge({
     name: "quorumfs_datanode_vote_hedges_total",
     type: "counter",
     help: "Times that more replicas were asked because the first ones were slow.",
     labels: ["operation"],
-    read: each(({ hedged }) => hedged),
+    read: perOperation(({ hedged }) => hedged),
   });
   metrics.gauge({
     name: "quorumfs_datanode_vote_backoffs_total",
     type: "counter",
     help: "Times that an operation backed off because another coordinator was writing the same file.",
     labels: ["operation"],
-    read: each(({ backedOff }) => backedOff),
+    read: perOperation(({ backedOff }) => backedOff),
   });
   metrics.gauge({
     name: "quorumfs_datanode_operations_contended_total",
     type: "counter",
     help: "Operations that failed because other coordinators kept writing the same file.",
     labels: ["operation"],
-    read: each(({ contended }) => contended),
+    read: perOperation(({ contended }) => contended),
   });
   metrics.gauge({
     name: "quorumfs_datanode_operations_restarted_total",
     type: "counter",
     help: "Times that an operation started over because the replicas follow a newer layout.",
     labels: ["operation"],
-    read: each(({ restarted }) => restarted),
+    read: perOperation(({ restarted }) => restarted),
   });
 }
 

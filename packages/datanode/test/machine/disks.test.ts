@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import { diskFailure } from "../../src/machine/adapters/own-disk.js";
+import { waitForDiskFailure } from "../../src/machine/adapters/own-disk.js";
 import { type DiskFacts, Disks, parseDisks, type RosterEntry, rosterFor } from "../../src/machine/disks.js";
 import { StepClock } from "../support/step-clock.js";
 
@@ -74,7 +74,7 @@ describe("which disks may start", () => {
     const disks = new Disks(rosterFor(["/a"], []), new StepClock());
     await disks.admit(1, empty);
     await disks.admit(1, empty);
-    expect([disks.serving(1), disks.serving(1)]).toEqual([true, false]);
+    expect([disks.markServing(1), disks.markServing(1)]).toEqual([true, false]);
     await expect(disks.admit(1, empty)).rejects.toThrow("had a store");
   });
 });
@@ -86,7 +86,7 @@ test.each([
   const clock = new StepClock();
   let probe: () => Promise<string | undefined> = () => Promise.resolve(undefined);
   let noticed: string | undefined;
-  void diskFailure(() => probe(), clock).then((found) => (noticed = found));
+  void waitForDiskFailure(() => probe(), clock).then((found) => (noticed = found));
   await clock.pass(120_000);
   expect(noticed).toBeUndefined();
   probe = broken;

@@ -14,11 +14,11 @@ function ask(nodes) {
   return secondClockMs(options, new AbortController().signal);
 }
 
-test("the time comes from another machine, not from another process on this one", async () => {
+test("the confirming clock is read from another machine, not from another process on this one", async () => {
   expect(await ask([["a:1"], ["a:2", 1000], ["b:1"], ["c:1", 7]])).toBe(7);
 });
 
-test("a retention cannot end while no other machine answers", async () => {
+test("a retention period cannot end while no other machine answers", async () => {
   await expect(ask([["a:1"], ["b:1"]])).rejects.toMatchObject({ code: "unavailable" });
 });
 

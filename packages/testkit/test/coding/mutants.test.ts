@@ -25,7 +25,7 @@ describe("dropping pieces while schemes and holders change", () => {
     [
       "only pieces of the same content count",
       survey,
-      "this.pieces.filter((piece) => isOf(piece, content))",
+      "this.pieces.filter((piece) => matchesContent(piece, content))",
       "this.pieces",
     ],
     ["confirmations carry the dropping node's revision", nextStep, "chunk.isInStep(node)", "true"],

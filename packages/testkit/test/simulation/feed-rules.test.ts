@@ -82,7 +82,7 @@ const rules: readonly {
   },
   {
     rule: "after layouts that the reader has not seen, fewer than W logs may be missing",
-    without: ["log-merge", "missing + departed", "departed"],
+    without: ["log-merge", "missingNodes + departedNodes", "departedNodes"],
     holds: (feed) => isBehind(feed, scopeOf({ number: 3 }), pagesOf([1, 2, 3])),
   },
   {
@@ -92,7 +92,7 @@ const rules: readonly {
   },
   {
     rule: "nodes that have left count as missing",
-    without: ["log-merge", "missing + departed", "missing"],
+    without: ["log-merge", "missingNodes + departedNodes", "missingNodes"],
     holds: (feed) => feed.hasLostWrites(scopeOf({ number: 3, formerNodes: [6, 7] }), pagesOf([1, 2, 3, 4, 5])),
   },
   {

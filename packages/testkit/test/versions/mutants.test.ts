@@ -55,8 +55,9 @@ const mutants: readonly { rule: string; race: Race; patches: readonly SourcePatc
     patches: [
       {
         file: history,
-        find: "const [resumed, later] =",
-        replace: "const early = await this.#page({ bucket: twinOf(bucket), query }, signal); const [resumed, later] =",
+        find: "const [resumedFile, laterFiles] =",
+        replace:
+          "const early = await this.#page({ bucket: twinOf(bucket), query }, signal); const [resumedFile, laterFiles] =",
       },
       { file: history, find: "mergeVersions({ heads, entries }", replace: "mergeVersions({ heads, entries: early }" },
     ],
@@ -111,7 +112,7 @@ const mutants: readonly { rule: string; race: Race; patches: readonly SourcePatc
     patches: [
       {
         file: "datanode/src/serve/large-files/retention/needed-chunks.ts",
-        find: "blockOf(after?.value).chunksRemovedAt !== block.chunksRemovedAt",
+        find: "blockOf(headAfterScan?.value).chunksRemovedAt !== block.chunksRemovedAt",
         replace: "false",
       },
     ],

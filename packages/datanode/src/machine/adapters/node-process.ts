@@ -3,9 +3,10 @@
  * and finds its slot in the environment.
  *
  * A child stops when the link closes, so it cannot outlive a parent that was killed. The parent stops it the same way.
- * A signal would not do: Ctrl-C reaches the child as well, and a second signal ends a process without closing its store.
+ * A signal would not work: Ctrl-C reaches the child as well, and a second signal ends a process without closing its
+ * store.
  *
- * The child for a disk first reports what it found there, and waits for the parent's consent.
+ * The child for a disk first reports what it found there, and waits until the parent allows it to start.
  */
 import { fork } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -45,7 +45,7 @@ export async function probeDisk(path: string, { volume }: DiskFacts): Promise<st
  * @param probe resolves with a reason if the disk has failed
  * @returns that reason, once the disk fails or hangs
  */
-export async function diskFailure(probe: () => Promise<string | undefined>, clock: Clock): Promise<string> {
+export async function waitForDiskFailure(probe: () => Promise<string | undefined>, clock: Clock): Promise<string> {
   for (;;) {
     await pause(clock, probeEveryMs);
     const reason = await new Promise<string | undefined>((resolve) => {

@@ -14,7 +14,7 @@ import {
   type Slot,
   spawnNodeProcess,
 } from "./node-process.js";
-import { diskFailure, inspectDisk, joinTokenOn, probeDisk, removeJoinFile } from "./own-disk.js";
+import { waitForDiskFailure, inspectDisk, joinTokenOn, probeDisk, removeJoinFile } from "./own-disk.js";
 
 export interface DisksOptions {
   readonly disks: readonly string[];
@@ -45,17 +45,17 @@ export async function startDisks(options: DisksOptions): Promise<Running> {
   const roster = rosterFor(options.disks, await file.read());
   const count = roster.length;
   const machine = options.machine ?? (await storedMachineName(dataDirectory, { create: true }));
-  // If a disk's ports are out of range, say so before anything starts.
+  // If a disk's ports are out of range, fail before anything starts.
   for (const { number } of roster) options.configFor({ number, count, machine });
   await file.write(roster);
 
   const log = options.openLog();
   const disks = new Disks(roster, systemClock());
-  const save = () =>
+  const saveRoster = () =>
     file.write(disks.roster).catch((thrown: unknown) => {
       log.error("machine.roster-not-saved", { reason: QuorumError.from(thrown).message });
     });
-  const spawners = roster.map((entry) => () => spawnForDisk(entry, { count, machine, disks, save, log }));
+  const spawners = roster.map((entry) => () => spawnForDisk(entry, { count, machine, disks, saveRoster, log }));
   const supervisor = nodeSupervisor(log);
   const ready = await supervisor.startAny(spawners);
   log.info("machine.serving", { machine, disks: count });
@@ -66,11 +66,11 @@ function spawnForDisk(
   { number, path }: RosterEntry,
   context: Pick<Slot, "count" | "machine"> & {
     readonly disks: Disks;
-    readonly save: () => Promise<void>;
+    readonly saveRoster: () => Promise<void>;
     readonly log: Log;
   },
 ): NodeProcess {
-  const { count, machine, disks, save, log } = context;
+  const { count, machine, disks, saveRoster, log } = context;
   let hasReported = false;
   const child = spawnNodeProcess({ number, count, machine, disk: { path } }, log, (facts) => {
     hasReported = true;
@@ -82,11 +82,11 @@ function spawnForDisk(
   void child.exited.then(cancel);
   const ready = child.ready.then(
     async (address) => {
-      if (disks.serving(number)) await save();
+      if (disks.markServing(number)) await saveRoster();
       return address;
     },
     (error: unknown) => {
-      if (!hasReported) disks.unreadable(number);
+      if (!hasReported) disks.markUnreadable(number);
       throw error;
     },
   );
@@ -102,7 +102,7 @@ export async function startOnDisk(
   try {
     const facts = await inspectDisk(path);
     const { count, onVolume } = await askToStart(facts);
-    void diskFailure(() => probeDisk(path, facts), systemClock()).then((reason) =>
+    void waitForDiskFailure(() => probeDisk(path, facts), systemClock()).then((reason) =>
       reportFailure(new QuorumError({ code: "unavailable", message: `the disk has failed: ${reason}` })),
     );
     const node = await startNode({ ...slot, count, disk: { path, onVolume, joinToken: joinTokenOn(path) } });

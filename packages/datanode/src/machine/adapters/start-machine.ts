@@ -28,9 +28,9 @@ export async function startMachine<Config>(options: MachineOptions<Config>): Pro
   if (disks !== "") {
     throw invalidArgument(`this service last ran with --disks ${disks}; set that again, or delete ${roster.path}`);
   }
-  const stores = countStores(dataDirectory);
-  const count = processCount(options.processes, { stores, cores: availableParallelism() });
-  // The last process has the highest ports: if they are out of range, say so before anything starts.
+  const storeCount = countStores(dataDirectory);
+  const count = processCount(options.processes, { stores: storeCount, cores: availableParallelism() });
+  // The last process has the highest ports: if they are out of range, fail before anything starts.
   configFor({ number: count, count, machine: options.machine });
   const machine = options.machine ?? (await storedMachineName(dataDirectory, { create: count > 1 }));
   if (count === 1) return startNode({ number: 1, count, machine });
@@ -43,8 +43,8 @@ export async function startMachine<Config>(options: MachineOptions<Config>): Pro
   const supervisor = nodeSupervisor(log);
   // The existing processes start first. That way the cluster learns that they share this machine before it assigns
   // replicas to the new ones, and a start that fails for all of them leaves no new stores behind.
-  const [ready = ""] = await supervisor.startAll(spawners.slice(0, stores));
-  await supervisor.startAll(spawners.slice(stores));
+  const [ready = ""] = await supervisor.startAll(spawners.slice(0, storeCount));
+  await supervisor.startAll(spawners.slice(storeCount));
   log.info("machine.serving", { machine, processes: count });
   return { ready, ended: supervisor.ended(), close: () => supervisor.close().then(() => log.close()) };
 }

@@ -15,7 +15,7 @@ import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { LocalNode } from "../../cluster/local-node.js";
 import { type ChunkTargets, targetsOf } from "../../serve/coding/chunk-targets.js";
 import { type PiecePeers, type ReportedPiece, reportOf } from "../../serve/coding/piece-peers.js";
-import { isOf } from "../../serve/coding/piece-search.js";
+import { matchesContent } from "../../serve/coding/piece-search.js";
 import type { ChunkContent, LocalPiece } from "../../store/chunks/chunk.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { Task } from "./backlog.js";
@@ -177,7 +177,7 @@ class ChunkCensus {
 
   finding(): Finding {
     const { task, view, content, targets, untilCodableMs } = this.held;
-    const reported = this.pieces.filter((piece) => isOf(piece, content));
+    const reported = this.pieces.filter((piece) => matchesContent(piece, content));
     const step = nextCodingStep({
       ...targets,
       self: this.#self,

@@ -22,9 +22,9 @@ import {
   Semaphore,
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
-import { finished } from "../../serve/large-files/current-file.js";
+import { asPromise } from "../../serve/large-files/current-file.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
-import type { Collected } from "../../vote/coordinator/operations.js";
+import type { CollectResult } from "../../vote/coordinator/operations.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { SurveyedRecord } from "../../store/records/messages.js";
 import type { FileState } from "../../store/records/file-state.js";
@@ -214,7 +214,7 @@ export class TombstoneCollector {
     if (!bucket) return;
     try {
       const deadlineMs = clock.nowMs() + timeoutMs;
-      const outcome = await finished<Collected>(
+      const outcome = await asPromise<CollectResult>(
         (done) => coordinator.collect({ bucket, path, deadlineMs }, done),
         signal,
       );

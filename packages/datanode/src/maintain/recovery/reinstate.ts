@@ -6,7 +6,7 @@
 import { blockOf, type CancelSignal, type Clock, parseEntryPath, type VersionBlock } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { type BucketView, twinOf } from "../../cluster/cluster-view.js";
-import { finished } from "../../serve/large-files/current-file.js";
+import { asPromise } from "../../serve/large-files/current-file.js";
 import type { LargeContent } from "../../serve/large-files/large-content.js";
 import type { Lister, ListPage } from "../../serve/listing/lister.js";
 import type { VersionHistory } from "../../serve/versions/history.js";
@@ -70,7 +70,7 @@ async function* entriesOf(
   do {
     const query = { prefix: "", delimiter: "", after, limit: entriesPerPage };
     const page = await withRetries(clock, signal, (deadlineMs) =>
-      finished<ListPage>((done) => lister.list({ bucket: twinOf(bucket), query, deadlineMs }, done), signal),
+      asPromise<ListPage>((done) => lister.list({ bucket: twinOf(bucket), query, deadlineMs }, done), signal),
     );
     for (const listedEntry of page.files) {
       const { path } = parseEntryPath(listedEntry.path);

@@ -21,10 +21,10 @@ import {
 } from "@quorumfs/core";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
-import { finished } from "../../serve/large-files/current-file.js";
+import { asPromise } from "../../serve/large-files/current-file.js";
 import { contentMatches } from "../../vote/coordinator/content-check.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
-import type { Settled } from "../../vote/coordinator/operations.js";
+import type { SettleResult } from "../../vote/coordinator/operations.js";
 import type { Vote, VoteLinks } from "../../vote/coordinator/vote-links.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import { type FileOwner, ownerOfRecord } from "../../store/chunks/chunk-key.js";
@@ -173,7 +173,10 @@ export class RecordCatchUp {
     const bucket = store.view.buckets.get(id);
     if (!bucket) return "unneeded";
     const deadlineMs = clock.nowMs() + settleTimeoutMs;
-    const { value } = await finished<Settled>((done) => coordinator.settle({ bucket, path, deadlineMs }, done), signal);
+    const { value } = await asPromise<SettleResult>(
+      (done) => coordinator.settle({ bucket, path, deadlineMs }, done),
+      signal,
+    );
     return value ? "held" : "unneeded";
   }
 

@@ -25,7 +25,7 @@ export async function* watchedStream<Message>(options: {
   try {
     watch.wait();
     for await (const message of open(callAbort.signal)) {
-      watch.rest();
+      watch.stopWaiting();
       yield message;
       watch.wait();
     }

@@ -26,7 +26,7 @@ export interface AdmittedOperation {
   /** Arrival time on the monotonic clock. */
   readonly atMs: number;
   /** Set on admission: the node was nearly idle when the operation arrived. */
-  alone?: boolean;
+  isUnloaded?: boolean;
 }
 
 interface KindState {
@@ -44,7 +44,7 @@ interface KindState {
 const fileTargetMs = 25;
 const listTargetMs = 250;
 // With this few operations in flight, there is no queueing.
-const aloneMax = 4;
+const unloadedOperationsMax = 4;
 
 /**
  * Admission control. Excess load is refused at once, so that the client goes elsewhere or backs off, and admitted
@@ -56,8 +56,8 @@ const aloneMax = 4;
 export class Admission {
   readonly #limits: AdmissionLimits;
   readonly #clock: Clock;
-  readonly #classes: Readonly<Record<OperationKind, KindState>>;
-  readonly #hint = new RetryHint();
+  readonly #kinds: Readonly<Record<OperationKind, KindState>>;
+  readonly #retryHint = new RetryHint();
   #operations = 0;
   #contentBytes = 0;
   #finished = 0;
@@ -68,18 +68,18 @@ export class Admission {
     this.#limits = limits;
     this.#clock = clock;
     const max = limits.operationsMax;
-    const classOf = (targetMs: number, startsAt: number, min: number): KindState => ({
-      limit: new LatencyLimit({ targetMs, startsAt: Math.min(startsAt, max), min: Math.min(min, max), max }),
+    const newKindState = (targetMs: number, initial: number, min: number): KindState => ({
+      limit: new LatencyLimit({ targetMs, initial: Math.min(initial, max), min: Math.min(min, max), max }),
       inFlight: 0,
       callers: 0,
       refused: 0,
     });
-    this.#classes = {
-      read: classOf(fileTargetMs, 512, 16),
-      write: classOf(fileTargetMs, 256, 16),
+    this.#kinds = {
+      read: newKindState(fileTargetMs, 512, 16),
+      write: newKindState(fileTargetMs, 256, 16),
       // The minimum is high, because listings that wait for an unreachable node cost only time, and must not block all
       // others.
-      list: classOf(listTargetMs, 32, 16),
+      list: newKindState(listTargetMs, 32, 16),
     };
   }
 
@@ -95,16 +95,16 @@ export class Admission {
 
   /** The current concurrency limit for this kind of operation. */
   limitOf(kind: OperationKind): number {
-    return this.#classes[kind].limit.limit;
+    return this.#kinds[kind].limit.limit;
   }
 
   inFlightOf(kind: OperationKind): number {
-    return this.#classes[kind].inFlight;
+    return this.#kinds[kind].inFlight;
   }
 
   /** Refusals of this kind of operation since startup. */
   refusedOf(kind: OperationKind): number {
-    return this.#classes[kind].refused;
+    return this.#kinds[kind].refused;
   }
 
   /** Bytes of content held by operations in flight. */
@@ -120,45 +120,52 @@ export class Admission {
   enter(operation: AdmittedOperation): QuorumError | undefined {
     const { kind, contentBytes, caller, atMs } = operation;
     const { operationsMax, contentBytesMax } = this.#limits;
-    const own = this.#classes[kind];
-    own.limit.entered(own.inFlight + 1, atMs);
-    if (this.#operations >= operationsMax || (own.inFlight >= own.limit.limit && hasFairShare(own, caller, kind))) {
-      own.refused += 1;
-      return this.#refuse(`${own.inFlight} ${kind} operations in progress`, atMs);
+    const kindState = this.#kinds[kind];
+    kindState.limit.recordArrival(kindState.inFlight + 1, atMs);
+    if (
+      this.#operations >= operationsMax ||
+      (kindState.inFlight >= kindState.limit.limit && hasFairShare(kindState, caller, kind))
+    ) {
+      kindState.refused += 1;
+      return this.#refuse(`${kindState.inFlight} ${kind} operations in progress`, atMs);
     }
     // Always admit one operation of any size; otherwise a low limit would block it forever.
     if (this.#operations > 0 && this.#contentBytes + contentBytes > contentBytesMax) {
-      own.refused += 1;
+      kindState.refused += 1;
       return this.#refuse(`operations in progress hold ${this.#contentBytes} bytes of content`, atMs);
     }
-    operation.alone = this.#operations < aloneMax;
-    if (caller.inFlight[kind] === 0) own.callers += 1;
+    operation.isUnloaded = this.#operations < unloadedOperationsMax;
+    if (caller.inFlight[kind] === 0) kindState.callers += 1;
     caller.inFlight[kind] += 1;
-    own.inFlight += 1;
+    kindState.inFlight += 1;
     this.#operations += 1;
     this.#contentBytes += contentBytes;
     return undefined;
   }
 
   /** @returns how long the operation took, in ms */
-  leave({ kind, contentBytes, caller, atMs, alone = false }: AdmittedOperation): number {
-    const own = this.#classes[kind];
+  leave({ kind, contentBytes, caller, atMs, isUnloaded = false }: AdmittedOperation): number {
+    const kindState = this.#kinds[kind];
     caller.inFlight[kind] -= 1;
-    if (caller.inFlight[kind] === 0) own.callers -= 1;
-    own.inFlight -= 1;
+    if (caller.inFlight[kind] === 0) kindState.callers -= 1;
+    kindState.inFlight -= 1;
     this.#operations -= 1;
     this.#contentBytes -= contentBytes;
     this.#finished += 1;
-    this.#hint.served();
+    this.#retryHint.recordServed();
     const nowMs = this.#clock.nowMs();
     const tookMs = nowMs - atMs;
-    own.limit.left({ tookMs, alone: alone && this.#operations < aloneMax, nowMs });
+    kindState.limit.recordCompletion({
+      tookMs,
+      isUnloaded: isUnloaded && this.#operations < unloadedOperationsMax,
+      nowMs,
+    });
     return tookMs;
   }
 
   #refuse(reason: string, nowMs: number): QuorumError {
-    this.#hint.refused(nowMs);
-    const retryAfterMs = this.#hint.ms;
+    this.#retryHint.recordRefused(nowMs);
+    const retryAfterMs = this.#retryHint.ms;
     if (this.#refusal?.details.retryAfterMs !== retryAfterMs) {
       this.#refusal = new QuorumError({
         code: "resource_exhausted",
@@ -170,7 +177,7 @@ export class Admission {
   }
 }
 
-function hasFairShare(own: KindState, caller: Caller, kind: OperationKind): boolean {
-  const callers = caller.inFlight[kind] === 0 ? own.callers + 1 : own.callers;
-  return caller.inFlight[kind] >= own.limit.limit / callers;
+function hasFairShare(kindState: KindState, caller: Caller, kind: OperationKind): boolean {
+  const callers = caller.inFlight[kind] === 0 ? kindState.callers + 1 : kindState.callers;
+  return caller.inFlight[kind] >= kindState.limit.limit / callers;
 }

@@ -1,7 +1,7 @@
 export interface LatencyLimitOptions {
   /** If even the fastest operation takes longer than this, there is a standing queue. */
   readonly targetMs: number;
-  readonly startsAt: number;
+  readonly initial: number;
   readonly min: number;
   readonly max: number;
 }
@@ -12,15 +12,16 @@ const windowMs = 50;
 const slowWindowsMin = 2;
 // One step lowers the limit to no less than this fraction, because operations that are already admitted drain only
 // gradually.
-const cutMax = 0.7;
+const cutFactorMin = 0.7;
 // While the limit is reached and latency is low, it grows by this factor plus `growthMin`.
 const growth = 1.05;
 const growthMin = 4;
 // Weight of a new sample in the moving average of unloaded latency.
-const aloneGain = 0.05;
-// A disk or network that misses the target even for a single operation is slow, not overloaded.
-const aloneFactor = 3;
-const aloneMaxMs = 100;
+const unloadedGain = 0.05;
+// A disk or network that misses the target even for a single operation is slow, not overloaded. So the target
+// is at least this multiple of the unloaded latency, which counts up to `unloadedMaxMs`.
+const unloadedFactor = 3;
+const unloadedMaxMs = 100;
 
 /**
  * An adaptive concurrency limit that keeps queueing delay low. Queues form at whichever resource is scarce (thread,
@@ -34,7 +35,7 @@ const aloneMaxMs = 100;
 export class LatencyLimit {
   readonly #options: LatencyLimitOptions;
   #limit: number;
-  #aloneMs = 0;
+  #unloadedMs = 0;
   #windowEndsAtMs = 0;
   #fastestMs = Infinity;
   #slowWindows = 0;
@@ -43,7 +44,7 @@ export class LatencyLimit {
 
   constructor(options: LatencyLimitOptions) {
     this.#options = options;
-    this.#limit = options.startsAt;
+    this.#limit = options.initial;
   }
 
   get limit(): number {
@@ -51,35 +52,35 @@ export class LatencyLimit {
   }
 
   /** Records an admission request. `inFlight` includes the new operation. */
-  entered(inFlight: number, nowMs: number): void {
+  recordArrival(inFlight: number, nowMs: number): void {
     if (inFlight > this.#peak) this.#peak = inFlight;
     if (nowMs >= this.#windowEndsAtMs) this.#adapt(nowMs);
   }
 
   /** Records a finished operation. */
-  left(operation: { readonly tookMs: number; readonly alone: boolean; readonly nowMs: number }): void {
-    const { tookMs, alone, nowMs } = operation;
+  recordCompletion(operation: { readonly tookMs: number; readonly isUnloaded: boolean; readonly nowMs: number }): void {
+    const { tookMs, isUnloaded, nowMs } = operation;
     if (tookMs < this.#fastestMs) this.#fastestMs = tookMs;
-    if (alone) this.#aloneMs += (tookMs - this.#aloneMs) * aloneGain;
+    if (isUnloaded) this.#unloadedMs += (tookMs - this.#unloadedMs) * unloadedGain;
     if (nowMs >= this.#windowEndsAtMs) this.#adapt(nowMs);
   }
 
   #adapt(nowMs: number): void {
-    const { min, max, startsAt } = this.#options;
+    const { min, max, initial } = this.#options;
     const targetMs = this.#targetMs;
     if (this.#fastestMs === Infinity) {
       // No operation finished in this window, so there is nothing to judge by.
     } else if (this.#fastestMs > targetMs) {
       this.#slowWindows += 1;
       if (this.#slowWindows >= slowWindowsMin) {
-        const share = Math.max(cutMax, targetMs / this.#fastestMs);
-        this.#limit = Math.max(min, Math.min(this.#limit, this.#peak) * share);
+        const cutFactor = Math.max(cutFactorMin, targetMs / this.#fastestMs);
+        this.#limit = Math.max(min, Math.min(this.#limit, this.#peak) * cutFactor);
       }
     } else {
       this.#slowWindows = 0;
       // The limit recovers to its starting value even while it is not reached. Otherwise the next burst would be
       // refused because of a past overload.
-      const ceiling = this.#peak >= this.limit ? max : startsAt;
+      const ceiling = this.#peak >= this.limit ? max : initial;
       if (this.#limit < ceiling) this.#limit = Math.min(ceiling, this.#limit * growth + growthMin);
     }
     this.#fastestMs = Infinity;
@@ -88,6 +89,6 @@ export class LatencyLimit {
   }
 
   get #targetMs(): number {
-    return Math.max(this.#options.targetMs, Math.min(this.#aloneMs, aloneMaxMs) * aloneFactor);
+    return Math.max(this.#options.targetMs, Math.min(this.#unloadedMs, unloadedMaxMs) * unloadedFactor);
   }
 }

@@ -40,7 +40,7 @@ const busyDelayMs = 20;
 /** Measures this node's load, which clients and the SuperNode use to choose nodes. */
 export class LoadMeter {
   readonly #options: LoadMeterOptions;
-  #finishedBefore = 0;
+  #finishedAtLastSample = 0;
   #sampledAtMs: number;
   #samples = 0;
   #records = 0;
@@ -66,9 +66,9 @@ export class LoadMeter {
     const { freeBytes, totalBytes } = disk.space();
     const nowMs = clock.nowMs();
     const elapsedS = Math.max(0.001, (nowMs - this.#sampledAtMs) / 1000);
-    const operationsPerSecond = (admission.finished - this.#finishedBefore) / elapsedS;
+    const operationsPerSecond = (admission.finished - this.#finishedAtLastSample) / elapsedS;
     this.#sampledAtMs = nowMs;
-    this.#finishedBefore = admission.finished;
+    this.#finishedAtLastSample = admission.finished;
     const usage = chunks.usage();
     return {
       eventLoopDelayMs,

@@ -20,20 +20,20 @@ export class RetryHint {
     return Math.round(this.#hintMs);
   }
 
-  served(): void {
+  recordServed(): void {
     this.#served += 1;
   }
 
-  refused(nowMs: number): void {
+  recordRefused(nowMs: number): void {
     if (nowMs >= this.#windowEndsAtMs) this.#adapt(nowMs);
     this.#refused += 1;
   }
 
   #adapt(nowMs: number): void {
     // Count the windows that passed without any refusal.
-    const missed = this.#windowEndsAtMs === 0 ? 0 : Math.floor((nowMs - this.#windowEndsAtMs) / windowMs);
-    this.#hintMs *= decay ** Math.min(missed, 32);
-    if (missed === 0 && this.#refused > this.#served) this.#hintMs *= growth;
+    const quietWindows = this.#windowEndsAtMs === 0 ? 0 : Math.floor((nowMs - this.#windowEndsAtMs) / windowMs);
+    this.#hintMs *= decay ** Math.min(quietWindows, 32);
+    if (quietWindows === 0 && this.#refused > this.#served) this.#hintMs *= growth;
     else if (this.#refused * 2 < this.#served) this.#hintMs *= decay;
     this.#hintMs = Math.min(longestMs, Math.max(firstMs, this.#hintMs));
     this.#refused = 0;

@@ -14,12 +14,12 @@ const newestMax = 10_000;
 const entriesPerMessage = 500;
 
 /** AuditService: ListAuditEntries, ReadAuditLog, RecordRefusals. */
-export function auditRoutes(audit: AuditLog | undefined, files: FileAudit): readonly Route[] {
+export function auditRoutes(audit: AuditLog | undefined, fileAudit: FileAudit): readonly Route[] {
   return [
     serverStreamRoute(AuditServiceService.listAuditEntries, (request) => listEntries(audit, request)),
     serverStreamRoute(AuditServiceService.readAuditLog, () => readLog(audit)),
     unaryRoute(AuditServiceService.recordRefusals, async (request) => {
-      files.refusedByGateway(request);
+      fileAudit.recordGatewayRefusals(request);
       return {};
     }),
   ];
@@ -35,7 +35,7 @@ async function* listEntries(
   audit: AuditLog | undefined,
   { filter, newest }: ListAuditEntriesRequest,
 ): AsyncGenerator<ListAuditEntriesResponse, void, undefined> {
-  if (newest > newestMax) throw invalidArgument(`at most ${newestMax} of the newest entries can be asked for`);
+  if (newest > newestMax) throw invalidArgument(`at most ${newestMax} of the newest entries can be requested`);
   if (!audit) return;
   await audit.flush();
   const isWanted = auditMatcher(filter);
@@ -47,17 +47,17 @@ async function* listEntries(
     return;
   }
   // Read backwards from the newest file until there are enough entries.
-  let found: string[] = [];
+  let newestEntries: string[] = [];
   for (const segment of segments.toReversed()) {
-    let here: string[] = [];
+    let segmentEntries: string[] = [];
     for await (const lines of audit.lines(segment)) {
-      here.push(...lines.filter(isWanted));
-      if (here.length > 2 * newest) here = here.slice(-newest);
+      segmentEntries.push(...lines.filter(isWanted));
+      if (segmentEntries.length > 2 * newest) segmentEntries = segmentEntries.slice(-newest);
     }
-    found = [...here, ...found].slice(-newest);
-    if (found.length === newest) break;
+    newestEntries = [...segmentEntries, ...newestEntries].slice(-newest);
+    if (newestEntries.length === newest) break;
   }
-  yield* messagesOf(found);
+  yield* messagesOf(newestEntries);
 }
 
 function* messagesOf(entries: readonly string[]): Generator<ListAuditEntriesResponse, void, undefined> {

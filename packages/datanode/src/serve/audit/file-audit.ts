@@ -31,15 +31,15 @@ export interface OperationNames {
   readonly actsFor?: string | undefined;
 }
 
-const writes: ReadonlySet<FileOperationMessage["$case"]> = new Set(["put", "delete", "changeVersion"]);
+const writeOperations: ReadonlySet<FileOperationMessage["$case"]> = new Set(["put", "delete", "changeVersion"]);
 
 export class FileAudit {
   readonly #options: FileAuditOptions;
-  readonly #limit: RefusalLimit;
+  readonly #refusalLimit: RefusalLimit;
 
   constructor(options: FileAuditOptions) {
     this.#options = options;
-    this.#limit = new RefusalLimit(options.clock, (omitted) => this.#noteOmitted(omitted));
+    this.#refusalLimit = new RefusalLimit(options.clock, (omitted) => this.#logOmitted(omitted));
   }
 
   /**
@@ -56,21 +56,21 @@ export class FileAudit {
       // Refused for overload or lack of space: nothing happened, and the client retries.
       if (error?.code === "resource_exhausted") return;
       // The bucket may have just been created, and be known by now.
-      const known = bucket ?? this.#options.view().bucketNamed(operation.value.bucket);
-      if (!known || !isRecorded(known, operation.$case)) return;
+      const auditedBucket = bucket ?? this.#options.view().bucketNamed(operation.value.bucket);
+      if (!auditedBucket || !isRecorded(auditedBucket, operation.$case)) return;
       this.#options.audit?.append(this.#entry(caller, operation, names, { error, result }));
     };
   }
 
-  /** Refusals are recorded in every audited bucket, whatever its audit mode. */
+  /** Records a refusal. Refusals are recorded in every audited bucket, whatever its audit mode. */
   refused(caller: AuditedCaller, refused: RefusedOperation): void {
     const { audit, clock } = this.#options;
     const { operation, bucket } = refused;
     if (!this.#isAudited(bucket)) return;
-    const path = this.#limit.admit({ ...refused, key: caller.key });
+    const path = this.#refusalLimit.admit({ ...refused, key: caller.key });
     if (path === undefined) return;
-    const what = `"op":${JSON.stringify(operation)},"bucket":${JSON.stringify(bucket)},"path":${JSON.stringify(path)}`;
-    audit?.appendIfRoom(`{"at":${clock.wallMs()},${caller.text()}${what},"outcome":"permission_denied"}`);
+    const operationFields = `"op":${JSON.stringify(operation)},"bucket":${JSON.stringify(bucket)},"path":${JSON.stringify(path)}`;
+    audit?.appendIfRoom(`{"at":${clock.wallMs()},${caller.text()}${operationFields},"outcome":"permission_denied"}`);
   }
 
   /**
@@ -78,33 +78,35 @@ export class FileAudit {
    *
    * @throws QuorumError `unavailable`: the gateway should use another node
    */
-  refusedByGateway({ refused, omitted }: RecordRefusalsRequest): void {
+  recordGatewayRefusals({ refused, omitted }: RecordRefusalsRequest): void {
     const { audit, clock } = this.#options;
     const [first] = [...refused, ...omitted];
     if (first) this.#requireLog(first.bucket);
     for (const { key, address, operation, bucket, path, reason, requestId } of refused) {
-      const who = { ...(key !== "" && { key }), by: "gateway", from: address };
-      const what = { op: operation, bucket, path, outcome: "permission_denied", reason, request: requestId };
-      audit?.appendIfRoom(JSON.stringify({ at: clock.wallMs(), ...who, ...what }));
+      const callerFields = { ...(key !== "" && { key }), by: "gateway", from: address };
+      const operationFields = { op: operation, bucket, path, outcome: "permission_denied", reason, request: requestId };
+      audit?.appendIfRoom(JSON.stringify({ at: clock.wallMs(), ...callerFields, ...operationFields }));
     }
-    for (const one of omitted) this.#noteOmitted(one);
+    for (const omission of omitted) this.#logOmitted(omission);
   }
 
   /** Call this before closing the log. */
   close(): void {
-    this.#limit.endWindow();
+    this.#refusalLimit.endWindow();
   }
 
-  #noteOmitted({ bucket, key, count }: OmittedRefusals): void {
-    const who = key === "" ? "callers without a valid key" : `access key ${key}`;
-    this.#options.audit?.note(`too many requests of ${who} were refused; ${count} more have no entry`, { bucket });
+  #logOmitted({ bucket, key, count }: OmittedRefusals): void {
+    const callerText = key === "" ? "callers without a valid key" : `access key ${key}`;
+    this.#options.audit?.note(`too many requests of ${callerText} were refused; ${count} more have no entry`, {
+      bucket,
+    });
   }
 
   #isAudited(bucket: string): boolean {
     return (this.#options.view().bucketNamed(bucket)?.audit ?? "off") !== "off";
   }
 
-  refusedOperation(caller: AuditedCaller, operation: FileOperationMessage): void {
+  recordRefusedOperation(caller: AuditedCaller, operation: FileOperationMessage): void {
     const { value } = operation;
     const path = "path" in value ? value.path : value.prefix;
     this.refused(caller, { operation: nameOf(operation), bucket: value.bucket, path });
@@ -156,7 +158,7 @@ export class AuditedCaller {
     this.key = principal?.kind === "key" ? principal.name : "";
     this.#principal = principal;
     this.#from = `"from":${JSON.stringify(peer)},`;
-    this.#text = `${whoText(principal)}${this.#from}`;
+    this.#text = `${principalText(principal)}${this.#from}`;
   }
 
   /** @param actsFor trusted only from gateways, or when authentication is off */
@@ -167,7 +169,7 @@ export class AuditedCaller {
   }
 }
 
-function whoText(principal: Principal | undefined): string {
+function principalText(principal: Principal | undefined): string {
   switch (principal?.kind) {
     case "key":
       return `"key":${JSON.stringify(principal.name)},`;
@@ -185,7 +187,7 @@ function whoText(principal: Principal | undefined): string {
 }
 
 function isRecorded({ audit }: BucketView, operation: FileOperationMessage["$case"]): boolean {
-  return audit === "all" || (audit === "writes" && writes.has(operation));
+  return audit === "all" || (audit === "writes" && writeOperations.has(operation));
 }
 
 /** The entry's `op`. Reading a version is recorded like reading a file. */
@@ -224,8 +226,8 @@ function hex(bytes: Uint8Array): string {
 /** Logs changes of audit mode. Otherwise a period without auditing would look like one without activity. */
 export function noteAuditChanges(store: Pick<ClusterStore, "onInstalled">, audit: Pick<AuditLog, "note">): void {
   store.onInstalled((view, before) => {
-    for (const { name: bucket, was, is } of changesBetween(before, view)) {
-      audit.note(`audit mode changed from ${was} to ${is}`, { bucket });
+    for (const { name: bucket, oldMode, newMode } of changesBetween(before, view)) {
+      audit.note(`audit mode changed from ${oldMode} to ${newMode}`, { bucket });
     }
   });
 }
@@ -233,8 +235,8 @@ export function noteAuditChanges(store: Pick<ClusterStore, "onInstalled">, audit
 function changesBetween(before: ClusterView, view: ClusterView) {
   const names = new Set([...before.buckets.values(), ...view.buckets.values()].map(({ name }) => name));
   return [...names].flatMap((name) => {
-    const was = before.bucketNamed(name)?.audit ?? "off";
-    const is = view.bucketNamed(name)?.audit ?? "off";
-    return was === is ? [] : [{ name, was, is }];
+    const oldMode = before.bucketNamed(name)?.audit ?? "off";
+    const newMode = view.bucketNamed(name)?.audit ?? "off";
+    return oldMode === newMode ? [] : [{ name, oldMode, newMode }];
   });
 }

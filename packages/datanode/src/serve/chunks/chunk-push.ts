@@ -39,7 +39,7 @@ export async function pushChunk(options: ChunkPushOptions): Promise<void> {
   const { channel, key, content, pieces, clock, signal } = options;
   const stream = channel.duplex(ChunkServiceService.writeChunk, { signal });
   const replies = new PushReplies(stream);
-  const watch = new ProgressWatch({ clock, limitMs: stallMs, onStall: () => replies.fail(stalled()) });
+  const watch = new ProgressWatch({ clock, limitMs: stallMs, onStall: () => replies.fail(stalledError()) });
   let isStored = false;
   try {
     const { size, checksum: crc32c } = content;
@@ -87,7 +87,7 @@ class PushReplies {
       this.#isDrained = true;
       this.#wake();
     });
-    stream.onEnd((error) => this.fail(error ? QuorumError.from(error) : ended()));
+    stream.onEnd((error) => this.fail(error ? QuorumError.from(error) : closedEarlyError()));
   }
 
   fail(error: QuorumError): void {
@@ -117,14 +117,14 @@ class PushReplies {
   }
 }
 
-function stalled(): QuorumError {
+function stalledError(): QuorumError {
   return new QuorumError({
     code: "unavailable",
     message: `the other DataNode accepted no data for ${stallMs / 1000} s`,
   });
 }
 
-function ended(): QuorumError {
+function closedEarlyError(): QuorumError {
   return new QuorumError({
     code: "unavailable",
     message: "the other DataNode closed the transfer before the chunk was stored",

@@ -56,7 +56,7 @@ import { tooManyUnderWay } from "../../store/chunks/too-many-under-way.js";
 import type { ChunkFetch } from "../large-files/fetch/chunk-fetch.js";
 import type { ChunkAssembler } from "../coding/chunk-assembler.js";
 import type { PiecePeers } from "../coding/piece-peers.js";
-import { isOf } from "../coding/piece-search.js";
+import { matchesContent } from "../coding/piece-search.js";
 import type { ChunkContent, ChunkWrite } from "../../store/chunks/chunk.js";
 import { ChunkExchange } from "./chunk-exchange.js";
 
@@ -82,7 +82,7 @@ export interface ChunkRoutesOptions {
   readonly traffic: ChunkTraffic;
   readonly audit: FileAudit;
   readonly fetch: Pick<ChunkFetch, "copy">;
-  readonly assembler: Pick<ChunkAssembler, "read" | "codedAs">;
+  readonly assembler: Pick<ChunkAssembler, "read" | "findAnyShard">;
   readonly pieces: Pick<PiecePeers, "findHere">;
   /** Called when another node asks this one to check whether it has work to do on these chunks. */
   readonly onReview: (chunks: readonly ChunkKey[]) => void;
@@ -159,9 +159,9 @@ class ChunkService {
     const { store, context, assembler } = this.#options;
     const bucket = context.bucket(key.owner.bucket);
     const mustCompareShards = bucket?.store && bucket.versioning && !key.shard && !isNodeCall(call);
-    const coded = mustCompareShards ? await assembler.codedAs(key, call.signal) : undefined;
-    if (!coded) return store.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
-    if (isOf(coded, content)) return "held";
+    const existingShard = mustCompareShards ? await assembler.findAnyShard(key, call.signal) : undefined;
+    if (!existingShard) return store.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
+    if (matchesContent(existingShard, content)) return "held";
     throw invalidArgument("a different chunk is already stored under this upload and index");
   }
 
@@ -180,7 +180,7 @@ class ChunkService {
   #sourceOf(request: ReadChunkRequest, call: CallContext): ReadSource {
     const { store, assembler, context } = this.#options;
     const key = chunkKeyFromWire(request);
-    this.#require(call, key.owner, ["read"]);
+    this.#requireRights(call, key.owner, ["read"]);
     if (request.stored) requireNode(call, context);
     const mayAssemble = !request.stored && !key.shard && context.bucket(key.owner.bucket)?.store !== undefined;
     return {
@@ -196,16 +196,16 @@ class ChunkService {
     const { pieces, context, onReview } = this.#options;
     votingCaller(call, context);
     const keys = chunks.map(chunkKeyFromWire);
-    const found = await pieces.findHere(keys, withBlocks);
+    const response = await pieces.findHere(keys, withBlocks);
     if (review) onReview(keys);
-    return found;
+    return response;
   }
 
   async copyChunk(request: CopyChunkRequest, call: CallContext): Promise<CopyChunkResponse> {
     const { fetch } = this.#options;
     const { target } = request;
     const source = chunkKeyFromWire(request);
-    this.#require(call, source.owner, ["read"]);
+    this.#requireRights(call, source.owner, ["read"]);
     if (!target) throw invalidArgument("a copy must have a target");
     const key = this.#keyToWrite(target, call);
     await fetch.copy(source, {
@@ -221,16 +221,20 @@ class ChunkService {
     const { owner, ranges, renew, forVote } = request;
     const { store } = this.#options;
     const file = ownerFromWire(owner);
-    this.#require(call, file, renew ? ["write"] : ["read", "write"]);
-    const named = rangesFromWire(ranges);
-    checkRanges(named, statChunksMax);
+    this.#requireRights(call, file, renew ? ["write"] : ["read", "write"]);
+    const chunkRanges = rangesFromWire(ranges);
+    checkRanges(chunkRanges, statChunksMax);
     const release = await this.#queries.acquire(
-      named.reduce((sum, { count }) => sum + count, 0),
+      chunkRanges.reduce((sum, { count }) => sum + count, 0),
       signal,
     );
     try {
-      const found = await store.stat(file, named, { renew, forVote, reliedOn: forVote || isFromNode(call) });
-      return { chunks: found.map((chunk) => ({ size: chunk?.size ?? 0, crc32c: chunk?.checksum ?? 0 })) };
+      const storedChunks = await store.stat(file, chunkRanges, {
+        renew,
+        forVote,
+        reliedOn: forVote || isFromNode(call),
+      });
+      return { chunks: storedChunks.map((chunk) => ({ size: chunk?.size ?? 0, crc32c: chunk?.checksum ?? 0 })) };
     } finally {
       release();
     }
@@ -249,32 +253,32 @@ class ChunkService {
 
   listUploads({ owner, after }: ListUploadsRequest, call: CallContext): ListUploadsResponse {
     const prefix = prefixFromWire(owner);
-    this.#require(call, prefix, ["list"]);
+    this.#requireRights(call, prefix, ["list"]);
     return this.#options.store.listUploads(prefix, after);
   }
 
   async abortUpload({ owner, upload }: AbortUploadRequest, call: CallContext): Promise<AbortUploadResponse> {
     const file = ownerFromWire(owner);
-    this.#require(call, file, ["write"]);
+    this.#requireRights(call, file, ["write"]);
     return this.#options.store.abortUpload(file, uploadFromWire(upload));
   }
 
-  #require(call: CallContext, { bucket, path }: FileOwner, rights: readonly Right[]): void {
+  #requireRights(call: CallContext, { bucket, path }: FileOwner, rights: readonly Right[]): void {
     const { principal } = call;
     if (principal?.kind === "trusted" || principal?.kind === "datanode") return;
-    const known = this.#options.context.bucket(bucket);
-    if (!known) throw unavailable(`this DataNode does not know bucket ${bucket} yet`);
-    const isAllowed = rights.some((right) => mayAccess(principal, { right, bucket: known.name, path }));
+    const knownBucket = this.#options.context.bucket(bucket);
+    if (!knownBucket) throw unavailable(`this DataNode does not know bucket ${bucket} yet`);
+    const isAllowed = rights.some((right) => mayAccess(principal, { right, bucket: knownBucket.name, path }));
     if (isAllowed) return;
     const operation = rights.includes("read") || rights.includes("list") ? "read chunks" : "write chunks";
-    this.#options.audit.refused(new AuditedCaller(call), { operation, bucket: known.name, path });
+    this.#options.audit.refused(new AuditedCaller(call), { operation, bucket: knownBucket.name, path });
     throw notAllowed(principal, `to ${rights.join(" or ")} these chunks`);
   }
 
   #keyToWrite(header: ChunkHeader, call: CallContext): ChunkKey {
     const { context } = this.#options;
     const key = chunkKeyFromWire(header);
-    this.#require(call, key.owner, ["write"]);
+    this.#requireRights(call, key.owner, ["write"]);
     const bucket = context.bucket(key.owner.bucket);
     if (!bucket) throw unavailable(`this DataNode does not know bucket ${key.owner.bucket} yet`);
     if (bucket.deleting) {

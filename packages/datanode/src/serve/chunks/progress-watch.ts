@@ -27,7 +27,7 @@ export class ProgressWatch {
   }
 
   /** Stops waiting. The timer keeps running: the next wait comes soon, and restarting it each time costs more. */
-  rest(): void {
+  stopWaiting(): void {
     this.#sinceMs = undefined;
   }
 

@@ -40,26 +40,26 @@ export interface ReadSource {
 export class ReadCall {
   readonly #options: ReadCallOptions;
   readonly #watch: ProgressWatch;
-  #asked = false;
+  #hasRequest = false;
   #ended = false;
   /** Pieces written to the stream but not sent yet. */
-  #unsent = 0;
+  #unsentPieces = 0;
   #wake: () => void = noop;
 
   constructor(options: ReadCallOptions) {
     this.#options = options;
     const { stream, signal, clock } = options;
-    this.#watch = new ProgressWatch({ clock, limitMs: stallMs, onStall: () => this.#fail(stalled()) });
+    this.#watch = new ProgressWatch({ clock, limitMs: stallMs, onStall: () => this.#fail(stalledError()) });
     signal.addEventListener("abort", () => this.#end(), { once: true });
     stream.onEnd((error) => {
       if (error) this.#end();
-      else if (!this.#asked) this.#fail(invalidArgument("a call must ask for a chunk"));
+      else if (!this.#hasRequest) this.#fail(invalidArgument("a call must ask for a chunk"));
     });
     stream.onMessage((request) => {
       if (this.#ended) return;
-      if (this.#asked) return this.#fail(invalidArgument("a call can ask for only one chunk"));
-      this.#asked = true;
-      this.#watch.rest();
+      if (this.#hasRequest) return this.#fail(invalidArgument("a call can ask for only one chunk"));
+      this.#hasRequest = true;
+      this.#watch.stopWaiting();
       this.#serve(request).catch((error: unknown) => this.#fail(error));
     });
     this.#watch.wait();
@@ -76,10 +76,10 @@ export class ReadCall {
         await this.#untilUnsentAtMost(1);
         if (this.#ended) return;
         counts.bytesRead += piece.data.length;
-        this.#unsent += 1;
+        this.#unsentPieces += 1;
         stream.write(messageOf(piece, isFirst), () => {
           piece.release?.();
-          this.#unsent -= 1;
+          this.#unsentPieces -= 1;
           this.#wake();
         });
         isFirst = false;
@@ -96,10 +96,10 @@ export class ReadCall {
 
   /** Resolves when at most `pieces` pieces are unsent, or the call has ended. */
   async #untilUnsentAtMost(pieces: number): Promise<void> {
-    while (this.#unsent > pieces && !this.#ended) {
+    while (this.#unsentPieces > pieces && !this.#ended) {
       this.#watch.wait();
       await new Promise<void>((resolve) => (this.#wake = resolve));
-      this.#watch.rest();
+      this.#watch.stopWaiting();
     }
   }
 
@@ -125,7 +125,7 @@ function messageOf({ data, checksums, offset, chunkChecksums }: StoredPiece, isF
   };
 }
 
-function stalled(): QuorumError {
+function stalledError(): QuorumError {
   return new QuorumError({
     code: "unavailable",
     message: `the read was cancelled because the caller read nothing for ${stallMs / 1000} s; resume where it stopped`,

@@ -40,17 +40,17 @@ export interface WriteCallOptions {
   readonly keyOf: (header: ChunkHeader) => ChunkKey;
 }
 
-/** One WriteChunk call: the header, then `proceed` (skipped if the header says `eager`), the bytes, and `stored`. */
+/** One WriteChunk call: the header, then `proceed` (skipped if the header sets `eager`), the bytes, and `stored`. */
 export class WriteCall {
   readonly #options: WriteCallOptions;
   readonly #watch: ProgressWatch;
   readonly #pieceBytesMax: number;
   #header: ChunkHeader | undefined;
   #chunk: ChunkWrite | undefined;
-  #received = 0;
+  #receivedBytes = 0;
   #receivedAtLastBlock = 0;
   #reportedAtMs: number;
-  #unwritten = 0;
+  #unwrittenBytes = 0;
   #paused = false;
   /** Serializes the writes. */
   #writes: Promise<void> = Promise.resolve();
@@ -66,7 +66,7 @@ export class WriteCall {
       clock,
       limitMs: stallMs,
       hasProgressed: () => this.#countPartialProgress(),
-      onStall: () => this.#fail(stalled()),
+      onStall: () => this.#fail(stalledError()),
     });
     signal.addEventListener("abort", () => this.#abort(), { once: true });
     stream.onEnd((error) => this.#onEnd(error));
@@ -84,7 +84,7 @@ export class WriteCall {
     // The bytes wait in the socket until there is room for them.
     if (part.value.eager) stream.pause();
     this.#header = part.value;
-    this.#watch.rest();
+    this.#watch.stopWaiting();
     this.#begin(part.value).catch((error: unknown) => this.#fail(error));
   }
 
@@ -92,14 +92,14 @@ export class WriteCall {
     const { stream, keyOf, begin } = this.#options;
     const whole = header.whole && { size: header.whole.size, blocks: header.whole.blockCrc32c };
     const content = { size: header.size, checksum: header.crc32c, whole };
-    const begun = await begin(keyOf(header), content);
-    if (begun === "held") return this.#finish();
+    const chunkWrite = await begin(keyOf(header), content);
+    if (chunkWrite === "held") return this.#finish();
     if (this.#ended || this.#halfClosed) {
       // Meanwhile the sender has disconnected, or closed its side without sending data.
-      await begun.discard();
+      await chunkWrite.discard();
       return this.#fail(corruptedInTransit(`expected ${header.size} bytes, got 0`));
     }
-    this.#chunk = begun;
+    this.#chunk = chunkWrite;
     this.#watch.wait();
     if (header.eager) stream.resume();
     else stream.write({ step: { $case: "proceed", value: {} } });
@@ -111,35 +111,35 @@ export class WriteCall {
       return this.#fail(invalidArgument("wait for proceed from the server before sending bytes"));
     if (data.length > this.#pieceBytesMax)
       return this.#fail(invalidArgument(`a message can have at most ${this.#pieceBytesMax} bytes`));
-    this.#received += data.length;
+    this.#receivedBytes += data.length;
     const { size } = this.#header;
-    if (this.#received > size) return this.#fail(invalidArgument(`got more than the expected ${size} bytes`));
+    if (this.#receivedBytes > size) return this.#fail(invalidArgument(`got more than the expected ${size} bytes`));
     this.#countProgress(size);
-    this.#unwritten += data.length;
-    const isLast = this.#received === size;
+    this.#unwrittenBytes += data.length;
+    const isLast = this.#receivedBytes === size;
     this.#writes = this.#writes.then(() => this.#write(chunk, data, isLast));
     this.#pauseIfBehind();
   }
 
   /** Only whole blocks count as progress, so a sender cannot keep its reservation by trickling bytes. */
   #countProgress(size: number): void {
-    if (this.#received < size && this.#received - this.#receivedAtLastBlock < blockBytes) return;
-    this.#receivedAtLastBlock = this.#received;
-    if (this.#received === size) return this.#watch.rest();
+    if (this.#receivedBytes < size && this.#receivedBytes - this.#receivedAtLastBlock < blockBytes) return;
+    this.#receivedAtLastBlock = this.#receivedBytes;
+    if (this.#receivedBytes === size) return this.#watch.stopWaiting();
     this.#watch.wait();
-    this.#report();
+    this.#reportProgress();
   }
 
   /** On a slow link, a large piece can take longer than the limit although its blocks keep arriving. */
   #countPartialProgress(): boolean {
-    const arrived = this.#received + (this.#options.stream.partialBytes ?? 0);
-    if (!this.#chunk || arrived - this.#receivedAtLastBlock < blockBytes) return false;
-    this.#receivedAtLastBlock = arrived;
-    this.#report();
+    const arrivedBytes = this.#receivedBytes + (this.#options.stream.partialBytes ?? 0);
+    if (!this.#chunk || arrivedBytes - this.#receivedAtLastBlock < blockBytes) return false;
+    this.#receivedAtLastBlock = arrivedBytes;
+    this.#reportProgress();
     return true;
   }
 
-  #report(): void {
+  #reportProgress(): void {
     const { stream, clock } = this.#options;
     if (!stream.isBulk || clock.nowMs() - this.#reportedAtMs < reportEveryMs) return;
     this.#reportedAtMs = clock.nowMs();
@@ -153,7 +153,7 @@ export class WriteCall {
       await chunk.write(data);
       counts.bytesWritten += data.length;
       stream.reuse?.(data);
-      this.#unwritten -= data.length;
+      this.#unwrittenBytes -= data.length;
       this.#resumeIfCaughtUp();
       if (!isLast) return;
       await chunk.commit();
@@ -166,16 +166,16 @@ export class WriteCall {
 
   /** Stops reading while two pieces wait for the disk. */
   #pauseIfBehind(): void {
-    if (this.#paused || this.#unwritten < 2 * this.#pieceBytesMax) return;
+    if (this.#paused || this.#unwrittenBytes < 2 * this.#pieceBytesMax) return;
     this.#paused = true;
-    this.#watch.rest();
+    this.#watch.stopWaiting();
     this.#options.stream.pause();
   }
 
   #resumeIfCaughtUp(): void {
-    if (!this.#paused || this.#unwritten >= 2 * this.#pieceBytesMax) return;
+    if (!this.#paused || this.#unwrittenBytes >= 2 * this.#pieceBytesMax) return;
     this.#paused = false;
-    if (this.#received < (this.#header?.size ?? 0)) this.#watch.wait();
+    if (this.#receivedBytes < (this.#header?.size ?? 0)) this.#watch.wait();
     this.#options.stream.resume();
   }
 
@@ -183,12 +183,12 @@ export class WriteCall {
     if (error) return this.#abort();
     const { size } = this.#header ?? { size: 0 };
     // The sender may close its side once it has sent all bytes.
-    if (this.#header && this.#received === size) return;
+    if (this.#header && this.#receivedBytes === size) return;
     this.#halfClosed = true;
-    const what = `expected ${size} bytes, got ${this.#received}`;
-    if (this.#chunk) this.#fail(corruptedInTransit(what));
+    const reason = `expected ${size} bytes, got ${this.#receivedBytes}`;
+    if (this.#chunk) this.#fail(corruptedInTransit(reason));
     // With a header, keep going: the chunk may already be stored.
-    else if (!this.#header) this.#fail(invalidArgument(what));
+    else if (!this.#header) this.#fail(invalidArgument(reason));
   }
 
   #finish(): void {
@@ -217,7 +217,7 @@ export class WriteCall {
   }
 }
 
-function stalled(): QuorumError {
+function stalledError(): QuorumError {
   return new QuorumError({
     code: "unavailable",
     message: `the upload was cancelled because no data arrived for ${stallMs / 1000} s; send the chunk again`,

@@ -7,18 +7,21 @@ import type { BuiltPiece } from "./piece-peers.js";
 /**
  * Makes pieces of a chunk whose bytes have been verified.
  *
- * @param wanted shards of one scheme; undefined stands for a copy
+ * @param shardIds the shards to build, all of one scheme; undefined stands for a copy
  * @throws QuorumError `corrupt`: the parity that was computed does not restore the chunk
  */
-export function buildPieces(chunk: WholeChunk, wanted: readonly (ShardId | undefined)[]): readonly BuiltPiece[] {
+export function buildPieces(chunk: WholeChunk, shardIds: readonly (ShardId | undefined)[]): readonly BuiltPiece[] {
   const { bytes, checksum, blocks } = chunk;
-  const scheme = wanted.find((shard) => shard);
-  const shards = scheme && shardsOf(bytes, scheme, wanted);
-  return wanted.map((shard) => {
+  const scheme = shardIds.find((shard) => shard);
+  const shards = scheme && shardsOf(bytes, scheme, shardIds);
+  return shardIds.map((shard) => {
     if (!shard) return { bytes, content: { size: bytes.length, checksum } };
-    const own = shards?.get(shard.number);
-    assert(own !== undefined && sameScheme(shard, scheme), "the wanted shards must have one scheme");
-    return { bytes: own, content: { size: own.length, checksum: crc32c(own), whole: { size: bytes.length, blocks } } };
+    const shardData = shards?.get(shard.number);
+    assert(shardData !== undefined && sameScheme(shard, scheme), "the wanted shards must have one scheme");
+    return {
+      bytes: shardData,
+      content: { size: shardData.length, checksum: crc32c(shardData), whole: { size: bytes.length, blocks } },
+    };
   });
 }
 
@@ -26,16 +29,18 @@ export function buildPieces(chunk: WholeChunk, wanted: readonly (ShardId | undef
 function shardsOf(
   bytes: Uint8Array,
   scheme: Scheme,
-  wanted: readonly (ShardId | undefined)[],
+  shardIds: readonly (ShardId | undefined)[],
 ): ReadonlyMap<number, Uint8Array> {
   const data = new Map<number, Uint8Array>();
   for (let number = 0; number < scheme.data; number += 1) {
     const { offset, end } = dataShardSpan({ ...scheme, number }, bytes.length);
     data.set(number, bytes.subarray(offset, end));
   }
-  const numbers = wanted.flatMap((shard) => (shard && shard.number >= scheme.data ? [shard.number] : []));
-  if (scheme.data === 1) return new Map([0, ...numbers].map((number) => [number, bytes]));
-  const parity = new Map(numbers.map((number) => [number, Buffer.allocUnsafeSlow(shardBytes(scheme, bytes.length))]));
+  const parityNumbers = shardIds.flatMap((shard) => (shard && shard.number >= scheme.data ? [shard.number] : []));
+  if (scheme.data === 1) return new Map([0, ...parityNumbers].map((number) => [number, bytes]));
+  const parity = new Map(
+    parityNumbers.map((number) => [number, Buffer.allocUnsafeSlow(shardBytes(scheme, bytes.length))]),
+  );
   if (parity.size > 0) computeShards(scheme, data, parity);
   for (const shard of parity) checkParity(scheme, data, shard);
   return new Map([...data, ...parity]);
@@ -50,10 +55,10 @@ function checkParity(
   data: ReadonlyMap<number, Uint8Array>,
   [number, parity]: readonly [number, Uint8Array],
 ): void {
-  const others = new Map(data).set(number, parity);
-  others.delete(0);
+  const decodeInputs = new Map(data).set(number, parity);
+  decodeInputs.delete(0);
   const restored = Buffer.allocUnsafeSlow(parity.length);
-  computeShards(scheme, others, new Map([[0, restored]]));
+  computeShards(scheme, decodeInputs, new Map([[0, restored]]));
   if (restored.equals(data.get(0) ?? Buffer.alloc(0))) return;
   throw new QuorumError({ code: "corrupt", message: `parity shard ${number} does not restore its chunk` });
 }

@@ -55,7 +55,7 @@ interface Range {
   readonly length: number;
 }
 
-interface AssemblyTerms {
+interface AssemblyOptions {
   readonly expected?: ChunkContent | undefined;
   /** Pieces that are probably there, which make a search unnecessary. */
   readonly known?: readonly ReportedPiece[];
@@ -95,24 +95,28 @@ export class ChunkAssembler {
     { pieceBytes, signal }: { readonly pieceBytes: number; readonly signal: CancelSignal },
   ): AsyncGenerator<StoredPiece, void, undefined> {
     let { offset } = range;
-    const stored = this.#readStored(chunk, range, pieceBytes);
+    const localRead = this.#readStored(chunk, range, pieceBytes);
     try {
-      for await (const piece of stored ?? []) {
+      for await (const piece of localRead ?? []) {
         offset = piece.offset + piece.data.length;
         yield piece;
       }
-      if (stored) return;
+      if (localRead) return;
     } catch (thrown) {
       // The piece was dropped while it was being read, or is damaged.
       if (QuorumError.from(thrown).code === "invalid_argument") throw thrown;
     }
-    const rest = { offset, length: range.length && range.offset + range.length - offset };
-    const { offset: start, data, digest } = await this.#assemble(chunk, rest, { known: this.#guess(chunk), signal });
+    const remainingRange = { offset, length: range.length && range.offset + range.length - offset };
+    const {
+      offset: start,
+      data,
+      digest,
+    } = await this.#assemble(chunk, remainingRange, { known: this.#guessPieces(chunk), signal });
     const chunkChecksums = Uint32Array.from(digest.blocks);
-    let unsent = Math.ceil(data.length / pieceBytes);
+    let unsentPieces = Math.ceil(data.length / pieceBytes);
     const release = (): void => {
-      unsent -= 1;
-      if (unsent === 0) plainBuffers.giveBack(data);
+      unsentPieces -= 1;
+      if (unsentPieces === 0) plainBuffers.giveBack(data);
     };
     for (let at = 0; at < data.length; at += pieceBytes) {
       const piece = data.subarray(at, at + pieceBytes);
@@ -122,14 +126,14 @@ export class ChunkAssembler {
     }
   }
 
-  /** @throws QuorumError as {@link searchPieces} */
-  async whole(chunk: ChunkKey, terms: AssemblyTerms): Promise<WholeChunk> {
-    const { data, digest } = await this.#assemble(chunk, { offset: 0, length: 0 }, terms);
+  /** Assembles the whole chunk in memory. @throws QuorumError as {@link searchPieces} */
+  async whole(chunk: ChunkKey, assemblyOptions: AssemblyOptions): Promise<WholeChunk> {
+    const { data, digest } = await this.#assemble(chunk, { offset: 0, length: 0 }, assemblyOptions);
     return { bytes: data, checksum: checksumOfBlocks(digest), blocks: digest.blocks };
   }
 
   /** Finds any referenced shard of the chunk on a holder that is up. */
-  async codedAs(chunk: ChunkKey, signal: CancelSignal): Promise<ReportedPiece | undefined> {
+  async findAnyShard(chunk: ChunkKey, signal: CancelSignal): Promise<ReportedPiece | undefined> {
     const { pieces, store } = this.#options;
     const holders = new Set(shardPlacesOf(store.view, chunk).map(({ node }) => node));
     const answers = await Promise.allSettled(
@@ -137,8 +141,8 @@ export class ChunkAssembler {
         .filter((node) => store.view.nodes.get(node)?.state === "up")
         .map((node) => pieces.find(node, [chunk], { signal })),
     );
-    const found = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value.pieces : []));
-    return found.find(({ shard, kept }) => shard && kept);
+    const reportedPieces = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value.pieces : []));
+    return reportedPieces.find(({ shard, kept }) => shard && kept);
   }
 
   /** Undefined unless this node has a copy, or a data shard with all blocks of the range. */
@@ -159,24 +163,29 @@ export class ChunkAssembler {
   }
 
   /** If this node has its shard, the other holders that are up most likely have theirs, and need not be asked first. */
-  #guess(chunk: ChunkKey): readonly ReportedPiece[] {
+  #guessPieces(chunk: ChunkKey): readonly ReportedPiece[] {
     const { chunks, store, isLocal } = this.#options;
     const places = shardPlacesOf(store.view, chunk);
-    for (const own of places.filter(({ node }) => isLocal(node))) {
-      const whole = chunks.pieces.readable({ ...chunk, shard: own.shard })?.whole;
+    for (const localPlace of places.filter(({ node }) => isLocal(node))) {
+      const whole = chunks.pieces.readable({ ...chunk, shard: localPlace.shard })?.whole;
       if (!whole) continue;
-      const common = { chunk: 0, size: whole.size, crc32c: checksumOfBlocks(whole), blockCrc32c: [...whole.blocks] };
+      const sharedFields = {
+        chunk: 0,
+        size: whole.size,
+        crc32c: checksumOfBlocks(whole),
+        blockCrc32c: [...whole.blocks],
+      };
       return places
-        .filter(({ node, shard }) => sameScheme(shard, own.shard) && store.view.nodes.get(node)?.state === "up")
-        .map(({ node, shard }) => ({ ...common, node, shard, kept: true }));
+        .filter(({ node, shard }) => sameScheme(shard, localPlace.shard) && store.view.nodes.get(node)?.state === "up")
+        .map(({ node, shard }) => ({ ...sharedFields, node, shard, kept: true }));
     }
     return [];
   }
 
-  #assemble(chunk: ChunkKey, range: Range, terms: AssemblyTerms): Promise<Blocks> {
+  #assemble(chunk: ChunkKey, range: Range, assemblyOptions: AssemblyOptions): Promise<Blocks> {
     const { store } = this.#options;
-    const { expected, signal } = terms;
-    let usable = terms.known ?? [];
+    const { expected, signal } = assemblyOptions;
+    let usablePieces = assemblyOptions.known ?? [];
     const read: Attempt["read"] = async (piece, offset, target) => {
       try {
         return await this.#options.pieces.read(
@@ -186,31 +195,31 @@ export class ChunkAssembler {
           signal,
         );
       } catch (thrown) {
-        usable = usable.filter((other) => other !== piece);
+        usablePieces = usablePieces.filter((other) => other !== piece);
         throw thrown;
       }
     };
     return this.#assemblies.run(async () => {
       for (let searches = 0; ;) {
-        if (!isReadable(usable)) {
+        if (!isReadable(usablePieces)) {
           searches += 1;
-          usable = await searchPieces({ ...this.#options, view: store.view, chunk, expected, signal });
+          usablePieces = await searchPieces({ ...this.#options, view: store.view, chunk, expected, signal });
         }
-        const tried = usable;
+        const triedPieces = usablePieces;
         try {
-          return await this.#assembleFrom(tried, range, read);
+          return await this.#assembleFrom(triedPieces, range, read);
         } catch (thrown) {
           // Every piece was delivered, so the request or the result is at fault.
-          if (usable === tried) usable = [];
-          if (signal.aborted || (searches >= searchesMax && !isReadable(usable))) throw thrown;
+          if (usablePieces === triedPieces) usablePieces = [];
+          if (signal.aborted || (searches >= searchesMax && !isReadable(usablePieces))) throw thrown;
         }
       }
     }, signal);
   }
 
-  async #assembleFrom(found: readonly ReportedPiece[], range: Range, read: Attempt["read"]): Promise<Blocks> {
+  async #assembleFrom(reportedPieces: readonly ReportedPiece[], range: Range, read: Attempt["read"]): Promise<Blocks> {
     const { isLocal } = this.#options;
-    const pieces = found.toSorted((a, b) => Number(isLocal(b.node)) - Number(isLocal(a.node)));
+    const pieces = reportedPieces.toSorted((a, b) => Number(isLocal(b.node)) - Number(isLocal(a.node)));
     const copy = pieces.find(({ shard }) => !shard);
     const group = shardsByScheme(pieces).find(({ scheme, shards }) => shards.size >= scheme.data);
     const source = copy ?? group?.shards.values().next().value;
@@ -238,27 +247,31 @@ async function* asPartOfChunk(pieces: AsyncIterable<StoredPiece>, offset: number
   for await (const piece of pieces) yield { ...piece, offset: offset + piece.offset, chunkChecksums };
 }
 
-/** @param shards by number, the nearest first; at least as many as the scheme has data shards */
+/**
+ * Reads the range from the data shards, and decodes the parts whose shard is missing.
+ *
+ * @param shards by number, the nearest first; at least as many as the scheme has data shards
+ */
 async function fillFromShards(
   { offset, data, size, read }: Attempt,
   scheme: Scheme,
   shards: ReadonlyMap<number, ReportedPiece>,
 ): Promise<void> {
-  const bytes = shardBytes(scheme, size);
+  const bytesPerShard = shardBytes(scheme, size);
   const parts: { readonly number: number; readonly from: number; readonly target: Uint8Array }[] = [];
   for (let at = offset; at < offset + data.length;) {
-    const from = at % bytes;
-    const target = data.subarray(at - offset, at - offset + bytes - from);
-    parts.push({ number: Math.floor(at / bytes), from, target });
+    const from = at % bytesPerShard;
+    const target = data.subarray(at - offset, at - offset + bytesPerShard - from);
+    parts.push({ number: Math.floor(at / bytesPerShard), from, target });
     at += target.length;
   }
-  const lost = parts.filter(({ number }) => !shards.has(number));
+  const lostParts = parts.filter(({ number }) => !shards.has(number));
   // The range of each shard that decoding needs.
-  const from = Math.min(...lost.map((part) => part.from));
-  const to = Math.max(...lost.map((part) => part.from + part.target.length));
+  const from = Math.min(...lostParts.map((part) => part.from));
+  const to = Math.max(...lostParts.map((part) => part.from + part.target.length));
   const lengthIn = (number: number) => Math.max(0, Math.min(to, sizeOfShard({ ...scheme, number }, size)) - from);
   const inputs = new Map<number, Uint8Array>();
-  const borrowed: Uint8Array[] = [];
+  const borrowedBuffers: Uint8Array[] = [];
   const reads: Promise<unknown>[] = [];
   const fetch = (number: number, start: number, target: Uint8Array): void => {
     const piece = shards.get(number);
@@ -269,21 +282,21 @@ async function fillFromShards(
     const isInput = shards.has(part.number) && part.from === from && part.target.length >= lengthIn(part.number);
     if (isInput) inputs.set(part.number, part.target.subarray(0, lengthIn(part.number)));
   }
-  for (const number of lost.length > 0 ? shards.keys() : []) {
+  for (const number of lostParts.length > 0 ? shards.keys() : []) {
     if (inputs.size >= scheme.data || inputs.has(number)) continue;
     const input = plainBuffers.take(lengthIn(number));
-    borrowed.push(input);
+    borrowedBuffers.push(input);
     inputs.set(number, input);
     fetch(number, from, input);
   }
   // Wait for all, so that the next attempt knows of every piece that has failed.
-  const failed = (await Promise.allSettled(reads)).find((result) => result.status === "rejected");
-  if (failed) throw failed.reason;
-  for (const part of lost) {
-    const aligned = [...inputs].map(([number, input]) => [number, input.subarray(part.from - from)] as const);
-    computeShards(scheme, new Map(aligned), new Map([[part.number, part.target]]));
+  const failedRead = (await Promise.allSettled(reads)).find((result) => result.status === "rejected");
+  if (failedRead) throw failedRead.reason;
+  for (const part of lostParts) {
+    const alignedInputs = [...inputs].map(([number, input]) => [number, input.subarray(part.from - from)] as const);
+    computeShards(scheme, new Map(alignedInputs), new Map([[part.number, part.target]]));
   }
-  for (const input of borrowed) plainBuffers.giveBack(input);
+  for (const input of borrowedBuffers) plainBuffers.giveBack(input);
 }
 
 function isIntact({ offset, data, digest }: Blocks): boolean {

@@ -31,7 +31,7 @@ export interface ReportedPiece extends FoundPiece {
   readonly node: NodeId;
 }
 
-export interface FindTerms {
+export interface FindOptions {
   readonly withBlocks?: boolean;
   /** Asks the node to check whether it has work to do on these chunks. */
   readonly review?: boolean;
@@ -61,9 +61,9 @@ export class PiecePeers {
   async find(
     node: NodeId,
     chunks: readonly ChunkKey[],
-    terms: FindTerms & { readonly signal: CancelSignal },
+    findOptions: FindOptions & { readonly signal: CancelSignal },
   ): Promise<{ readonly pieces: readonly ReportedPiece[]; readonly revision: number }> {
-    const { withBlocks = false, review = false, signal } = terms;
+    const { withBlocks = false, review = false, signal } = findOptions;
     const request = { chunks: [...chunks], withBlocks, review };
     const { pieces, revision } = this.#options.isLocal(node)
       ? await this.findHere(chunks, withBlocks)
@@ -80,7 +80,9 @@ export class PiecePeers {
     if (chunks.length > findChunksMax) throw invalidArgument(`a request can name at most ${findChunksMax} chunks`);
     const { pieces, revision } = await local.pieces.find(chunks, () => store.view.revision);
     return {
-      pieces: pieces.flatMap((held, chunk) => held.flatMap((one) => reportOf(one, chunk, withBlocks))),
+      pieces: pieces.flatMap((chunkPieces, chunk) =>
+        chunkPieces.flatMap((piece) => reportOf(piece, chunk, withBlocks)),
+      ),
       revision,
     };
   }
@@ -92,16 +94,16 @@ export class PiecePeers {
    * @returns the checksums of all blocks of that piece
    * @throws QuorumError `not_found`, `corrupt`, `unavailable`; `cancelled` by `signal`
    */
-  async read(node: NodeId, key: ChunkKey, into: PieceTarget, signal: CancelSignal): Promise<readonly number[]> {
-    const filling = new Filling(into);
-    const range = { offset: into.offset, length: into.target.length };
+  async read(node: NodeId, key: ChunkKey, destination: PieceTarget, signal: CancelSignal): Promise<readonly number[]> {
+    const filler = new RangeFiller(destination);
+    const range = { offset: destination.offset, length: destination.target.length };
     if (this.#options.isLocal(node)) {
       for await (const piece of this.#options.chunks.read(key, range, bulkPieceBytesMax)) {
-        filling.take(piece);
+        filler.take(piece);
         piece.release?.();
       }
-    } else await this.#readRemote(node, { ...key, ...range }, filling, signal);
-    return filling.finish();
+    } else await this.#readRemote(node, { ...key, ...range }, filler, signal);
+    return filler.finish();
   }
 
   /**
@@ -124,8 +126,8 @@ export class PiecePeers {
 
   #readRemote(
     node: NodeId,
-    wanted: ChunkKey & { readonly offset: number; readonly length: number },
-    filling: Filling,
+    request: ChunkKey & { readonly offset: number; readonly length: number },
+    filler: RangeFiller,
     signal: CancelSignal,
   ): Promise<void> {
     // No deadline, because bulk connections do not support one.
@@ -138,7 +140,7 @@ export class PiecePeers {
       const watch = new ProgressWatch({ clock: this.#options.clock, limitMs: readStallMs, onStall });
       stream.onMessage(({ offset, data, chunkCrc32c }) => {
         watch.wait();
-        filling.take({ offset, data, chunkChecksums: chunkCrc32c });
+        filler.take({ offset, data, chunkChecksums: chunkCrc32c });
         plainBuffers.giveBack(data);
       });
       stream.onEnd((error) => {
@@ -147,7 +149,7 @@ export class PiecePeers {
         else resolve();
       });
       watch.wait();
-      stream.write({ ...wanted, stored: true, largePieces: stream.isBulk });
+      stream.write({ ...request, stored: true, largePieces: stream.isBulk });
       stream.end();
     });
   }
@@ -172,28 +174,29 @@ interface PieceTarget {
 }
 
 /** Copies the wanted bytes out of the whole blocks that a read yields. */
-class Filling {
-  readonly #into: PieceTarget;
-  #next: number;
-  #blocks: readonly number[] | undefined;
+class RangeFiller {
+  readonly #destination: PieceTarget;
+  #nextOffset: number;
+  #blockChecksums: readonly number[] | undefined;
 
-  constructor(into: PieceTarget) {
-    this.#into = into;
-    this.#next = into.offset - (into.offset % blockBytes);
+  constructor(destination: PieceTarget) {
+    this.#destination = destination;
+    this.#nextOffset = destination.offset - (destination.offset % blockBytes);
   }
 
   take(piece: Pick<StoredPiece, "offset" | "data"> & { readonly chunkChecksums?: Iterable<number> }): void {
-    const { offset, target } = this.#into;
-    if (piece.offset !== this.#next || piece.offset >= offset + target.length) return;
-    this.#blocks ??= [...(piece.chunkChecksums ?? [])];
-    this.#next += piece.data.length;
-    const wanted = piece.data.subarray(Math.max(0, offset - piece.offset), offset + target.length - piece.offset);
-    target.set(wanted, Math.max(0, piece.offset - offset));
+    const { offset, target } = this.#destination;
+    if (piece.offset !== this.#nextOffset || piece.offset >= offset + target.length) return;
+    this.#blockChecksums ??= [...(piece.chunkChecksums ?? [])];
+    this.#nextOffset += piece.data.length;
+    const bytesInRange = piece.data.subarray(Math.max(0, offset - piece.offset), offset + target.length - piece.offset);
+    target.set(bytesInRange, Math.max(0, piece.offset - offset));
   }
 
   finish(): readonly number[] {
-    if (this.#blocks && this.#next >= this.#into.offset + this.#into.target.length) return this.#blocks;
-    throw new QuorumError({ code: "corrupt", message: `the piece ended after ${this.#next} bytes` });
+    if (this.#blockChecksums && this.#nextOffset >= this.#destination.offset + this.#destination.target.length)
+      return this.#blockChecksums;
+    throw new QuorumError({ code: "corrupt", message: `the piece ended after ${this.#nextOffset} bytes` });
   }
 }
 

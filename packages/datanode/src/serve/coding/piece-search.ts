@@ -47,27 +47,27 @@ export async function searchPieces(options: PieceSearchOptions): Promise<readonl
   const { view, chunk } = options;
   const assignment = chunkAssignmentOf(view.layout, chunk.upload, chunk.index);
   const holders = shardPlacesOf(view, chunk).map(({ node }) => node);
-  const likely = [...holders, ...(assignment ? membersOf(assignment) : [])];
+  const likelyHolders = [...holders, ...(assignment ? membersOf(assignment) : [])];
   const search = new Search(options);
   await search.ask(
-    likely.filter((node) => view.nodes.get(node)?.state !== "down"),
+    likelyHolders.filter((node) => view.nodes.get(node)?.state !== "down"),
     widenAfterMs,
   );
-  const all = [...view.nodes.keys()].filter((node) => !wasGivenUp(view.layout, node));
+  const allNodes = [...view.nodes.keys()].filter((node) => !wasGivenUp(view.layout, node));
   // Ask all nodes: shards may be moving to new holders, and a node may be back before the SuperNode knows it.
-  if (!search.readable) await search.ask(all, undefined);
-  if (search.readable) return search.readable;
+  if (!search.readablePieces) await search.ask(allNodes, undefined);
+  if (search.readablePieces) return search.readablePieces;
   throw search.failure();
 }
 
 class Search {
   readonly #options: PieceSearchOptions;
-  readonly #asked = new Set<NodeId>();
-  readonly #found: ReportedPiece[] = [];
-  #open = 0;
-  #silence: QuorumError | undefined;
+  readonly #askedNodes = new Set<NodeId>();
+  readonly #foundPieces: ReportedPiece[] = [];
+  #pendingRequests = 0;
+  #firstFailure: QuorumError | undefined;
   #onAnswer: () => void = noop;
-  readable: readonly ReportedPiece[] | undefined;
+  readablePieces: readonly ReportedPiece[] | undefined;
 
   constructor(options: PieceSearchOptions) {
     this.#options = options;
@@ -80,10 +80,10 @@ class Search {
     await new Promise<void>((resolve) => {
       if (limitMs !== undefined) timers.push(clock.after(limitMs, resolve));
       this.#onAnswer = () => {
-        if (this.#open === 0) resolve();
-        else if (this.readable) timers.push(clock.after(graceMs, resolve));
+        if (this.#pendingRequests === 0) resolve();
+        else if (this.readablePieces) timers.push(clock.after(graceMs, resolve));
       };
-      for (const node of nodes) if (!this.#asked.has(node)) void this.#askOne(node);
+      for (const node of nodes) if (!this.#askedNodes.has(node)) void this.#askOne(node);
       this.#onAnswer();
     });
     this.#onAnswer = noop;
@@ -93,33 +93,40 @@ class Search {
   failure(): QuorumError {
     const { upload, index } = this.#options.chunk;
     const name = `chunk ${index} of upload ${uploadName(upload)}`;
-    if (this.#silence) {
-      const message = `too few shards of ${name} can be reached: ${this.#silence.message}`;
-      return new QuorumError({ code: "unavailable", message, cause: this.#silence });
+    if (this.#firstFailure) {
+      const message = `too few shards of ${name} can be reached: ${this.#firstFailure.message}`;
+      return new QuorumError({ code: "unavailable", message, cause: this.#firstFailure });
     }
-    if (this.#found.length === 0) return new QuorumError({ code: "not_found", message: `no DataNode has ${name}` });
+    if (this.#foundPieces.length === 0)
+      return new QuorumError({ code: "not_found", message: `no DataNode has ${name}` });
     return new QuorumError({ code: "corrupt", message: `too few intact shards of ${name} are left` });
   }
 
   async #askOne(node: NodeId): Promise<void> {
     const { pieces, chunk, expected, signal } = this.#options;
-    this.#asked.add(node);
-    this.#open += 1;
+    this.#askedNodes.add(node);
+    this.#pendingRequests += 1;
     try {
       for (const piece of (await pieces.find(node, [chunk], { withBlocks: true, signal })).pieces) {
-        if (expected && !isOf(piece, expected)) continue;
-        this.#found.push(piece);
-        const same = this.#found.filter((other) => isOf(other, { size: piece.size, checksum: piece.crc32c }));
-        if (isReadable(same) && same.length >= (this.readable?.length ?? 0)) this.readable = same;
+        if (expected && !matchesContent(piece, expected)) continue;
+        this.#foundPieces.push(piece);
+        const matchingPieces = this.#foundPieces.filter((other) =>
+          matchesContent(other, { size: piece.size, checksum: piece.crc32c }),
+        );
+        if (isReadable(matchingPieces) && matchingPieces.length >= (this.readablePieces?.length ?? 0))
+          this.readablePieces = matchingPieces;
       }
     } catch (thrown) {
-      this.#silence ??= QuorumError.from(thrown);
+      this.#firstFailure ??= QuorumError.from(thrown);
     }
-    this.#open -= 1;
+    this.#pendingRequests -= 1;
     this.#onAnswer();
   }
 }
 
-export function isOf({ size, crc32c }: Pick<ReportedPiece, "size" | "crc32c">, content: ChunkContent): boolean {
+export function matchesContent(
+  { size, crc32c }: Pick<ReportedPiece, "size" | "crc32c">,
+  content: ChunkContent,
+): boolean {
   return size === content.size && crc32c === content.checksum;
 }

@@ -51,17 +51,18 @@ export interface CensusFile {
   readonly manifest: Manifest;
   readonly size: number;
   /** Nodes to skip, each with the reason. */
-  readonly silent: ReadonlyMap<NodeId, string>;
+  readonly unreachableNodes: ReadonlyMap<NodeId, string>;
 }
 
 /** The chunks of one node in one batch. */
-interface Share {
+interface NodeChunks {
   readonly ranges: { upload: Uint8Array; first: number; count: number }[];
   readonly checksums: number[];
 }
 
 /**
- * Does not renew leases, so a census never extends a chunk's lifetime.
+ * Asks the nodes which of the file's chunks they have. Does not renew leases, so a census never extends a chunk's
+ * lifetime.
  *
  * @throws QuorumError `unavailable`: the manifest's pages cannot be read; `cancelled`
  */
@@ -69,18 +70,24 @@ export async function takeChunkCensus(options: CensusOptions, file: CensusFile, 
   const { manifest, bucket, path, size } = file;
   const owner = { bucket: bucket.id, path };
   const extents = await options.pages.extentsOf(owner, { manifest, size }, signal);
-  const all: readonly Extent[] = manifest.pages ? [...extents, manifest.pages] : extents;
-  const { view, silent } = file;
-  const coded = bucket.store && new PieceCensus({ pieces: options.pieces, view, owner, silent, signal });
-  const heldChunks = coded?.heldChunks ?? new Map<NodeId, HeldChunks>();
+  const allExtents: readonly Extent[] = manifest.pages ? [...extents, manifest.pages] : extents;
+  const { view, unreachableNodes } = file;
+  const pieceCensus =
+    bucket.store && new PieceCensus({ pieces: options.pieces, view, owner, unreachableNodes, signal });
+  const heldChunks = pieceCensus?.heldChunks ?? new Map<NodeId, HeldChunks>();
   let chunks = 0;
-  for (const batch of batchesOf(all)) {
+  for (const batch of batchesOf(allExtents)) {
     chunks += batch.length;
-    if (coded) await coded.count(batch);
-    else await countShares(options, { owner, shares: sharesOf(file, batch), heldChunks, silent }, signal);
+    if (pieceCensus) await pieceCensus.count(batch);
+    else
+      await countOnNodes(
+        options,
+        { owner, chunksByNode: groupByNode(file, batch), heldChunks, unreachableNodes },
+        signal,
+      );
     await new Promise<void>((resolve) => options.clock.endOfTurn(resolve));
   }
-  return { chunks, heldChunks, ...(coded && { protection: coded.protection }) };
+  return { chunks, heldChunks, ...(pieceCensus && { protection: pieceCensus.protection }) };
 }
 
 function* batchesOf(extents: readonly Extent[]): Generator<readonly ChunkPiece[], void, undefined> {
@@ -93,54 +100,55 @@ function* batchesOf(extents: readonly Extent[]): Generator<readonly ChunkPiece[]
   if (batch.length > 0) yield batch;
 }
 
-function sharesOf({ view, bucket }: CensusFile, batch: readonly ChunkPiece[]): ReadonlyMap<NodeId, Share> {
-  const shares = new Map<NodeId, Share>();
-  for (const piece of batch) for (const node of chunkVoters(view, bucket, piece).members) addTo(shares, node, piece);
-  return shares;
+function groupByNode({ view, bucket }: CensusFile, batch: readonly ChunkPiece[]): ReadonlyMap<NodeId, NodeChunks> {
+  const chunksByNode = new Map<NodeId, NodeChunks>();
+  for (const piece of batch)
+    for (const node of chunkVoters(view, bucket, piece).members) addTo(chunksByNode, node, piece);
+  return chunksByNode;
 }
 
 function addTo(
-  shares: Map<NodeId, Share>,
+  chunksByNode: Map<NodeId, NodeChunks>,
   node: NodeId,
   piece: { readonly upload: Uint8Array; readonly index: number; readonly checksum: number },
 ): void {
-  let share = shares.get(node);
-  if (!share) shares.set(node, (share = { ranges: [], checksums: [] }));
-  const last = share.ranges.at(-1);
+  let nodeChunks = chunksByNode.get(node);
+  if (!nodeChunks) chunksByNode.set(node, (nodeChunks = { ranges: [], checksums: [] }));
+  const last = nodeChunks.ranges.at(-1);
   if (last?.upload === piece.upload && last.first + last.count === piece.index) last.count += 1;
-  else share.ranges.push({ upload: piece.upload, first: piece.index, count: 1 });
-  share.checksums.push(piece.checksum);
+  else nodeChunks.ranges.push({ upload: piece.upload, first: piece.index, count: 1 });
+  nodeChunks.checksums.push(piece.checksum);
 }
 
-async function countShares(
+async function countOnNodes(
   { peers }: CensusOptions,
   batch: {
     readonly owner: { readonly bucket: BucketView["id"]; readonly path: string };
-    readonly shares: ReadonlyMap<NodeId, Share>;
+    readonly chunksByNode: ReadonlyMap<NodeId, NodeChunks>;
     readonly heldChunks: Map<NodeId, HeldChunks>;
-    readonly silent: ReadonlyMap<NodeId, string>;
+    readonly unreachableNodes: ReadonlyMap<NodeId, string>;
   },
   signal: CancelSignal,
 ): Promise<void> {
-  const { owner, shares, heldChunks, silent } = batch;
+  const { owner, chunksByNode, heldChunks, unreachableNodes } = batch;
   await Promise.all(
-    [...shares].map(async ([node, { ranges, checksums }]) => {
-      const before = heldChunks.get(node) ?? {
+    [...chunksByNode].map(async ([node, { ranges, checksums }]) => {
+      const counts = heldChunks.get(node) ?? {
         wanted: 0,
         held: 0,
         shardsWanted: 0,
         shardsHeld: 0,
-        failure: silent.get(node),
+        failure: unreachableNodes.get(node),
       };
-      const wanted = before.wanted + checksums.length;
+      const wanted = counts.wanted + checksums.length;
       // Do not wait again for a node that has failed once.
-      if (before.failure !== undefined) return void heldChunks.set(node, { ...before, wanted });
+      if (counts.failure !== undefined) return void heldChunks.set(node, { ...counts, wanted });
       try {
-        const found = await peers.stat(node, owner, ranges, { renew: false, signal });
-        const held = found.filter((chunk, index) => chunk?.checksum === checksums[index]).length;
-        heldChunks.set(node, { ...before, wanted, held: before.held + held });
+        const storedChunks = await peers.stat(node, owner, ranges, { renew: false, signal });
+        const held = storedChunks.filter((chunk, index) => chunk?.checksum === checksums[index]).length;
+        heldChunks.set(node, { ...counts, wanted, held: counts.held + held });
       } catch (thrown) {
-        heldChunks.set(node, { ...before, wanted, failure: QuorumError.from(thrown).message });
+        heldChunks.set(node, { ...counts, wanted, failure: QuorumError.from(thrown).message });
       }
     }),
   );

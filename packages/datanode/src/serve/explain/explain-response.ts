@@ -13,18 +13,18 @@ export const verdictToWire = {
 
 export function voteOf(options: {
   readonly node: NodeId;
-  readonly asked: InspectedFile;
+  readonly file: InspectedFile;
   readonly judgement: Judgement;
   readonly census: ReadonlyMap<NodeId, HeldChunks>;
   readonly nodes: ReadonlyMap<number, Node>;
 }): ReplicaVote {
-  const { node, asked, judgement, census, nodes } = options;
-  const { copy, failure = "", latencyMs = 0 } = asked.inspected.get(node) ?? {};
-  const [current, joining] = asked.place.voters.groups;
+  const { node, file, judgement, census, nodes } = options;
+  const { copy, failure = "", latencyMs = 0 } = file.inspected.get(node) ?? {};
+  const [current, joining] = file.place.voters.groups;
   const { wanted = 0, held = 0 } = census.get(node) ?? {};
   return {
     node,
-    ...placeOf(nodes.get(node)),
+    ...addressAndZoneOf(nodes.get(node)),
     copy: copy && { ...copy, chunksWanted: wanted, chunksHeld: held },
     failure,
     latencyUs: Math.round(latencyMs * 1000),
@@ -34,7 +34,7 @@ export function voteOf(options: {
   };
 }
 
-export function placeOf(node: Node | undefined): { readonly address: string; readonly zone: string } {
+export function addressAndZoneOf(node: Node | undefined): { readonly address: string; readonly zone: string } {
   return { address: node?.address ?? "", zone: node?.zone ?? "" };
 }
 
@@ -57,18 +57,20 @@ export function versionOf({ verdict, finding }: Judgement, chunks: number): Expl
 export function censusSentences(census: Census, spareNodes: number | undefined): readonly string[] {
   const { chunks, heldChunks, protection } = census;
   const total = (field: "wanted" | "held" | "shardsWanted") =>
-    [...heldChunks.values()].reduce((sum, each) => sum + each[field], 0);
+    [...heldChunks.values()].reduce((sum, counts) => sum + counts[field], 0);
   const [wanted, held, shards] = [total("wanted"), total("held"), total("shardsWanted")];
   const kinds = shards === 0 ? "copies" : shards === wanted ? "shards" : "copies and shards";
   const schemes = [...(protection?.schemes ?? [])];
-  const stored = shards === 0 ? "" : `, stored as ${schemes.join(" and ")}`;
-  const share = held === wanted ? `all ${wanted}` : `${held} of ${wanted}`;
-  const places = `Its content is in ${counted(chunks, "chunk")}${stored}; ${share} ${kinds} are where they should be.`;
-  if (!protection || spareNodes === undefined) return [places];
-  const { waiting, sparePieces } = protection;
+  const schemesText = shards === 0 ? "" : `, stored as ${schemes.join(" and ")}`;
+  const countText = held === wanted ? `all ${wanted}` : `${held} of ${wanted}`;
+  const placementSentence = `Its content is in ${pluralize(chunks, "chunk")}${schemesText}; ${countText} ${kinds} are where they should be.`;
+  if (!protection || spareNodes === undefined) return [placementSentence];
+  const { uncodedChunks, sparePieces } = protection;
   return [
-    places,
-    ...(waiting > 0 ? [`${counted(waiting, "chunk")} of it ${waiting === 1 ? "has" : "have"} yet to be coded.`] : []),
+    placementSentence,
+    ...(uncodedChunks > 0
+      ? [`${pluralize(uncodedChunks, "chunk")} of it ${uncodedChunks === 1 ? "has" : "have"} yet to be coded.`]
+      : []),
     ...(shards === 0 && schemes.length > 0 ? [`Some of it is stored as ${schemes.join(" and ")} for now.`] : []),
     spareSentence(sparePieces, spareNodes),
   ];
@@ -77,14 +79,14 @@ export function censusSentences(census: Census, spareNodes: number | undefined):
 function spareSentence(sparePieces: number, spareNodes: number): string {
   if (sparePieces < 0)
     return "The nodes that answered have too little of at least one chunk, so it cannot be read now.";
-  const file =
+  const nodesText =
     spareNodes > 0
-      ? `the file stays readable after the loss of any ${counted(spareNodes, "more DataNode")}`
+      ? `the file stays readable after the loss of any ${pluralize(spareNodes, "more DataNode")}`
       : "the loss of one more DataNode can make the file unreadable";
   const pieces = sparePieces === 1 ? "shard or copy" : "shards or copies";
-  return `Its least protected chunk can lose ${sparePieces} more ${pieces}. Counting its record too, ${file}.`;
+  return `Its least protected chunk can lose ${sparePieces} more ${pieces}. Counting its record too, ${nodesText}.`;
 }
 
-function counted(count: number, noun: string): string {
+function pluralize(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }

@@ -38,7 +38,7 @@ import { checkTarget } from "../../vote/replica/wire-check.js";
 import { checkFile } from "../files/requests.js";
 import type { LargeContent } from "../large-files/large-content.js";
 import { type Census, type HeldChunks, takeChunkCensus } from "./chunk-census.js";
-import { censusSentences, placeOf, verdictToWire, versionOf, voteOf } from "./explain-response.js";
+import { censusSentences, addressAndZoneOf, verdictToWire, versionOf, voteOf } from "./explain-response.js";
 import type { Inspector } from "./inspector.js";
 import { type InspectedFile, ReplicaInspection, type ReplicaInspectionOptions } from "./replica-inspection.js";
 
@@ -82,24 +82,24 @@ export class Explainer {
     try {
       const { buckets } = this.#options;
       const bucket = buckets.named(request.bucket) ?? (await buckets.lookUp(request.bucket));
-      const asked = await this.#replicas.inspect(bucket, request.path, signal);
-      return await this.#answer(asked, signal);
+      const file = await this.#replicas.inspect(bucket, request.path, signal);
+      return await this.#answer(file, signal);
     } finally {
       this.#running -= 1;
     }
   }
 
-  async #answer(asked: InspectedFile, signal: CancelSignal): Promise<ExplainResponse> {
+  async #answer(file: InspectedFile, signal: CancelSignal): Promise<ExplainResponse> {
     const { store, self } = this.#options;
-    const { bucket, place, layoutNumber, inspected } = asked;
+    const { bucket, place, layoutNumber, inspected } = file;
     const { voters, partition } = place;
     const testimonies = new Map([...inspected].map(([node, { testimony }]) => [node, testimony]));
     const judgement = judge(voters, testimonies);
     const contentDamaged = [...inspected].flatMap(([node, { copy }]) =>
       copy?.accepted && copy.state === CopyState.COPY_STATE_DAMAGED ? [node] : [],
     );
-    const explained = { voters, testimonies, judgement, contentDamaged };
-    const census = await this.#census(asked, judgement, signal);
+    const findings = { voters, testimonies, judgement, contentDamaged };
+    const census = await this.#census(file, judgement, signal);
     const nodes = new Map(store.cluster?.nodes.map((node) => [node.id, node]));
     const group = voters.groups[0];
     return {
@@ -111,16 +111,16 @@ export class Explainer {
       writeQuorum: group?.write ?? 0,
       promiseQuorum: group ? quorumSize(group, "promise") : 0,
       durability: bucket.durability === "memory" ? Durability.DURABILITY_MEMORY : Durability.DURABILITY_FSYNC,
-      votes: voters.members.map((node) => voteOf({ node, asked, judgement, census: census.heldChunks, nodes })),
+      votes: voters.members.map((node) => voteOf({ node, file, judgement, census: census.heldChunks, nodes })),
       verdict: verdictToWire[judgement.verdict],
-      reasons: [...reasonsOf(explained), ...census.reasons],
+      reasons: [...reasonsOf(findings), ...census.reasons],
       version: versionOf(judgement, census.chunks),
-      readNeeds: readNeeds(explained),
-      writeNeeds: writeNeeds(explained),
+      readNeeds: readNeeds(findings),
+      writeNeeds: writeNeeds(findings),
       joint: isJoint(voters),
       chunkHolders: [...census.heldChunks].map(([node, { failure = "", ...counts }]) => ({
         node,
-        ...placeOf(nodes.get(node)),
+        ...addressAndZoneOf(nodes.get(node)),
         ...counts,
         failure,
       })),
@@ -140,12 +140,19 @@ export class Explainer {
     try {
       const target = { bucket: bucket.id, path, layout: place.layout };
       const bytes = await this.#manifestOf(value, holders, target);
-      const silent = new Map(
+      const unreachableNodes = new Map(
         [...inspected].flatMap(([node, { copy, failure }]) => (copy ? [] : [[node, failure] as const])),
       );
-      const file = { view: store.view, bucket, path, manifest: decodeManifest(bytes), size: value.size, silent };
+      const censusFile = {
+        view: store.view,
+        bucket,
+        path,
+        manifest: decodeManifest(bytes),
+        size: value.size,
+        unreachableNodes,
+      };
       const { peers, pieces, pages } = large;
-      const census = await takeChunkCensus({ peers, pieces, pages, clock }, file, signal);
+      const census = await takeChunkCensus({ peers, pieces, pages, clock }, censusFile, signal);
       const spareNodes = census.protection && Math.min(census.protection.spareNodes, spareVotes(place.voters, holders));
       return { ...census, spareNodes, reasons: censusSentences(census, spareNodes) };
     } catch (thrown) {
@@ -181,8 +188,10 @@ export class Explainer {
 
 /** How many of a version's holders can fail while a read quorum of them remains. */
 function spareVotes({ groups }: Electorate, holders: readonly NodeId[]): number {
-  const spare = groups.map(({ members, read }) => members.filter((node) => holders.includes(node)).length - read);
-  return Math.max(0, Math.min(...spare));
+  const sparePerGroup = groups.map(
+    ({ members, read }) => members.filter((node) => holders.includes(node)).length - read,
+  );
+  return Math.max(0, Math.min(...sparePerGroup));
 }
 
 const noBytes = new Uint8Array(0);

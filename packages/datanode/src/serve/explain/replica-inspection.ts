@@ -10,7 +10,7 @@ import { stateFromWire } from "./wire.js";
 // The same timeout as for a vote, in which a slower replica would not count either.
 const inspectTimeoutMs = 1000;
 // Only one move changes a partition at a time, so a few attempts are enough.
-const layoutsMax = 3;
+const attemptsMax = 3;
 
 export interface ReplicaInspectionOptions {
   readonly store: ClusterStore;
@@ -51,7 +51,7 @@ export class ReplicaInspection {
   /** All responses in the result are based on the same layout. */
   async inspect(bucket: BucketView, path: string, signal: CancelSignal): Promise<InspectedFile> {
     const { store, follow } = this.#options;
-    for (let layouts = 1; ; layouts += 1) {
+    for (let attempt = 1; ; attempt += 1) {
       const { view } = store;
       const place = view.place(bucket, path);
       if (!place)
@@ -61,7 +61,7 @@ export class ReplicaInspection {
         place.voters.members.map(async (node) => [node, await this.#inspect(node, target, signal)] as const),
       );
       const isOutdated = answers.some(([, answer]) => answer.isOutdated);
-      if (!isOutdated || layouts === layoutsMax) {
+      if (!isOutdated || attempt === attemptsMax) {
         return { bucket, path, place, layoutNumber: view.layoutNumber, inspected: new Map(answers) };
       }
       await follow();
@@ -111,8 +111,8 @@ async function inspectRemote(
 
 /** @throws QuorumError `invalid_argument`: the response is malformed */
 function testimonyOf(copy: ReplicaCopy): Testimony {
-  const reported = stateFromWire(copy);
-  if (reported) return { kind: "state", ...reported };
+  const reportedState = stateFromWire(copy);
+  if (reportedState) return { kind: "state", ...reportedState };
   return {
     kind: "abstains",
     reason:

@@ -56,14 +56,14 @@ export class ClusterLogs {
     { waitMs, signal }: { readonly waitMs: number; readonly signal: CancelSignal },
   ): Promise<void> {
     const { localLog, isLocal } = this.#options;
-    const others = new AbortController();
-    setMaxListeners(0, others.signal);
-    const cancel = (): void => others.abort();
+    const pendingWaits = new AbortController();
+    setMaxListeners(0, pendingWaits.signal);
+    const cancel = (): void => pendingWaits.abort();
     signal.addEventListener("abort", cancel);
-    const call = { signal: others.signal, timeoutMs: waitMs + pageTimeoutMs.up };
+    const call = { signal: pendingWaits.signal, timeoutMs: waitMs + pageTimeoutMs.up };
     const waits = [...view.nodes.keys()].map(async (node) => {
       const request = { bucket: cursor.bucket, epoch: cursor.epoch, after: cursor.positions.get(node) ?? 0, waitMs };
-      if (isLocal(node)) await localLog.wait(request, others.signal);
+      if (isLocal(node)) await localLog.wait(request, pendingWaits.signal);
       else await this.#channelTo(node).unary(FeedServiceService.awaitChangeLog, request, call);
     });
     await Promise.any(waits).catch(noop);

@@ -12,11 +12,11 @@ export async function currentChange(
   entries: readonly ChangeLogEntry[],
 ): Promise<FileChange | undefined> {
   const read = { ...file, withContent: false, withTombstone: true, consistency: "linearizable" } as const;
-  let value = await valueOf((done) => coordinator.read(read, done));
+  let value = await awaitValue((done) => coordinator.read(read, done));
   // The cursor is about to pass a vote that could still become part of a quorum. Settle it now, so that it is either
   // chosen or can never be.
   if (entries.some((entry) => isUndecided(entry, value))) {
-    value = await valueOf((done) => coordinator.settle({ ...file, orTombstone: true }, done));
+    value = await awaitValue((done) => coordinator.settle({ ...file, orTombstone: true }, done));
   }
   if (value) return { file: fileInfo(file.path, value), deleted: value.kind === "tombstone" };
 
@@ -34,7 +34,7 @@ function isUndecided({ held, deleted, version }: ChangeLogEntry, value: Value | 
   return held && (value ? version > value.version.counter : !deleted);
 }
 
-function valueOf(start: (done: Done<{ readonly value: Value | undefined }>) => void): Promise<Value | undefined> {
+function awaitValue(start: (done: Done<{ readonly value: Value | undefined }>) => void): Promise<Value | undefined> {
   return new Promise((resolve, reject) => {
     start((error, result) => {
       if (!error || error.code === "not_found") resolve(result?.value);

@@ -54,7 +54,7 @@ export class FeedReader {
     waitingMax: 1024,
     refusal: { message: "too many clients are reading changes through this DataNode; try again" },
   });
-  #waiting = 0;
+  #waitingRequests = 0;
 
   constructor(options: FeedReaderOptions) {
     this.#options = options;
@@ -72,22 +72,22 @@ export class FeedReader {
     // Ask the SuperNode before rejecting the request, since this node's view may be outdated.
     if (!bucket?.feed || (cursor && mismatchOf(cursor, store.view, bucket)))
       bucket = await buckets.lookUp(request.bucket);
-    if (!cursor) return this.#readSlots.run(() => this.#start(bucket), signal);
+    if (!cursor) return this.#readSlots.run(() => this.#firstCursor(bucket), signal);
 
-    const expired = mismatchOf(cursor, store.view, bucket);
-    if (expired) return ReadChangesResponse.fromPartial({ expired });
+    const expiryReason = mismatchOf(cursor, store.view, bucket);
+    if (expiryReason) return ReadChangesResponse.fromPartial({ expired: expiryReason });
     if (waitMs > 0 && cursor.layout === store.view.layoutNumber)
       await this.#wait(cursor, Math.min(waitMs, waitMsMax), signal);
-    return this.#readSlots.run(() => this.#next(bucket, cursor, prefix), signal);
+    return this.#readSlots.run(() => this.#nextChanges(bucket, cursor, prefix), signal);
   }
 
-  async #start(bucket: BucketView): Promise<ReadChangesResponse> {
+  async #firstCursor(bucket: BucketView): Promise<ReadChangesResponse> {
     if (!bucket.feed) {
       const message = `the change feed of bucket ${bucket.name} is off; turn it on with: quorumfs feed on ${bucket.name}`;
       throw new QuorumError({ code: "precondition_failed", message });
     }
     const { view } = this.#options.store;
-    const unread: FeedCursor = {
+    const emptyCursor: FeedCursor = {
       clusterId: view.clusterId,
       bucket: bucket.id,
       epoch: bucket.feed.epoch,
@@ -96,45 +96,46 @@ export class FeedReader {
       layout: view.layoutNumber,
       formerNodes: view.formerNodeCount,
     };
-    const { pages, failures } = await this.#readLogs(view, unread, "");
-    if (!coversAllWrites({ view, bucket, cursor: unread }, (node) => pages.has(node))) throw tooFewLogs(failures);
+    const { pages, failures } = await this.#readLogs(view, emptyCursor, "");
+    if (!coversAllWrites({ view, bucket, cursor: emptyCursor }, (node) => pages.has(node))) throw tooFewLogs(failures);
     const positions = new Map([...pages].map(([node, { through }]) => [node, through]));
-    const cursor = { ...unread, positions, gaps: failures.map(({ node }) => node) };
+    const cursor = { ...emptyCursor, positions, gaps: failures.map(({ node }) => node) };
     return { changes: [], cursor, caughtUp: true, expired: "" };
   }
 
   async #wait(cursor: FeedCursor, waitMs: number, signal: CancelSignal): Promise<void> {
     const { logs, store, clock } = this.#options;
-    if (this.#waiting >= waitingMax) return pause(clock, Math.min(waitMs, pollMs), signal);
-    this.#waiting += 1;
+    if (this.#waitingRequests >= waitingMax) return pause(clock, Math.min(waitMs, pollMs), signal);
+    this.#waitingRequests += 1;
     await logs.wait(store.view, cursor, { waitMs, signal });
-    this.#waiting -= 1;
+    this.#waitingRequests -= 1;
     await pause(clock, lingerMs, signal);
   }
 
-  async #next(bucket: BucketView, since: FeedCursor, prefix: string): Promise<ReadChangesResponse> {
+  async #nextChanges(bucket: BucketView, requestCursor: FeedCursor, prefix: string): Promise<ReadChangesResponse> {
     const { view } = this.#options.store;
-    const cursor = withoutFormerNodes(since, view);
+    const cursor = withoutFormerNodes(requestCursor, view);
     const scope = { view, bucket, cursor };
     const { pages, failures } = await this.#readLogs(view, cursor, prefix);
     if (hasLostWrites(scope, pages)) {
-      const expired = "some of the changes since then are no longer kept, or were kept by DataNodes that have left";
-      return ReadChangesResponse.fromPartial({ expired });
+      const expiryReason =
+        "some of the changes since then are no longer kept, or were kept by DataNodes that have left";
+      return ReadChangesResponse.fromPartial({ expired: expiryReason });
     }
-    const found = await this.#readFiles(bucket, pages);
-    const next = advanceCursor(scope, pages, (path) => found.has(path));
+    const changesByPath = await this.#readFiles(bucket, pages);
+    const next = advanceCursor(scope, pages, (path) => changesByPath.has(path));
     const hasMoved = [...next.cursor.positions].some(([node, position]) => position !== cursor.positions.get(node));
     if (!next.caughtUp && !hasMoved) throw tooFewLogs(failures);
-    return { ...next, changes: [...found.values()].filter((change) => change !== undefined), expired: "" };
+    return { ...next, changes: [...changesByPath.values()].filter((change) => change !== undefined), expired: "" };
   }
 
   /** Only the newest layout shows which nodes' logs are needed. */
   async #readLogs(view: ClusterView, cursor: FeedCursor, prefix: string): ReturnType<ClusterLogs["read"]> {
     const { logs, store, follow } = this.#options;
     const answers = await logs.read(view, cursor, prefix);
-    const newest = Math.max(cursor.layout, ...[...answers.pages.values()].map(({ layout }) => layout));
-    if (newest <= view.layoutNumber) return answers;
-    if (newest > store.view.layoutNumber) await follow();
+    const newestLayout = Math.max(cursor.layout, ...[...answers.pages.values()].map(({ layout }) => layout));
+    if (newestLayout <= view.layoutNumber) return answers;
+    if (newestLayout > store.view.layoutNumber) await follow();
     throw new QuorumError({ code: "unavailable", message: "the layout has just changed; try again" });
   }
 
@@ -142,21 +143,21 @@ export class FeedReader {
   async #readFiles(bucket: BucketView, pages: LogPages): Promise<ReadonlyMap<string, FileChange | undefined>> {
     const { coordinator, clock } = this.#options;
     const files = [...mergePages(pages)];
-    const found = new Map<string, FileChange | undefined>();
+    const changesByPath = new Map<string, FileChange | undefined>();
     const endMs = clock.nowMs() + responseMsMax;
     let bytes = 0;
-    while (found.size < files.length && bytes < responseBytesMax && clock.nowMs() < endMs) {
+    while (changesByPath.size < files.length && bytes < responseBytesMax && clock.nowMs() < endMs) {
       const deadlineMs = clock.nowMs() + readTimeoutMs;
-      const reads = files.slice(found.size, found.size + readBatchSize).map(async ([path, entries]) => {
+      const reads = files.slice(changesByPath.size, changesByPath.size + readBatchSize).map(async ([path, entries]) => {
         return { path, change: await currentChange(coordinator, { bucket, path, deadlineMs }, entries) };
       });
       for (const { path, change } of await Promise.all(reads)) {
-        found.set(path, change);
+        changesByPath.set(path, change);
         if (change?.file)
           bytes += changeOverheadBytes + Buffer.byteLength(path) + attributesMessageBytesMax(change.file.attributes);
       }
     }
-    return found;
+    return changesByPath;
   }
 }
 
@@ -168,9 +169,9 @@ function mismatchOf(cursor: FeedCursor, view: ClusterView, bucket: BucketView): 
 }
 
 function withoutFormerNodes(cursor: FeedCursor, view: ClusterView): FeedCursor {
-  const stays = (node: number): boolean => view.hasNode(node) || !view.hasHadNode(node);
-  const positions = new Map([...cursor.positions].filter(([node]) => stays(node)));
-  return { ...cursor, positions, gaps: cursor.gaps.filter(stays) };
+  const isKept = (node: number): boolean => view.hasNode(node) || !view.hasHadNode(node);
+  const positions = new Map([...cursor.positions].filter(([node]) => isKept(node)));
+  return { ...cursor, positions, gaps: cursor.gaps.filter(isKept) };
 }
 
 function tooFewLogs(nodes: readonly NodeFailure[]): QuorumError {

@@ -19,8 +19,8 @@ export function mergePages(pages: LogPages): ReadonlyMap<string, readonly Change
   const entries = [...pages.values()].flatMap((page) => page.entries).sort((a, b) => a.position - b.position);
   const byPath = new Map<string, ChangeLogEntry[]>();
   for (const entry of entries) {
-    const earlier = byPath.get(entry.path);
-    if (earlier) earlier.push(entry);
+    const pathEntries = byPath.get(entry.path);
+    if (pathEntries) pathEntries.push(entry);
     else if (entry.position <= horizon) byPath.set(entry.path, [entry]);
   }
   return byPath;
@@ -38,16 +38,16 @@ export function advanceCursor(
 ): { readonly cursor: FeedCursor; readonly caughtUp: boolean } {
   const { view, cursor } = scope;
   const positions = new Map(cursor.positions);
-  const finished = new Set<NodeId>();
+  const fullyReadNodes = new Set<NodeId>();
   for (const [node, { entries, through, more }] of pages) {
-    const unread = entries.findIndex(({ path }) => !wasRead(path));
-    const position = unread === -1 ? through : entries[unread - 1]?.position;
+    const firstUnread = entries.findIndex(({ path }) => !wasRead(path));
+    const position = firstUnread === -1 ? through : entries[firstUnread - 1]?.position;
     if (position !== undefined) positions.set(node, position);
-    if (unread === -1 && !more) finished.add(node);
+    if (firstUnread === -1 && !more) fullyReadNodes.add(node);
   }
 
   const gaps = new Set([...cursor.gaps, ...[...pages.keys()].filter((node) => hasGap(cursor, pages, node))]);
-  const caughtUp = coversAllWrites(scope, (node) => finished.has(node) && !gaps.has(node));
+  const caughtUp = coversAllWrites(scope, (node) => fullyReadNodes.has(node) && !gaps.has(node));
   if (!caughtUp) return { cursor: { ...cursor, positions, gaps: [...gaps] }, caughtUp };
 
   // A node's earlier gap no longer matters once it returns a page without one: the other logs covered what it skipped.
@@ -61,19 +61,21 @@ function hasGap(cursor: FeedCursor, pages: LogPages, node: NodeId): boolean {
 }
 
 /**
- * Whether the logs of some nodes contain every write since a reader last caught up (PROTOCOL.md, "The change feed").
+ * Whether the logs of the counted nodes contain every write since the reader last caught up
+ * (PROTOCOL.md, "The change feed").
  */
-export function coversAllWrites({ view, bucket, cursor }: FeedScope, counts: (node: NodeId) => boolean): boolean {
+export function coversAllWrites({ view, bucket, cursor }: FeedScope, isCounted: (node: NodeId) => boolean): boolean {
   // The logs do not show which files a recovery has rolled back.
   if (cursor.layout < (view.layout?.recovery?.layout ?? 0)) return false;
-  const missing = [...view.nodes.keys()].filter((node) => !counts(node)).length;
+  const missingNodes = [...view.nodes.keys()].filter((node) => !isCounted(node)).length;
   // Under layouts that the reader has not seen, any W nodes may have been a write quorum, even nodes that have left.
-  const departed = view.formerNodeCount - cursor.formerNodes;
+  const departedNodes = view.formerNodeCount - cursor.formerNodes;
   // If N has changed meanwhile, W may have been as low as 1.
-  const write = cursor.layout < (view.layout?.resizedAt ?? 0) ? 1 : quorumsFor(bucket.quorums, view.replicas).write;
-  if (view.layoutNumber > cursor.layout + 1 && missing + departed >= write) return false;
-  if (missing === 0) return true;
+  const writeQuorum =
+    cursor.layout < (view.layout?.resizedAt ?? 0) ? 1 : quorumsFor(bucket.quorums, view.replicas).write;
+  if (view.layoutNumber > cursor.layout + 1 && missingNodes + departedNodes >= writeQuorum) return false;
+  if (missingNodes === 0) return true;
   const hasReadQuorum = (group: readonly NodeId[]) =>
-    group.length === 0 || group.filter(counts).length >= quorumsFor(bucket.quorums, group.length).read;
+    group.length === 0 || group.filter(isCounted).length >= quorumsFor(bucket.quorums, group.length).read;
   return assignmentsOf(view.layout).every(({ nodes, joining }) => hasReadQuorum(nodes) && hasReadQuorum(joining));
 }

@@ -18,7 +18,7 @@ export interface AdmittedCallsOptions {
 }
 
 /** What an operation acts on, for metrics. */
-export interface Subject {
+export interface OperationSubject {
   readonly kind: MeteredKind;
   readonly bucket: string;
   /** Undefined if the operation is not about a single file. */
@@ -46,7 +46,7 @@ export class AdmittedCalls {
 
   /** Admits the operation, looks up its bucket, runs it, and releases its slot. */
   run(
-    subject: Subject,
+    subject: OperationSubject,
     call: Call,
     done: Done<FileResult>,
     begin: (bucket: BucketView, settle: Done<FileResult>) => CancelOperation,
@@ -58,7 +58,7 @@ export class AdmittedCalls {
       done(refusal, undefined);
       return noop;
     }
-    const settle: Done<FileResult> = (error, result) => {
+    const finish: Done<FileResult> = (error, result) => {
       const tookMs = admission.leave(call);
       const isDecided = result !== undefined || error?.code === "precondition_failed";
       if (isDecided && call.kind === "write") this.#lastWriteAtMs = call.atMs + tookMs;
@@ -67,24 +67,26 @@ export class AdmittedCalls {
       done(error, result);
     };
     call.tracer?.admitted();
-    const beginHere: Begin = (bucket) => begin(bucket, settle);
+    const beginInBucket: Begin = (bucket) => begin(bucket, finish);
     const bucket = buckets.named(subject.bucket);
-    return bucket ? guarded(beginHere, bucket, settle) : this.#beginWhenFound(subject.bucket, beginHere, settle);
+    return bucket
+      ? beginOrFail(beginInBucket, bucket, finish)
+      : this.#beginWhenFound(subject.bucket, beginInBucket, finish);
   }
 
   #logOutcome(
-    { kind, bucket, path = "" }: Subject,
+    { kind, bucket, path = "" }: OperationSubject,
     { requestId }: Call,
     error: QuorumError | undefined,
     tookMs: number,
   ): void {
-    const about = { operation: kind, bucket, path, requestId };
-    if (error) this.#options.operations.failed(about, error, tookMs);
-    else this.#options.operations.slow(about, tookMs);
+    const logFields = { operation: kind, bucket, path, requestId };
+    if (error) this.#options.operations.failed(logFields, error, tookMs);
+    else this.#options.operations.slow(logFields, tookMs);
   }
 
   #count(
-    { kind, bucket, path, mayHaveRun = false }: Subject,
+    { kind, bucket, path, mayHaveRun = false }: OperationSubject,
     ms: number,
     end: { readonly error: unknown; readonly result?: FileResult | undefined; readonly contentBytes: number },
   ): void {
@@ -104,15 +106,15 @@ export class AdmittedCalls {
   }
 
   /** For a bucket that was just created or does not exist. */
-  #beginWhenFound(bucketName: string, begin: Begin, settle: Done<FileResult>): CancelOperation {
+  #beginWhenFound(bucketName: string, begin: Begin, finish: Done<FileResult>): CancelOperation {
     let cancelled = false;
     let cancel: CancelOperation | undefined;
     this.#options.buckets.lookUp(bucketName).then(
       (bucket) => {
-        if (cancelled) settle(new QuorumError({ code: "cancelled", message: "cancelled by the caller" }), undefined);
-        else cancel = guarded(begin, bucket, settle);
+        if (cancelled) finish(new QuorumError({ code: "cancelled", message: "cancelled by the caller" }), undefined);
+        else cancel = beginOrFail(begin, bucket, finish);
       },
-      (error: unknown) => settle(QuorumError.from(error), undefined),
+      (error: unknown) => finish(QuorumError.from(error), undefined),
     );
     return () => {
       cancelled = true;
@@ -122,11 +124,11 @@ export class AdmittedCalls {
 }
 
 /** A request that throws while starting is already admitted, so its slot must be released. */
-function guarded(begin: Begin, bucket: BucketView, settle: Done<FileResult>): CancelOperation {
+function beginOrFail(begin: Begin, bucket: BucketView, finish: Done<FileResult>): CancelOperation {
   try {
     return begin(bucket);
   } catch (thrown) {
-    settle(QuorumError.from(thrown), undefined);
+    finish(QuorumError.from(thrown), undefined);
     return noop;
   }
 }
@@ -135,7 +137,7 @@ function guarded(begin: Begin, bucket: BucketView, settle: Done<FileResult>): Ca
  * Whether an error only asks the client to send its request again, which the SDK does without the caller noticing. Such
  * an attempt is not the end of an operation, and is not counted as one.
  *
- * @param mayHaveRun whether the request says that the outcome of an earlier attempt is unknown
+ * @param mayHaveRun whether the request states that the outcome of an earlier attempt is unknown
  */
 function isInternalRetry({ code, details }: QuorumError, mayHaveRun: boolean): boolean {
   // The next attempt normally resolves the outcome. If it cannot either, that counts as a failure.

@@ -12,7 +12,7 @@ export const timeoutMsDefault = 10_000;
 export const timeoutMsMax = 60_000;
 
 /** The caller of an operation, and its deadline. */
-export interface CallTerms {
+export interface CallOptions {
   /** 0 for the default. */
   readonly timeoutMs: number;
   readonly caller: Caller;
@@ -31,9 +31,9 @@ export class Call implements AdmittedOperation {
   /** Identifies the operation on all nodes. A mutation without a client-supplied id gets one when it starts. */
   requestId: Uint8Array;
   contentBytes = 0;
-  alone = false;
+  isUnloaded = false;
 
-  constructor(kind: OperationKind, atMs: number, { timeoutMs, caller, operationId, tracer }: CallTerms) {
+  constructor(kind: OperationKind, atMs: number, { timeoutMs, caller, operationId, tracer }: CallOptions) {
     this.kind = kind;
     this.caller = caller;
     this.atMs = atMs;

@@ -1,7 +1,7 @@
 import { type ChunkRange, hasBlock, inlineBytesMax, type Manifest, noop, QuorumError } from "@quorumfs/core";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
-import type { CancelOperation, Done, Mutated, MutateRequest } from "../../vote/coordinator/operations.js";
+import type { CancelOperation, Done, MutateResult, MutateRequest } from "../../vote/coordinator/operations.js";
 import type { KeepNotices } from "../large-files/retention/keep-notices.js";
 import type { LargePuts } from "../large-files/check/large-puts.js";
 
@@ -9,11 +9,12 @@ import type { LargePuts } from "../large-files/check/large-puts.js";
 export type ChangeRequest = MutateRequest & { readonly manifest?: Manifest | undefined };
 
 /** The result of the mutation, and all chunks that the new version references, if known. */
-type Changed = Mutated & { readonly ranges?: readonly ChunkRange[] | undefined };
+type ChangeResult = MutateResult & { readonly ranges?: readonly ChunkRange[] | undefined };
 
 /**
  * Runs client puts and deletes, and adds the steps that chunked files need. Before the vote, it checks that the chunks
- * are durable. Afterwards, it tells all DataNodes which chunks the new version references, so they can drop the rest.
+ * are durable. Afterwards, it notifies all DataNodes of the chunks that the new version references, so they can drop
+ * the rest.
  */
 export class FileChanges {
   readonly #options: FileChangesOptions;
@@ -25,12 +26,12 @@ export class FileChanges {
   /**
    * Works like {@link Coordinator.mutate}; a put may be refused as `resource_exhausted` for lack of space on this node.
    */
-  change(request: ChangeRequest, done: Done<Mutated>): CancelOperation {
+  change(request: ChangeRequest, done: Done<MutateResult>): CancelOperation {
     const { mutate, largePuts, chunks } = this.#options;
     const { intent, manifest } = request;
-    const finish: Done<Changed> = (error, changed) => {
-      if (changed) this.#announce(request, changed);
-      done(error, changed);
+    const finish: Done<ChangeResult> = (error, result) => {
+      if (result) this.#sendKeepNotices(request, result);
+      done(error, result);
     };
     if (intent.kind === "delete") return mutate(request, finish);
     if (chunks.isFull) {
@@ -40,24 +41,24 @@ export class FileChanges {
     return manifest ? largePuts.put({ ...request, intent, manifest }, finish) : mutate(request, finish);
   }
 
-  #announce(request: ChangeRequest, { value, version, replaced, ranges }: Changed): void {
+  #sendKeepNotices(request: ChangeRequest, { value, version, replaced, ranges }: ChangeResult): void {
     const { bucket, path, manifest, mayHaveRun } = request;
     const owner = { bucket: bucket.id, path };
     if (bucket.versioning || hasBlock(value)) {
       // Older versions keep their chunks. Those are retired only by the sweep that follows a version's removal.
-      const created = { ...value.version, counter: version };
-      if (ranges) this.#options.notices.tellAll({ owner, version: created, ranges, adds: true });
+      const createdVersion = { ...value.version, counter: version };
+      if (ranges) this.#options.notices.notifyAll({ owner, version: createdVersion, ranges, adds: true });
       return;
     }
     // The file was overwritten since an earlier attempt, and that writer sends the notices.
     if (value.version.counter !== version) return;
     if (manifest) {
-      if (ranges) this.#options.notices.tellAll({ owner, version: value.version, ranges });
+      if (ranges) this.#options.notices.notifyAll({ owner, version: value.version, ranges });
       return;
     }
     // We do not know what an earlier attempt replaced, or whether its coordinator sent the notices.
-    const isDue = replaced ? replaced.size > inlineBytesMax : mayHaveRun;
-    if (isDue) this.#options.notices.tellAll({ owner, version: value.version, ranges: [] });
+    const mayHaveReplacedChunks = replaced ? replaced.size > inlineBytesMax : mayHaveRun;
+    if (mayHaveReplacedChunks) this.#options.notices.notifyAll({ owner, version: value.version, ranges: [] });
   }
 }
 

@@ -21,12 +21,12 @@ import { checkFileRules } from "../../cluster/file-rules.js";
 import { checkQuota } from "../../cluster/quota.js";
 import type { FileChanges } from "./file-changes.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
-import type { CancelOperation, Done, Found } from "../../vote/coordinator/operations.js";
+import type { CancelOperation, Done, ReadResult } from "../../vote/coordinator/operations.js";
 import type { Lister } from "../listing/lister.js";
 import { AdmittedCalls, type AdmittedCallsOptions } from "./admitted-calls.js";
-import { Call, type CallTerms, type FileOperationMessage, type FileResult } from "./call.js";
-import { checkFile, consistencyOf, deleteTerms, listQuery, putTerms } from "./requests.js";
-import { fileInfo, listResponse, named, voteOf } from "./responses.js";
+import { Call, type CallOptions, type FileOperationMessage, type FileResult } from "./call.js";
+import { checkFile, consistencyOf, parseDelete, listQuery, parsePut } from "./requests.js";
+import { fileInfo, listResponse, withRequestId, voteOf } from "./responses.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 
 export interface FileDispatcherOptions extends AdmittedCallsOptions {
@@ -69,9 +69,9 @@ export class FileDispatcher {
   }
 
   /** Runs one operation and calls `done` once, perhaps before `dispatch` returns. */
-  dispatch(operation: FileOperationMessage, terms: CallTerms, done: Done<FileResult>): CancelOperation {
+  dispatch(operation: FileOperationMessage, callOptions: CallOptions, done: Done<FileResult>): CancelOperation {
     try {
-      return this.#start(operation, new Call(kindOf[operation.$case], this.#options.clock.nowMs(), terms), done);
+      return this.#start(operation, new Call(kindOf[operation.$case], this.#options.clock.nowMs(), callOptions), done);
     } catch (thrown) {
       done(QuorumError.from(thrown), undefined);
       return noop;
@@ -93,8 +93,8 @@ export class FileDispatcher {
       case "readVersion":
       case "changeVersion":
       case "listVersions":
-        return this.#calls.run(subjectOf(operation), call, done, (bucket, settle) =>
-          this.#options.versions.start(operation, { bucket, call }, settle),
+        return this.#calls.run(subjectOf(operation), call, done, (bucket, finish) =>
+          this.#options.versions.start(operation, { bucket, call }, finish),
         );
     }
   }
@@ -105,12 +105,12 @@ export class FileDispatcher {
     checkFile(request);
     call.contentBytes = content.byteLength + request.manifest.byteLength;
     const subject = { kind: "put", bucket: request.bucket, path, mayHaveRun: request.mutation?.mayHaveRun } as const;
-    return this.#calls.run(subject, call, done, (bucket, settle) => {
+    return this.#calls.run(subject, call, done, (bucket, finish) => {
       checkQuota(bucket);
-      const terms = putTerms(request, this.#options.random);
-      checkFileRules(this.#options.store.view, { path, attributes: terms.intent.attributes });
-      call.requestId = terms.requestId;
-      const { intent, manifest, condition, requestId, mayHaveRun, mayBeRepeated, seenVersion } = terms;
+      const params = parsePut(request, this.#options.random);
+      checkFileRules(this.#options.store.view, { path, attributes: params.intent.attributes });
+      call.requestId = params.requestId;
+      const { intent, manifest, condition, requestId, mayHaveRun, mayBeRepeated, seenVersion } = params;
       const change = {
         bucket,
         path,
@@ -127,7 +127,7 @@ export class FileDispatcher {
       };
       return this.#options.changes.change(change, (error, result) => {
         if (!result) {
-          settle(named(error, requestId), undefined);
+          finish(withRequestId(error, requestId), undefined);
           return;
         }
         const { value, version, acknowledged, place } = result;
@@ -137,7 +137,7 @@ export class FileDispatcher {
         const file = fileInfo(path, isCurrent ? value : { ...value, size, etag, attributes });
         file.version = version;
         if (!isCurrent && bucket.versioning) file.versionId = newVersionId(bucket, version);
-        settle(undefined, { $case: "put", value: { file, vote: voteOf(bucket, place, acknowledged) } });
+        finish(undefined, { $case: "put", value: { file, vote: voteOf(bucket, place, acknowledged) } });
       });
     });
   }
@@ -147,20 +147,20 @@ export class FileDispatcher {
     const { deadlineMs, tracer } = call;
     checkFile(request);
     const subject = { kind: "delete", bucket: request.bucket, path, mayHaveRun: request.mutation?.mayHaveRun } as const;
-    return this.#calls.run(subject, call, done, (bucket, settle) => {
+    return this.#calls.run(subject, call, done, (bucket, finish) => {
       checkFileRules(this.#options.store.view, request);
-      const terms = deleteTerms(request, this.#options.random, bucket);
-      call.requestId = terms.requestId;
+      const params = parseDelete(request, this.#options.random, bucket);
+      call.requestId = params.requestId;
       const intent = { kind: "delete" } as const;
-      return this.#options.changes.change({ bucket, path, deadlineMs, tracer, intent, ...terms }, (error, result) => {
+      return this.#options.changes.change({ bucket, path, deadlineMs, tracer, intent, ...params }, (error, result) => {
         if (!result) {
-          settle(named(error, terms.requestId), undefined);
+          finish(withRequestId(error, params.requestId), undefined);
           return;
         }
         const { version, place, acknowledged } = result;
         const vote = voteOf(bucket, place, acknowledged);
         const versionId = bucket.versioning && newVersionId(bucket, version);
-        settle(undefined, { $case: "delete", value: { version, vote, versionId } });
+        finish(undefined, { $case: "delete", value: { version, vote, versionId } });
       });
     });
   }
@@ -195,7 +195,7 @@ export class FileDispatcher {
     request: StatRequest,
     options: { readonly withContent: boolean; readonly call: Call },
     done: Done<FileResult>,
-    resultOf: (bucket: BucketView, found: Found) => FileResult | QuorumError,
+    resultOf: (bucket: BucketView, found: ReadResult) => FileResult | QuorumError,
   ): CancelOperation {
     const { path } = request;
     const { withContent, call } = options;
@@ -203,14 +203,14 @@ export class FileDispatcher {
     checkFile(request);
     const consistency = consistencyOf(request.consistency);
     const subject = { kind: withContent ? "get" : "stat", bucket: request.bucket, path } as const;
-    return this.#calls.run(subject, call, done, (bucket, settle) => {
+    return this.#calls.run(subject, call, done, (bucket, finish) => {
       checkFileRules(this.#options.store.view, { path });
       return this.#options.coordinator.read(
         { bucket, path, consistency, withContent, deadlineMs, requestId, tracer },
-        (error, found) => {
-          const result = found ? resultOf(bucket, found) : error;
-          if (!result || result instanceof QuorumError) settle(result, undefined);
-          else settle(undefined, result);
+        (error, readResult) => {
+          const result = readResult ? resultOf(bucket, readResult) : error;
+          if (!result || result instanceof QuorumError) finish(result, undefined);
+          else finish(undefined, result);
         },
       );
     });
@@ -220,13 +220,13 @@ export class FileDispatcher {
     const query = listQuery(request);
     const { deadlineMs } = call;
     const subject = { kind: "list", bucket: request.bucket } as const;
-    return this.#calls.run(subject, call, done, (bucket, settle) =>
+    return this.#calls.run(subject, call, done, (bucket, finish) =>
       this.#options.lister.list({ bucket, query, deadlineMs }, (error, page) => {
         if (!page) {
-          settle(error, undefined);
+          finish(error, undefined);
           return;
         }
-        settle(undefined, { $case: "list", value: listResponse(page, request) });
+        finish(undefined, { $case: "list", value: listResponse(page, request) });
       }),
     );
   }

@@ -66,42 +66,42 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
   const service = FileServiceService;
   const sessions = new Set<ServedLane>();
   // All calls outside of sessions count as one caller, wherever they come from.
-  const deps = { dispatcher, audit, tracer, clock, caller: new Caller() };
-  const declines = ({ id, pinned, operation }: FileRequest): boolean =>
+  const unaryDeps = { dispatcher, audit, tracer, clock, caller: new Caller() };
+  const shouldDecline = ({ id, pinned, operation }: FileRequest): boolean =>
     pinned === true &&
     id !== 0 &&
     (operation?.$case === "put" || operation?.$case === "delete") &&
     hasOtherWriter(operation.value);
   // Version operations can need several rights, and the route guard checks only one.
-  const checked = async <Case extends keyof Responses>(
+  const checkAndRunUnary = async <Case extends keyof Responses>(
     operation: Extract<FileOperationMessage, { $case: Case }>,
     call: CallContext,
   ) => {
     requireAccess(audit, new AuditedCaller(call), call, operation);
-    return await once<Case>(deps, operation, call);
+    return await runUnary<Case>(unaryDeps, operation, call);
   };
   const routes = [
-    unaryRoute(service.put, (value, context) => once(deps, { $case: "put", value }, context)),
-    unaryRoute(service.get, (value, context) => once(deps, { $case: "get", value }, context)),
-    unaryRoute(service.stat, (value, context) => once(deps, { $case: "stat", value }, context)),
-    unaryRoute(service.delete, (value, context) => once(deps, { $case: "delete", value }, context)),
-    unaryRoute(service.list, (value, context) => once(deps, { $case: "list", value }, context)),
-    unaryRoute(service.readVersion, (value, context) => checked({ $case: "readVersion", value }, context)),
-    unaryRoute(service.changeVersion, (value, context) => checked({ $case: "changeVersion", value }, context)),
-    unaryRoute(service.listVersions, (value, context) => checked({ $case: "listVersions", value }, context)),
+    unaryRoute(service.put, (value, context) => runUnary(unaryDeps, { $case: "put", value }, context)),
+    unaryRoute(service.get, (value, context) => runUnary(unaryDeps, { $case: "get", value }, context)),
+    unaryRoute(service.stat, (value, context) => runUnary(unaryDeps, { $case: "stat", value }, context)),
+    unaryRoute(service.delete, (value, context) => runUnary(unaryDeps, { $case: "delete", value }, context)),
+    unaryRoute(service.list, (value, context) => runUnary(unaryDeps, { $case: "list", value }, context)),
+    unaryRoute(service.readVersion, (value, context) => checkAndRunUnary({ $case: "readVersion", value }, context)),
+    unaryRoute(service.changeVersion, (value, context) => checkAndRunUnary({ $case: "changeVersion", value }, context)),
+    unaryRoute(service.listVersions, (value, context) => checkAndRunUnary({ $case: "listVersions", value }, context)),
     duplexRoute(service.session, (stream: Duplex<SessionResponse, SessionRequest>, call) => {
       const { signal } = call;
-      const own = { dispatcher, audit, tracer, clock, caller: new Caller() };
-      const audited = new AuditedCaller(call);
+      const sessionDeps = { dispatcher, audit, tracer, clock, caller: new Caller() };
+      const auditedCaller = new AuditedCaller(call);
       const floorUpdates = new FloorUpdates(floors, clock);
       const session = serveLane<FileRequest, FileResponse, SessionRequest, SessionResponse>(stream, {
         unpack: (frame) => frame.requests,
         pack: (responses) => ({ responses, floors: floorUpdates.next(), takesPinned: true }),
         bytesOf: sizeOf,
         dispatch: (request, reply, lane) => {
-          if (request.operation) requireAccess(audit, audited, call, request.operation);
-          if (declines(request)) reply({ id: request.id, result: undefined, trace: undefined, declined: true });
-          else dispatch(own, audited, request, reply, lane);
+          if (request.operation) requireAccess(audit, auditedCaller, call, request.operation);
+          if (shouldDecline(request)) reply({ id: request.id, result: undefined, trace: undefined, declined: true });
+          else dispatch(sessionDeps, auditedCaller, request, reply, lane);
         },
         refuse: ({ id, operation }, error) => ({
           id,
@@ -129,14 +129,14 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
 /** @throws QuorumError `permission_denied`, which is recorded in the audit log */
 function requireAccess(
   audit: FileAudit,
-  audited: AuditedCaller,
+  auditedCaller: AuditedCaller,
   { principal }: CallContext,
   operation: NonNullable<FileRequest["operation"]>,
 ): void {
   try {
     requireFileAccess(principal, operation);
   } catch (error) {
-    if (operation.$case !== "cancel") audit.refusedOperation(audited, operation);
+    if (operation.$case !== "cancel") audit.recordRefusedOperation(auditedCaller, operation);
     throw error;
   }
 }
@@ -152,7 +152,7 @@ interface OperationDeps {
 
 function dispatch(
   deps: OperationDeps,
-  audited: AuditedCaller,
+  auditedCaller: AuditedCaller,
   request: FileRequest,
   reply: (response: FileResponse) => void,
   lane: LaneCaller,
@@ -164,7 +164,7 @@ function dispatch(
   }
   // Id 0 means no reply is wanted. An operation whose result nobody would see is not run.
   if (id === 0) return;
-  const record = audit.begin(audited, operation, request);
+  const recordEnd = audit.begin(auditedCaller, operation, request);
   let ended = false;
   const operationTracer = request.trace || tracer.enabled ? traceOperation(deps, operation, request) : undefined;
   const cancel = dispatcher.dispatch(
@@ -173,7 +173,7 @@ function dispatch(
     (error, result) => {
       ended = true;
       operationTracer?.ended(error);
-      record?.(error, result);
+      recordEnd?.(error, result);
       reply({
         id,
         result: result ?? { $case: "error", value: errorToDetail(QuorumError.from(error)) },
@@ -217,7 +217,7 @@ interface Responses {
 }
 
 /** Runs one operation as a promise, and cancels it if the caller disconnects. */
-function once<Case extends keyof Responses>(
+function runUnary<Case extends keyof Responses>(
   deps: OperationDeps,
   operation: Extract<FileOperationMessage, { $case: Case }>,
   call: CallContext,
@@ -225,21 +225,21 @@ function once<Case extends keyof Responses>(
   const { dispatcher, audit, tracer, caller } = deps;
   const { signal } = call;
   const operationTracer = tracer.enabled ? traceOperation(deps, operation, untraced) : undefined;
-  const terms = { timeoutMs: 0, caller, operationId: noBytes, tracer: operationTracer };
+  const callOptions = { timeoutMs: 0, caller, operationId: noBytes, tracer: operationTracer };
   return new Promise((resolve, reject) => {
-    const record = audit.begin(new AuditedCaller(call), operation, { operationId: noBytes });
-    const cancel = dispatcher.dispatch(operation, terms, (error, result) => {
-      signal.removeEventListener("abort", cancelOnce);
+    const recordEnd = audit.begin(new AuditedCaller(call), operation, { operationId: noBytes });
+    const cancel = dispatcher.dispatch(operation, callOptions, (error, result) => {
+      signal.removeEventListener("abort", onAbort);
       operationTracer?.ended(error);
-      record?.(error, result);
+      recordEnd?.(error, result);
       if (!result) reject(QuorumError.from(error));
       else if (isResultOf(operation.$case, result)) resolve(result.value);
     });
-    function cancelOnce(): void {
+    function onAbort(): void {
       cancel();
     }
     if (signal.aborted) cancel();
-    else signal.addEventListener("abort", cancelOnce, { once: true });
+    else signal.addEventListener("abort", onAbort, { once: true });
   });
 }
 
@@ -259,8 +259,8 @@ function sizeOf(response: FileResponse): number {
     }
     case "list": {
       const { files, packedFiles, commonPrefixes } = response.result.value;
-      const rest = envelopeBytes * (1 + commonPrefixes.length) + (packedFiles?.length ?? 0);
-      return files.reduce((bytes, file) => bytes + sizeOfFile(file), rest);
+      const otherBytes = envelopeBytes * (1 + commonPrefixes.length) + (packedFiles?.length ?? 0);
+      return files.reduce((bytes, file) => bytes + sizeOfFile(file), otherBytes);
     }
     case "listVersions": {
       const { versions, commonPrefixes } = response.result.value;

@@ -28,8 +28,8 @@ import type { BucketView } from "../../cluster/cluster-view.js";
 import { checkUploads } from "../large-files/check/manifest-uploads.js";
 import { etagOf, hasEtag } from "../../store/records/content-etag.js";
 
-/** Terms of a mutation that put and delete share. */
-export interface MutationTerms {
+/** The parameters that put and delete share. */
+export interface MutationParams {
   readonly condition: Condition;
   readonly requestId: Uint8Array;
   readonly mayHaveRun: boolean;
@@ -37,7 +37,7 @@ export interface MutationTerms {
   readonly seenVersion: number;
 }
 
-export interface PutTerms extends MutationTerms {
+export interface PutParams extends MutationParams {
   readonly intent: Extract<Intent, { kind: "put" }>;
   /** The manifest of a large file, checked to reference only uploads that this mutation may use. */
   readonly manifest?: Manifest;
@@ -51,8 +51,8 @@ export const listLimitDefault = 1000;
 export const listLimitMax = 10_000;
 
 /** Validates everything in a put except its bucket and path. */
-export function putTerms(request: PutRequest, random: Random): PutTerms {
-  if (request.manifest.byteLength > 0) return largePutTerms(request, random);
+export function parsePut(request: PutRequest, random: Random): PutParams {
+  if (request.manifest.byteLength > 0) return parseLargePut(request, random);
   const { content, attributes } = request;
   const size = content.byteLength;
   if (size > inlineBytesMax) {
@@ -61,17 +61,17 @@ export function putTerms(request: PutRequest, random: Random): PutTerms {
     );
   }
   checkAttributes(attributes);
-  const isHashed = request.etag.byteLength > 0;
-  if (isHashed && !hasEtag(content, request.etag)) {
+  const clientSentEtag = request.etag.byteLength > 0;
+  if (clientSentEtag && !hasEtag(content, request.etag)) {
     throw invalidArgument("the content does not match its SHA-256: it was damaged in transit, or the etag is wrong");
   }
-  const etag = new Uint8Array(isHashed ? request.etag : etagOf(content));
+  const etag = new Uint8Array(clientSentEtag ? request.etag : etagOf(content));
   const intent = { kind: "put", size, etag, content: { kind: "inline", bytes: content }, attributes } as const;
-  const { condition, requestId, mayHaveRun, mayBeRepeated, seenVersion } = mutationTerms(request.mutation, random);
+  const { condition, requestId, mayHaveRun, mayBeRepeated, seenVersion } = parseMutation(request.mutation, random);
   return { condition, requestId, mayHaveRun, mayBeRepeated, seenVersion, intent };
 }
 
-function largePutTerms(request: PutRequest, random: Random): PutTerms {
+function parseLargePut(request: PutRequest, random: Random): PutParams {
   const { content, etag, size, attributes } = request;
   if (content.byteLength > 0) throw invalidArgument("a file can have content or a manifest, not both");
   if (etag.byteLength !== etagBytes)
@@ -82,11 +82,11 @@ function largePutTerms(request: PutRequest, random: Random): PutTerms {
   }
   // Always assume that the put may be repeated, whatever the caller claims: chunk deletion relies on it being applied
   // only once.
-  const terms = { ...mutationTerms(request.mutation, random), mayBeRepeated: true };
+  const params = { ...parseMutation(request.mutation, random), mayBeRepeated: true };
   const manifest = manifestOf(request.manifest, size);
-  checkUploads(manifest, terms);
+  checkUploads(manifest, params);
   const bytes = request.manifest;
-  return { ...terms, manifest, intent: { kind: "put", size, etag, content: { kind: "manifest", bytes }, attributes } };
+  return { ...params, manifest, intent: { kind: "put", size, etag, content: { kind: "manifest", bytes }, attributes } };
 }
 
 function manifestOf(bytes: Uint8Array, size: number): Manifest {
@@ -105,30 +105,30 @@ function manifestOf(bytes: Uint8Array, size: number): Manifest {
   }
 }
 
-export function deleteTerms(request: DeleteRequest, random: Random, bucket?: BucketView): MutationTerms {
-  const terms = mutationTerms(request.mutation, random);
-  if (terms.condition.kind === "absent") throw invalidArgument("if_absent cannot be used with a delete");
-  if (request.evenIfAbsent === true && bucket?.versioning) return terms;
-  return terms.condition.kind === "none" ? { ...terms, condition: { kind: "exists" } } : terms;
+export function parseDelete(request: DeleteRequest, random: Random, bucket?: BucketView): MutationParams {
+  const params = parseMutation(request.mutation, random);
+  if (params.condition.kind === "absent") throw invalidArgument("if_absent cannot be used with a delete");
+  if (request.evenIfAbsent === true && bucket?.versioning) return params;
+  return params.condition.kind === "none" ? { ...params, condition: { kind: "exists" } } : params;
 }
 
-export function mutationTerms(message: MutationMessage | undefined, random: Random): MutationTerms {
+export function parseMutation(message: MutationMessage | undefined, random: Random): MutationParams {
   const { requestId, mayHaveRun = false, mayBeRepeated = false, seenVersion = 0, condition } = message ?? {};
   if (requestId !== undefined && requestId.byteLength !== 0 && requestId.byteLength !== requestIdBytes) {
     throw invalidArgument(`a request id must have ${requestIdBytes} bytes, got ${requestId.byteLength}`);
   }
-  const isNamed = requestId !== undefined && requestId.byteLength > 0;
-  if (mayHaveRun && !isNamed)
+  const hasRequestId = requestId !== undefined && requestId.byteLength > 0;
+  if (mayHaveRun && !hasRequestId)
     throw invalidArgument("a repeated request must carry the request id of its first attempt");
-  const wanted = conditionOf(condition);
+  const parsedCondition = conditionOf(condition);
   return {
-    condition: wanted,
+    condition: parsedCondition,
     // Copy the id: it is kept with the file, and the original would keep its whole message in memory.
-    requestId: isNamed ? new Uint8Array(requestId) : random.bytes(requestIdBytes),
+    requestId: hasRequestId ? new Uint8Array(requestId) : random.bytes(requestIdBytes),
     mayHaveRun,
     mayBeRepeated,
     // A client has seen the version in its condition, so no attempt can have created a lower one.
-    seenVersion: wanted.kind === "version" ? Math.max(seenVersion, wanted.counter) : seenVersion,
+    seenVersion: parsedCondition.kind === "version" ? Math.max(seenVersion, parsedCondition.counter) : seenVersion,
   };
 }
 

@@ -28,15 +28,15 @@ export function fileInfo(path: string, value: Value, bucket?: BucketView): FileI
 }
 
 export function listResponse({ files, commonPrefixes, nextAfter }: ListPage, request: ListRequest): ListResponse {
-  const rest = { commonPrefixes: [...commonPrefixes], nextAfter };
-  if (request.takesPackedFiles === true) return { files: [], packedFiles: packFiles(files), ...rest };
-  return { files: files.map(({ path, value }) => fileInfo(path, value)), ...rest };
+  const sharedFields = { commonPrefixes: [...commonPrefixes], nextAfter };
+  if (request.takesPackedFiles === true) return { files: [], packedFiles: packFiles(files), ...sharedFields };
+  return { files: files.map(({ path, value }) => fileInfo(path, value)), ...sharedFields };
 }
 
-const none = new Map<string, string>();
+const noAttributes = new Map<string, string>();
 
 function mutableCopy(attributes: ReadonlyMap<string, string>): Map<string, string> {
-  return attributes.size === 0 ? none : new Map(attributes);
+  return attributes.size === 0 ? noAttributes : new Map(attributes);
 }
 
 export function voteOf(bucket: BucketView, place: FilePlace, nodes: readonly NodeId[]): Vote {
@@ -48,7 +48,7 @@ export function voteOf(bucket: BucketView, place: FilePlace, nodes: readonly Nod
 }
 
 /** Adds the request id to a mutation's error, so the caller can find it in the nodes' logs and retry it. */
-export function named(thrown: QuorumError | undefined, requestId: Uint8Array): QuorumError {
+export function withRequestId(thrown: QuorumError | undefined, requestId: Uint8Array): QuorumError {
   const { code, message, details, cause } = QuorumError.from(thrown);
   return new QuorumError({ code, message, details: { ...details, requestId: new Hex(requestId).toJSON() }, cause });
 }

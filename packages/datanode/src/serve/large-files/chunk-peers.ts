@@ -55,7 +55,7 @@ export class ChunkPeers {
   }
 
   /**
-   * Tells the node which chunks the chosen version of a file references.
+   * Notifies the node of the chunks that the chosen version of a file references.
    *
    * @throws QuorumError `unavailable`
    */

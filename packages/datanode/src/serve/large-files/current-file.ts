@@ -8,7 +8,7 @@ import {
 } from "@quorumfs/core";
 import { decodeManifest } from "@quorumfs/rpc";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
-import type { CancelOperation, Done, FileRequest, Found } from "../../vote/coordinator/operations.js";
+import type { CancelOperation, Done, FileRequest, ReadResult } from "../../vote/coordinator/operations.js";
 import type { ManifestPages } from "./manifest-pages.js";
 
 /** The chosen version of a file and its chunks. */
@@ -40,7 +40,7 @@ export class CurrentFiles {
   async read(file: FileRequest, signal: CancelSignal): Promise<CurrentFile | undefined> {
     const request = { ...file, withContent: true, consistency: "linearizable" } as const;
     try {
-      const { value } = await finished<Found>((done) => this.#coordinator.read(request, done), signal);
+      const { value } = await asPromise<ReadResult>((done) => this.#coordinator.read(request, done), signal);
       return await this.open(file, value, signal);
     } catch (thrown) {
       const error = QuorumError.from(thrown);
@@ -49,7 +49,7 @@ export class CurrentFiles {
     }
   }
 
-  /** @param value with its content */
+  /** Lists the chunks of a value, reading its manifest pages if it has any. @param value must include its content */
   async open({ bucket, path }: FileRequest, value: Value, signal: CancelSignal): Promise<CurrentFile> {
     if (value.content.kind !== "manifest") return { value, extents: [], ranges: [] };
     const manifest = decodeManifest(value.content.bytes);
@@ -60,7 +60,7 @@ export class CurrentFiles {
 }
 
 /** Wraps a coordinator operation in a promise; `signal` cancels it. */
-export function finished<Result>(
+export function asPromise<Result>(
   begin: (done: Done<Result>) => CancelOperation,
   signal: CancelSignal,
 ): Promise<Result> {
@@ -68,16 +68,16 @@ export function finished<Result>(
     let ended = false;
     const cancel = begin((error, result) => {
       ended = true;
-      signal.removeEventListener("abort", giveUp);
+      signal.removeEventListener("abort", onAbort);
       if (result === undefined) reject(QuorumError.from(error));
       else resolve(result);
     });
-    function giveUp(): void {
+    function onAbort(): void {
       cancel();
     }
     // If the operation ended synchronously, a listener added now would never be removed.
     if (ended) return;
     if (signal.aborted) cancel();
-    else signal.addEventListener("abort", giveUp, { once: true });
+    else signal.addEventListener("abort", onAbort, { once: true });
   });
 }

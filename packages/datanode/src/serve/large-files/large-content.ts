@@ -59,7 +59,7 @@ export class LargeContent {
   readonly ownerChecks: OwnerChecks;
   readonly ownerWalks: OwnerWalks;
   readonly notices: KeepNotices;
-  readonly #missing: MissingChunks;
+  readonly #missingChunks: MissingChunks;
 
   constructor(options: LargeContentOptions) {
     const { chunks, coordinator, store, isLocal, clock, log, sweepEveryMs } = options;
@@ -80,7 +80,7 @@ export class LargeContent {
     const assembler = (this.assembler = new ChunkAssembler({ ...options, pieces }));
     const fetch = (this.fetch = new ChunkFetch({ peers, places, isLocal, assembler }));
     this.notices = new KeepNotices({ peers, store, clock, log });
-    this.#missing = new MissingChunks({ ...options, fetch });
+    this.#missingChunks = new MissingChunks({ ...options, fetch });
     this.changes = new FileChanges({ mutate, largePuts, notices: this.notices, chunks });
     const needed = (this.needed = new NeededChunks({ coordinator, history, current, clock }));
     const walks = (this.ownerWalks = new OwnerWalks({ ...options, current: needed, notices: this.notices }));
@@ -89,7 +89,7 @@ export class LargeContent {
 
   /** Chunks that are known to be missing here and are waiting to be fetched. */
   get missingChunks(): number {
-    return this.#missing.size;
+    return this.#missingChunks.size;
   }
 
   /** Starts catching up on what this node missed while it was down. */
@@ -100,6 +100,6 @@ export class LargeContent {
   /** Stops background work. Idempotent. */
   async close(): Promise<void> {
     this.notices.close();
-    await Promise.all([this.ownerChecks.close(), this.#missing.close()]);
+    await Promise.all([this.ownerChecks.close(), this.#missingChunks.close()]);
   }
 }

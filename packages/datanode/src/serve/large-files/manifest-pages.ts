@@ -52,10 +52,13 @@ export class ManifestPages {
     const { manifest, size } = file;
     const { pages } = manifest;
     if (!pages) return manifest.extents;
-    const inner = await this.#reads.run(async () => decodePages(await this.#read(owner, pages, signal)), signal);
-    if (inner.pages) throw invalidArgument("the pages of a manifest cannot have pages");
-    checkManifest(inner, size);
-    return inner.extents;
+    const pagedManifest = await this.#reads.run(
+      async () => decodePages(await this.#read(owner, pages, signal)),
+      signal,
+    );
+    if (pagedManifest.pages) throw invalidArgument("the pages of a manifest cannot have pages");
+    checkManifest(pagedManifest, size);
+    return pagedManifest.extents;
   }
 
   async #read(owner: FileOwner, pages: Extent, signal: CancelSignal): Promise<Uint8Array> {
@@ -72,25 +75,25 @@ export class ManifestPages {
 
   /** Reads from the first node that has a matching copy, normally a replica. */
   async #readPage(owner: FileOwner, page: ChunkPiece, target: Uint8Array, signal: CancelSignal): Promise<void> {
-    let last: QuorumError | undefined;
+    let lastError: QuorumError | undefined;
     for (const node of [...this.#places.nearestFirst(page), ...this.#places.elsewhere(page)]) {
       try {
-        let filled = 0;
+        let filledBytes = 0;
         const range = { offset: 0, length: page.bytes };
         for await (const bytes of this.#peers.read(node, { owner, ...page }, range, signal)) {
-          target.set(bytes, filled);
-          filled += bytes.byteLength;
+          target.set(bytes, filledBytes);
+          filledBytes += bytes.byteLength;
         }
         if (crc32c(target) === page.checksum) return;
       } catch (thrown) {
-        last = QuorumError.from(thrown);
+        lastError = QuorumError.from(thrown);
         if (signal.aborted) break;
       }
     }
     throw new QuorumError({
       code: "unavailable",
       message: `no DataNode has an intact copy of page ${page.index} of upload ${uploadName(page.upload)}; send it again`,
-      cause: last,
+      cause: lastError,
     });
   }
 }

@@ -87,7 +87,7 @@ export class Lister {
     // Ask for one extra entry to find out whether this is the last page.
     const limit = Math.min(rangeLimitMax, assembly.room + 1);
     const { entries, upTo } = await this.#range({ request, after: assembly.cursor, limit, signal });
-    const found = await this.#readUnknown(unknownPaths(entries, query), request, signal);
+    const filesByPath = await this.#readUnknown(unknownPaths(entries, query), request, signal);
     for (const entry of entries) {
       if (entry.kind === "skipped") {
         if (assembly.covers(entry.path)) continue;
@@ -95,7 +95,7 @@ export class Lister {
         assembly.reached(entry.path);
         return entry.path;
       }
-      const value = entry.kind === "live" ? entry.value : found.get(entry.path)?.value;
+      const value = entry.kind === "live" ? entry.value : filesByPath.get(entry.path)?.value;
       if (value) assembly.add({ path: entry.path, value, attributesBytes: attributesBytesOf(value) });
     }
     assembly.reached(upTo);
@@ -129,13 +129,13 @@ export class Lister {
         const error = QuorumError.from(thrown);
         if (error.code !== "precondition_failed") throw error;
         if (clock.nowMs() + pauseMs >= deadlineMs || options.signal.aborted) throw layoutChanged(error);
-        await this.#newerView(view, pauseMs);
+        await this.#waitForNewerView(view, pauseMs);
       }
     }
   }
 
   /** Pauses, then fetches a newer view unless one has arrived. */
-  async #newerView(view: ClusterView, pauseMs: number): Promise<void> {
+  async #waitForNewerView(view: ClusterView, pauseMs: number): Promise<void> {
     const { store, clock, refresh } = this.#options;
     await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
     if (store.view === view) await refresh().catch(noop);
@@ -146,17 +146,17 @@ export class Lister {
     request: ListRequest,
     signal: AbortSignal,
   ): Promise<ReadonlyMap<string, ListedFile>> {
-    const found = new Map<string, ListedFile>();
+    const filesByPath = new Map<string, ListedFile>();
     let next = 0;
     const worker = async (): Promise<void> => {
       for (let path = paths[next++]; path !== undefined; path = paths[next++]) {
         if (signal.aborted) throw new QuorumError({ code: "cancelled", message: "cancelled by the caller" });
         const file = await this.#read(path, request);
-        if (file) found.set(path, file);
+        if (file) filesByPath.set(path, file);
       }
     };
     await Promise.all(Array.from({ length: Math.min(readsAtOnceMax, paths.length) }, worker));
-    return found;
+    return filesByPath;
   }
 
   #read(path: string, { bucket, deadlineMs, withMarkers = false }: ListRequest): Promise<ListedFile | undefined> {
@@ -185,12 +185,12 @@ function votersOf(view: ClusterView, bucket: BucketView, path: string) {
 
 /** The paths that must be read. Skips those whose common prefix already has a live file. */
 function unknownPaths(entries: readonly MergedEntry[], query: ListQuery): readonly string[] {
-  const unknown = entries.filter((entry) => entry.kind === "unknown").map(({ path }) => path);
-  if (unknown.length === 0 || query.delimiter === "") return unknown;
-  const live = entries.filter((entry) => entry.kind === "live");
-  const rolledUp = new Set(live.map(({ path }) => commonPrefixOf(path, query)));
-  return unknown.filter((path) => {
+  const paths = entries.filter((entry) => entry.kind === "unknown").map(({ path }) => path);
+  if (paths.length === 0 || query.delimiter === "") return paths;
+  const liveEntries = entries.filter((entry) => entry.kind === "live");
+  const livePrefixes = new Set(liveEntries.map(({ path }) => commonPrefixOf(path, query)));
+  return paths.filter((path) => {
     const prefix = commonPrefixOf(path, query);
-    return prefix === undefined || !rolledUp.has(prefix);
+    return prefix === undefined || !livePrefixes.has(prefix);
   });
 }

@@ -6,13 +6,13 @@ import { writeAttributes } from "../../store/records/record.js";
 
 const lengthBytes = 2;
 /** Offsets from the end of a file's path. */
-const at = { version: 0, size: 8, modifiedAt: 16, etag: 24, attributeCount: 56, attributes: 58 } as const;
+const fieldOffsets = { version: 0, size: 8, modifiedAt: 16, etag: 24, attributeCount: 56, attributes: 58 } as const;
 const utf8BytesPerUnitMax = 3;
 
 export function packFiles(files: readonly ListedFile[]): Uint8Array {
   let bytesMax = 0;
   for (const { path, value } of files) {
-    bytesMax += lengthBytes + path.length * utf8BytesPerUnitMax + at.attributes + attributesBytesOf(value);
+    bytesMax += lengthBytes + path.length * utf8BytesPerUnitMax + fieldOffsets.attributes + attributesBytesOf(value);
   }
   const bytes = Buffer.allocUnsafe(bytesMax);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -21,17 +21,17 @@ export function packFiles(files: readonly ListedFile[]): Uint8Array {
     const pathBytes = bytes.write(path, offset + lengthBytes);
     view.setUint16(offset, pathBytes, true);
     offset += lengthBytes + pathBytes;
-    view.setFloat64(offset + at.version, value.version.counter, true);
-    view.setFloat64(offset + at.size, value.size, true);
-    view.setFloat64(offset + at.modifiedAt, value.modifiedAtMs, true);
-    bytes.set(value.etag, offset + at.etag);
+    view.setFloat64(offset + fieldOffsets.version, value.version.counter, true);
+    view.setFloat64(offset + fieldOffsets.size, value.size, true);
+    view.setFloat64(offset + fieldOffsets.modifiedAt, value.modifiedAtMs, true);
+    bytes.set(value.etag, offset + fieldOffsets.etag);
     if (value instanceof ListedValue && !value.record.isVersioned) {
-      view.setUint16(offset + at.attributeCount, value.record.attributeCount, true);
-      offset = value.record.copyAttributes(bytes, offset + at.attributes);
+      view.setUint16(offset + fieldOffsets.attributeCount, value.record.attributeCount, true);
+      offset = value.record.copyAttributes(bytes, offset + fieldOffsets.attributes);
     } else {
       const attributes = withoutBlock(value.attributes);
-      view.setUint16(offset + at.attributeCount, attributes.size, true);
-      offset = writeAttributes(bytes, offset + at.attributes, attributes);
+      view.setUint16(offset + fieldOffsets.attributeCount, attributes.size, true);
+      offset = writeAttributes(bytes, offset + fieldOffsets.attributes, attributes);
     }
   }
   return bytes.subarray(0, offset);

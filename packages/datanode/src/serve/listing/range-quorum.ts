@@ -95,69 +95,70 @@ interface RoundOptions extends RangeQuorumOptions {
 class RangeRound {
   readonly #options: RoundOptions;
   readonly #query: RangeQuery;
-  readonly #end: (error: QuorumError | undefined, pages: ReadonlyMap<NodeId, RangePage> | undefined) => void;
+  readonly #onEnd: (error: QuorumError | undefined, pages: ReadonlyMap<NodeId, RangePage> | undefined) => void;
   readonly #electorates: readonly Electorate[];
   readonly #pages = new Map<NodeId, RangePage>();
   readonly #failures: NodeFailure[] = [];
-  readonly #asked = new Set<NodeId>();
+  readonly #askedNodes = new Set<NodeId>();
   #abort: AbortController | undefined;
   /** This node's rows; undefined if the local read fails or is late, in which case the others must send the values. */
-  readonly #own: Promise<RangeRows | undefined>;
-  #setOwn: (rows: RangeRows | undefined) => void = noop;
+  readonly #localRows: Promise<RangeRows | undefined>;
+  #resolveLocalRows: (rows: RangeRows | undefined) => void = noop;
   #hasHedged = false;
   /** Some node has a newer layout. */
   #isOutdated = false;
   #ended = false;
   #cancelHedge: (() => void) | undefined;
-  readonly #giveUp = (): void => {
+  readonly #onAbort = (): void => {
     this.#finish(new QuorumError({ code: "cancelled", message: "cancelled by the caller" }), undefined);
   };
 
   constructor(
     options: RoundOptions,
     query: RangeQuery,
-    end: (error: QuorumError | undefined, pages: ReadonlyMap<NodeId, RangePage> | undefined) => void,
+    onEnd: (error: QuorumError | undefined, pages: ReadonlyMap<NodeId, RangePage> | undefined) => void,
   ) {
     this.#options = options;
     this.#query = query;
-    this.#end = end;
-    this.#own = new Promise((resolve) => (this.#setOwn = resolve));
+    this.#onEnd = onEnd;
+    this.#localRows = new Promise((resolve) => (this.#resolveLocalRows = resolve));
     this.#electorates = electoratesOf(query.view, query.bucket);
   }
 
   start(): void {
     const { signal, limit } = this.#query;
-    if (signal.aborted) return this.#giveUp();
-    signal.addEventListener("abort", this.#giveUp, { once: true });
+    if (signal.aborted) return this.#onAbort();
+    signal.addEventListener("abort", this.#onAbort, { once: true });
     const { clock, latency, isLocal } = this.#options;
     const busyMs = Math.min(hedgeMaxMs, hedgeFactor * latency.expectedMs(clock.nowMs()));
     this.#cancelHedge = clock.after(Math.max(busyMs, hedgeBaseMs + limit * hedgePerEntryMs), () => {
       this.#hasHedged = true;
-      this.#setOwn(undefined);
+      this.#resolveLocalRows(undefined);
       this.#askRest();
-      this.#settle();
+      this.#finishIfDecided();
     });
-    const first = this.#firstChoice();
-    const takesSharedVotes = first.some(isLocal);
-    for (const node of first) this.#ask(node, takesSharedVotes);
+    const initialNodes = this.#initialNodes();
+    const takesSharedVotes = initialNodes.some(isLocal);
+    for (const node of initialNodes) this.#ask(node, takesSharedVotes);
   }
 
   /** Picks nodes, nearest first, until every set of voters would have a read and a write quorum. */
-  #firstChoice(): readonly NodeId[] {
+  #initialNodes(): readonly NodeId[] {
     const chosen = new Set<NodeId>();
-    const lacking = (voters: Electorate) => !hasQuorum(voters, "read", has) || !hasQuorum(voters, "write", has);
-    const has = (node: NodeId) => chosen.has(node);
-    let left = this.#electorates.filter(lacking);
-    for (const node of this.#byNearness()) {
-      if (left.length === 0) break;
-      if (!left.some((voters) => voters.members.includes(node))) continue;
+    const lacksQuorum = (voters: Electorate) =>
+      !hasQuorum(voters, "read", isChosen) || !hasQuorum(voters, "write", isChosen);
+    const isChosen = (node: NodeId) => chosen.has(node);
+    let uncoveredVoters = this.#electorates.filter(lacksQuorum);
+    for (const node of this.#nodesNearestFirst()) {
+      if (uncoveredVoters.length === 0) break;
+      if (!uncoveredVoters.some((voters) => voters.members.includes(node))) continue;
       chosen.add(node);
-      left = left.filter(lacking);
+      uncoveredVoters = uncoveredVoters.filter(lacksQuorum);
     }
     return [...chosen];
   }
 
-  #byNearness(): readonly NodeId[] {
+  #nodesNearestFirst(): readonly NodeId[] {
     const { nodes } = this.#query.view;
     const voters = new Set(this.#electorates.flatMap(({ members }) => members));
     const rank = (node: NodeId) => (this.#options.isLocal(node) ? 0 : nodes.get(node)?.state === "up" ? 1 : 2);
@@ -165,23 +166,23 @@ class RangeRound {
   }
 
   #askRest(): void {
-    for (const node of this.#byNearness()) if (!this.#asked.has(node)) this.#ask(node);
+    for (const node of this.#nodesNearestFirst()) if (!this.#askedNodes.has(node)) this.#ask(node);
   }
 
   #ask(node: NodeId, takesSharedVotes = false): void {
-    this.#asked.add(node);
+    this.#askedNodes.add(node);
     this.#pageOf(node, takesSharedVotes).then(
       (page) => {
         this.#pages.set(node, page);
-        this.#settle();
+        this.#finishIfDecided();
       },
       (thrown: unknown) => {
         const { code, message } = QuorumError.from(thrown);
         if (code === "precondition_failed") this.#isOutdated = true;
-        if (this.#options.isLocal(node)) this.#setOwn(undefined);
+        if (this.#options.isLocal(node)) this.#resolveLocalRows(undefined);
         this.#failures.push({ node, reason: message });
         if (!this.#ended) this.#askRest();
-        this.#settle();
+        this.#finishIfDecided();
       },
     );
   }
@@ -193,7 +194,7 @@ class RangeRound {
       await checkRangeLayout(context, view.layoutNumber);
       const page = await replica.scans.rangeRead({ bucket: bucket.id, prefix, after, delimiter, limit });
       await checkRangeLayout(context, view.layoutNumber);
-      this.#setOwn(page.rows);
+      this.#resolveLocalRows(page.rows);
       return page;
     }
     const peer = peers.find(node);
@@ -204,8 +205,8 @@ class RangeRound {
     const response = await this.#call(peer, request, timeoutMs);
     latency.measured(clock.nowMs() - sinceMs, clock.nowMs());
     if (!takesSharedVotes) return rangePageFromWire(response);
-    const own = await this.#own;
-    return own ? rangePageFromWire(response, own) : this.#pageOf(node, false);
+    const localRows = await this.#localRows;
+    return localRows ? rangePageFromWire(response, localRows) : this.#pageOf(node, false);
   }
 
   /** A short range goes over the vote lane, since a call of its own costs several times as much as reading it. */
@@ -226,23 +227,23 @@ class RangeRound {
     });
   }
 
-  #settle(): void {
+  #finishIfDecided(): void {
     if (this.#ended) return;
-    const allAnswered = this.#pages.size + this.#failures.length === this.#asked.size;
+    const allAnswered = this.#pages.size + this.#failures.length === this.#askedNodes.size;
     if (!allAnswered && !this.#hasHedged) return;
-    const has = (node: NodeId) => this.#pages.has(node);
-    const lacking = this.#electorates.find((voters) => !hasQuorum(voters, "read", has));
-    if (!lacking) this.#finish(undefined, this.#pages);
-    else if (allAnswered) this.#finish(this.#shortfall(lacking), undefined);
+    const hasPage = (node: NodeId) => this.#pages.has(node);
+    const votersWithoutQuorum = this.#electorates.find((voters) => !hasQuorum(voters, "read", hasPage));
+    if (!votersWithoutQuorum) this.#finish(undefined, this.#pages);
+    else if (allAnswered) this.#finish(this.#shortfallError(votersWithoutQuorum), undefined);
   }
 
-  #shortfall(voters: Electorate): QuorumError {
+  #shortfallError(voters: Electorate): QuorumError {
     const { needed, got } = quorumShortfall(voters, "read", (node) => this.#pages.has(node));
     const nodes = this.#failures.filter(({ node }) => voters.members.some((member) => member === node));
-    const why = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join("; ");
+    const nodeReasons = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join("; ");
     return new QuorumError({
       code: this.#isOutdated ? "precondition_failed" : "quorum_unavailable",
-      message: `needed ${needed} answers for part of the listing, got ${got} (${why})`,
+      message: `needed ${needed} answers for part of the listing, got ${got} (${nodeReasons})`,
       details: { needed, got, nodes },
     });
   }
@@ -251,9 +252,9 @@ class RangeRound {
     if (this.#ended) return;
     this.#ended = true;
     this.#cancelHedge?.();
-    this.#query.signal.removeEventListener("abort", this.#giveUp);
+    this.#query.signal.removeEventListener("abort", this.#onAbort);
     this.#abort?.abort();
-    this.#end(error, pages);
+    this.#onEnd(error, pages);
   }
 }
 
@@ -261,9 +262,9 @@ const electorateCache = new WeakMap<ClusterView, Map<BucketView, readonly Electo
 
 /** The distinct sets of voters of a bucket's partitions. Cached per view, since there may be a thousand. */
 function electoratesOf(view: ClusterView, bucket: BucketView): readonly Electorate[] {
-  const ofView = electorateCache.get(view) ?? new Map<BucketView, readonly Electorate[]>();
-  electorateCache.set(view, ofView);
-  const cached = ofView.get(bucket);
+  const byBucket = electorateCache.get(view) ?? new Map<BucketView, readonly Electorate[]>();
+  electorateCache.set(view, byBucket);
+  const cached = byBucket.get(bucket);
   if (cached) return cached;
   const distinct = new Map<string, Electorate>();
   for (const partition of assignmentsOf(view.layout).keys()) {
@@ -275,6 +276,6 @@ function electoratesOf(view: ClusterView, bucket: BucketView): readonly Electora
     distinct.set(groups.join(";"), place.voters);
   }
   const electorates = [...distinct.values()];
-  ofView.set(bucket, electorates);
+  byBucket.set(bucket, electorates);
   return electorates;
 }

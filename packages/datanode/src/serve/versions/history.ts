@@ -1,4 +1,7 @@
-/** Reads the versions of files: heads from their bucket, and older versions from its twin (PROTOCOL.md, "Versions"). */
+/**
+ * Reads the versions of files (PROTOCOL.md, "Versions"). A file's head is the register of its current version, in the
+ * bucket itself. Each older version is an entry in the bucket's hidden twin.
+ */
 import {
   blockOf,
   type CancelSignal,
@@ -19,9 +22,9 @@ import {
 } from "@quorumfs/core";
 import { type BucketView, twinOf } from "../../cluster/cluster-view.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
-import type { FileRequest, Found } from "../../vote/coordinator/operations.js";
+import type { FileRequest, ReadResult } from "../../vote/coordinator/operations.js";
 import { errorOfOutcome } from "../../vote/coordinator/outcome-errors.js";
-import { finished } from "../large-files/current-file.js";
+import { asPromise } from "../large-files/current-file.js";
 import type { Lister, ListPage, ListRequest } from "../listing/lister.js";
 
 export interface VersionQuery extends ListQuery {
@@ -29,12 +32,12 @@ export interface VersionQuery extends ListQuery {
   readonly afterVersion: Exclude<VersionName, "current"> | undefined;
 }
 
-export interface ReadTerms {
+export interface ReadOptions {
   readonly withContent: boolean;
   readonly signal: CancelSignal;
 }
 
-export type FoundVersion = Found & { readonly isEntry: boolean };
+export type FoundVersion = ReadResult & { readonly isEntry: boolean };
 
 const noPage: ListPage = { files: [], commonPrefixes: [], nextAfter: "" };
 const entriesPerPage = 1000;
@@ -49,12 +52,12 @@ export class VersionHistory {
   }
 
   /** A linearizable read that also finds tombstones. @returns undefined if the register has no value */
-  async read(file: FileRequest, { withContent, signal }: ReadTerms): Promise<Found | undefined> {
+  async read(file: FileRequest, { withContent, signal }: ReadOptions): Promise<ReadResult | undefined> {
     const { bucket, path, deadlineMs, tracer } = file;
-    const terms = { withContent, withTombstone: true, consistency: "linearizable" } as const;
-    const request = { bucket, path, deadlineMs, tracer, ...terms };
+    const readFields = { withContent, withTombstone: true, consistency: "linearizable" } as const;
+    const request = { bucket, path, deadlineMs, tracer, ...readFields };
     try {
-      return await finished<Found>((done) => this.#coordinator.read(request, done), signal);
+      return await asPromise<ReadResult>((done) => this.#coordinator.read(request, done), signal);
     } catch (thrown) {
       if (QuorumError.from(thrown).code === "not_found") return undefined;
       throw thrown;
@@ -62,27 +65,31 @@ export class VersionHistory {
   }
 
   /** Reads the stored entry of one version, ignoring any pending change in the head. */
-  async entry(file: FileRequest, id: number, terms: ReadTerms): Promise<Found | undefined> {
-    const found = await this.read(entryOf(file, id), terms);
+  async entry(file: FileRequest, id: number, readOptions: ReadOptions): Promise<ReadResult | undefined> {
+    const found = await this.read(entryOf(file, id), readOptions);
     return found?.value.kind === "live" ? found : undefined;
   }
 
   /** An older version, as part of the history that `head` describes. */
-  async older(file: FileRequest, { head, id }: OlderVersion, terms: ReadTerms): Promise<Found | undefined> {
+  async older(
+    file: FileRequest,
+    { head, id }: OlderVersion,
+    readOptions: ReadOptions,
+  ): Promise<ReadResult | undefined> {
     if (id === 0 || id >= head.id || !file.bucket.versioning) return undefined;
-    const found = await this.entry(file, id, terms);
+    const found = await this.entry(file, id, readOptions);
     const value = found && visibleEntry(head, found.value);
     return value && { ...found, value };
   }
 
   /** A version or a delete marker, current or older. */
-  async version(file: FileRequest, name: VersionName, terms: ReadTerms): Promise<FoundVersion | undefined> {
-    const found = await this.read(file, terms);
-    checkView(file.bucket, file.path, found?.value);
+  async version(file: FileRequest, name: VersionName, readOptions: ReadOptions): Promise<FoundVersion | undefined> {
+    const found = await this.read(file, readOptions);
+    checkVersioningIsKnown(file.bucket, file.path, found?.value);
     const head = blockOf(found?.value);
     const id = versionIdOf(name, head);
     const isEntry = id === 0 || id !== head.id;
-    const version = isEntry ? await this.older(file, { head, id }, terms) : found;
+    const version = isEntry ? await this.older(file, { head, id }, readOptions) : found;
     return version && { ...version, isEntry };
   }
 
@@ -120,26 +127,26 @@ export class VersionHistory {
   ): Promise<VersionPage & { readonly unfinished: readonly string[] }> {
     const { after: path, afterVersion, limit } = query;
     const isWithinFile = afterVersion !== undefined && path.startsWith(query.prefix) && !commonPrefixOf(path, query);
-    const [resumed, later] = await Promise.all([
+    const [resumedFile, laterFiles] = await Promise.all([
       isWithinFile ? this.read({ bucket, path, deadlineMs }, { withContent: false, signal }) : undefined,
       this.#page({ bucket, query, deadlineMs, withMarkers: true }, signal),
     ]);
-    const head = resumed?.value;
-    const first: ListedFile[] = head ? [{ path, value: head }] : [];
+    const head = resumedFile?.value;
+    const resumedHeads: ListedFile[] = head ? [{ path, value: head }] : [];
     const id = isWithinFile ? versionIdOf(afterVersion, blockOf(head)) || Number.MAX_SAFE_INTEGER : 0;
     // No entry has the id 0, so its path comes after all of a file's entries.
     const after = path === "" || commonPrefixOf(path, query) === path ? path : entryPath(path, id);
     const entries = bucket.versioning
       ? await this.#page({ bucket: twinOf(bucket), query: { ...query, after }, deadlineMs }, signal)
       : noPage;
-    const heads = { ...later, files: [...first, ...later.files] };
-    for (const file of heads.files) checkView(bucket, file.path, file.value);
+    const heads = { ...laterFiles, files: [...resumedHeads, ...laterFiles.files] };
+    for (const file of heads.files) checkVersioningIsKnown(bucket, file.path, file.value);
     const unfinished = heads.files.filter(({ value }) => blockOf(value).pending).map((file) => file.path);
     return { ...mergeVersions({ heads, entries }, { after: { path, id }, limit }), unfinished };
   }
 
   #page(request: ListRequest, signal: CancelSignal): Promise<ListPage> {
-    return finished<ListPage>((done) => this.#lister.list(request, done), signal);
+    return asPromise<ListPage>((done) => this.#lister.list(request, done), signal);
   }
 }
 
@@ -147,7 +154,7 @@ export class VersionHistory {
  * @throws QuorumError `unavailable` if this node does not know yet that the bucket is versioned, and would report no
  * older versions
  */
-function checkView(bucket: BucketView, path: string, head: Value | undefined): void {
+function checkVersioningIsKnown(bucket: BucketView, path: string, head: Value | undefined): void {
   if (bucket.versioning || !hasBlock(head)) return;
   throw errorOfOutcome({ kind: "outdated", counter: 0, mayHaveRun: false }, `${bucket.name}/${path}`);
 }

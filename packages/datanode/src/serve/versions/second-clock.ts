@@ -11,7 +11,7 @@ export interface SecondClockOptions {
 }
 
 // Ask two nodes, in case one has just died.
-const askedMax = 2;
+const peersToAskMax = 2;
 const timeoutMs = 2000;
 
 /**
@@ -25,12 +25,14 @@ export async function secondClockMs(
   signal: CancelSignal,
 ): Promise<number> {
   const nodes = [...store.view.nodes.values()];
-  const here = nodes.filter(({ id }) => isLocal(id)).map(hostOf);
-  const others = nodes.filter((node) => !here.includes(hostOf(node)));
-  if (others.length === 0) return clock.wallMs();
-  const asked = others.flatMap(({ id, state }) => (state === "down" ? [] : (peers.find(id) ?? []))).slice(0, askedMax);
+  const localHosts = nodes.filter(({ id }) => isLocal(id)).map(hostOf);
+  const remoteNodes = nodes.filter((node) => !localHosts.includes(hostOf(node)));
+  if (remoteNodes.length === 0) return clock.wallMs();
+  const peersToAsk = remoteNodes
+    .flatMap(({ id, state }) => (state === "down" ? [] : (peers.find(id) ?? [])))
+    .slice(0, peersToAskMax);
   try {
-    const answers = asked.map(({ bulk }) =>
+    const answers = peersToAsk.map(({ bulk }) =>
       bulk.unary(MaintenanceServiceService.describeProcess, {}, { timeoutMs, signal }),
     );
     return (await Promise.any(answers)).process?.wallMs ?? 0;

@@ -30,16 +30,16 @@ import {
 import { retentionFromWire } from "@quorumfs/rpc";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { checkQuota } from "../../cluster/quota.js";
-import type { CancelOperation, Done, FileRequest, Mutated } from "../../vote/coordinator/operations.js";
-import { markerFound } from "../../vote/coordinator/outcome-errors.js";
-import type { Subject } from "../files/admitted-calls.js";
+import type { CancelOperation, Done, FileRequest, MutateResult } from "../../vote/coordinator/operations.js";
+import { deleteMarkerError } from "../../vote/coordinator/outcome-errors.js";
+import type { OperationSubject } from "../files/admitted-calls.js";
 import { type Call, type FileOperationMessage, type FileResult, timeoutMsDefault } from "../files/call.js";
 import type { FileChanges } from "../files/file-changes.js";
-import { checkFile, listQuery, type MutationTerms, mutationTerms } from "../files/requests.js";
-import { fileInfo, named, voteOf } from "../files/responses.js";
-import { finished } from "../large-files/current-file.js";
+import { checkFile, listQuery, type MutationParams, parseMutation } from "../files/requests.js";
+import { fileInfo, withRequestId, voteOf } from "../files/responses.js";
+import { asPromise } from "../large-files/current-file.js";
 import type { VersionHistory } from "./history.js";
-import { type Changed, type VersionedChanges, versionNotFound } from "./versioned-changes.js";
+import { type VersionChangeResult, type VersionedChanges, versionNotFound } from "./versioned-changes.js";
 
 export interface VersionCallsOptions {
   readonly history: VersionHistory;
@@ -52,7 +52,7 @@ export interface VersionCallsOptions {
 type VersionOperation = Extract<FileOperationMessage, { $case: "readVersion" | "changeVersion" | "listVersions" }>;
 
 /** An admitted call. */
-interface Scope {
+interface CallScope {
   readonly bucket: BucketView;
   readonly call: Call;
   readonly signal: CancelSignal;
@@ -69,7 +69,7 @@ export class VersionCalls {
     this.#options = options;
   }
 
-  start(operation: VersionOperation, scope: Omit<Scope, "signal">, done: Done<FileResult>): CancelOperation {
+  start(operation: VersionOperation, scope: Omit<CallScope, "signal">, done: Done<FileResult>): CancelOperation {
     const signal = new CancelSource();
     this.#run(operation, { ...scope, signal }).then(
       (result) => done(undefined, result),
@@ -78,7 +78,7 @@ export class VersionCalls {
     return () => signal.abort(undefined);
   }
 
-  async #run({ $case, value }: VersionOperation, scope: Scope): Promise<FileResult> {
+  async #run({ $case, value }: VersionOperation, scope: CallScope): Promise<FileResult> {
     switch ($case) {
       case "readVersion":
         return { $case, value: await this.#read(value, scope) };
@@ -89,16 +89,16 @@ export class VersionCalls {
     }
   }
 
-  async #read({ path, versionId, withContent }: ReadVersionRequest, scope: Scope): Promise<ReadVersionResponse> {
+  async #read({ path, versionId, withContent }: ReadVersionRequest, scope: CallScope): Promise<ReadVersionResponse> {
     const { bucket, signal } = scope;
-    const title = `${bucket.name}/${path}`;
+    const displayName = `${bucket.name}/${path}`;
     const found = await this.#options.history.version(fileOf(path, scope), parseVersionId(versionId), {
       withContent,
       signal,
     });
-    if (!found) throw versionNotFound(title, versionId);
+    if (!found) throw versionNotFound(displayName, versionId);
     const { value, holders, place } = found;
-    if (blockOf(value).isMarker) throw markerFound(title, blockOf(value));
+    if (blockOf(value).isMarker) throw deleteMarkerError(displayName, blockOf(value));
     const { content } = value;
     return {
       file: versionInfo(path, value, { isEntry: found.isEntry }),
@@ -108,14 +108,14 @@ export class VersionCalls {
     };
   }
 
-  async #change(request: ChangeVersionRequest, scope: Scope): Promise<ChangeVersionResponse> {
+  async #change(request: ChangeVersionRequest, scope: CallScope): Promise<ChangeVersionResponse> {
     const { bucket, call, signal } = scope;
     const { changes, random } = this.#options;
-    const terms = mutationTerms(request.mutation, random);
-    call.requestId = terms.requestId;
+    const params = parseMutation(request.mutation, random);
+    call.requestId = params.requestId;
     const change = changeOf(request, bucket, changes.lockOfNewVersion(bucket));
     if (change.kind === "restore") checkQuota(bucket);
-    const file = { ...fileOf(request.path, scope), ...terms };
+    const file = { ...fileOf(request.path, scope), ...params };
     try {
       const changed = bucket.versioning
         ? await changes.change({ ...file, change }, signal)
@@ -124,16 +124,16 @@ export class VersionCalls {
       const deleteMarker = blockOf(changed.target).isMarker ?? false;
       return { file: changedInfo(request, { bucket, change, changed }), vote, deleteMarker, revision: changed.version };
     } catch (thrown) {
-      throw named(QuorumError.from(thrown), terms.requestId);
+      throw withRequestId(QuorumError.from(thrown), params.requestId);
     }
   }
 
   /** In an unversioned bucket every file is a null version, so purging it is an ordinary delete. */
   async #changeUnversioned(
-    file: FileRequest & MutationTerms,
-    change: NamedChange,
+    file: FileRequest & MutationParams,
+    change: TargetedChange,
     signal: CancelSignal,
-  ): Promise<Changed> {
+  ): Promise<VersionChangeResult> {
     const { bucket, path } = file;
     if (change.kind !== "purge" || typeof change.version === "number") {
       // Fails if the file shows that the bucket has become versioned.
@@ -143,11 +143,11 @@ export class VersionCalls {
     if (file.condition.kind === "absent") throw invalidArgument("if_absent cannot be used with a delete");
     const condition = file.condition.kind === "none" ? ({ kind: "exists" } as const) : file.condition;
     const request = { ...file, condition, intent: { kind: "delete" } } as const;
-    const deleted = await finished<Mutated>((done) => this.#options.files.change(request, done), signal);
+    const deleted = await asPromise<MutateResult>((done) => this.#options.files.change(request, done), signal);
     return { ...deleted, target: deleted.replaced };
   }
 
-  async #list(request: ListVersionsRequest, { bucket, call, signal }: Scope): Promise<ListVersionsResponse> {
+  async #list(request: ListVersionsRequest, { bucket, call, signal }: CallScope): Promise<ListVersionsResponse> {
     const { history, changes, clock } = this.#options;
     const { after, afterVersionId } = request;
     const afterVersion = afterVersionId === "" ? undefined : parseVersionId(afterVersionId);
@@ -159,7 +159,9 @@ export class VersionCalls {
     );
     const deadlineMs = Math.min(call.deadlineMs, clock.nowMs() + timeoutMsDefault / 10);
     await Promise.all(
-      unfinished.slice(0, completedPerListMax).map((path) => changes.tidy({ bucket, path, deadlineMs }, signal)),
+      unfinished
+        .slice(0, completedPerListMax)
+        .map((path) => changes.completePendingChange({ bucket, path, deadlineMs }, signal)),
     );
     return {
       versions: versions.map(({ path, value, isLatest }) => {
@@ -178,7 +180,7 @@ export class VersionCalls {
  *
  * @throws QuorumError `invalid_argument`
  */
-export function subjectOf({ $case, value }: VersionOperation): Subject {
+export function subjectOf({ $case, value }: VersionOperation): OperationSubject {
   const { bucket } = value;
   if ($case === "listVersions") {
     listQuery(value);
@@ -203,13 +205,13 @@ export function checkLockable<Lock>(bucket: BucketView, lock: Lock): Lock {
   );
 }
 
-type NamedChange = Extract<VersionChange, { version: unknown }>;
+type TargetedChange = Extract<VersionChange, { version: unknown }>;
 
 function changeOf(
   request: ChangeVersionRequest,
   bucket: BucketView,
   defaultLock: VersionLock | undefined,
-): NamedChange {
+): TargetedChange {
   const { change, versionId, bypassGovernance: bypass } = request;
   const version = versionId === "" ? "current" : parseVersionId(versionId);
   switch (change?.$case) {
@@ -238,7 +240,11 @@ function amendmentOf({ attributes, retention, legalHold }: AmendVersion, bucket:
 
 function changedInfo(
   { path, versionId }: ChangeVersionRequest,
-  { bucket, change, changed }: { readonly bucket: BucketView; readonly change: NamedChange; readonly changed: Changed },
+  {
+    bucket,
+    change,
+    changed,
+  }: { readonly bucket: BucketView; readonly change: TargetedChange; readonly changed: VersionChangeResult },
 ): FileInfo {
   const { value: head, version, target } = changed;
   const block = blockOf(head);
@@ -259,7 +265,7 @@ function versionInfo(path: string, value: Value, { isEntry }: { readonly isEntry
   return { ...file, ...(isEntry && { version: block.id }), ...(block.isMarker && { etag: noBytes }) };
 }
 
-function fileOf(path: string, { bucket, call }: Scope): FileRequest {
+function fileOf(path: string, { bucket, call }: CallScope): FileRequest {
   return { bucket, path, deadlineMs: call.deadlineMs, tracer: call.tracer };
 }
 

@@ -38,19 +38,19 @@ import {
   type CancelOperation,
   type Done,
   type FileRequest,
-  type Mutated,
+  type MutateResult,
   type MutateRequest,
   noRequestId,
-  type Settled,
-  type Updated,
+  type SettleResult,
+  type UpdateResult,
 } from "../../vote/coordinator/operations.js";
-import { conditionError, errorOfOutcome, markerFound } from "../../vote/coordinator/outcome-errors.js";
-import { finished } from "../large-files/current-file.js";
+import { conditionError, errorOfOutcome, deleteMarkerError } from "../../vote/coordinator/outcome-errors.js";
+import { asPromise } from "../large-files/current-file.js";
 import { entryOf, type VersionHistory } from "./history.js";
 import { type SecondClockOptions, secondClockMs } from "./second-clock.js";
 
 export interface VersionedChangesOptions extends SecondClockOptions {
-  readonly coordinator: Pick<Coordinator, "update" | "settle" | "guess" | "lackOfRoom">;
+  readonly coordinator: Pick<Coordinator, "update" | "settle" | "guess" | "noRoomErrorFor">;
   readonly history: VersionHistory;
   /** Called when a version that may have had chunks has been removed. */
   readonly onChunksRemoved: (owner: FileOwner) => void;
@@ -61,13 +61,13 @@ export interface VersionedChangesOptions extends SecondClockOptions {
 
 export type ChangeRequest = Omit<MutateRequest, "intent" | "lock"> & { readonly change: VersionChange };
 
-export interface Changed extends Mutated {
+export interface VersionChangeResult extends MutateResult {
   /** The version that the change targets, in its previous state; undefined if an earlier attempt has removed it. */
   readonly target: Value | undefined;
 }
 
 /** One change, across its attempts. */
-interface Run extends ChangeRequest {
+interface RunningChange extends ChangeRequest {
   readonly signal: CancelSignal;
   /** Also set once a vote of this change has ended with an unknown outcome. */
   mayHaveRun: boolean;
@@ -80,9 +80,9 @@ const backOffMs = 4;
 const dayMs = 86_400_000;
 
 // Options for the Swedish locale, which formats dates as ISO 8601 does.
-const isoLike = { timeZone: "UTC", dateStyle: "short", timeStyle: "medium" } as const;
+const isoDateOptions = { timeZone: "UTC", dateStyle: "short", timeStyle: "medium" } as const;
 
-const idempotentTerms = {
+const idempotentParams = {
   condition: { kind: "none" },
   requestId: noRequestId,
   mayHaveRun: false,
@@ -99,34 +99,35 @@ export class VersionedChanges {
   }
 
   /** Works like {@link Coordinator.mutate}. A put creates a new version, and a delete creates a delete marker. */
-  mutate(request: MutateRequest, done: Done<Mutated>): CancelOperation {
+  mutate(request: MutateRequest, done: Done<MutateResult>): CancelOperation {
     const { intent, bucket, lock } = request;
-    const noRoom = this.#options.coordinator.lackOfRoom(request);
-    if (noRoom) {
-      done(noRoom, undefined);
+    const roomError = this.#options.coordinator.noRoomErrorFor(request);
+    if (roomError) {
+      done(roomError, undefined);
       return noop;
     }
     const change = intent.kind === "put" ? { ...intent, lock: this.lockOfNewVersion(bucket, lock) } : intent;
-    const caller = new CancelSource();
-    this.change({ ...request, change }, caller).then(
+    const cancelSource = new CancelSource();
+    this.change({ ...request, change }, cancelSource).then(
       (changed) => done(undefined, changed),
       (thrown: unknown) => done(QuorumError.from(thrown), undefined),
     );
-    return () => caller.abort(undefined);
+    return () => cancelSource.abort(undefined);
   }
 
-  /** Adds the bucket's default retention, unless the writer has named one. */
-  lockOfNewVersion({ objectLock }: BucketView, wanted: VersionLock = {}): VersionLock | undefined {
-    const preset = objectLock?.defaultRetention;
-    if (wanted.retention || !preset) return wanted.retention || wanted.legalHold ? wanted : undefined;
-    const days = preset.days ?? 365 * (preset.years ?? 0);
+  /** Adds the bucket's default retention, unless the writer has specified one. */
+  lockOfNewVersion({ objectLock }: BucketView, requestedLock: VersionLock = {}): VersionLock | undefined {
+    const defaultRetention = objectLock?.defaultRetention;
+    if (requestedLock.retention || !defaultRetention)
+      return requestedLock.retention || requestedLock.legalHold ? requestedLock : undefined;
+    const days = defaultRetention.days ?? 365 * (defaultRetention.years ?? 0);
     const untilMs = Math.trunc(this.#options.clock.wallMs()) + days * dayMs;
-    return { ...wanted, retention: { mode: preset.mode, untilMs } };
+    return { ...requestedLock, retention: { mode: defaultRetention.mode, untilMs } };
   }
 
   /** @throws QuorumError as a put; `not_found`; `permission_denied` if the version is locked */
-  async change(request: ChangeRequest, signal: CancelSignal): Promise<Changed> {
-    const run: Run = { ...request, signal };
+  async change(request: ChangeRequest, signal: CancelSignal): Promise<VersionChangeResult> {
+    const run: RunningChange = { ...request, signal };
     try {
       return await this.#queues.run(nameOf(run.bucket.id, run.path), () => this.#change(run));
     } catch (thrown) {
@@ -138,7 +139,7 @@ export class VersionedChanges {
   }
 
   /** Completes a head's pending change, such as one left by a crashed coordinator. Never throws. */
-  async tidy(file: FileRequest, signal: CancelSignal): Promise<void> {
+  async completePendingChange(file: FileRequest, signal: CancelSignal): Promise<void> {
     const { history } = this.#options;
     await this.#bestEffort(file, () =>
       this.#queues.run(nameOf(file.bucket.id, file.path), async () => {
@@ -148,7 +149,7 @@ export class VersionedChanges {
     );
   }
 
-  async #change(run: Run): Promise<Changed> {
+  async #change(run: RunningChange): Promise<VersionChangeResult> {
     const { coordinator, history, clock, random } = this.#options;
     const { signal } = run;
     if (clock.nowMs() >= run.deadlineMs) throw unavailable("timed out behind earlier changes to the file; try again");
@@ -161,12 +162,13 @@ export class VersionedChanges {
       // Use an identity round: a read could keep missing a half-written value that the vote keeps finding.
       const { bucket, path, deadlineMs, tracer } = run;
       const file = { bucket, path, deadlineMs, tracer };
-      head = (await preparatory(finished<Settled>((done) => coordinator.settle(file, done), signal))).value;
+      head = (await asPreparatoryRound(asPromise<SettleResult>((done) => coordinator.settle(file, done), signal)))
+        .value;
     }
   }
 
   /** @returns undefined if the file's head is no longer `head` */
-  async #attempt(run: Run, head: Value | undefined): Promise<Changed | undefined> {
+  async #attempt(run: RunningChange, head: Value | undefined): Promise<VersionChangeResult | undefined> {
     const { coordinator, onChunksRemoved } = this.#options;
     const { bucket, path, condition, signal } = run;
     // If a recovery rolled the head back, its entry may have a later amendment than the head knows.
@@ -177,7 +179,7 @@ export class VersionedChanges {
     if (needsCopy && !(await this.#writeEntry(run, { source: head, revision: blockOf(head).revision }, signal))) {
       return undefined;
     }
-    const outcome = await finished<Updated>(
+    const outcome = await asPromise<UpdateResult>(
       (done) => coordinator.update({ ...run, intent: plan.update }, done),
       signal,
     );
@@ -194,7 +196,7 @@ export class VersionedChanges {
     return { value, version, replaced, acknowledged, place, target };
   }
 
-  async #plan(run: Run, head: Value | undefined): Promise<{ plan: ChangePlan; target: Value | undefined }> {
+  async #plan(run: RunningChange, head: Value | undefined): Promise<{ plan: ChangePlan; target: Value | undefined }> {
     const { history, clock } = this.#options;
     const { change, bucket, signal } = run;
     const block = blockOf(head);
@@ -211,12 +213,12 @@ export class VersionedChanges {
     return { plan: planChange(change, { head, target, successor, isSuspended, nowMs, certainMs }), target };
   }
 
-  async #newestOlder(run: Run, head: Value | undefined): Promise<Value | undefined> {
+  async #newestOlder(run: RunningChange, head: Value | undefined): Promise<Value | undefined> {
     const { history } = this.#options;
     const { signal, deadlineMs } = run;
-    for await (const listed of history.allOlder(run, blockOf(head), { deadlineMs: () => deadlineMs, signal })) {
+    for await (const listedVersion of history.allOlder(run, blockOf(head), { deadlineMs: () => deadlineMs, signal })) {
       // If the entry was removed after it was listed, the head has changed too, and the vote will detect that.
-      return (await history.entry(run, blockOf(listed).id, { withContent: true, signal }))?.value;
+      return (await history.entry(run, blockOf(listedVersion).id, { withContent: true, signal }))?.value;
     }
     return undefined;
   }
@@ -269,9 +271,11 @@ export class VersionedChanges {
     { bucket, path, deadlineMs, tracer }: FileRequest,
     intent: Update,
     { seenVersion = 0, signal }: { readonly seenVersion?: number; readonly signal: CancelSignal },
-  ): Promise<Updated> {
-    const request = { bucket, path, deadlineMs, tracer, intent, seenVersion, ...idempotentTerms };
-    return preparatory(finished<Updated>((done) => this.#options.coordinator.update(request, done), signal));
+  ): Promise<UpdateResult> {
+    const request = { bucket, path, deadlineMs, tracer, intent, seenVersion, ...idempotentParams };
+    return asPreparatoryRound(
+      asPromise<UpdateResult>((done) => this.#options.coordinator.update(request, done), signal),
+    );
   }
 
   /**
@@ -292,7 +296,7 @@ export class VersionedChanges {
  * Wraps a round that does not change the history. Even if its outcome is unknown, the caller's change has not taken
  * effect.
  */
-async function preparatory<Result>(round: Promise<Result>): Promise<Result> {
+async function asPreparatoryRound<Result>(round: Promise<Result>): Promise<Result> {
   try {
     return await round;
   } catch (thrown) {
@@ -303,25 +307,25 @@ async function preparatory<Result>(round: Promise<Result>): Promise<Result> {
 }
 
 function refusalError(
-  run: Run,
+  run: RunningChange,
   refusal: ChangeRefusal | undefined,
-  { current, before }: Extract<Updated, { kind: "condition_failed" }>,
+  { current, before }: Extract<UpdateResult, { kind: "condition_failed" }>,
 ): QuorumError {
   const { change, condition } = run;
   const file = displayName(run);
   if (!refusal || (!before && !conditionHolds(condition, current))) {
-    const present = current?.kind === "live" ? current.version.counter : 0;
+    const liveVersion = current?.kind === "live" ? current.version.counter : 0;
     const intent = change.kind === "delete" ? "delete" : "put";
-    return conditionError({ intent, condition, file, currentVersion: before ? undefined : present });
+    return conditionError({ intent, condition, file, currentVersion: before ? undefined : liveVersion });
   }
-  const named = "version" in change && change.version !== "current" ? change.version : undefined;
+  const targetVersion = "version" in change && change.version !== "current" ? change.version : undefined;
   switch (refusal.kind) {
     case "no_version":
-      return versionNotFound(file, named);
+      return versionNotFound(file, targetVersion);
     case "marker":
-      return markerFound(file, refusal.marker);
+      return deleteMarkerError(file, refusal.marker);
     case "locked": {
-      const message = `${named === undefined ? "" : `version ${named} of `}${file} ${lockText(refusal.lock)}`;
+      const message = `${targetVersion === undefined ? "" : `version ${targetVersion} of `}${file} ${lockText(refusal.lock)}`;
       return new QuorumError({ code: "permission_denied", message, details: { locked: true } });
     }
   }
@@ -334,10 +338,10 @@ export function versionNotFound(file: string, version: number | string | undefin
 
 function lockText({ retention, legalHold }: VersionLock): string {
   if (legalHold || !retention) return "is under a legal hold";
-  const until = `is retained until ${new Intl.DateTimeFormat("sv", isoLike).format(retention.untilMs)} UTC`;
+  const until = `is retained until ${new Intl.DateTimeFormat("sv", isoDateOptions).format(retention.untilMs)} UTC`;
   return retention.mode === "compliance"
     ? `${until} in compliance mode, which can only be extended`
-    : `${until} in governance mode; a key with the right bypass can override that`;
+    : `${until} in governance mode; a key with the bypass right can override that`;
 }
 
 /** Whether this error was decided by the vote, so that no other attempt can still take effect. */

@@ -28,20 +28,20 @@ import type { LocalReplica } from "../replica/local-replica.js";
 import { Deadlines } from "./deadlines.js";
 import { FileOperation, type OperationContext, type OperationEnd } from "./file-operation.js";
 import { KeptPromises } from "./kept-promises.js";
-import { settleIdentity, settleMutation, settleRead, settleUpdate } from "./operation-ends.js";
+import { reportIdentityEnd, reportMutationEnd, reportReadEnd, reportUpdateEnd } from "./operation-ends.js";
 import {
   type CancelOperation,
-  type Collected,
+  type CollectResult,
   type Done,
   type FileRequest,
-  type Found,
-  type Mutated,
+  type ReadResult,
+  type MutateResult,
   type MutateRequest,
   noRequestId,
   type ReadRequest,
-  type Settled,
+  type SettleResult,
   type SettleRequest,
-  type Updated,
+  type UpdateResult,
   type UpdateRequest,
 } from "./operations.js";
 import { errorOfOutcome, noRoomError } from "./outcome-errors.js";
@@ -57,7 +57,7 @@ export interface CoordinatorOptions extends OperationContext {
 /** A mutation, or an identity round. */
 type ChangeRequest = Omit<MutateRequest, "intent"> & { readonly intent: Intent };
 
-const identityTerms = {
+const identityRoundParams = {
   condition: { kind: "none" },
   requestId: noRequestId,
   mayHaveRun: false,
@@ -72,7 +72,7 @@ export class Coordinator {
   readonly #options: CoordinatorOptions;
   /** Serializes the mutations of each file. Concurrent ones would only preempt each other with ever higher ballots. */
   readonly #queues = new KeyedQueue(waitingPerFileMax);
-  readonly #kept = new KeptPromises();
+  readonly #keptPromises = new KeptPromises();
   readonly #deadlines: Deadlines;
   readonly #unsubscribe: () => void;
 
@@ -80,21 +80,21 @@ export class Coordinator {
     this.#options = options;
     this.#deadlines = new Deadlines(options.clock);
     this.#unsubscribe = options.store.onInstalled((view, before) => {
-      if (view.layoutNumber !== before.layoutNumber) this.#kept.clear();
+      if (view.layoutNumber !== before.layoutNumber) this.#keptPromises.clear();
     });
   }
 
-  mutate(request: MutateRequest, done: Done<Mutated>): CancelOperation {
-    const noRoom = this.lackOfRoom(request);
-    if (noRoom) {
-      done(noRoom, undefined);
+  mutate(request: MutateRequest, done: Done<MutateResult>): CancelOperation {
+    const roomError = this.noRoomErrorFor(request);
+    if (roomError) {
+      done(roomError, undefined);
       return noop;
     }
-    return this.#change(request, (end) => settleMutation(request, end, done));
+    return this.#runMutation(request, (end) => reportMutationEnd(request, end, done));
   }
 
-  update(request: UpdateRequest, done: Done<Updated>): CancelOperation {
-    return this.#change(request, (end) => settleUpdate(request, end, done));
+  update(request: UpdateRequest, done: Done<UpdateResult>): CancelOperation {
+    return this.#runMutation(request, (end) => reportUpdateEnd(request, end, done));
   }
 
   /**
@@ -106,8 +106,8 @@ export class Coordinator {
     const file = nameOf(bucket.id, path);
     const accepted = replica.registerHint(bucket.id, path)?.accepted;
     if (!accepted) return replica.isNew(file) ? { value: undefined } : undefined;
-    const chosen = this.#kept.chosenAt(file);
-    const value = chosen && sameBallot(chosen, accepted) ? replica.valueHint(bucket.id, path) : undefined;
+    const chosenBallot = this.#keptPromises.chosenAt(file);
+    const value = chosenBallot && sameBallot(chosenBallot, accepted) ? replica.valueHint(bucket.id, path) : undefined;
     return value && { value };
   }
 
@@ -115,16 +115,18 @@ export class Coordinator {
    * Runs an identity round: votes for the file's current value again at a new ballot, so that no earlier, unfinished
    * proposal can still be chosen.
    */
-  settle(request: SettleRequest, done: Done<Settled>): CancelOperation {
+  settle(request: SettleRequest, done: Done<SettleResult>): CancelOperation {
     const { orTombstone = false, via } = request;
     const intent = { kind: "identity", orTombstone, transfer: via === "transfer" } as const;
-    return this.#change({ ...request, ...identityTerms, intent }, (end) => settleIdentity(request, end, done));
+    return this.#runMutation({ ...request, ...identityRoundParams, intent }, (end) =>
+      reportIdentityEnd(request, end, done),
+    );
   }
 
-  #change(request: ChangeRequest, onEnd: (end: OperationEnd<MutationOutcome>) => void): CancelOperation {
+  #runMutation(request: ChangeRequest, onEnd: (end: OperationEnd<MutationOutcome>) => void): CancelOperation {
     const { bucket, path, deadlineMs, requestId, tracer, mayHaveRun } = request;
     const file = nameOf(bucket.id, path);
-    let started = false;
+    let hasStarted = false;
     const operation = new FileOperation<MutationOutcome>(this.#options, {
       operation: request.intent.kind === "identity" ? "settle" : "write",
       bucket,
@@ -133,30 +135,30 @@ export class Coordinator {
       requestId,
       tracer,
       mayHaveRun,
-      machineFor: (place, mayHaveRunNow) => this.#mutation(request, place, { file, mayHaveRun: mayHaveRunNow }),
+      machineFor: (place, mayHaveRunNow) => this.#createMutation(request, place, { file, mayHaveRun: mayHaveRunNow }),
       onEnd: (end) => {
         this.#deadlines.forget(slot);
-        this.#keep(file, end);
+        this.#keepPromise(file, end);
         onEnd(end);
-        if (started) this.#queues.leave(file);
+        if (hasStarted) this.#queues.leave(file);
       },
     });
     const slot = this.#deadlines.watch(operation);
-    const entered = this.#queues.enter(file, () => {
+    const isQueued = this.#queues.enter(file, () => {
       if (operation.ended) return false;
-      started = true;
+      hasStarted = true;
       tracer?.dequeued();
       operation.start();
       return true;
     });
-    if (!entered) {
+    if (!isQueued) {
       this.#deadlines.forget(slot);
       onEnd({ error: queueFullError(bucket, path) });
-    } else if (!started) tracer?.queued();
+    } else if (!hasStarted) tracer?.queued();
     return () => operation.cancel();
   }
 
-  read(request: ReadRequest, done: Done<Found>): CancelOperation {
+  read(request: ReadRequest, done: Done<ReadResult>): CancelOperation {
     const { bucket, path, deadlineMs, requestId = noRequestId, tracer } = request;
     const operation = new FileOperation<ReadingOutcome>(this.#options, {
       operation: request.consistency === "relaxed" ? "relaxed_read" : "read",
@@ -166,10 +168,10 @@ export class Coordinator {
       requestId,
       tracer,
       mayHaveRun: false,
-      machineFor: (place) => this.#reading(request, place),
+      machineFor: (place) => this.#createReading(request, place),
       onEnd: (end) => {
         this.#deadlines.forget(slot);
-        settleRead(request, end, done);
+        reportReadEnd(request, end, done);
       },
     });
     const slot = this.#deadlines.watch(operation);
@@ -181,7 +183,7 @@ export class Coordinator {
    * Erases a file's tombstone on all its replicas, provided that all of them vote and the partition is not moving. A
    * live file is left alone.
    */
-  collect({ bucket, path, deadlineMs }: FileRequest, done: Done<Collected>): CancelOperation {
+  collect({ bucket, path, deadlineMs }: FileRequest, done: Done<CollectResult>): CancelOperation {
     const { self, replica, clock } = this.#options;
     const operation = new FileOperation<CollectionOutcome>(this.#options, {
       operation: "collect",
@@ -218,7 +220,7 @@ export class Coordinator {
   }
 
   /** The error for a put if too many of the file's replicas are full. */
-  lackOfRoom({ intent, bucket, path, mayHaveRun }: MutateRequest): QuorumError | undefined {
+  noRoomErrorFor({ intent, bucket, path, mayHaveRun }: MutateRequest): QuorumError | undefined {
     // A retry must first check whether it already took effect, even if the replicas are full.
     if (intent.kind !== "put" || mayHaveRun) return undefined;
     const { full } = this.#options.links;
@@ -228,7 +230,7 @@ export class Coordinator {
     return noRoomError(voters, (node) => full.has(node));
   }
 
-  #mutation(
+  #createMutation(
     request: ChangeRequest,
     place: FilePlace,
     attempt: { readonly file: string; readonly mayHaveRun: boolean },
@@ -238,7 +240,7 @@ export class Coordinator {
     const nowMs = request.modifiedAtMs ?? clock.wallMs();
     const isTransfer = intent.kind === "identity" && intent.transfer === true && isJoint(place.voters);
     const counterHint = replica.counterHint(bucket.id, path);
-    const kept = this.#kept.take(attempt.file, () => replica.registerHint(bucket.id, path));
+    const kept = this.#keptPromises.take(attempt.file, () => replica.registerHint(bucket.id, path));
     const seemsNew = !attempt.mayHaveRun && this.#seemsNew(attempt.file, place);
     return new Mutation({
       voters: isTransfer ? transferVoters(place.voters) : place.voters,
@@ -264,14 +266,14 @@ export class Coordinator {
    */
   #seemsNew(file: string, { voters }: FilePlace): boolean {
     const { replica, links, hasCaughtUp } = this.#options;
-    return replica.isNew(file) && hasCaughtUp() && links.takeCreates(voters.members);
+    return replica.isNew(file) && hasCaughtUp() && links.allSupportCreate(voters.members);
   }
 
-  #reading(request: ReadRequest, place: FilePlace): Reading | RelaxedReading {
+  #createReading(request: ReadRequest, place: FilePlace): Reading | RelaxedReading {
     const { self, replica, clock } = this.#options;
     const { withContent, consistency } = request;
     if (consistency === "relaxed") return new RelaxedReading({ nodes: this.#nearestFirst(place), withContent });
-    return new Reading(new ReadingTerms({ request, place, self, replica, nowMs: Math.trunc(clock.wallMs()) }));
+    return new Reading(new ReadingParams({ request, place, self, replica, nowMs: Math.trunc(clock.wallMs()) }));
   }
 
   /**
@@ -289,12 +291,12 @@ export class Coordinator {
     );
   }
 
-  #keep(file: string, end: OperationEnd<MutationOutcome>): void {
+  #keepPromise(file: string, end: OperationEnd<MutationOutcome>): void {
     if (end.error || end.outcome.kind !== "applied" || !end.outcome.kept) return;
     // The voters may have changed while the votes came in.
     const { layoutNumber } = this.#options.store.view;
     if (end.layoutNumber !== layoutNumber) return;
-    this.#kept.put(file, { chosen: end.outcome.ballot, next: end.outcome.kept.next });
+    this.#keptPromises.put(file, { chosen: end.outcome.ballot, next: end.outcome.kept.next });
   }
 }
 
@@ -306,8 +308,8 @@ function queueFullError(bucket: BucketView, path: string): QuorumError {
   });
 }
 
-/** The parameters of a read. The hint is looked up lazily, since a read rarely has to propose anything. */
-class ReadingTerms implements ReadingRequest {
+/** The parameters of a read. The counter hint is looked up lazily, since a read rarely has to propose anything. */
+class ReadingParams implements ReadingRequest {
   readonly voters: ReadingRequest["voters"];
   readonly self: ReadingRequest["self"];
   readonly withContent: boolean;

@@ -23,7 +23,7 @@ export type WatchSlot = number;
 export class Deadlines {
   readonly #clock: Clock;
   readonly #slots: (Expiring | undefined)[] = [];
-  readonly #free: WatchSlot[] = [];
+  readonly #freeSlots: WatchSlot[] = [];
   #cancelSweep: CancelTimer | undefined;
 
   constructor(clock: Clock) {
@@ -32,7 +32,7 @@ export class Deadlines {
 
   /** The slot stays in use until {@link forget} is called, even after the deadline has passed. */
   watch(expiring: Expiring): WatchSlot {
-    const slot = this.#free.pop() ?? this.#slots.length;
+    const slot = this.#freeSlots.pop() ?? this.#slots.length;
     this.#slots[slot] = expiring;
     this.#cancelSweep ??= this.#clock.after(sweepMs, () => this.#sweep());
     return slot;
@@ -40,7 +40,7 @@ export class Deadlines {
 
   forget(slot: WatchSlot): void {
     this.#slots[slot] = undefined;
-    this.#free.push(slot);
+    this.#freeSlots.push(slot);
   }
 
   /** Expires everything now. */
@@ -53,7 +53,7 @@ export class Deadlines {
   #sweep(): void {
     this.#cancelSweep = undefined;
     this.#expireUntil(this.#clock.nowMs());
-    if (this.#free.length < this.#slots.length) {
+    if (this.#freeSlots.length < this.#slots.length) {
       this.#cancelSweep ??= this.#clock.after(sweepMs, () => this.#sweep());
     }
   }

@@ -133,6 +133,7 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
       return;
     }
     const hadNoEffect = outcome.kind === "contended" || outcome.kind === "quorum_unavailable";
+    // This attempt had no effect, but an earlier one under the old layout may have had one.
     if (hadNoEffect && this.#mayHaveRun && !this.#options.mayHaveRun) {
       this.#fail("unknown_outcome", "the layout changed during the vote, so the change may or may not take effect");
       return;

@@ -10,14 +10,14 @@ const fullForMs = 3000;
  */
 export class FullNodes {
   readonly #clock: Clock;
-  readonly #until = new Map<number, number>();
+  readonly #fullUntilMs = new Map<number, number>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   markFull(node: number): void {
-    this.#until.set(node, this.#clock.nowMs() + fullForMs);
+    this.#fullUntilMs.set(node, this.#clock.nowMs() + fullForMs);
   }
 
   noteLoads(loads: readonly NodeLoad[]): void {
@@ -25,14 +25,14 @@ export class FullNodes {
   }
 
   get isEmpty(): boolean {
-    return this.#until.size === 0;
+    return this.#fullUntilMs.size === 0;
   }
 
   has(node: NodeId): boolean {
-    const untilMs = this.#until.get(node);
+    const untilMs = this.#fullUntilMs.get(node);
     if (untilMs === undefined) return false;
     if (this.#clock.nowMs() < untilMs) return true;
-    this.#until.delete(node);
+    this.#fullUntilMs.delete(node);
     return false;
   }
 }

@@ -27,7 +27,7 @@ export class Hedges {
 
   /** @param delayMs 160 at most */
   add(hedge: Hedge, delayMs: number): void {
-    const queue = this.#queues.find((each) => each.delayMs >= delayMs) ?? this.#queues.at(-1);
+    const queue = this.#queues.find((candidate) => candidate.delayMs >= delayMs) ?? this.#queues.at(-1);
     queue?.add(hedge);
   }
 
@@ -76,26 +76,27 @@ class DelayQueue {
 }
 
 /**
- * The hint that a value is chosen, sent only if a voter is still silent shortly after the vote was won. Once all have
- * voted, any read quorum sees enough equal votes as proof, and the hint would only add two messages per write.
+ * The COMMIT hint for a chosen value, sent only if a replica still has not voted shortly after the quorum was reached.
+ * Once all have voted, any read quorum sees enough equal votes as proof, and the hint would only add two messages per
+ * write.
  */
 export class LateHint implements Hedge {
-  #missing: number;
-  #post: (() => void) | undefined;
+  #missingVotes: number;
+  #sendHint: (() => void) | undefined;
 
-  /** @param missing number of outstanding votes */
-  constructor(missing: number, post: () => void) {
-    this.#missing = missing;
-    this.#post = post;
+  /** @param missingVotes number of outstanding votes */
+  constructor(missingVotes: number, sendHint: () => void) {
+    this.#missingVotes = missingVotes;
+    this.#sendHint = sendHint;
   }
 
   onVote(): void {
-    this.#missing -= 1;
-    if (this.#missing === 0) this.#post = undefined;
+    this.#missingVotes -= 1;
+    if (this.#missingVotes === 0) this.#sendHint = undefined;
   }
 
   hedge(): void {
-    this.#post?.();
-    this.#post = undefined;
+    this.#sendHint?.();
+    this.#sendHint = undefined;
   }
 }

@@ -1,10 +1,23 @@
 /** Reports the outcomes of operations to their callers. */
 import type { MutationOutcome, ReadingOutcome } from "@quorumfs/core";
 import type { OperationEnd } from "./file-operation.js";
-import type { Done, FileRequest, Found, Mutated, MutateRequest, ReadRequest, Settled, Updated } from "./operations.js";
+import type {
+  Done,
+  FileRequest,
+  ReadResult,
+  MutateResult,
+  MutateRequest,
+  ReadRequest,
+  SettleResult,
+  UpdateResult,
+} from "./operations.js";
 import { conditionError, errorOfOutcome } from "./outcome-errors.js";
 
-export function settleMutation(request: MutateRequest, end: OperationEnd<MutationOutcome>, done: Done<Mutated>): void {
+export function reportMutationEnd(
+  request: MutateRequest,
+  end: OperationEnd<MutationOutcome>,
+  done: Done<MutateResult>,
+): void {
   if (end.error) {
     done(end.error, undefined);
     return;
@@ -23,8 +36,8 @@ export function settleMutation(request: MutateRequest, end: OperationEnd<Mutatio
       });
       break;
     case "condition_failed": {
-      const present = outcome.current?.kind === "live" ? outcome.current.version.counter : 0;
-      const currentVersion = outcome.before ? undefined : present;
+      const liveVersion = outcome.current?.kind === "live" ? outcome.current.version.counter : 0;
+      const currentVersion = outcome.before ? undefined : liveVersion;
       done(conditionError({ intent: intent.kind, condition, file, currentVersion }), undefined);
       break;
     }
@@ -39,10 +52,10 @@ export function settleMutation(request: MutateRequest, end: OperationEnd<Mutatio
   }
 }
 
-export function settleUpdate(
+export function reportUpdateEnd(
   { bucket, path }: FileRequest,
   end: OperationEnd<MutationOutcome>,
-  done: Done<Updated>,
+  done: Done<UpdateResult>,
 ): void {
   if (end.error) {
     done(end.error, undefined);
@@ -54,10 +67,10 @@ export function settleUpdate(
   } else done(errorOfOutcome(outcome, `${bucket.name}/${path}`), undefined);
 }
 
-export function settleIdentity(
+export function reportIdentityEnd(
   { bucket, path }: FileRequest,
   end: OperationEnd<MutationOutcome>,
-  done: Done<Settled>,
+  done: Done<SettleResult>,
 ): void {
   if (end.error) {
     done(end.error, undefined);
@@ -82,7 +95,7 @@ export function settleIdentity(
   }
 }
 
-export function settleRead(request: ReadRequest, end: OperationEnd<ReadingOutcome>, done: Done<Found>): void {
+export function reportReadEnd(request: ReadRequest, end: OperationEnd<ReadingOutcome>, done: Done<ReadResult>): void {
   if (end.error) done(end.error, undefined);
   else if (end.outcome.kind === "found") {
     done(undefined, { value: end.outcome.value, holders: end.outcome.holders, place: end.place });

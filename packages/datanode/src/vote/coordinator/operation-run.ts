@@ -42,19 +42,20 @@ export class OperationRun<Outcome> {
   readonly #options: RunOptions<Outcome>;
   #ended = false;
   /** Whether a vote that may change the file has been sent. */
-  #accepting = false;
+  #hasSentAccept = false;
   /** Nesting depth of the effects being performed. */
   #depth = 0;
   #rounds = 0;
+  /** Rounds that involved only the local replica. */
   #localRounds = 0;
   #wave: ReadWave | undefined;
   /** The round of the last ACCEPT, its value, and how many have voted for it. */
   #acceptRound = 0;
-  #proposed: Value | undefined;
-  #votes = 0;
+  #proposedValue: Value | undefined;
+  #acceptVotes = 0;
   #lateHint: LateHint | undefined;
   /** The local replica's reply, so that the others can omit an identical value. */
-  #own: ReplicaState | undefined;
+  #localReply: ReplicaState | undefined;
   #cancelTimer: CancelTimer | undefined;
 
   constructor(options: RunOptions<Outcome>) {
@@ -72,7 +73,7 @@ export class OperationRun<Outcome> {
 
   /** Drops the operation without an outcome, provided that it cannot have had an effect. @returns whether it did */
   drop(): boolean {
-    if (this.#accepting || this.#ended) return false;
+    if (this.#hasSentAccept || this.#ended) return false;
     this.#end();
     return true;
   }
@@ -87,7 +88,7 @@ export class OperationRun<Outcome> {
           this.#send(effect);
           break;
         case "timer":
-          this.#arm(effect);
+          this.#setTimer(effect);
           break;
         case "done":
           this.#end();
@@ -98,24 +99,25 @@ export class OperationRun<Outcome> {
       }
     }
     this.#depth -= 1;
-    if (this.#depth === 0 && !this.#ended && this.#wave?.isExhausted) this.#wave.release();
+    if (this.#depth === 0 && !this.#ended && this.#wave?.isExhausted) this.#wave.askDeferred();
   }
 
   #send(effect: Extract<Effects<Outcome>[number], { kind: "send" }>): void {
     const { links, target, requestId, tracer } = this.#options;
     const { round, to, request } = effect;
     if (tracer && round > 0) tracer.round(round, request);
-    const encoded = round === this.#acceptRound ? this.#proposed : undefined;
+    const encodedValue = round === this.#acceptRound ? this.#proposedValue : undefined;
     const vote: Vote = {
       target,
-      request: withRecord(target, request, encoded),
+      request: withRecord(target, request, encodedValue),
       requestId,
       span: tracer?.span,
       have: undefined,
     };
+    // Round 0 is for one-way messages, which get no reply.
     if (round === 0) {
       if (request.kind === "erase") this.#post(to, vote);
-      else this.#hint(to, vote);
+      else this.#sendCommitHint(to, vote);
       return;
     }
     if (round > this.#rounds) this.#rounds = round;
@@ -128,32 +130,33 @@ export class OperationRun<Outcome> {
       if (vote.request.creates) this.#localRounds = 1;
       // The previous round's timer is no longer needed.
       this.#cancelTimer?.();
-      this.#proposed = vote.request.value;
-      this.#accepting = true;
+      this.#proposedValue = vote.request.value;
+      this.#hasSentAccept = true;
       this.#options.counts.proposed += 1;
       this.#acceptRound = round;
-      this.#votes = 0;
+      this.#acceptVotes = 0;
     }
     // Ask the local replica last, because its synchronous answer may end the round.
-    let here: NodeId | undefined;
+    let localNode: NodeId | undefined;
     for (const node of to) {
-      if (links.isLocal(node)) here = node;
+      if (links.isLocal(node)) localNode = node;
       else this.#ask(round, node, vote);
     }
-    if (here !== undefined) this.#ask(round, here, vote);
+    if (localNode !== undefined) this.#ask(round, localNode, vote);
   }
 
-  /** Tells the voters that the value is chosen: at once if readers depend on it, otherwise only if a vote is late. */
-  #hint(to: readonly NodeId[], vote: Vote): void {
+  /** Announces that the value is chosen: at once if readers depend on the hint, otherwise only if a vote is late. */
+  #sendCommitHint(to: readonly NodeId[], vote: Vote): void {
     const { voters, hedges, pauses } = this.#options;
     const post = () => this.#post(to, vote);
-    if (!voters.groups.every((group) => group.read >= group.write)) {
+    const readersNeedHint = !voters.groups.every((group) => group.read >= group.write);
+    if (readersNeedHint) {
       post();
       return;
     }
-    const missing = to.length - this.#votes;
-    if (missing === 0) return;
-    this.#lateHint = new LateHint(missing, post);
+    const missingVotes = to.length - this.#acceptVotes;
+    if (missingVotes === 0) return;
+    this.#lateHint = new LateHint(missingVotes, post);
     hedges.add(this.#lateHint, pauses.lateMs);
   }
 
@@ -165,15 +168,15 @@ export class OperationRun<Outcome> {
     const { links, voters, hedges } = this.#options;
     const wave = this.#waveOf(round);
     // Ask one replica for the content, and the others only if it fails.
-    const atOnce = withContent ? 1 : Math.max(0, initialReaders(voters) - wave.asked);
-    let asked = 0;
+    const askNowCount = withContent ? 1 : Math.max(0, initialReaders(voters) - wave.askedCount);
+    let position = 0;
     for (const node of links.fastestFirst(to)) {
       if (this.#ended) return;
-      if (asked < atOnce) wave.ask(node, vote);
-      else wave.hold(node, vote);
-      asked += 1;
+      if (position < askNowCount) wave.ask(node, vote);
+      else wave.defer(node, vote);
+      position += 1;
     }
-    if (wave.hasHeld) hedges.add(wave, links.hedgeMs(to));
+    if (wave.hasDeferred) hedges.add(wave, links.hedgeMs(to));
   }
 
   #waveOf(round: number): ReadWave {
@@ -187,7 +190,7 @@ export class OperationRun<Outcome> {
   }
 
   #ask(round: number, node: NodeId, vote: Vote): void {
-    if (vote.request.kind === "read" && !vote.request.withContent) vote.have ??= this.#own;
+    if (vote.request.kind === "read" && !vote.request.withContent) vote.have ??= this.#localReply;
     const { links, counts, tracer } = this.#options;
     counts.asked += 1;
     tracer?.asked(round, node, vote.request);
@@ -201,7 +204,7 @@ export class OperationRun<Outcome> {
   }
 
   #onVote(): void {
-    this.#votes += 1;
+    this.#acceptVotes += 1;
     this.#lateHint?.onVote();
   }
 
@@ -218,12 +221,12 @@ export class OperationRun<Outcome> {
         this.#perform(machine.onReply(round, node, { kind: "corrupt" }));
         return;
       }
-      if (reply.value && links.isLocal(node)) this.#own = reply;
+      if (reply.value && links.isLocal(node)) this.#localReply = reply;
     }
     this.#perform(machine.onReply(round, node, reply));
   }
 
-  #arm(effect: Extract<Effects<Outcome>[number], { kind: "timer" }>): void {
+  #setTimer(effect: Extract<Effects<Outcome>[number], { kind: "timer" }>): void {
     const { clock, pauses, machine, counts, tracer } = this.#options;
     if (effect.purpose === "backoff") counts.backedOff += 1;
     const delayMs = effect.purpose === "patience" ? pauses.patienceMs : pauses.backOffMs(effect.attempt);

@@ -47,11 +47,11 @@ export interface UpdateRequest extends Omit<MutateRequest, "intent"> {
 }
 
 /** The outcomes of an update that its planner handles; the others are errors. */
-export type Updated = Extract<MutationOutcome, { kind: "applied" | "condition_failed" | "outdated" }> & {
+export type UpdateResult = Extract<MutationOutcome, { kind: "applied" | "condition_failed" | "outdated" }> & {
   readonly place: FilePlace;
 };
 
-export interface Mutated {
+export interface MutateResult {
   /** The value that is chosen now. */
   readonly value: Value;
   /** Counter of the version that the mutation made. */
@@ -71,7 +71,7 @@ export interface ReadRequest extends FileRequest {
   readonly requestId?: Uint8Array;
 }
 
-export interface Found {
+export interface ReadResult {
   readonly value: Value;
   readonly holders: readonly NodeId[];
   readonly place: FilePlace;
@@ -88,7 +88,7 @@ export interface SettleRequest extends FileRequest {
 }
 
 /** The value that an identity round found and made chosen; undefined if the file never existed. */
-export interface Settled {
+export interface SettleResult {
   readonly value: Value | undefined;
   /** The ballot at which it is chosen now. */
   readonly ballot: Ballot | undefined;
@@ -97,8 +97,8 @@ export interface Settled {
   readonly place: FilePlace;
 }
 
-/** The outcome of collecting a tombstone. `erasing`: all N replicas have voted for it, and are told to erase it. */
-export type Collected = Exclude<CollectionOutcome, { kind: "stale_layout" }>;
+/** The outcome of collecting a tombstone. `erasing`: all N replicas have voted for it, and are asked to erase it. */
+export type CollectResult = Exclude<CollectionOutcome, { kind: "stale_layout" }>;
 
 /** Reads need no request id, because they store nothing. */
 export const noRequestId = new Uint8Array(0);

@@ -20,15 +20,17 @@ const contendedRetryAfterMs = 20;
 // Freeing space takes seconds at best, and free space is checked about this often.
 const noRoomRetryAfterMs = 1000;
 
-type Failed =
+type FailedOutcome =
   | Exclude<ReadingOutcome, { kind: "found" }>
   | Exclude<MutationOutcome, { kind: "applied" } | { kind: "condition_failed" }>;
 
 /** The client's error for a failed operation. */
-export function errorOfOutcome(outcome: Failed, file: string): QuorumError {
+export function errorOfOutcome(outcome: FailedOutcome, file: string): QuorumError {
   switch (outcome.kind) {
     case "not_found":
-      return isDeleteMarker(outcome.tombstone) ? markerFound(file, blockOf(outcome.tombstone)) : fileNotFound(file);
+      return isDeleteMarker(outcome.tombstone)
+        ? deleteMarkerError(file, blockOf(outcome.tombstone))
+        : fileNotFound(file);
     case "quorum_unavailable":
       return quorumUnavailable(outcome);
     case "contended":
@@ -67,23 +69,27 @@ function quorumUnavailable(outcome: {
   readonly nodes: readonly NodeFailure[];
 }): QuorumError {
   const { needed, got, nodes } = outcome;
-  const why = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join("; ");
+  const nodeReasons = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join("; ");
   // At its deadline, an operation may have a quorum of answers but still be waiting for a later round.
-  const what =
+  const summary =
     got < needed
       ? `needed ${needed} ${needed === 1 ? "answer" : "answers"}, got ${got}`
       : `needed ${needed} ${needed === 1 ? "answer" : "answers"} and got ${got}, but could not finish in time`;
-  return failure("quorum_unavailable", `${what}${why === "" ? "" : ` (${why})`}`, { needed, got, nodes });
+  return failure("quorum_unavailable", `${summary}${nodeReasons === "" ? "" : ` (${nodeReasons})`}`, {
+    needed,
+    got,
+    nodes,
+  });
 }
 
 /** The error for a mutation whose condition failed. */
 export function conditionError({
   intent,
-  ...failed
+  ...failedCondition
 }: FailedCondition & { readonly intent: "put" | "delete" }): QuorumError {
-  const { condition, file, currentVersion } = failed;
+  const { condition, file, currentVersion } = failedCondition;
   if (intent === "delete" && (currentVersion === 0 || condition.kind === "exists")) return fileNotFound(file);
-  return conditionFailed(failed);
+  return conditionFailed(failedCondition);
 }
 
 /** The error for a put when too few of the file's replicas have room. */
@@ -98,7 +104,7 @@ export function noRoomError(voters: Electorate, isFull: (node: NodeId) => boolea
   );
 }
 
-export function markerFound(file: string, marker: VersionBlock): QuorumError {
+export function deleteMarkerError(file: string, marker: VersionBlock): QuorumError {
   const deleteMarker = versionIdText(marker);
   return failure("not_found", `${file} was deleted: version ${deleteMarker} is a delete marker`, { deleteMarker });
 }

@@ -13,64 +13,64 @@ export class ReadWave implements Hedge {
   readonly #counts: VoteCounts;
   readonly #tracer: OperationTracer | undefined;
   #ask: ((node: NodeId, vote: Vote) => void) | undefined;
-  #held: { readonly node: NodeId; readonly vote: Vote }[] = [];
-  #asked = 0;
-  #answered = 0;
+  #deferred: { readonly node: NodeId; readonly vote: Vote }[] = [];
+  #askedCount = 0;
+  #answerCount = 0;
 
   constructor(
-    of: { readonly round: number; readonly counts: VoteCounts; readonly tracer: OperationTracer | undefined },
+    options: { readonly round: number; readonly counts: VoteCounts; readonly tracer: OperationTracer | undefined },
     ask: (node: NodeId, vote: Vote) => void,
   ) {
-    this.round = of.round;
-    this.#counts = of.counts;
-    this.#tracer = of.tracer;
+    this.round = options.round;
+    this.#counts = options.counts;
+    this.#tracer = options.tracer;
     this.#ask = ask;
   }
 
-  get asked(): number {
-    return this.#asked;
+  get askedCount(): number {
+    return this.#askedCount;
   }
 
   ask(node: NodeId, vote: Vote): void {
-    this.#asked += 1;
+    this.#askedCount += 1;
     this.#ask?.(node, vote);
   }
 
-  hold(node: NodeId, vote: Vote): void {
-    this.#held.push({ node, vote });
+  defer(node: NodeId, vote: Vote): void {
+    this.#deferred.push({ node, vote });
   }
 
-  get hasHeld(): boolean {
-    return this.#held.length > 0;
+  get hasDeferred(): boolean {
+    return this.#deferred.length > 0;
   }
 
   onAnswer(): void {
-    this.#answered += 1;
+    this.#answerCount += 1;
   }
 
   /** Whether all asked nodes have answered while others have not been asked. */
   get isExhausted(): boolean {
-    return this.#held.length > 0 && this.#answered >= this.#asked;
+    return this.#deferred.length > 0 && this.#answerCount >= this.#askedCount;
   }
 
   /** Asks the remaining nodes. */
-  release(): void {
-    const held = this.#held;
-    this.#held = [];
-    for (const { node, vote } of held) this.ask(node, vote);
+  askDeferred(): void {
+    const deferred = this.#deferred;
+    this.#deferred = [];
+    for (const { node, vote } of deferred) this.ask(node, vote);
   }
 
   hedge(): void {
-    if (this.hasHeld) {
+    if (this.hasDeferred) {
       this.#counts.hedged += 1;
       this.#tracer?.hedged();
     }
-    this.release();
+    this.askDeferred();
   }
 
   /** Stops asking, and drops references so that the operation can be garbage collected. */
   end(): void {
     this.#ask = undefined;
-    this.#held = [];
+    this.#deferred = [];
   }
 }

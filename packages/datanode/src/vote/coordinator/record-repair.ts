@@ -52,8 +52,8 @@ export class RecordRepair {
   async #repair(file: DamagedFile): Promise<RecordRepaired> {
     const { replica, store, self } = this.#options;
     const isRescued = await replica.rescue(file);
-    const found = await replica.check(file);
-    if (found !== "damaged") return found === "sound" || isRescued ? "repaired" : "gone";
+    const condition = await replica.check(file);
+    if (condition !== "damaged") return condition === "sound" || isRescued ? "repaired" : "gone";
     const bucket = store.view.buckets.get(file.bucket);
     // Files of a deleted bucket, or of one that is being deleted, take no votes.
     if (!bucket || bucket.deleting) return store.view.layout ? "gone" : "failed";

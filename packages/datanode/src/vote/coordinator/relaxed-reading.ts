@@ -17,7 +17,7 @@ export class RelaxedReading implements RegisterOperation<ReadingOutcome> {
   readonly #withContent: boolean;
   readonly #failures: NodeFailure[] = [];
   /** How many replicas have been asked, each in its own round. */
-  #asked = 0;
+  #askedCount = 0;
 
   /** @param options.nodes in the order in which they are asked */
   constructor(options: { readonly nodes: readonly NodeId[]; readonly withContent: boolean }) {
@@ -38,11 +38,11 @@ export class RelaxedReading implements RegisterOperation<ReadingOutcome> {
   onFailure(round: number, from: NodeId, reason: string): Effects<ReadingOutcome> {
     this.#failures.push({ node: from, reason });
     if (this.#failures.length === this.#nodes.length) return this.#giveUp();
-    return round === this.#asked ? this.#askNext() : [];
+    return round === this.#askedCount ? this.#askNext() : [];
   }
 
   onTimer(timer: number): Effects<ReadingOutcome> {
-    return timer === this.#asked ? this.#askNext() : [];
+    return timer === this.#askedCount ? this.#askNext() : [];
   }
 
   onDeadline(): Effects<ReadingOutcome> {
@@ -50,13 +50,13 @@ export class RelaxedReading implements RegisterOperation<ReadingOutcome> {
   }
 
   #askNext(): Effects<ReadingOutcome> {
-    const node = this.#nodes[this.#asked];
-    if (node === undefined) return this.#asked === 0 ? this.#giveUp() : [];
-    this.#asked += 1;
+    const node = this.#nodes[this.#askedCount];
+    if (node === undefined) return this.#askedCount === 0 ? this.#giveUp() : [];
+    this.#askedCount += 1;
     const request = { kind: "read", withContent: this.#withContent } as const;
-    const asking = { kind: "send", round: this.#asked, to: [node], request } as const;
-    if (this.#asked === this.#nodes.length) return [asking];
-    return [asking, { kind: "timer", timer: this.#asked, purpose: "patience", attempt: this.#asked }];
+    const sendEffect = { kind: "send", round: this.#askedCount, to: [node], request } as const;
+    if (this.#askedCount === this.#nodes.length) return [sendEffect];
+    return [sendEffect, { kind: "timer", timer: this.#askedCount, purpose: "patience", attempt: this.#askedCount }];
   }
 
   #giveUp(): Effects<ReadingOutcome> {

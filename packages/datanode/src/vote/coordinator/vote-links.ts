@@ -55,7 +55,7 @@ export class VoteLinks {
   }
 
   /** Whether all of these nodes are connected and understand CREATE. */
-  takeCreates(nodes: readonly NodeId[]): boolean {
+  allSupportCreate(nodes: readonly NodeId[]): boolean {
     return nodes.every((node) => {
       const peer = this.#options.peers.find(node);
       return peer ? peer.votes.up && peer.takesCreates : this.isLocal(node);
@@ -113,15 +113,15 @@ export class VoteLinks {
   #call(peer: Peer, vote: Vote, contentBytes: number, onAnswer: OnAnswer): void {
     const { clock, voteTimeoutMs } = this.#options;
     const message = messageOf(vote, peer);
-    const timedSince = peer.latency.begin(clock);
+    const sampleStartMs = peer.latency.begin(clock);
     peer.contentBytes += contentBytes;
     peer.votes.call(message, { timeoutMs: voteTimeoutMs }, (error, response) => {
       peer.contentBytes -= contentBytes;
       // The lane may retain an unsent message, so release its content.
       if (error && contentBytes > 0) message.vote = undefined;
-      if (timedSince !== undefined) this.#recordLatency(peer, timedSince, error);
+      if (sampleStartMs !== undefined) this.#recordLatency(peer, sampleStartMs, error);
       const reply = response && replyFromWire(response, vote.have);
-      if (reply && isForLackOfRoom(reply, vote.request)) this.full.markFull(peer.id);
+      if (reply && isNoRoomRefusal(reply, vote.request)) this.full.markFull(peer.id);
       if (reply) onAnswer(reply, "");
       else onAnswer(undefined, error?.message ?? "no answer");
     });
@@ -167,7 +167,7 @@ function difference(a = Infinity, b = Infinity): number {
   return a === b ? 0 : a - b;
 }
 
-function isForLackOfRoom(reply: ReplicaReply, request: ReplicaRequest): boolean {
+function isNoRoomRefusal(reply: ReplicaReply, request: ReplicaRequest): boolean {
   return request.kind === "accept" && reply.kind === "refused" && reply.code === "resource_exhausted";
 }
 

@@ -40,14 +40,14 @@ export function replicaContext(options: {
     newerLayout: (hasArrived) => {
       if (hasArrived()) return Promise.resolve(true);
       return new Promise((resolve) => {
-        const end = (): void => {
+        const stopWaiting = (): void => {
           cancel();
           unsubscribe();
           resolve(hasArrived());
         };
-        const cancel = clock.after(newerLayoutWaitMs, end);
+        const cancel = clock.after(newerLayoutWaitMs, stopWaiting);
         const unsubscribe = store.onInstalled(() => {
-          if (hasArrived()) end();
+          if (hasArrived()) stopWaiting();
         });
         void refresh();
       });

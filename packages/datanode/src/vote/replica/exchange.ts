@@ -29,7 +29,7 @@ export function dispatchVote(options: {
 }): void {
   const { replica, from, operations, tracer, clock, log, message, reply } = options;
   const { id, target, request, requestId } = requestFromWire(message);
-  const have = message.vote?.$case === "read" ? message.vote.value.have : undefined;
+  const callerBallot = message.vote?.$case === "read" ? message.vote.value.have : undefined;
   checkOwnBallots(request, from);
   if (request.kind === "accept") checkContentIntact(request.value);
   const isTraced = tracer.enabled && message.traceparent !== "";
@@ -46,7 +46,7 @@ export function dispatchVote(options: {
     const tookMs = sinceMs === undefined ? 0 : clock.nowMs() - sinceMs;
     if (tookMs > slowVoteMs) operations.slowVote({ vote: request.kind, from, path: target.path, requestId }, tookMs);
     if (span) endVote(span, answer);
-    if (id !== 0) reply(replyToWire(id, answer, have));
+    if (id !== 0) reply(replyToWire(id, answer, callerBallot));
   };
   replica.handle(target, request, finish, span);
 }
@@ -57,14 +57,15 @@ export function refuseVote(message: RequestMessage, error: QuorumError): Respons
 
 /** A node may request promises only for its own ballots. An ACCEPT may carry another's, as in a read's write-back. */
 function checkOwnBallots(request: ReplicaRequest, from: number): void {
-  if (request.kind === "prepare" || (request.kind === "accept" && request.creates)) checkOwn(request.ballot, from);
-  if (request.kind === "accept") checkOwn(request.next, from);
+  if (request.kind === "prepare" || (request.kind === "accept" && request.creates))
+    checkOwnBallot(request.ballot, from);
+  if (request.kind === "accept") checkOwnBallot(request.next, from);
 }
 
-function checkOwn(own: Ballot | undefined, from: number): void {
-  if (own === undefined || own.node === from) return;
+function checkOwnBallot(ballot: Ballot | undefined, from: number): void {
+  if (ballot === undefined || ballot.node === from) return;
   throw new QuorumError({
     code: "permission_denied",
-    message: `node ${from} asked for a promise on behalf of node ${own.node}`,
+    message: `node ${from} asked for a promise on behalf of node ${ballot.node}`,
   });
 }

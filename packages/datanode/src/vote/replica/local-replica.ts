@@ -56,14 +56,14 @@ export class LocalReplica {
   readonly #options: LocalReplicaOptions;
   readonly #state: ReplicaState;
   readonly #recentMarks = new RecentMarks();
-  readonly #early: EarlyVotes;
+  readonly #earlyVotes: EarlyVotes;
   readonly #admission: VoteAdmission;
   #closing: Promise<void> | undefined;
 
   constructor(options: LocalReplicaOptions) {
     this.#options = options;
     this.#state = new ReplicaState(options);
-    this.#early = new EarlyVotes(options.context);
+    this.#earlyVotes = new EarlyVotes(options.context);
     this.#admission = new VoteAdmission({ ...options, batches: this.#state.batches });
     this.scans = new ReplicaScans(this.#state, options);
     this.repair = new ReplicaRepair(this.#state, options.log);
@@ -108,24 +108,25 @@ export class LocalReplica {
   handle(target: ReplicaTarget, request: ReplicaRequest, reply: (reply: ReplicaReply) => void, span?: Span): void {
     const { bucket, path } = target;
     const name = nameOf(bucket, path);
-    const known = this.#state.files.find(name);
-    const partition = known?.partition ?? this.#state.partitionOf(bucket, path);
-    if (this.#isEarly(target, partition, request)) return this.#hold({ target, partition, request, reply, span });
+    const cachedFile = this.#state.files.find(name);
+    const partition = cachedFile?.partition ?? this.#state.partitionOf(bucket, path);
+    if (this.#isEarly(target, partition, request))
+      return this.#holdEarlyVote({ target, partition, request, reply, span });
     const refusal = this.#refusalOf(target, partition, request);
     if (refusal) return reply(refusal);
-    if (request.kind === "commit") return reply(this.#hint(name, request));
+    if (request.kind === "commit") return reply(this.#applyCommitHint(name, request));
 
-    const file = known ?? this.#state.files.load({ name, bucket, path, partition });
+    const file = cachedFile ?? this.#state.files.load({ name, bucket, path, partition });
     const step = this.#decide(file, request);
-    const before = file.record;
+    const previousRecord = file.record;
     this.#perform(file, step);
-    const logged = target.isMove ? undefined : this.#options.changeLog?.append(file, before);
-    if (logged) this.#state.write(file, [logged]);
+    const logEntry = target.isMove ? undefined : this.#options.changeLog?.append(file, previousRecord);
+    if (logEntry) this.#state.write(file, [logEntry]);
     if (step.store && request.kind === "accept" && request.followsChosen) this.#recentMarks.note(name, request.value);
     if (file.lastBatch === undefined || this.#answersBeforeCommit(file)) return reply(step.reply);
-    const commit = span?.child("disk commit");
+    const commitSpan = span?.child("disk commit");
     this.#state.batches.onEnd(file.lastBatch, (failure) => {
-      commit?.end(failure);
+      commitSpan?.end(failure);
       reply(failure ? unavailable(failure.message) : step.reply);
     });
   }
@@ -139,8 +140,8 @@ export class LocalReplica {
   async inspect({ bucket, path, layout }: ReplicaTarget): Promise<InspectedCopy> {
     const { context } = this.#options;
     const partition = this.#state.partitionOf(bucket, path);
-    const follows = (): boolean => layoutNumberAt(context.layout(), partition) >= layout;
-    if (!follows()) await context.newerLayout(follows);
+    const hasLayout = (): boolean => layoutNumberAt(context.layout(), partition) >= layout;
+    if (!hasLayout()) await context.newerLayout(hasLayout);
     const target = { bucket, path, layout };
     const refusal = this.#refusalOf(target, partition, { kind: "read", withContent: true });
     if (refusal) {
@@ -167,8 +168,8 @@ export class LocalReplica {
       // The caller is about to send a PREPARE.
       this.#state.files.keep(file);
     }
-    const highest = this.#state.files.ballotsOf(file)?.promised.counter ?? file.forgotten?.ceiling ?? 0;
-    return Math.max(highest, this.#floorOf(file) ?? 0, this.#counterBase);
+    const highestPromised = this.#state.files.ballotsOf(file)?.promised.counter ?? file.forgotten?.ceiling ?? 0;
+    return Math.max(highestPromised, this.#floorOf(file) ?? 0, this.#counterBase);
   }
 
   /** This node's record of the file, without content; undefined if it has none to vote with. It may be ahead of the disk. */
@@ -196,7 +197,7 @@ export class LocalReplica {
     return file !== undefined && !file.record && !file.forgotten && file.promise === "none";
   }
 
-  /** The file's earlier requests that this node remembers beyond those in its ring, for a `Mutation`. */
+  /** The file's earlier requests that this node remembers beyond those in its record's ring, for a `Mutation`. */
   earlierMarks(bucket: BucketId, path: string): KnownMarks | undefined {
     return this.#recentMarks.of(nameOf(bucket, path));
   }
@@ -227,11 +228,11 @@ export class LocalReplica {
 
   /** Whether the sender has a newer layout of the partition. Hints are valid under any layout. */
   #isEarly({ layout }: ReplicaTarget, partition: number, { kind }: ReplicaRequest): boolean {
-    const known = assignmentAt(this.#options.context.layout(), partition)?.layout;
-    return known !== undefined && layout > known && kind !== "commit";
+    const localLayout = assignmentAt(this.#options.context.layout(), partition)?.layout;
+    return localLayout !== undefined && layout > localLayout && kind !== "commit";
   }
 
-  #hold(vote: {
+  #holdEarlyVote(vote: {
     readonly target: ReplicaTarget;
     readonly partition: number;
     readonly request: ReplicaRequest;
@@ -240,7 +241,7 @@ export class LocalReplica {
   }): void {
     const { target, partition, request, reply, span } = vote;
     if (this.#closing) return reply(unavailable("the node is stopping"));
-    this.#early.hold({
+    this.#earlyVotes.hold({
       partition,
       layout: target.layout,
       request,
@@ -256,7 +257,7 @@ export class LocalReplica {
     return this.#admission.refusalOf(target, partition, request);
   }
 
-  #hint(name: string, request: ReplicaRequest): ReplicaReply {
+  #applyCommitHint(name: string, request: ReplicaRequest): ReplicaReply {
     const step = answer({ register: undefined, floor: 0, committed: this.#committedOf(name) }, request);
     if (step.committed) this.#state.committed.set(name, step.committed);
     return step.reply;

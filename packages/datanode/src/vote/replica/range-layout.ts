@@ -8,17 +8,17 @@ import type { ReplicaContext } from "./replica-context.js";
  * @throws QuorumError `precondition_failed`: this node has a newer layout; `unavailable`: it does not know the
  * caller's, or does not yet hold a partition on which it must vote
  */
-export async function checkRangeLayout(context: ReplicaContext, asked: number): Promise<void> {
-  const followed = () => context.layout()?.number ?? 0;
-  if (followed() < asked) await context.newerLayout(() => followed() >= asked);
-  const own = followed();
-  if (own < asked || own === 0) {
-    throw new QuorumError({ code: "unavailable", message: `this DataNode does not know layout ${asked} yet` });
+export async function checkRangeLayout(context: ReplicaContext, callerLayout: number): Promise<void> {
+  const currentLayout = () => context.layout()?.number ?? 0;
+  if (currentLayout() < callerLayout) await context.newerLayout(() => currentLayout() >= callerLayout);
+  const localLayout = currentLayout();
+  if (localLayout < callerLayout || localLayout === 0) {
+    throw new QuorumError({ code: "unavailable", message: `this DataNode does not know layout ${callerLayout} yet` });
   }
-  if (own > asked) {
+  if (localLayout > callerLayout) {
     throw new QuorumError({
       code: "precondition_failed",
-      message: `this DataNode follows layout ${own}, not ${asked}; get the newer layout and ask again`,
+      message: `this DataNode follows layout ${localLayout}, not ${callerLayout}; get the newer layout and ask again`,
     });
   }
   if (context.holdsAll) return;

@@ -46,27 +46,28 @@ export function rangePageToWire({ entries, lastPath, truncated, floor }: RangePa
   return { entries: entries.map(rangeEntryToWire), lastPath, truncated, floor };
 }
 
-/** @param asker the partitions that the caller holds itself, for which it needs no values */
+/** @param caller the partitions that the caller holds itself, for which it needs no values */
 export function sharedPageToWire(
   { rows, lastPath, truncated, floor }: StoredPage,
-  asker: { readonly partitions: number; readonly holds: (partition: PartitionId) => boolean },
+  caller: { readonly partitions: number; readonly holds: (partition: PartitionId) => boolean },
 ): RangeReadResponse {
-  const { votes, entries } = rows.split(asker.partitions, asker.holds);
+  const { votes, entries } = rows.split(caller.partitions, caller.holds);
   return { entries: entries.map(rangeEntryToWire), sharedVotes: votes, lastPath, truncated, floor };
 }
 
 /**
- * @param own this node's rows of the same range, which supply the values for shared votes
+ * @param localRows this node's rows of the same range, which supply the values for shared votes
  * @throws QuorumError `invalid_argument`, if the message breaks any limit
  */
-export function rangePageFromWire(message: RangeReadResponse, own?: RangeRows): RangePage {
+export function rangePageFromWire(message: RangeReadResponse, localRows?: RangeRows): RangePage {
   const { lastPath, truncated, floor, sharedVotes } = message;
   const entries = message.entries.map(rangeEntryFromWire);
   if (!sharedVotes) return { entries, lastPath, truncated, floor };
-  if (!own) throw malformed("a page has votes without values");
-  const shared = own.entriesOfVotes(asBuffer(sharedVotes));
-  const all = entries.length === 0 ? shared : [...shared, ...entries].sort((a, b) => comparePaths(a.path, b.path));
-  return { entries: all, lastPath, truncated, floor };
+  if (!localRows) throw malformed("a page has votes without values");
+  const sharedEntries = localRows.entriesOfVotes(asBuffer(sharedVotes));
+  const allEntries =
+    entries.length === 0 ? sharedEntries : [...sharedEntries, ...entries].sort((a, b) => comparePaths(a.path, b.path));
+  return { entries: allEntries, lastPath, truncated, floor };
 }
 
 /** @throws QuorumError `invalid_argument` */

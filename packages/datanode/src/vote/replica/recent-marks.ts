@@ -11,20 +11,21 @@ const busyHeat = 4;
 // Caps the heat, so a busy file keeps its history through this many consecutive pauses, such as contention back-offs.
 const heatMax = 16;
 
-interface Seen {
+interface FileActivity {
   /** How busy the file is. Rises with each write that closely follows the previous one, and falls with any other. */
   heat: number;
   history: MarkHistory | undefined;
 }
 
 /**
- * Keeps more request history for frequently written files than fits in the ring of recent requests in their records.
+ * A record has a ring of marks, one for each of the file's recent requests, by which a retry is recognized. For
+ * frequently written files, this class keeps more marks than fit in the ring.
  */
 export class RecentMarks {
   /** Every file that is overwritten passes through here, so under load an entry lasts only milliseconds. */
-  readonly #recent = new GenerationCache<string, Seen>({ entriesMax: filesMax });
+  readonly #recent = new GenerationCache<string, FileActivity>({ entriesMax: filesMax });
   /** Files that have reached {@link busyHeat}, until they have cooled down. Only other busy files push them out. */
-  readonly #busy = new GenerationCache<string, Seen>({ entriesMax: filesMax });
+  readonly #busy = new GenerationCache<string, FileActivity>({ entriesMax: filesMax });
 
   /** Call when this node has voted for a value that directly follows a chosen one. */
   note(file: string, value: Value): void {
@@ -32,10 +33,10 @@ export class RecentMarks {
     if (ringSize <= 1) return;
     // A ring that is not full still holds the whole history, so record the start now, before it fills up.
     const fromStart = ringSize < ringSizeMax;
-    const seen = this.#written(file);
-    if (seen.heat >= busyHeat) this.#busy.set(file, seen);
-    else if (ringSize !== ringSizeMax - 1 && !seen.history) return;
-    (seen.history ??= new MarkHistory()).note({ marks: value.ring.slice(0, -1), fromStart });
+    const activity = this.#recordWrite(file);
+    if (activity.heat >= busyHeat) this.#busy.set(file, activity);
+    else if (ringSize !== ringSizeMax - 1 && !activity.history) return;
+    (activity.history ??= new MarkHistory()).note({ marks: value.ring.slice(0, -1), fromStart });
   }
 
   /** Undefined if nothing is known beyond the ring. */
@@ -43,7 +44,7 @@ export class RecentMarks {
     return (this.#busy.get(file) ?? this.#recent.get(file))?.history;
   }
 
-  #written(file: string): Seen {
+  #recordWrite(file: string): FileActivity {
     const recent = this.#recent.get(file);
     if (recent) {
       recent.heat = Math.min(heatMax, recent.heat + 1);
@@ -52,8 +53,8 @@ export class RecentMarks {
     const busy = this.#busy.get(file);
     if (busy) busy.heat -= 1;
     if (busy?.heat === 0) this.#busy.delete(file);
-    const seen = busy && busy.heat > 0 ? busy : { heat: 1, history: undefined };
-    this.#recent.set(file, seen);
-    return seen;
+    const activity = busy && busy.heat > 0 ? busy : { heat: 1, history: undefined };
+    this.#recent.set(file, activity);
+    return activity;
   }
 }

@@ -46,12 +46,14 @@ export class ReplicaPartitions {
    * @throws QuorumError `unavailable`: the disk failed
    */
   async raiseFloors(floors: ReadonlyMap<number, number>): Promise<void> {
-    const higher = [...floors].filter(([partition, floor]) => floor > (this.#state.floors.of(partition) ?? floor));
-    if (higher.length === 0) return;
-    const highest = Math.max(...higher.map(([, floor]) => floor));
-    const writes = higher.map(([partition, floor]) => this.#state.floors.raise(partition, floor));
+    const raisedFloors = [...floors].filter(
+      ([partition, floor]) => floor > (this.#state.floors.of(partition) ?? floor),
+    );
+    if (raisedFloors.length === 0) return;
+    const highest = Math.max(...raisedFloors.map(([, floor]) => floor));
+    const writes = raisedFloors.map(([partition, floor]) => this.#state.floors.raise(partition, floor));
     await this.#options.disk.commit([...writes, ...this.#state.ceiling.cover(highest)]);
-    for (const [partition, floor] of higher) {
+    for (const [partition, floor] of raisedFloors) {
       this.#state.erasures.noteAny(partition, floor);
       this.#state.floors.onDurable(partition, floor);
     }

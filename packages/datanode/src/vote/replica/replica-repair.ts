@@ -21,9 +21,9 @@ export class ReplicaRepair {
   /** Rereads the file from disk. If it was considered lost and is readable now, the node votes on it again. */
   async check(file: DamagedFile): Promise<"sound" | "damaged" | "absent"> {
     await this.#state.batches.settled();
-    const found = this.#state.files.check(recordKey(file.bucket, file.path));
-    if (found !== "damaged") this.reconsider(file);
-    return found;
+    const condition = this.#state.files.check(recordKey(file.bucket, file.path));
+    if (condition !== "damaged") this.reconsider(file);
+    return condition;
   }
 
   /**
@@ -46,8 +46,8 @@ export class ReplicaRepair {
       state.write(owner, files.moveToOwner(owner, row));
     }
     await batches.settled();
-    const known = files.find(nameOf(bucket, path));
-    if (rows.length > 0 && known?.unsynced === 0) files.drop(known);
+    const cachedFile = files.find(nameOf(bucket, path));
+    if (rows.length > 0 && cachedFile?.unsynced === 0) files.drop(cachedFile);
     return rows.length > 0;
   }
 
@@ -68,7 +68,7 @@ export class ReplicaRepair {
 
   /** Makes the next access to a file that is considered lost read it from disk again. */
   reconsider({ bucket, path }: DamagedFile): void {
-    const known = this.#state.files.find(nameOf(bucket, path));
-    if (known?.forgotten && known.unsynced === 0) this.#state.files.drop(known);
+    const cachedFile = this.#state.files.find(nameOf(bucket, path));
+    if (cachedFile?.forgotten && cachedFile.unsynced === 0) this.#state.files.drop(cachedFile);
   }
 }

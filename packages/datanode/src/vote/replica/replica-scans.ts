@@ -65,8 +65,8 @@ export class ReplicaScans {
     await this.#state.batches.settled();
     for await (const page of this.#ranges.scan()) {
       // Skip leftovers of partitions that have moved away.
-      const held = page.filter(({ bucket, entry }) => this.#state.holds(bucket, entry.path));
-      if (held.length > 0) yield held;
+      const heldEntries = page.filter(({ bucket, entry }) => this.#state.holds(bucket, entry.path));
+      if (heldEntries.length > 0) yield heldEntries;
     }
   }
 

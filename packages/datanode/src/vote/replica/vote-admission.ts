@@ -29,7 +29,7 @@ export class VoteAdmission {
       this.#refusalByLayout(target, partition) ??
       this.#refusalByBallots(request) ??
       this.#refusalByBucket(target, request) ??
-      this.#refusalOfFresh(request)
+      this.#refusalOfNewValue(request)
     );
   }
 
@@ -41,8 +41,8 @@ export class VoteAdmission {
     if (target.layout < assignment.layout) return { kind: "stale_layout", layout: assignment.layout };
     const isVoter = assignment.nodes.includes(self) || assignment.joining.includes(self);
     if (isVoter && context.holds(partition)) return undefined;
-    const lacks = isVoter ? "is still deleting its old copy of" : "does not hold";
-    return unavailable(`node ${self} ${lacks} partition ${partition} in layout ${assignment.layout}`);
+    const problem = isVoter ? "is still deleting its old copy of" : "does not hold";
+    return unavailable(`node ${self} ${problem} partition ${partition} in layout ${assignment.layout}`);
   }
 
   #refusalByBallots(request: ReplicaRequest): ReplicaReply | undefined {
@@ -69,7 +69,7 @@ export class VoteAdmission {
     return undefined;
   }
 
-  #refusalOfFresh(request: ReplicaRequest): ReplicaReply | undefined {
+  #refusalOfNewValue(request: ReplicaRequest): ReplicaReply | undefined {
     if (request.kind !== "accept") return undefined;
     const { clock, isFull, manifestAgeMaxMs = manifestAgeMaxMsDefault } = this.#options;
     return refusalOfFresh(request, { isFull: isFull?.() ?? false, wallMs: clock.wallMs(), manifestAgeMaxMs });

@@ -52,10 +52,10 @@ const corrupt: ResponseMessage["reply"] = Object.freeze({ $case: "corrupt", valu
 const okReply: ReplicaReply = Object.freeze({ kind: "ok" });
 const corruptReply: ReplicaReply = Object.freeze({ kind: "corrupt" });
 
-/** @param have for a read: the ballot of a value that the caller already has, so that the reply can omit it */
-export function requestToWire(envelope: VoteEnvelope, have?: Ballot): RequestMessage {
+/** @param callerBallot for a read: the ballot of a value that the caller already has, so that the reply can omit it */
+export function requestToWire(envelope: VoteEnvelope, callerBallot?: Ballot): RequestMessage {
   const { id, target, request, requestId, traceparent = "" } = envelope;
-  const vote = voteToWire(request, have, envelope.asRecord ? recordToWire(request) : undefined);
+  const vote = voteToWire(request, callerBallot, envelope.asRecord ? recordToWire(request) : undefined);
   return { id, bucket: target.bucket, path: target.path, layout: target.layout, vote, requestId, traceparent };
 }
 
@@ -67,19 +67,19 @@ export function requestFromWire(message: RequestMessage): VoteEnvelope {
   return { id, target, request: voteFromWire(target, message.vote), requestId: checkRequestId(message.requestId) };
 }
 
-/** @param have the ballot of a value that the caller already has */
-export function replyToWire(id: number, reply: ReplicaReply, have?: Ballot): ResponseMessage {
-  return { id, reply: replyMessage(reply, have) };
+/** @param callerBallot the ballot of a value that the caller already has */
+export function replyToWire(id: number, reply: ReplicaReply, callerBallot?: Ballot): ResponseMessage {
+  return { id, reply: replyMessage(reply, callerBallot) };
 }
 
 /**
  * A malformed reply becomes `refused` with code `internal`.
  *
- * @param have supplies the value if the reply omitted it as identical
+ * @param localState supplies the value if the reply omitted it as identical
  */
-export function replyFromWire(message: ResponseMessage, have?: ReplicaState): ReplicaReply {
+export function replyFromWire(message: ResponseMessage, localState?: ReplicaState): ReplicaReply {
   try {
-    return replyOf(message.reply, have);
+    return replyOf(message.reply, localState);
   } catch (thrown) {
     return { kind: "refused", code: "internal", reason: QuorumError.from(thrown).message };
   }
@@ -104,18 +104,21 @@ export function valueToWire(value: Value): ValueMessage {
 
 function voteToWire(
   request: ReplicaRequest,
-  have: Ballot | undefined,
-  recorded: AcceptVote | undefined,
+  callerBallot: Ballot | undefined,
+  recordVote: AcceptVote | undefined,
 ): RequestMessage["vote"] {
   switch (request.kind) {
     case "read":
-      return { $case: "read", value: { withContent: request.withContent, have: have && ballotToWire(have) } };
+      return {
+        $case: "read",
+        value: { withContent: request.withContent, have: callerBallot && ballotToWire(callerBallot) },
+      };
     case "prepare":
       return { $case: "prepare", value: request };
     case "accept":
       return {
         $case: request.creates ? "create" : "accept",
-        value: recorded ?? {
+        value: recordVote ?? {
           ballot: request.ballot,
           value: valueToWire(request.value),
           next: request.next,
@@ -161,14 +164,14 @@ function acceptFromWire(target: ReplicaTarget, vote: AcceptVote): AcceptRequest 
   return { kind: "accept", ballot, value, next, followsChosen: vote.followsChosen };
 }
 
-function replyMessage(reply: ReplicaReply, have: Ballot | undefined): ResponseMessage["reply"] {
+function replyMessage(reply: ReplicaReply, callerBallot: Ballot | undefined): ResponseMessage["reply"] {
   switch (reply.kind) {
     case "state":
       return {
         $case: "state",
         value: {
           accepted: ballotToWire(reply.accepted),
-          value: reply.value && !isHeld(reply, have) ? valueToWire(reply.value) : undefined,
+          value: reply.value && !callerHasValue(reply, callerBallot) ? valueToWire(reply.value) : undefined,
           committed: ballotToWire(reply.committed),
           floor: reply.floor,
           erased: reply.erased,
@@ -190,15 +193,15 @@ function replyMessage(reply: ReplicaReply, have: Ballot | undefined): ResponseMe
 }
 
 /** Whether the caller already has this value, and the reply adds no content. */
-function isHeld(reply: ReplicaState, have: Ballot | undefined): boolean {
-  if (have === undefined || !sameBallot(have, reply.accepted)) return false;
+function callerHasValue(reply: ReplicaState, callerBallot: Ballot | undefined): boolean {
+  if (callerBallot === undefined || !sameBallot(callerBallot, reply.accepted)) return false;
   return reply.value?.kind === "tombstone" || reply.value?.content.kind === "omitted";
 }
 
-function replyOf(reply: ResponseMessage["reply"], have: ReplicaState | undefined): ReplicaReply {
+function replyOf(reply: ResponseMessage["reply"], localState: ReplicaState | undefined): ReplicaReply {
   switch (reply?.$case) {
     case "state":
-      return stateOf(reply.value, have);
+      return stateOf(reply.value, localState);
     case "ok":
       return okReply;
     case "nack":
@@ -217,9 +220,9 @@ function replyOf(reply: ResponseMessage["reply"], have: ReplicaState | undefined
   }
 }
 
-function stateOf(message: StateMessage, have: ReplicaState | undefined): ReplicaReply {
+function stateOf(message: StateMessage, localState: ReplicaState | undefined): ReplicaReply {
   const accepted = optionalBallot(message.accepted, "accepted");
-  const value = message.value ? checkValue(message.value) : heldValue(accepted, have);
+  const value = message.value ? checkValue(message.value) : valueFromLocalState(accepted, localState);
   if (isZeroBallot(accepted) !== (value === undefined))
     throw malformed("a state must have both a ballot and a value, or neither");
   const committed = optionalBallot(message.committed, "committed");
@@ -227,8 +230,8 @@ function stateOf(message: StateMessage, have: ReplicaState | undefined): Replica
   return { kind: "state", accepted, value, committed, floor, erased };
 }
 
-function heldValue(accepted: Ballot, have: ReplicaState | undefined): Value | undefined {
-  return have?.value && sameBallot(have.accepted, accepted) ? withoutContent(have.value) : undefined;
+function valueFromLocalState(accepted: Ballot, localState: ReplicaState | undefined): Value | undefined {
+  return localState?.value && sameBallot(localState.accepted, accepted) ? withoutContent(localState.value) : undefined;
 }
 
 /** The zero ballot is left out. */

@@ -10,7 +10,7 @@ import {
   type Value,
   zeroBallot,
 } from "@quorumfs/core";
-import type { Settled } from "../../../src/vote/coordinator/operations.js";
+import type { SettleResult } from "../../../src/vote/coordinator/operations.js";
 import type { OnAnswer } from "../../../src/vote/coordinator/vote-links.js";
 import type { LackingRecord } from "../../../src/maintain/resync/lacking-records.js";
 import { type CatchUpResult, RecordCatchUp } from "../../../src/maintain/resync/record-catch-up.js";
@@ -61,7 +61,7 @@ class Subject {
           this.settled.push(path);
           const value = { ...valueOf(99), version: ballot(99) };
           const place = { partition: partitionOf(bucket.id, path), layout: 1, voters: { groups: [], members: [] } };
-          const result: Settled = { value, acknowledged: [], place, ballot: ballot(99) };
+          const result: SettleResult = { value, acknowledged: [], place, ballot: ballot(99) };
           done(undefined, result);
           return () => undefined;
         },

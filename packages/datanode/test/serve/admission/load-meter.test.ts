@@ -23,7 +23,7 @@ function subject() {
   return { meter, admission, process };
 }
 
-test("a sample reports storage use and damage", () => {
+test("a load sample reports storage use and damage", () => {
   expect(subject().meter.sample()).toMatchObject({
     cpuFraction: 0.25,
     records: 0,

@@ -48,7 +48,7 @@ const get = (bucket: string): FileOperationMessage => ({
 });
 const deleted: FileResult = { $case: "delete", value: { version: 7, vote: undefined } };
 
-test("an entry records the caller, address, operation, file and outcome", () => {
+test("an audit entry records the caller, address, operation, file and outcome", () => {
   const { entries, files } = fixture();
   files.begin(ci, remove("changes"), { operationId: noBytes })?.(undefined, deleted);
   const code = "precondition_failed";
@@ -68,13 +68,13 @@ test("an entry records the caller, address, operation, file and outcome", () => 
   ]);
 });
 
-test("the bucket's mode decides what is recorded; every audited bucket records refusals", () => {
+test("the bucket's audit mode decides what is recorded, but every audited bucket records refusals", () => {
   const { entries, files } = fixture();
   const isRecorded = (operation: FileOperationMessage) => files.begin(ci, operation, { operationId: noBytes });
   expect(isRecorded(remove("silent"))).toBeUndefined();
   expect(isRecorded(get("changes"))).toBeUndefined();
   expect(isRecorded(get("everything"))).toBeDefined();
-  for (const bucket of ["silent", "changes", "unknown"]) files.refusedOperation(ci, get(bucket));
+  for (const bucket of ["silent", "changes", "unknown"]) files.recordRefusedOperation(ci, get(bucket));
   expect(entries).toEqual([expect.objectContaining({ bucket: "changes", op: "get", outcome: "permission_denied" })]);
 });
 

@@ -52,7 +52,7 @@ function push(index: number): Promise<void> {
 test.each([
   ["a replica that lacks them", false],
   ["a replica that has them", true],
-])("many chunks pushed to %s reuse their connections", async (_to, hasThem) => {
+])("pushing many chunks to %s reuses the same connections", async (_to, hasThem) => {
   has = hasThem;
   for (let batch = 0; batch < 20; batch += 1) {
     await Promise.all(Array.from({ length: 100 }, (_, index) => push(batch * 100 + index)));

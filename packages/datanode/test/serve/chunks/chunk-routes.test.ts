@@ -266,7 +266,7 @@ describe("WriteChunk and ReadChunk", () => {
     await expectNothingLeft(server);
   });
 
-  test("a stream that ends before the server says proceed fails as corrupt and stores nothing", async () => {
+  test("a stream that ends before the server sends proceed fails as corrupt and stores nothing", async () => {
     const server = await serve();
     const writer = new Writer(connect(server));
     writer.stream.write(headerOf(bytesOf(1, 1000)));

@@ -4,7 +4,7 @@ import { stallMs, WriteCall } from "../../../src/serve/chunks/write-call.js";
 import { keyOf, never, TestStore } from "../../store/chunks/fixture.js";
 import { settle } from "../../support/step-clock.js";
 
-test("a large piece may take minutes, as long as a block of it arrives every 30 s", async () => {
+test("a large piece may take minutes, as long as one of its blocks arrives every 30 s", async () => {
   const { store, clock } = await TestStore.open();
   let deliver;
   const stream = {

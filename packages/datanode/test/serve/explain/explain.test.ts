@@ -43,7 +43,7 @@ describe("explain (N=3 R=2 W=2)", () => {
     }
   });
 
-  it("changes nothing: it is repeatable, and the next write needs no new promise", async () => {
+  it("changes nothing: a second call gives the same answer, and the next write needs no new promise", async () => {
     cluster = await SmallCluster.start();
     await cluster.files(0).put("a", "one");
     await settle();

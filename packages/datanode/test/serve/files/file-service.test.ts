@@ -107,7 +107,7 @@ describe("file service (N=3 R=2 W=2)", () => {
     ["attributes of 17 KiB", (files) => files.put("a", "", { attributes: new Map([["a", "x".repeat(17 * 1024)]]) })],
     ["a list limit of 10,001", (files) => files.list({ limit: 10_001 })],
   ];
-  it.each(refused)("refused with invalid_argument: %s", async (_name, operation) => {
+  it.each(refused)("refuses a request with invalid_argument: %s", async (_name, operation) => {
     cluster = await SmallCluster.start();
     await expect(operation(cluster.files(0))).rejects.toMatchObject({ code: "invalid_argument" });
   });
@@ -120,7 +120,7 @@ describe("file service (N=3 R=2 W=2)", () => {
     await expect(cluster.files(0).get("a", "nowhere")).rejects.toMatchObject({ code: "unavailable" });
   });
 
-  it("is unavailable until the cluster has formed, and says what is missing", async () => {
+  it("is unavailable until the cluster has formed, and reports what is missing", async () => {
     cluster = await SmallCluster.start({ nodes: 2, replicas: 3 });
     await expect(cluster.files(0).put("a", "")).rejects.toMatchObject({
       code: "unavailable",

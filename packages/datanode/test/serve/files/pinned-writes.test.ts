@@ -39,17 +39,17 @@ async function overwriteThrough(index: number): Promise<number> {
 const stored = { takesPinned: true, responses: [{ id: 1, result: { $case: "put" } }] };
 const declined = { responses: [{ id: 1, result: undefined, declined: true }] };
 
-it("a new file is stored", async () => {
+it("a pinned put of a new file is stored", async () => {
   expect(await put()).toMatchObject(stored);
 });
 
-it("a put is declined without effect if the client has not seen the current version", async () => {
+it("a pinned put is declined without effect if the client has not seen the current version", async () => {
   const version = await overwriteThrough(1);
   expect(await put({ seenVersion: version - 1 })).toMatchObject(declined);
   expect((await cluster.files(0).stat("a")).file?.version).toBe(version);
 });
 
-it("a put is declined while another node is preparing a write", async () => {
+it("a pinned put is declined while another node is preparing a write", async () => {
   const seenVersion = await overwriteThrough(0);
   const refused = cluster.files(1).put("a", "3", { condition: { $case: "ifAbsent", value: true } });
   await expect(refused).rejects.toMatchObject({ code: "precondition_failed" });
@@ -62,11 +62,11 @@ it("a put that is not pinned is never declined", async () => {
   expect(await put({ pinned: false })).toMatchObject(stored);
 });
 
-it("a put is stored if the client has seen the current version", async () => {
+it("a pinned put is stored if the client has seen the current version", async () => {
   expect(await put({ seenVersion: await overwriteThrough(1) })).toMatchObject(stored);
 });
 
-it("a delete is declined unless the client has seen the current version", async () => {
+it("a pinned delete is declined unless the client has seen the current version", async () => {
   const version = await overwriteThrough(1);
   expect(await remove({ seenVersion: version - 1 })).toMatchObject(declined);
   expect(await remove({ seenVersion: version })).toMatchObject({ responses: [{ result: { $case: "delete" } }] });

@@ -26,14 +26,14 @@ test("a probe reports the time since the node's last completed write, ignoring r
   expect(await lastWriteAgoMs()).toBe(40);
 });
 
-test("a write whose condition fails counts as completed", async () => {
+test("a probe counts a write whose condition failed as completed", async () => {
   await cluster.files(1).put("a", "1");
   const refused = cluster.files(0).put("a", "2", { condition: { $case: "ifAbsent", value: true } });
   await expect(refused).rejects.toMatchObject({ code: "precondition_failed" });
   expect(await lastWriteAgoMs()).toBe(0);
 });
 
-test("a write that finds no quorum does not count as completed", async () => {
+test("a probe does not count a write that found no quorum as completed", async () => {
   cluster.holdVotesFrom(0);
   const failed = expect(cluster.files(0).put("a", "1")).rejects.toMatchObject({ code: "quorum_unavailable" });
   await cluster.clock.pass(1500);

@@ -1,7 +1,7 @@
 import { getEventListeners } from "node:events";
 import { describe, expect, it } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
-import { finished } from "../../../src/serve/large-files/current-file.js";
+import { asPromise } from "../../../src/serve/large-files/current-file.js";
 import type { Done } from "../../../src/vote/coordinator/operations.js";
 
 describe("wrapping an operation in a promise", () => {
@@ -14,7 +14,7 @@ describe("wrapping an operation in a promise", () => {
       (done) => done(failure, undefined),
     ];
     for (const way of ways) {
-      const operation = finished<string>((done) => {
+      const operation = asPromise<string>((done) => {
         way(done);
         return () => undefined;
       }, signal);
@@ -26,10 +26,10 @@ describe("wrapping an operation in a promise", () => {
   it("is cancelled by the signal", () => {
     const stop = new AbortController();
     let given = 0;
-    void finished<string>(() => () => (given += 1), stop.signal);
+    void asPromise<string>(() => () => (given += 1), stop.signal);
     stop.abort();
     expect(given).toBe(1);
-    void finished<string>(() => () => (given += 1), stop.signal);
+    void asPromise<string>(() => () => (given += 1), stop.signal);
     expect(given).toBe(2);
   });
 });

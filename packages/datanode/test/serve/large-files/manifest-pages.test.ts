@@ -37,14 +37,14 @@ function pagesOf(...replicas: readonly Replica[]): ManifestPages {
   });
 }
 
-describe("pages of a manifest", () => {
+describe("the pages of a manifest", () => {
   const rows: readonly (readonly [string, readonly Replica[]])[] = [
     ["the nearest replica", [good]],
     ["the next one, if the nearest lacks them", [absent, good]],
     ["the next one, if the nearest has different bytes", [lying, good]],
     ["the next one, if the nearest has too few bytes", [short, good]],
   ];
-  test.each(rows)("come from %s", async (_name, replicas) => {
+  test.each(rows)("are read from %s", async (_name, replicas) => {
     const found = await pagesOf(...replicas).extentsOf(owner, { manifest, size: file.length }, never);
     expect(found).toEqual(extents);
   });

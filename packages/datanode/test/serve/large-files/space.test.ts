@@ -39,7 +39,7 @@ async function passing<Result>(operation: Promise<Result>): Promise<Result> {
 const outOfSpace = { code: "resource_exhausted", message: expect.stringContaining("nearly full") };
 
 describe("DataNodes whose disks are nearly full (N=3 R=2 W=2)", () => {
-  test("a full node refuses all puts but serves reads and deletes; the others take the puts", async () => {
+  test("a full node refuses all puts but serves reads and deletes, while the other nodes accept puts", async () => {
     await start();
     await cluster.files(0).put("a", "there");
     const extent = await client.upload("b", 1, bytes);
@@ -79,7 +79,7 @@ describe("DataNodes whose disks are nearly full (N=3 R=2 W=2)", () => {
     await passing(cluster.files(2).put("b", "3"));
   });
 
-  test("if load reports show no write quorum, a put is refused before any vote", async () => {
+  test("a put is refused before any vote if load reports show that too few replicas have room", async () => {
     await start();
     await fill(0, 1);
     cluster.superNode.tellLoads();

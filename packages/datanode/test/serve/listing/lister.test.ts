@@ -49,7 +49,7 @@ describe("listing (N=3 R=2 W=2)", () => {
     expect(page.files[0]).toMatchObject({ size: 1, version: 1 });
   });
 
-  it("paginates", async () => {
+  it("returns a long listing in pages", async () => {
     cluster = await SmallCluster.start();
     await fill(paths);
     const first = await cluster.files(0).list({ limit: 4 });
@@ -196,7 +196,7 @@ describe("listing (N=3 R=2 W=2)", () => {
     expect(names(await cluster.files(0).list())).toEqual(paths);
   });
 
-  it("a file that was written while a node was away is read before it is listed", async () => {
+  it("reads a file before listing it if one node missed its write", async () => {
     cluster = await SmallCluster.start();
     await fill(["a"]);
     const [, , disk] = cluster.disks;

@@ -36,7 +36,7 @@ describe("a new file (N=3 R=2 W=2)", () => {
     expect(await text(1)).toHaveLength(size);
   });
 
-  test("takes one frame per peer even after tombstones were collected, and gets a higher version", async () => {
+  test("takes one frame per peer even after tombstones were collected, and gets a version above theirs", async () => {
     await cluster.files(0).put("a", "1");
     await cluster.files(0).delete("a");
     for (let minute = 0; minute < 20 && rows("records").includes(1); minute += 1) await cluster.clock.pass(60_000);

@@ -56,7 +56,7 @@ describe("kept promises", () => {
 });
 
 describe("deadlines", () => {
-  it("expire what is due, and leave no timer when nothing is watched", async () => {
+  it("expire the operations that are due, and leave no timer running when none is watched", async () => {
     const clock = new StepClock();
     const deadlines = new Deadlines(clock);
     const expired: string[] = [];
@@ -90,7 +90,7 @@ describe("deadlines", () => {
 });
 
 describe("hedges", () => {
-  it("fire in order at their times with one timer", async () => {
+  it("fire in order and on time, using a single timer", async () => {
     const clock = new StepClock();
     const hedges = new Hedges(clock);
     const fired: string[] = [];
@@ -127,7 +127,7 @@ describe("latency of a peer", () => {
     expect(latency.expectedMs(clock.nowMs())).toBeGreaterThan(50);
   });
 
-  it("is sampled for one vote in eight while a timed vote is pending", () => {
+  it("is measured for only one vote in eight while another measurement is pending", () => {
     const clock = new StepClock();
     const latency = new PeerLatency();
     const begun = Array.from({ length: 81 }, () => latency.begin(clock));
@@ -160,7 +160,7 @@ describe("latency of a peer", () => {
 });
 
 describe("waits for slow replicas", () => {
-  it("follow the peers' latency within bounds", () => {
+  it("adapt to the peers' latency, within fixed bounds", () => {
     const pauses = new Pauses(new CountingRandom());
     expect(pauses.patienceMs).toBe(5);
     for (let sample = 0; sample < 100; sample += 1) pauses.observe(10);
@@ -169,7 +169,7 @@ describe("waits for slow replicas", () => {
     expect(pauses.patienceMs).toBe(50);
   });
 
-  it("hedge after the usual response time, within bounds", () => {
+  it("the hedge delay is the usual response time, within fixed bounds", () => {
     const pauses = new Pauses(new CountingRandom());
     expect([1, 30, 1000, Infinity].map((p95Ms) => pauses.hedgeMs(p95Ms))).toEqual([5, 30, 100, 100]);
   });

@@ -2,7 +2,7 @@ import { expect, test } from "@jest/globals";
 import { settle } from "../../support/step-clock.js";
 import { VotingGroup } from "./voting-group.js";
 
-test("reads that start together ask the same peer, in one frame", async () => {
+test("reads that start together are sent to the same peer, in one frame", async () => {
   const group = await VotingGroup.start();
   const request = { bucket: group.bucket("files"), deadlineMs: Infinity, withContent: false } as const;
   const read = (path: string) =>

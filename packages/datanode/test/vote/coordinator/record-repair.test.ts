@@ -14,7 +14,7 @@ import {
 import { systemClock } from "@quorumfs/platform";
 import { Durability } from "@quorumfs/proto";
 import { ClusterView } from "../../../src/cluster/cluster-view.js";
-import type { Done, SettleRequest, Settled } from "../../../src/vote/coordinator/operations.js";
+import type { Done, SettleRequest, SettleResult } from "../../../src/vote/coordinator/operations.js";
 import { RecordRepair } from "../../../src/vote/coordinator/record-repair.js";
 import type { LocalReplica } from "../../../src/vote/replica/local-replica.js";
 import { recordKey } from "../../../src/store/records/record-key.js";
@@ -119,7 +119,7 @@ class Replicas {
     this.restart(0);
   }
 
-  #settle(request: SettleRequest, done: Done<Settled>): () => void {
+  #settle(request: SettleRequest, done: Done<SettleResult>): () => void {
     const place = this.#view.place(request.bucket, request.path);
     if (!place) throw new Error("the layout has one partition");
     this.rounds += 1;
@@ -172,7 +172,7 @@ describe.each([
 ])("repair of a record (N=3 R=%i W=%i)", (readQuorum, write) => {
   const start = () => new Replicas({ read: readQuorum, write });
 
-  test("a flipped header bit: the value is restored at a ballot above any possible promise", async () => {
+  test("after a bit flips in the header, the value is restored at a ballot above any possible promise", async () => {
     const replicas = start();
     await replicas.askAll(accept(3, valueOf(3, "x".repeat(5000))));
     replicas.flip("records", 30);
@@ -200,7 +200,7 @@ describe.each([
     expect(await ask(replicas.replica(0), "a", late)).toMatchObject({ kind: "nack" });
   });
 
-  test("a flipped bit in a promise row: the promise is honoured and the row is removed", async () => {
+  test("after a bit flips in a promise row, the promise is honoured and the row is removed", async () => {
     const replicas = start();
     await replicas.askAll(accept(3));
     await ask(replicas.replica(0), "a", prepare(5));
@@ -213,7 +213,7 @@ describe.each([
   test.each([
     ["in its record", "records", 100],
     ["in its own row", "contents", 5000],
-  ])("a flipped bit in content %s: an ordinary round restores the content", async (_where, table, size) => {
+  ])("after a bit flips in content %s, an ordinary round restores the content", async (_where, table, size) => {
     const replicas = start();
     await replicas.askAll(accept(3, valueOf(3, "x".repeat(size))));
     replicas.flip(table, -5);

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { QuorumError, sameBallot } from "@quorumfs/core";
-import type { Settled } from "../../../src/vote/coordinator/operations.js";
+import type { SettleResult } from "../../../src/vote/coordinator/operations.js";
 import { accept, ask, contentOf, readContent } from "../replica/fixture.js";
 import { VotingGroup, watch } from "./voting-group.js";
 
@@ -20,7 +20,7 @@ async function startMoving(): Promise<void> {
 }
 
 /** The voters of file `a` that accepted the settling ballot and promised the next one. */
-async function promising({ ballot, place }: Settled): Promise<readonly number[]> {
+async function promising({ ballot, place }: SettleResult): Promise<readonly number[]> {
   const found: number[] = [];
   for (const id of place.voters.members) {
     const copy = await group.replica(id).inspect({ bucket: group.bucket("files").id, path: "a", layout: place.layout });

@@ -6,7 +6,7 @@ import type { BucketView } from "../../../src/cluster/cluster-view.js";
 import { LocalNode } from "../../../src/cluster/local-node.js";
 import { replicaContext } from "../../../src/vote/replica/cluster-context.js";
 import { Coordinator } from "../../../src/vote/coordinator/coordinator.js";
-import type { Collected, Done, Settled } from "../../../src/vote/coordinator/operations.js";
+import type { CollectResult, Done, SettleResult } from "../../../src/vote/coordinator/operations.js";
 import { Hedges } from "../../../src/vote/coordinator/hedges.js";
 import { Pauses } from "../../../src/vote/coordinator/pauses.js";
 import { Peers } from "../../../src/cluster/peers.js";
@@ -128,12 +128,15 @@ export class VotingGroup {
     this.network.gate = () => false;
   }
 
-  collect(path: string, timeoutMs = 10_000): Promise<Collected> {
+  collect(path: string, timeoutMs = 10_000): Promise<CollectResult> {
     const deadlineMs = this.clock.nowMs() + timeoutMs;
     return ended((done) => this.coordinator.collect({ bucket: this.bucket("files"), path, deadlineMs }, done));
   }
 
-  settle(path: string, more: { readonly bucket: "files" | "strict"; readonly via?: "transfer" }): Promise<Settled> {
+  settle(
+    path: string,
+    more: { readonly bucket: "files" | "strict"; readonly via?: "transfer" },
+  ): Promise<SettleResult> {
     const request = { path, deadlineMs: this.clock.nowMs() + 10_000, bucket: this.bucket(more.bucket) };
     return ended((done) => this.coordinator.settle({ ...request, ...(more.via && { via: more.via }) }, done));
   }

@@ -113,7 +113,7 @@ describe("a flipped bit in a record", () => {
     }
   });
 
-  test("a damaged ceiling alone is rebuilt from records and promises, and stored", async () => {
+  test("if only the ceiling is damaged, it is rebuilt from records and promises, and stored", async () => {
     const disk = await store.reopen();
     const { replica } = openReplica(disk);
     await ask(replica, "a", accept(3));
@@ -202,7 +202,7 @@ test("a damaged promise is treated as the highest that this node could have made
   expect(await replica.repair.check({ bucket: files, path: "a" })).toBe("sound");
 });
 
-test("flipped bits in a promise and in its record: both are replaced", async () => {
+test("a promise and its record are both replaced if each has a flipped bit", async () => {
   const { disk } = await withFlippedBit({
     prepare: async ({ replica }) => {
       await ask(replica, "a", accept(3));

@@ -17,7 +17,7 @@ function valueAfter(writes: number): Value {
   };
 }
 
-test("a busy file keeps its history while thousands of others are overwritten once", () => {
+test("a busy file keeps its request history while thousands of others are overwritten once", () => {
   const marks = new RecentMarks();
   for (let writes = 1; writes <= 20; writes += 1) marks.note("busy", valueAfter(writes));
   for (let index = 0; index < 5000; index += 1) marks.note(`other ${index}`, valueAfter(20));
@@ -43,7 +43,7 @@ test("the history of one busy file can be evicted by other busy files", () => {
   expect(marks.of("busy 999")).toBeDefined();
 });
 
-test("a file that is no longer busy loses its history", () => {
+test("a file that is no longer busy loses its request history", () => {
   const marks = new RecentMarks();
   for (let writes = 10; writes < 15; writes += 1) marks.note("a", valueAfter(writes));
   for (let writes = 15; writes < 20; writes += 1) {

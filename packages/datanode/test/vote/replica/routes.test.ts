@@ -149,7 +149,7 @@ describe("Exchange", () => {
     expect(await ask(accept(1))).toEqual({ kind: "ok" });
   });
 
-  test("a hint gets no reply", async () => {
+  test("a COMMIT hint gets no reply", async () => {
     const channel = connect(await serve());
     const stream = channel.duplex(ReplicaServiceService.exchange, {});
     const ids = new Promise<number[]>((resolve) =>
@@ -165,7 +165,7 @@ describe("Exchange", () => {
     stream.end();
   });
 
-  test("drain ends the streams", async () => {
+  test("draining the service ends its streams", async () => {
     const server = await serve();
     const ask = voter(connect(server));
     await ask(read);

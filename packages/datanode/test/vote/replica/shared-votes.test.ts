@@ -19,7 +19,7 @@ async function pageOf(counters: readonly (readonly [string, number])[], delimite
   return replica.scans.rangeRead({ bucket: files, prefix: "", after: "", delimiter, limit: 1000 });
 }
 
-test("a page of shared votes takes its values from the caller's records, and abstains where the ballots differ", async () => {
+test("a page of votes without values takes them from the caller's records, and abstains where the ballots differ", async () => {
   const counter = fc.integer({ min: 0, max: 3 });
   const stores = fc.uniqueArray(fc.tuple(paths, counter, counter), { selector: ([path]) => path, maxLength: 80 });
   const delimiters = fc.constantFrom("", "/", "a");

@@ -140,7 +140,7 @@ describe("scanning a window of records for a state query", () => {
     expect(seen).toEqual(all);
   });
 
-  test("rows carry version, SHA-256 and partition; counts come without rows; copies include tombstones", async () => {
+  test("a row has the version, SHA-256 and partition; a count returns no rows; copies include tombstones", async () => {
     const { replica } = openReplica(await store.reopen());
     await put(replica, "a", 4, "four");
     await ask(replica, "b", accept(2, tombstoneOf(2)));

@@ -123,7 +123,7 @@ describe("round trips through bytes", () => {
   });
 });
 
-describe("a reader that has the value already", () => {
+describe("the reply to a reader that already has the value", () => {
   const manifest: Value = {
     ...valueOf(5),
     size: 2 ** 20,
@@ -225,7 +225,7 @@ describe("malformed requests are rejected", () => {
     );
   });
 
-  test("the base message of these cases is valid", () => {
+  test("the message that the other cases modify is valid", () => {
     expect(requestFromWire(good).request).toMatchObject({ kind: "accept" });
     expect(requestFromWire(withVote(read)).request).toEqual(read);
   });
@@ -245,7 +245,7 @@ describe("malformed requests are rejected", () => {
     ["a position of 1,040 bytes", { after: "x".repeat(1040) }],
     ["a delimiter with NUL", { delimiter: "\0" }],
     ["no bucket", { bucket: 0 }],
-  ])("a page: %s", (_name, changes) => {
+  ])("a page is rejected: %s", (_name, changes) => {
     const request = { bucket: 1, prefix: "", after: "", delimiter: "", limit: 1, layout: 1, ...changes };
     expect(() => rangeRequestFromWire(request)).toThrow(expect.objectContaining({ code: "invalid_argument" }));
   });

@@ -122,7 +122,7 @@ const mutants: readonly SystemMutant[] = [
     patches: [
       {
         file: "datanode/src/serve/large-files/retention/needed-chunks.ts",
-        find: "if (listed.size <= inlineBytesMax) continue;",
+        find: "if (listedVersion.size <= inlineBytesMax) continue;",
         replace: "continue;",
       },
     ],

@@ -59,29 +59,29 @@ export class DurabilityCheck {
       const round = new Round({ view: store.view, bucket: file.bucket, pieces });
       const abort = new CancelSource();
       const end = (error: QuorumError | undefined) => {
-        signal.removeEventListener("abort", giveUp);
+        signal.removeEventListener("abort", onAbort);
         // Cancel the requests that are still open.
         abort.abort(error);
         if (error) reject(error);
         else resolve();
       };
-      function giveUp(): void {
+      function onAbort(): void {
         end(new QuorumError({ code: "cancelled", message: "cancelled by the caller" }));
       }
-      if (signal.aborted) return giveUp();
-      signal.addEventListener("abort", giveUp, { once: true });
+      if (signal.aborted) return onAbort();
+      signal.addEventListener("abort", onAbort, { once: true });
       const owner = { bucket: file.bucket.id, path: file.path };
-      for (const [node, asked] of round.chunksByNode) {
+      for (const [node, chunks] of round.chunksByNode) {
         peers
-          .stat(node, owner, rangesOf(asked), { renew: true, forVote: true, signal: abort })
+          .stat(node, owner, rangesOf(chunks), { renew: true, forVote: true, signal: abort })
           .then(
-            (states) => round.answered(node, asked, states),
-            (thrown: unknown) => round.failed(node, QuorumError.from(thrown).message),
+            (states) => round.recordAnswer(node, chunks, states),
+            (thrown: unknown) => round.recordFailure(node, QuorumError.from(thrown).message),
           )
           .then(
             () => {
               if (round.isDurable) end(undefined);
-              else if (round.allAnswered) end(round.shortfall());
+              else if (round.allAnswered) end(round.shortfallError());
             },
             (thrown: unknown) => end(QuorumError.from(thrown)),
           );
@@ -107,10 +107,10 @@ interface CheckedChunk {
 /** The queries for one batch of chunks. */
 class Round {
   readonly chunksByNode = new Map<NodeId, CheckedChunk[]>();
-  readonly #asked: readonly CheckedChunk[];
+  readonly #chunks: readonly CheckedChunk[];
   readonly #failures = new Map<NodeId, string>();
-  #notDurable: number;
-  #answers = 0;
+  #notDurableCount: number;
+  #answerCount = 0;
 
   constructor(options: {
     readonly view: ClusterView;
@@ -118,61 +118,61 @@ class Round {
     readonly pieces: readonly ChunkPiece[];
   }) {
     const { view, bucket, pieces } = options;
-    this.#asked = pieces.map((piece) => ({
+    this.#chunks = pieces.map((piece) => ({
       piece,
       voters: chunkVoters(view, bucket, piece),
       holders: [],
       durable: false,
     }));
-    this.#notDurable = pieces.length;
-    for (const asked of this.#asked) {
-      for (const node of asked.voters.members) {
-        const others = this.chunksByNode.get(node);
-        if (others) others.push(asked);
-        else this.chunksByNode.set(node, [asked]);
+    this.#notDurableCount = pieces.length;
+    for (const checkedChunk of this.#chunks) {
+      for (const node of checkedChunk.voters.members) {
+        const nodeChunks = this.chunksByNode.get(node);
+        if (nodeChunks) nodeChunks.push(checkedChunk);
+        else this.chunksByNode.set(node, [checkedChunk]);
       }
     }
   }
 
   get isDurable(): boolean {
-    return this.#notDurable === 0;
+    return this.#notDurableCount === 0;
   }
 
   get allAnswered(): boolean {
-    return this.#answers === this.chunksByNode.size;
+    return this.#answerCount === this.chunksByNode.size;
   }
 
-  answered(node: NodeId, asked: readonly CheckedChunk[], states: readonly (ChunkContent | undefined)[]): void {
-    this.#answers += 1;
-    for (const [index, chunk] of asked.entries()) {
+  recordAnswer(node: NodeId, chunks: readonly CheckedChunk[], states: readonly (ChunkContent | undefined)[]): void {
+    this.#answerCount += 1;
+    for (const [index, chunk] of chunks.entries()) {
       const state = states[index];
       if (state?.size !== chunk.piece.bytes || state.checksum !== chunk.piece.checksum) continue;
       chunk.holders.push(node);
       if (chunk.durable || !hasQuorum(chunk.voters, "write", (voter) => chunk.holders.includes(voter))) continue;
       chunk.durable = true;
-      this.#notDurable -= 1;
+      this.#notDurableCount -= 1;
     }
   }
 
-  failed(node: NodeId, reason: string): void {
-    this.#answers += 1;
+  recordFailure(node: NodeId, reason: string): void {
+    this.#answerCount += 1;
     this.#failures.set(node, reason);
   }
 
-  shortfall(): QuorumError {
-    const lacking = this.#asked.find(({ durable }) => !durable);
-    if (!lacking) throw new QuorumError({ code: "internal", message: "no chunk is missing" });
-    const { piece, voters, holders } = lacking;
+  shortfallError(): QuorumError {
+    const incompleteChunk = this.#chunks.find(({ durable }) => !durable);
+    if (!incompleteChunk) throw new QuorumError({ code: "internal", message: "no chunk is missing" });
+    const { piece, voters, holders } = incompleteChunk;
     const { needed, got } = quorumShortfall(voters, "write", (node) => holders.includes(node));
     const nodes: NodeFailure[] = voters.members
       .filter((node) => !holders.includes(node))
       .map((node) => ({ node, reason: this.#failures.get(node) ?? "does not have it, or has different bytes" }));
-    const why = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join("; ");
+    const nodeReasons = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join("; ");
     const name = `chunk ${piece.index} of upload ${uploadName(piece.upload)}`;
-    const rest = this.#notDurable > 1 ? `; ${this.#notDurable} chunks are incomplete in total` : "";
+    const totalText = this.#notDurableCount > 1 ? `; ${this.#notDurableCount} chunks are incomplete in total` : "";
     return new QuorumError({
       code: "unavailable",
-      message: `${name} needs ${needed} replicas and has ${got} (${why})${rest}; send the missing chunks again`,
+      message: `${name} needs ${needed} replicas and has ${got} (${nodeReasons})${totalText}; send the missing chunks again`,
       details: { needed, got, nodes },
     });
   }
@@ -188,9 +188,9 @@ function take(pieces: Iterator<ChunkPiece, void, undefined>, count: number): rea
   return taken;
 }
 
-function rangesOf(asked: readonly CheckedChunk[]): readonly ChunkRange[] {
+function rangesOf(chunks: readonly CheckedChunk[]): readonly ChunkRange[] {
   const ranges: { upload: Uint8Array; first: number; count: number }[] = [];
-  for (const { piece } of asked) {
+  for (const { piece } of chunks) {
     const last = ranges.at(-1);
     if (last?.upload === piece.upload && last.first + last.count === piece.index) last.count += 1;
     else ranges.push({ upload: piece.upload, first: piece.index, count: 1 });

@@ -17,8 +17,8 @@ export function foreignExtentIn(
   const byUpload = new Map<string, Extent[]>();
   for (const extent of current) {
     const name = uploadName(extent.upload);
-    const others = byUpload.get(name);
-    if (others) others.push(extent);
+    const uploadExtents = byUpload.get(name);
+    if (uploadExtents) uploadExtents.push(extent);
     else byUpload.set(name, [extent]);
   }
   return extents.find((extent) => {
@@ -30,9 +30,9 @@ export function foreignExtentIn(
 function contains(whole: Extent, part: Extent): boolean {
   const start = part.first - whole.first;
   const count = part.checksums.length;
-  const left = whole.checksums.length - start - count;
-  if (start < 0 || left < 0) return false;
+  const chunksAfter = whole.checksums.length - start - count;
+  if (start < 0 || chunksAfter < 0) return false;
   if (count > 1 && part.chunkBytes !== whole.chunkBytes) return false;
-  if (part.lastBytes !== (left === 0 ? whole.lastBytes : whole.chunkBytes)) return false;
+  if (part.lastBytes !== (chunksAfter === 0 ? whole.lastBytes : whole.chunkBytes)) return false;
   return part.checksums.every((checksum, index) => checksum === whole.checksums[start + index]);
 }

@@ -17,9 +17,15 @@ import {
   QuorumError,
 } from "@quorumfs/core";
 import type { Coordinator } from "../../../vote/coordinator/coordinator.js";
-import type { CancelOperation, Done, Mutated, MutateRequest, Settled } from "../../../vote/coordinator/operations.js";
+import type {
+  CancelOperation,
+  Done,
+  MutateResult,
+  MutateRequest,
+  SettleResult,
+} from "../../../vote/coordinator/operations.js";
 import { conditionError } from "../../../vote/coordinator/outcome-errors.js";
-import { finished } from "../current-file.js";
+import { asPromise } from "../current-file.js";
 import type { UploadCheck, UploadVerdict } from "./upload-check.js";
 
 export interface LargePutRequest extends MutateRequest {
@@ -27,7 +33,7 @@ export interface LargePutRequest extends MutateRequest {
   readonly manifest: Manifest;
 }
 
-export interface LargePut extends Mutated {
+export interface LargePut extends MutateResult {
   /**
    * All chunks that the request references; undefined if the check was skipped because an earlier attempt had been
    * applied.
@@ -43,59 +49,59 @@ export class LargePuts {
   }
 
   put(request: LargePutRequest, done: Done<LargePut>): CancelOperation {
-    const caller = new CancelSource();
-    this.#put(request, caller).then(
+    const cancelSource = new CancelSource();
+    this.#put(request, cancelSource).then(
       (result) => done(undefined, result),
       (thrown: unknown) => done(QuorumError.from(thrown), undefined),
     );
-    return () => caller.abort(undefined);
+    return () => cancelSource.abort(undefined);
   }
 
-  async #put(request: LargePutRequest, caller: CancelSignal): Promise<LargePut> {
+  async #put(request: LargePutRequest, signal: CancelSignal): Promise<LargePut> {
     // Take the version's timestamp before renewing the chunks' leases. Replicas then reject the version long before the
     // leases expire, however long this process is paused in between.
     const modifiedAtMs = this.#options.clock.wallMs();
     const sinceMs = this.#options.clock.nowMs();
     let verdict: UploadVerdict;
     try {
-      verdict = await this.#check(request, caller);
+      verdict = await this.#check(request, signal);
       request.tracer?.waited(this.#options.clock.nowMs() - sinceMs, "to check that its chunks are on W replicas");
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       if (!request.mayHaveRun || error.code === "cancelled") throw error;
-      return await this.#otherAttempt(request, error, caller);
+      return await this.#outcomeOfOtherAttempt(request, error, signal);
     }
     switch (verdict.kind) {
       case "durable":
-        return { ...(await this.#mutate({ ...request, modifiedAtMs }, caller)), ranges: verdict.ranges };
-      case "overtaken":
-        return { ...(await this.#mutate(request, caller)), ranges: undefined };
-      case "baseless":
-        return await this.#otherAttempt(request, missingBaseError(request, verdict.currentVersion), caller);
+        return { ...(await this.#mutate({ ...request, modifiedAtMs }, signal)), ranges: verdict.ranges };
+      case "superseded":
+        return { ...(await this.#mutate(request, signal)), ranges: undefined };
+      case "base_missing":
+        return await this.#outcomeOfOtherAttempt(request, missingBaseError(request, verdict.currentVersion), signal);
     }
   }
 
   /** Runs the check within the request's deadline. */
-  async #check(request: LargePutRequest, caller: CancelSignal): Promise<UploadVerdict> {
+  async #check(request: LargePutRequest, signal: CancelSignal): Promise<UploadVerdict> {
     const { clock, check } = this.#options;
     const { intent, deadlineMs } = request;
-    const stop = new CancelSource();
-    const abort = () => stop.abort(undefined);
-    caller.addEventListener("abort", abort, { once: true });
-    const cancel = clock.after(Math.max(0, deadlineMs - clock.nowMs()), abort);
+    const checkCancellation = new CancelSource();
+    const abort = () => checkCancellation.abort(undefined);
+    signal.addEventListener("abort", abort, { once: true });
+    const cancelTimer = clock.after(Math.max(0, deadlineMs - clock.nowMs()), abort);
     try {
-      return await check.check({ ...request, size: intent.size }, stop);
+      return await check.check({ ...request, size: intent.size }, checkCancellation);
     } catch (thrown) {
-      if (caller.aborted || !stop.aborted) throw thrown;
+      if (signal.aborted || !checkCancellation.aborted) throw thrown;
       const message = "timed out while checking that its chunks are stored; try again";
       throw new QuorumError({ code: "unavailable", message, cause: thrown });
     } finally {
-      cancel();
+      cancelTimer();
     }
   }
 
-  #mutate(request: MutateRequest, signal: CancelSignal): Promise<Mutated> {
-    return finished<Mutated>((done) => this.#options.mutate(request, done), signal);
+  #mutate(request: MutateRequest, signal: CancelSignal): Promise<MutateResult> {
+    return asPromise<MutateResult>((done) => this.#options.mutate(request, done), signal);
   }
 
   /**
@@ -104,9 +110,9 @@ export class LargePuts {
    *
    * @param error why it cannot run; thrown if no attempt has run so far
    */
-  async #otherAttempt(request: LargePutRequest, error: QuorumError, signal: CancelSignal): Promise<LargePut> {
+  async #outcomeOfOtherAttempt(request: LargePutRequest, error: QuorumError, signal: CancelSignal): Promise<LargePut> {
     const { requestId, condition, bucket, path, seenVersion } = request;
-    const settled = await finished<Settled>((done) => this.#options.coordinator.settle(request, done), signal);
+    const settled = await asPromise<SettleResult>((done) => this.#options.coordinator.settle(request, done), signal);
     const { value } = settled;
     const mark = findMark(value, requestId);
     if (mark && isRefusal(mark)) {
@@ -118,8 +124,8 @@ export class LargePuts {
     if (condition.kind === "version" && value && value.version.counter > condition.counter) {
       return { ...(await this.#mutate(request, signal)), ranges: undefined };
     }
-    const mayBeUnseen = request.mayHaveRun && mayBeForgotten({ value, erased: 0, lowest: seenVersion + 1 });
-    if (mayBeUnseen) throw unknownOutcomeError(request, error);
+    const mayHaveRunUnrecorded = request.mayHaveRun && mayBeForgotten({ value, erased: 0, lowest: seenVersion + 1 });
+    if (mayHaveRunUnrecorded) throw unknownOutcomeError(request, error);
     throw error;
   }
 }

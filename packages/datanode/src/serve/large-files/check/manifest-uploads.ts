@@ -19,21 +19,21 @@ export const extentsMax = 65_536;
  */
 export function checkUploads(
   manifest: Manifest,
-  terms: { readonly requestId: Uint8Array; readonly condition: Condition },
+  mutation: { readonly requestId: Uint8Array; readonly condition: Condition },
 ): void {
   const { extents, pages } = manifest;
-  const { requestId, condition } = terms;
+  const { requestId, condition } = mutation;
   if (extents.length > extentsMax)
     throw invalidManifest(`it has ${extents.length} extents; the limit is ${extentsMax}`);
   for (const { upload, first, checksums } of extents) {
     if (first + checksums.length > firstPageIndex)
       throw invalidManifest("chunks of the file use indices that are reserved for pages");
     if (condition.kind === "version" || sameBytes(upload, requestId)) continue;
-    throw invalidManifest("it has chunks of another upload than the request's, which is allowed only with if_version");
+    throw invalidManifest("it has chunks of an upload other than the request's, which is allowed only with if_version");
   }
   if (!pages) return;
   if (!sameBytes(pages.upload, requestId))
-    throw invalidManifest("its pages belong to another upload than the request's");
+    throw invalidManifest("its pages belong to an upload other than the request's");
   if (pages.first < firstPageIndex)
     throw invalidManifest(`the indices of pages must start at ${firstPageIndex} or above`);
 }

@@ -37,9 +37,9 @@ export type UploadVerdict =
   /** All referenced chunks are durable; `ranges` lists them. */
   | { readonly kind: "durable"; readonly ranges: readonly ChunkRange[] }
   /** The file has a newer version than the base version, so the condition can no longer hold. */
-  | { readonly kind: "overtaken" }
+  | { readonly kind: "superseded" }
   /** The base version does not exist. `currentVersion` is 0 if the file does not exist either. */
-  | { readonly kind: "baseless"; readonly currentVersion: number };
+  | { readonly kind: "base_missing"; readonly currentVersion: number };
 
 // Each check holds a few hundred KiB at most. Queued checks are already bounded by admission control.
 const checksMax = 32;
@@ -71,15 +71,15 @@ export class UploadCheck {
     if (manifest.pages) await durability.check(request, [manifest.pages], signal);
     const extents = await pages.extentsOf(owner, { manifest, size }, signal);
     if (manifest.pages) checkUploads({ ...manifest, extents }, { requestId, condition });
-    const verdict = await this.#checkCarriedOver(request, extents, signal);
+    const verdict = await this.#checkReusedChunks(request, extents, signal);
     if (verdict) return verdict;
-    const own = extents.filter(({ upload }) => sameBytes(upload, requestId));
-    await durability.check(request, own, signal);
+    const ownExtents = extents.filter(({ upload }) => sameBytes(upload, requestId));
+    await durability.check(request, ownExtents, signal);
     return { kind: "durable", ranges: chunkRangesOf(manifest, extents) };
   }
 
   /** @returns a verdict if the rest of the check can be skipped */
-  async #checkCarriedOver(
+  async #checkReusedChunks(
     request: UploadCheckRequest,
     extents: readonly Extent[],
     signal: CancelSignal,
@@ -88,13 +88,13 @@ export class UploadCheck {
     if (condition.kind !== "version" || extents.every(({ upload }) => sameBytes(upload, own))) return undefined;
     const current = await this.#options.current.read(request, signal);
     const currentVersion = current?.value.version.counter ?? 0;
-    if (currentVersion > condition.counter) return { kind: "overtaken" };
-    if (!current || currentVersion < condition.counter) return { kind: "baseless", currentVersion };
-    const foreign = foreignExtentIn(extents, { own, current: current.extents });
-    if (!foreign) return undefined;
+    if (currentVersion > condition.counter) return { kind: "superseded" };
+    if (!current || currentVersion < condition.counter) return { kind: "base_missing", currentVersion };
+    const foreignExtent = foreignExtentIn(extents, { own, current: current.extents });
+    if (!foreignExtent) return undefined;
     throw invalidArgument(
-      `chunks ${foreign.first} to ${foreign.first + foreign.checksums.length - 1} of upload ` +
-        `${uploadName(foreign.upload)} are not part of version ${condition.counter}; reuse only chunks of that version`,
+      `chunks ${foreignExtent.first} to ${foreignExtent.first + foreignExtent.checksums.length - 1} of upload ` +
+        `${uploadName(foreignExtent.upload)} are not part of version ${condition.counter}; reuse only chunks of that version`,
     );
   }
 }

@@ -16,15 +16,16 @@ export interface ByteRange {
  */
 export async function* checkedBytes(pieces: AsyncIterable<StoredPiece>, range: ByteRange): AsyncGenerator<Uint8Array> {
   const end = range.offset + range.length;
-  let next = range.offset - (range.offset % blockBytes);
+  let nextOffset = range.offset - (range.offset % blockBytes);
   for await (const piece of pieces) {
-    if (piece.offset !== next) throw corrupt(`expected bytes at offset ${next}, got offset ${piece.offset}`);
+    if (piece.offset !== nextOffset)
+      throw corrupt(`expected bytes at offset ${nextOffset}, got offset ${piece.offset}`);
     checkBlocks(piece);
-    next += piece.data.byteLength;
-    const wanted = piece.data.subarray(Math.max(0, range.offset - piece.offset), Math.max(0, end - piece.offset));
-    if (wanted.byteLength > 0) yield wanted;
+    nextOffset += piece.data.byteLength;
+    const bytesInRange = piece.data.subarray(Math.max(0, range.offset - piece.offset), Math.max(0, end - piece.offset));
+    if (bytesInRange.byteLength > 0) yield bytesInRange;
   }
-  if (next < end) throw corrupt(`the stream ended after ${next} bytes`);
+  if (nextOffset < end) throw corrupt(`the stream ended after ${nextOffset} bytes`);
 }
 
 function checkBlocks({ data, checksums, offset }: StoredPiece): void {

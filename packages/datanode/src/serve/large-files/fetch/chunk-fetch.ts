@@ -72,7 +72,7 @@ export class ChunkFetch {
     }
     if (failure) throw failure;
     // A node that did not answer may have the chunk.
-    if (firstFailure.reason !== undefined) throw unreachable(key, firstFailure.reason);
+    if (firstFailure.reason !== undefined) throw unreachableError(key, firstFailure.reason);
     throw new QuorumError({ code: "not_found", message: `no other DataNode has ${nameOf(key)}` });
   }
 
@@ -105,19 +105,19 @@ export class ChunkFetch {
     firstFailure: FirstFailure,
   ): AsyncGenerator<Source> {
     if (from !== undefined && expected) yield { node: from, content: expected };
-    const others = (nodes: readonly NodeId[]) => nodes.filter((node) => !this.#isLocal(node) && node !== from);
+    const remoteNodes = (nodes: readonly NodeId[]) => nodes.filter((node) => !this.#isLocal(node) && node !== from);
     for (const nodes of [this.#places.nearestFirst(key), this.#places.elsewhere(key)]) {
-      const { found, failure } = await this.#ask(others(nodes), key, signal);
+      const { sources, failure } = await this.#findSources(remoteNodes(nodes), key, signal);
       firstFailure.reason ??= failure;
-      for (const source of found) if (!expected || isSame(source.content, expected)) yield source;
+      for (const source of sources) if (!expected || isSame(source.content, expected)) yield source;
     }
   }
 
-  async #ask(
+  async #findSources(
     nodes: readonly NodeId[],
     { owner, upload, index }: ChunkKey,
     signal: CancelSignal,
-  ): Promise<{ readonly found: readonly Source[]; readonly failure: unknown }> {
+  ): Promise<{ readonly sources: readonly Source[]; readonly failure: unknown }> {
     const ranges = [{ upload, first: index, count: 1 }];
     const answers = await Promise.allSettled(
       nodes.map(async (node) => {
@@ -126,7 +126,7 @@ export class ChunkFetch {
       }),
     );
     return {
-      found: answers.flatMap((answer) => (answer.status === "fulfilled" && answer.value ? [answer.value] : [])),
+      sources: answers.flatMap((answer) => (answer.status === "fulfilled" && answer.value ? [answer.value] : [])),
       failure: answers.find((answer) => answer.status === "rejected")?.reason,
     };
   }
@@ -171,7 +171,7 @@ function nameOf({ upload, index }: ChunkKey): string {
   return `chunk ${index} of upload ${uploadName(upload)}`;
 }
 
-function unreachable(key: ChunkKey, thrown: unknown): QuorumError {
+function unreachableError(key: ChunkKey, thrown: unknown): QuorumError {
   const { message } = QuorumError.from(thrown);
   return new QuorumError({
     code: "unavailable",

@@ -8,7 +8,7 @@ import { uploadName } from "../upload-name.js";
 const runningMax = 2;
 // 16 GiB of chunks. Further ones are dropped, and found again by the next scan (see `owner-checks.ts`).
 const waitingMax = 4096;
-// Delay before a fetch. A write needs only W replicas, so the others often hear of a chunk while the client is still
+// Delay before a fetch. A write needs only W replicas, so the others often learn of a chunk while the client is still
 // sending it to them.
 const arrivalMs = 500;
 // Clients have priority: a busy node pauses this long before checking again.
@@ -88,7 +88,7 @@ export class MissingChunks {
     }
     const { upload, index } = key;
     try {
-      await fetch.fetch(key, { into: (content, begun) => chunks.begin(key, content, begun), signal });
+      await fetch.fetch(key, { into: (content, fetchSignal) => chunks.begin(key, content, fetchSignal), signal });
       this.#fetched += 1;
       log.debug("chunk.fetched", { upload: uploadName(upload), index });
     } catch (thrown) {

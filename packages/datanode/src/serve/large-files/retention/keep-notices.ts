@@ -1,7 +1,7 @@
 /**
- * Tells DataNodes which chunks the chosen version of a file references (PROTOCOL.md, KEEP). A notice is only a hint,
- * since background scans (`owner-walks.ts`) make up for lost ones. So notices are never resent, and are dropped when
- * the queue is full.
+ * Notifies DataNodes of the chunks that the chosen version of a file references (PROTOCOL.md, KEEP). A notice is only a
+ * hint, since background scans (`owner-walks.ts`) make up for lost ones. So notices are never resent, and are dropped
+ * when the queue is full.
  */
 import {
   type Ballot,
@@ -53,21 +53,21 @@ export class KeepNotices {
   }
 
   /** Notifies every DataNode that is not down, including this one. */
-  tellAll(notice: KeepNotice): void {
+  notifyAll(notice: KeepNotice): void {
     for (const { id, state } of this.#options.store.view.nodes.values()) {
       // A node that is down is notified when it returns.
-      if (state !== "down") this.tell(id, notice);
+      if (state !== "down") this.notify(id, notice);
     }
   }
 
-  tell(node: NodeId, notice: KeepNotice): void {
+  notify(node: NodeId, notice: KeepNotice): void {
     if (this.#closed) return;
     let queue = this.#queues.get(node);
     if (!queue) {
       queue = new NoticeQueue({
         clock: this.#options.clock,
         send: ({ owner, version, ranges, adds }) => this.#options.peers.keep(node, owner, version, ranges, { adds }),
-        onDropped: (dropped, reason) => this.#onDropped(node, dropped, reason),
+        onDropped: (droppedNotice, reason) => this.#onDropped(node, droppedNotice, reason),
       });
       this.#queues.set(node, queue);
     }
@@ -105,7 +105,7 @@ interface QueueOptions {
 class NoticeQueue {
   readonly #options: QueueOptions;
   readonly #waiting = new Map<string, KeepNotice>();
-  #ranges = 0;
+  #rangeCount = 0;
   #isSending = false;
 
   constructor(options: QueueOptions) {
@@ -118,21 +118,21 @@ class NoticeQueue {
       return;
     }
     const name = `${notice.adds ? notice.version.counter : ""}/${notice.owner.bucket}/${notice.owner.path}`;
-    const other = this.#waiting.get(name);
-    if (other && compareBallots(other.version, notice.version) > 0) return;
-    const ranges = this.#ranges - (other?.ranges.length ?? 0) + notice.ranges.length;
-    if (!other && (this.#waiting.size >= waitingMax || (this.#waiting.size > 0 && ranges > rangesMax))) {
+    const queuedNotice = this.#waiting.get(name);
+    if (queuedNotice && compareBallots(queuedNotice.version, notice.version) > 0) return;
+    const rangeCount = this.#rangeCount - (queuedNotice?.ranges.length ?? 0) + notice.ranges.length;
+    if (!queuedNotice && (this.#waiting.size >= waitingMax || (this.#waiting.size > 0 && rangeCount > rangesMax))) {
       this.#options.onDropped(notice, "too many are waiting for this node");
       return;
     }
     this.#waiting.set(name, notice);
-    this.#ranges = ranges;
+    this.#rangeCount = rangeCount;
     if (!this.#isSending) void this.#sendAll();
   }
 
   close(): void {
     this.#waiting.clear();
-    this.#ranges = 0;
+    this.#rangeCount = 0;
   }
 
   async #sendAll(): Promise<void> {
@@ -150,7 +150,7 @@ class NoticeQueue {
     const batch: KeepNotice[] = [];
     for (const [name, notice] of this.#waiting) {
       this.#waiting.delete(name);
-      this.#ranges -= notice.ranges.length;
+      this.#rangeCount -= notice.ranges.length;
       if (batch.push(notice) === batchMax) break;
     }
     return batch;

@@ -10,9 +10,9 @@ import {
   type Value,
 } from "@quorumfs/core";
 import type { Coordinator } from "../../../vote/coordinator/coordinator.js";
-import type { FileRequest, Settled, SettleRequest } from "../../../vote/coordinator/operations.js";
+import type { FileRequest, SettleResult, SettleRequest } from "../../../vote/coordinator/operations.js";
 import type { VersionHistory } from "../../versions/history.js";
-import { type CurrentFiles, finished } from "../current-file.js";
+import { type CurrentFiles, asPromise } from "../current-file.js";
 
 export interface FileChunks {
   /** The value, whose version number determines the order of the file's KEEP notices. */
@@ -45,7 +45,7 @@ export class NeededChunks {
    */
   async read(file: FileRequest, signal: CancelSignal): Promise<FileChunks | undefined> {
     const head = (await this.#options.history.read(file, { withContent: true, signal }))?.value;
-    return head?.kind === "live" || (head && hasBlock(head)) ? await this.#of(file, head, signal) : undefined;
+    return head?.kind === "live" || (head && hasBlock(head)) ? await this.#chunksOf(file, head, signal) : undefined;
   }
 
   /**
@@ -57,29 +57,29 @@ export class NeededChunks {
    * @throws QuorumError as {@link read}
    */
   async settle(file: SettleRequest, signal: CancelSignal): Promise<FileChunks | undefined> {
-    const { value } = await finished<Settled>((done) => this.#options.coordinator.settle(file, done), signal);
-    return value && (await this.#of(file, value, signal));
+    const { value } = await asPromise<SettleResult>((done) => this.#options.coordinator.settle(file, done), signal);
+    return value && (await this.#chunksOf(file, value, signal));
   }
 
-  async #of(file: FileRequest, head: Value, signal: CancelSignal): Promise<FileChunks> {
+  async #chunksOf(file: FileRequest, head: Value, signal: CancelSignal): Promise<FileChunks> {
     const { history, current, clock } = this.#options;
-    const newest = await current.open(file, head, signal);
-    if (!hasBlock(head)) return newest;
+    const newestVersion = await current.open(file, head, signal);
+    if (!hasBlock(head)) return newestVersion;
     const block = blockOf(head);
     const deadlineMs = (): number => clock.nowMs() + timeoutMs;
-    const fresh = (): FileRequest => ({ ...file, deadlineMs: deadlineMs() });
+    const withNewDeadline = (): FileRequest => ({ ...file, deadlineMs: deadlineMs() });
     // Versions that were made by appending or restoring share most of their ranges.
-    const ranges = new Map(newest.ranges.map((range) => [keyOf(range), range]));
-    for await (const listed of history.allOlder(file, block, { deadlineMs, signal })) {
-      if (listed.size <= inlineBytesMax) continue;
-      const entry = await history.entry(fresh(), blockOf(listed).id, { withContent: true, signal });
-      const older = entry && (await current.open(file, entry.value, signal));
-      for (const range of older?.ranges ?? []) ranges.set(keyOf(range), range);
+    const ranges = new Map(newestVersion.ranges.map((range) => [keyOf(range), range]));
+    for await (const listedVersion of history.allOlder(file, block, { deadlineMs, signal })) {
+      if (listedVersion.size <= inlineBytesMax) continue;
+      const entry = await history.entry(withNewDeadline(), blockOf(listedVersion).id, { withContent: true, signal });
+      const olderVersion = entry && (await current.open(file, entry.value, signal));
+      for (const range of olderVersion?.ranges ?? []) ranges.set(keyOf(range), range);
     }
     // Read the head again: if a version was restored and then purged during the scan, the scan may have missed its
     // chunks.
-    const after = await history.read(fresh(), { withContent: false, signal });
-    if (blockOf(after?.value).chunksRemovedAt !== block.chunksRemovedAt) {
+    const headAfterScan = await history.read(withNewDeadline(), { withContent: false, signal });
+    if (blockOf(headAfterScan?.value).chunksRemovedAt !== block.chunksRemovedAt) {
       throw new QuorumError({ code: "unavailable", message: "a version was removed while the history was being read" });
     }
     return { value: { version: { ...head.version, counter: block.revision } }, ranges: [...ranges.values()] };

@@ -10,7 +10,7 @@ import { type CancelTimer, type Clock, type Log, type NodeId, QuorumError } from
 import type { FileOwner } from "../../../store/chunks/chunk-key.js";
 import type { ClusterStore } from "../../../cluster/cluster-store.js";
 import type { ClusterView } from "../../../cluster/cluster-view.js";
-import type { Audience, OwnerWalks, WalkResult } from "./owner-walks.js";
+import type { Recipients, OwnerWalks, WalkResult } from "./owner-walks.js";
 
 /** Each file takes a read or an identity round, so this rate uses a few percent of one core. */
 export const ownersPerSecondDefault = 20;
@@ -21,7 +21,7 @@ const startDelayMs = 5_000;
 // A sweep reads all versions of its file, so it is delayed in order to cover several removals at once.
 const sweepDelayMs = 1_000;
 // Bounds the queue to about 20 MiB. Files beyond that keep their unneeded chunks until the next scrub.
-const unsweptMax = 65_536;
+const filesToSweepMax = 65_536;
 const retryFirstMs = 30_000;
 const retryLongestMs = 3_600_000;
 
@@ -35,7 +35,7 @@ export interface OwnerChecksOptions {
   readonly sweepEveryMs: number;
 }
 
-const nobody: Audience = new Set<NodeId>();
+const noRecipients: Recipients = new Set<NodeId>();
 
 export class OwnerChecks {
   readonly #options: OwnerChecksOptions;
@@ -44,49 +44,49 @@ export class OwnerChecks {
   readonly #unsubscribe: () => void;
   #lapsedDue = false;
   #ownersDue = false;
-  #audience: Audience = nobody;
+  #recipients: Recipients = noRecipients;
   /** Files that have lost a version since they were last swept. */
-  readonly #unswept = new Map<string, FileOwner>();
+  readonly #filesToSweep = new Map<string, FileOwner>();
   #isSweepDue = false;
   #retryMs = retryFirstMs;
-  #working: Promise<void> | undefined;
+  #runningWalks: Promise<void> | undefined;
 
   constructor(options: OwnerChecksOptions) {
     this.#options = options;
-    this.#unsubscribe = options.store.onInstalled((view, before) => this.#follow(view, before));
+    this.#unsubscribe = options.store.onInstalled((view, before) => this.#onViewChange(view, before));
   }
 
-  /** Catches up on what this node missed while it was down, then sweeps regularly for lapsed uploads. */
+  /** Catches up on what this node missed while it was down, then checks regularly for lapsed uploads. */
   start(): void {
     this.#after(startDelayMs, () => {
       this.#ownersDue = true;
-      this.#sweepRegularly();
+      this.#scheduleLapsedWalks();
     });
   }
 
   /** Runs the `owners` walk, and the `holders` walk for all nodes. Called at the end of a scrub. */
   checkAll(): void {
     this.#ownersDue = true;
-    this.#audience = "all";
-    this.#work();
+    this.#recipients = "all";
+    this.#startDueWalks();
   }
 
   /** Checks the owners of local chunks. Called when chunks have arrived from somewhere other than their writer. */
   checkHere(): void {
     this.#ownersDue = true;
-    this.#work();
+    this.#startDueWalks();
   }
 
   /** Called when a version that may have had chunks has been removed from a file. */
   sweep(owner: FileOwner): void {
-    if (this.#unswept.size >= unsweptMax) return;
-    if (this.#unswept.size === 0) {
+    if (this.#filesToSweep.size >= filesToSweepMax) return;
+    if (this.#filesToSweep.size === 0) {
       this.#after(sweepDelayMs, () => {
         this.#isSweepDue = true;
-        this.#work();
+        this.#startDueWalks();
       });
     }
-    this.#unswept.set(`${owner.bucket}/${owner.path}`, owner);
+    this.#filesToSweep.set(`${owner.bucket}/${owner.path}`, owner);
   }
 
   /** Idempotent. */
@@ -95,13 +95,13 @@ export class OwnerChecks {
     this.#stop.abort();
     for (const cancel of this.#timers) cancel();
     this.#timers.clear();
-    await this.#working;
+    await this.#runningWalks;
   }
 
-  #sweepRegularly(): void {
+  #scheduleLapsedWalks(): void {
     this.#lapsedDue = true;
-    this.#work();
-    this.#after(this.#options.sweepEveryMs, () => this.#sweepRegularly());
+    this.#startDueWalks();
+    this.#after(this.#options.sweepEveryMs, () => this.#scheduleLapsedWalks());
   }
 
   #after(delayMs: number, action: () => void): void {
@@ -114,43 +114,43 @@ export class OwnerChecks {
   }
 
   /** A node that was down, or has restarted, may have missed a KEEP. */
-  #follow(view: ClusterView, before: ClusterView): void {
+  #onViewChange(view: ClusterView, before: ClusterView): void {
     for (const { id, state, incarnation } of view.nodes.values()) {
-      const was = before.nodes.get(id);
-      if (!was || state !== "up" || (was.state === "up" && was.incarnation === incarnation)) continue;
+      const previous = before.nodes.get(id);
+      if (!previous || state !== "up" || (previous.state === "up" && previous.incarnation === incarnation)) continue;
       if (this.#options.isLocal(id)) this.#ownersDue = true;
-      else this.#audience = union(this.#audience, new Set([id]));
+      else this.#recipients = union(this.#recipients, new Set([id]));
     }
-    this.#work();
+    this.#startDueWalks();
   }
 
   get #isDue(): boolean {
     return (
-      this.#isSweepDue || this.#lapsedDue || this.#ownersDue || this.#audience === "all" || this.#audience.size > 0
+      this.#isSweepDue || this.#lapsedDue || this.#ownersDue || this.#recipients === "all" || this.#recipients.size > 0
     );
   }
 
-  #work(): void {
-    if (this.#working || !this.#isDue || this.#stop.signal.aborted) return;
-    this.#working = this.#runDueWalks().finally(() => (this.#working = undefined));
+  #startDueWalks(): void {
+    if (this.#runningWalks || !this.#isDue || this.#stop.signal.aborted) return;
+    this.#runningWalks = this.#runDueWalks().finally(() => (this.#runningWalks = undefined));
   }
 
   async #runDueWalks(): Promise<void> {
     while (this.#isDue && !this.#stop.signal.aborted) {
-      await this.#walkUnswept();
+      await this.#walkFilesToSweep();
       await this.#walkLapsed();
       await this.#walkOwners();
       await this.#walkHolders();
     }
   }
 
-  async #walkUnswept(): Promise<void> {
+  async #walkFilesToSweep(): Promise<void> {
     if (!this.#isSweepDue) return;
     this.#isSweepDue = false;
-    const owners = [...this.#unswept.values()];
-    this.#unswept.clear();
-    const done = await this.#runWalk("sweep", (signal) => this.#options.walks.sweep(owners, signal));
-    this.#retryUnless(done, () => {
+    const owners = [...this.#filesToSweep.values()];
+    this.#filesToSweep.clear();
+    const isComplete = await this.#runWalk("sweep", (signal) => this.#options.walks.sweep(owners, signal));
+    this.#retryUnless(isComplete, () => {
       for (const owner of owners) this.sweep(owner);
     });
   }
@@ -158,33 +158,33 @@ export class OwnerChecks {
   async #walkLapsed(): Promise<void> {
     if (!this.#lapsedDue) return;
     this.#lapsedDue = false;
-    // No retry is needed: the next sweep finds the failed uploads again.
+    // No retry is needed: the next `lapsed` walk finds the failed uploads again.
     await this.#runWalk("lapsed", (signal) => this.#options.walks.lapsed(signal));
   }
 
   async #walkOwners(): Promise<void> {
     if (!this.#ownersDue) return;
     this.#ownersDue = false;
-    const done = await this.#runWalk("owners", (signal) => this.#options.walks.owners(signal));
-    this.#retryUnless(done, () => (this.#ownersDue = true));
+    const isComplete = await this.#runWalk("owners", (signal) => this.#options.walks.owners(signal));
+    this.#retryUnless(isComplete, () => (this.#ownersDue = true));
   }
 
   async #walkHolders(): Promise<void> {
-    const audience = this.#audience;
-    if (audience !== "all" && audience.size === 0) return;
-    this.#audience = nobody;
-    const done = await this.#runWalk("holders", (signal) => this.#options.walks.holders(audience, signal));
-    this.#retryUnless(done, () => (this.#audience = union(this.#audience, audience)));
+    const recipients = this.#recipients;
+    if (recipients !== "all" && recipients.size === 0) return;
+    this.#recipients = noRecipients;
+    const isComplete = await this.#runWalk("holders", (signal) => this.#options.walks.holders(recipients, signal));
+    this.#retryUnless(isComplete, () => (this.#recipients = union(this.#recipients, recipients)));
   }
 
-  #retryUnless(done: boolean, makeDue: () => void): void {
-    if (done) {
+  #retryUnless(isComplete: boolean, makeDue: () => void): void {
+    if (isComplete) {
       this.#retryMs = retryFirstMs;
       return;
     }
     this.#after(this.#retryMs, () => {
       makeDue();
-      this.#work();
+      this.#startDueWalks();
     });
     this.#retryMs = Math.min(retryLongestMs, this.#retryMs * 2);
   }
@@ -203,6 +203,6 @@ export class OwnerChecks {
   }
 }
 
-function union(one: Audience, other: Audience): Audience {
+function union(one: Recipients, other: Recipients): Recipients {
   return one === "all" || other === "all" ? "all" : new Set([...one, ...other]);
 }

@@ -39,7 +39,7 @@ export interface OwnerWalksOptions {
   readonly chunks: Pick<ChunkStore, "keep" | "release" | "lapsedUploads" | "owners" | "wasNamed">;
   readonly replica: Pick<LocalReplica, "scans">;
   readonly current: Pick<NeededChunks, "read" | "settle">;
-  readonly notices: Pick<KeepNotices, "tell" | "tellAll">;
+  readonly notices: Pick<KeepNotices, "notify" | "notifyAll">;
   readonly store: Pick<ClusterStore, "view">;
   readonly isLocal: (node: NodeId) => boolean;
   readonly clock: Clock;
@@ -58,7 +58,7 @@ export interface WalkResult {
 }
 
 /** The nodes that the `holders` walk notifies. */
-export type Audience = "all" | ReadonlySet<NodeId>;
+export type Recipients = "all" | ReadonlySet<NodeId>;
 
 /** @param file undefined if the bucket has been deleted, along with its files */
 type Check = (owner: FileOwner, file: FileRequest | undefined) => Promise<void>;
@@ -75,26 +75,28 @@ export class OwnerWalks {
     return this.#walk(this.#lapsedOwners(), signal, async (owner, file) => {
       if (!file) return chunks.release(owner);
       if (this.#isAtRisk(file)) return;
-      const found = await current.settle({ ...file, orTombstone: true }, signal);
-      await chunks.keep(owner, found?.value.version ?? zeroBallot, found?.ranges ?? [], { afterIdentityRound: true });
+      const needed = await current.settle({ ...file, orTombstone: true }, signal);
+      await chunks.keep(owner, needed?.value.version ?? zeroBallot, needed?.ranges ?? [], { afterIdentityRound: true });
     });
   }
 
-  /** @param named defaults to all files that have chunks here */
-  owners(signal: AbortSignal, named?: AsyncIterable<FileOwner> | Iterable<FileOwner>): Promise<WalkResult> {
+  /** @param files defaults to all files that have chunks here */
+  owners(signal: AbortSignal, files?: AsyncIterable<FileOwner> | Iterable<FileOwner>): Promise<WalkResult> {
     const { chunks, current } = this.#options;
-    return this.#walk(named ?? chunks.owners(), signal, async (owner, file) => {
+    return this.#walk(files ?? chunks.owners(), signal, async (owner, file) => {
       if (!file) return chunks.release(owner);
       if (this.#isAtRisk(file)) {
-        const left = await current.read(file, signal);
-        return left && chunks.keep(owner, left.value.version, left.ranges, { adds: true });
+        const survivingChunks = await current.read(file, signal);
+        return (
+          survivingChunks && chunks.keep(owner, survivingChunks.value.version, survivingChunks.ranges, { adds: true })
+        );
       }
       // A read shows that the file is absent, but only an identity round gives the tombstone's version.
-      const found =
+      const needed =
         (await current.read(file, signal)) ??
         (await current.settle(file, signal)) ??
         (await this.#renewTombstone(file, signal));
-      if (found) await chunks.keep(owner, found.value.version, found.ranges);
+      if (needed) await chunks.keep(owner, needed.value.version, needed.ranges);
     });
   }
 
@@ -110,49 +112,49 @@ export class OwnerWalks {
     return current.settle({ ...file, orTombstone: true }, signal);
   }
 
-  holders(audience: Audience, signal: AbortSignal): Promise<WalkResult> {
+  holders(recipients: Recipients, signal: AbortSignal): Promise<WalkResult> {
     const { current, notices } = this.#options;
     return this.#walk(this.#largeFilesHere(signal), signal, async (owner, file) => {
-      const found = file && !this.#isAtRisk(file) && (await current.read(file, signal));
-      if (!found || found.ranges.length === 0) return;
-      const notice = { owner, version: found.value.version, ranges: found.ranges };
-      if (audience === "all") notices.tellAll(notice);
-      else for (const node of audience) notices.tell(node, notice);
+      const needed = file && !this.#isAtRisk(file) && (await current.read(file, signal));
+      if (!needed || needed.ranges.length === 0) return;
+      const notice = { owner, version: needed.value.version, ranges: needed.ranges };
+      if (recipients === "all") notices.notifyAll(notice);
+      else for (const node of recipients) notices.notify(node, notice);
     });
   }
 
-  /** Tells all nodes which chunks these files still need, after versions of them have been removed. */
+  /** Notifies all nodes of the chunks that these files still need, after versions of them have been removed. */
   sweep(owners: Iterable<FileOwner>, signal: AbortSignal): Promise<WalkResult> {
     const { current, notices } = this.#options;
     return this.#walk(owners, signal, async (owner, file) => {
       if (!file) return;
       // A KEEP notice needs a version, but the tombstone of a file whose last version is gone may have been collected
       // already.
-      const found =
+      const needed =
         (await current.read(file, signal)) ?? (await current.settle({ ...file, orTombstone: true }, signal));
-      if (found) notices.tellAll({ owner, version: found.value.version, ranges: found.ranges });
+      if (needed) notices.notifyAll({ owner, version: needed.value.version, ranges: needed.ranges });
     });
   }
 
   /** Yields each file once, even if several of its uploads have lapsed. */
   async *#lapsedOwners(): AsyncGenerator<FileOwner> {
-    let before: FileOwner | undefined;
+    let previousOwner: FileOwner | undefined;
     for await (const { owner } of this.#options.chunks.lapsedUploads()) {
-      if (before?.bucket === owner.bucket && before.path === owner.path) continue;
-      before = owner;
+      if (previousOwner?.bucket === owner.bucket && previousOwner.path === owner.path) continue;
+      previousOwner = owner;
       yield owner;
     }
   }
 
   async *#largeFilesHere(signal: AbortSignal): AsyncGenerator<FileOwner> {
     const { replica, clock } = this.#options;
-    let before: FileOwner | undefined;
+    let previousOwner: FileOwner | undefined;
     for await (const page of replica.scans.scan()) {
       for (const scanned of page) {
         if (!this.#isFirstHolderOfLargeFile(scanned)) continue;
         const owner = ownerOfRecord(scanned.bucket, scanned.entry.path);
-        if (before?.bucket !== owner.bucket || before.path !== owner.path) yield owner;
-        before = owner;
+        if (previousOwner?.bucket !== owner.bucket || previousOwner.path !== owner.path) yield owner;
+        previousOwner = owner;
       }
       await pause(clock, pagePauseMs, signal);
       await this.#yieldToClients(signal);
@@ -211,8 +213,8 @@ export class OwnerWalks {
   /** @returns undefined if the SuperNode does not know the bucket either, which means it was deleted */
   async #bucket(id: BucketId): Promise<BucketView | undefined> {
     const { store, refresh } = this.#options;
-    const known = store.view.buckets.get(id);
-    if (known) return known;
+    const knownBucket = store.view.buckets.get(id);
+    if (knownBucket) return knownBucket;
     await refresh();
     return store.view.buckets.get(id);
   }

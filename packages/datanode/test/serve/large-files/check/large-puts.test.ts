@@ -2,7 +2,7 @@ import { describe, expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { LargePuts, type LargePutRequest } from "../../../../src/serve/large-files/check/large-puts.js";
 import type { UploadVerdict } from "../../../../src/serve/large-files/check/upload-check.js";
-import type { Mutated, MutateRequest } from "../../../../src/vote/coordinator/operations.js";
+import type { MutateResult, MutateRequest } from "../../../../src/vote/coordinator/operations.js";
 import { settle, StepClock } from "../../../support/step-clock.js";
 import { clusterOf, extent, upload } from "../fixture.js";
 
@@ -37,7 +37,7 @@ class Subject {
     },
   });
 
-  #mutated({ path, requestId }: MutateRequest): Mutated {
+  #mutated({ path, requestId }: MutateRequest): MutateResult {
     const place = view.place(bucket, path);
     if (!place) throw new Error("every file has its place");
     const version = { counter: 1, node: 1, incarnation: 1 };

@@ -22,7 +22,7 @@ async function untilGone(number: number): Promise<void> {
   for (const node of cluster.nodes.keys()) expect(await client.held(node, "a", number, 4)).toEqual([]);
 }
 
-describe("a large put that may have run", () => {
+describe("a retried large put whose first attempt may have run", () => {
   test("returns its own version after the file was overwritten and its chunks deleted", async () => {
     await start();
     const extent = await client.upload("a", 1, bytes);
@@ -103,7 +103,7 @@ describe("a large put that may have run", () => {
     expect((await append({ mayHaveRun: true })).file).toMatchObject({ version: first.file?.version });
   });
 
-  test("reports the retry's version to a first attempt that was delayed, even after a delete", async () => {
+  test("gives a delayed first attempt the version that its retry wrote, even after a delete", async () => {
     await start();
     const base = await client.upload("a", 1, bytes);
     const { file } = await client.put("a", 1, { extents: [base] }, { bytes });

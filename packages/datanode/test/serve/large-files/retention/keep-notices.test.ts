@@ -37,7 +37,7 @@ class Subject {
 
   tellFiles(from: number, to: number): void {
     for (let index = from; index < to; index += 1)
-      this.notices.tell(first, noticeOf(1, { ...owner, path: `${index}` }));
+      this.notices.notify(first, noticeOf(1, { ...owner, path: `${index}` }));
   }
 
   release(): void {
@@ -58,7 +58,7 @@ afterEach(() => subject.notices.close());
 describe("KEEP notices", () => {
   test("go to every DataNode, this one included, but not to those that are down", async () => {
     subject = new Subject([2]);
-    subject.notices.tellAll(noticeOf(5));
+    subject.notices.notifyAll(noticeOf(5));
     await settle();
     expect(subject.sent.map(({ node }) => node)).toEqual([1, 3]);
   });
@@ -67,17 +67,17 @@ describe("KEEP notices", () => {
     subject = new Subject();
     subject.held = true;
     subject.tellFiles(0, 4);
-    for (const counter of [5, 7, 6]) subject.notices.tell(first, noticeOf(counter));
+    for (const counter of [5, 7, 6]) subject.notices.notify(first, noticeOf(counter));
     subject.release();
     await settle();
     expect(subject.sent.filter(({ path }) => path === owner.path).map(({ counter }) => counter)).toEqual([7]);
     expect(subject.sent).toHaveLength(5);
   });
 
-  test("are sent at once when they come one by one", async () => {
+  test("are sent without delay if files are written one at a time", async () => {
     subject = new Subject();
     for (const counter of [1, 2, 3]) {
-      subject.notices.tell(first, noticeOf(counter));
+      subject.notices.notify(first, noticeOf(counter));
       await settle();
       expect(subject.sent).toHaveLength(counter);
     }
@@ -121,7 +121,7 @@ describe("KEEP notices", () => {
     subject.held = true;
     const many = Array.from({ length: 40_000 }, () => ({ upload: upload(1), first: 0, count: 1 }));
     for (let index = 0; index < 4; index += 1) {
-      subject.notices.tell(first, { ...noticeOf(1, { ...owner, path: `${index}` }), ranges: many });
+      subject.notices.notify(first, { ...noticeOf(1, { ...owner, path: `${index}` }), ranges: many });
     }
     expect(subject.notices.dropped).toBe(2);
     subject.release();
@@ -132,11 +132,11 @@ describe("KEEP notices", () => {
   test("are dropped and counted if sending fails, without blocking the next one", async () => {
     subject = new Subject();
     subject.failing = new QuorumError({ code: "unavailable", message: "connection refused" });
-    subject.notices.tell(first, noticeOf(5));
+    subject.notices.notify(first, noticeOf(5));
     await settle();
     expect(subject.notices.dropped).toBe(1);
     subject.failing = undefined;
-    subject.notices.tell(first, noticeOf(6));
+    subject.notices.notify(first, noticeOf(6));
     await settle();
     expect(subject.sent).toMatchObject([{ counter: 6 }]);
   });
@@ -144,7 +144,7 @@ describe("KEEP notices", () => {
   test("are not sent after close", async () => {
     subject = new Subject();
     subject.notices.close();
-    subject.notices.tellAll(noticeOf(5));
+    subject.notices.notifyAll(noticeOf(5));
     await settle();
     expect(subject.sent).toEqual([]);
   });

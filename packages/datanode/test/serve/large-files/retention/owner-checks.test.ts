@@ -5,7 +5,7 @@ import {
   OwnerChecks,
   sweepEveryMsDefault as sweepEveryMs,
 } from "../../../../src/serve/large-files/retention/owner-checks.js";
-import type { Audience, WalkResult } from "../../../../src/serve/large-files/retention/owner-walks.js";
+import type { Recipients, WalkResult } from "../../../../src/serve/large-files/retention/owner-walks.js";
 import { StepClock } from "../../../support/step-clock.js";
 import { clusterOf } from "../fixture.js";
 
@@ -46,7 +46,7 @@ class Subject {
   }
 }
 
-function nameOf(audience: Audience): string {
+function nameOf(audience: Recipients): string {
   return audience === "all" ? "all" : [...audience].join(" and ");
 }
 

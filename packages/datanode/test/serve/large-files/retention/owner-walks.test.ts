@@ -63,8 +63,8 @@ class Subject {
         settle: (file) => this.#answer(nameOf(file), this.settled),
       },
       notices: {
-        tell: (node, { owner: { path } }) => void this.notified.push(`${node}: ${path}`),
-        tellAll: ({ owner: { path } }) => void this.notified.push(`all: ${path}`),
+        notify: (node, { owner: { path } }) => void this.notified.push(`${node}: ${path}`),
+        notifyAll: ({ owner: { path } }) => void this.notified.push(`all: ${path}`),
       },
       store: { view: clusterOf(3, down).view },
       isLocal: (node) => node === local,

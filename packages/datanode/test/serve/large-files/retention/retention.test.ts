@@ -151,7 +151,7 @@ describe("abandoned uploads (N=3 R=2 W=2)", () => {
     expect(await heldByEach(2)).toEqual([[], [], []]);
   });
 
-  test("cannot be put after half of their lease, since the coordinator may have been paused", async () => {
+  test("cannot become a version once half of their lease has passed, since the coordinator may have been paused", async () => {
     await start({ config: { uploadLeaseMs: 10_000 } });
     const extent = await client.upload("a", 1, bytes);
     cluster.network.gate = ({ path, from }) => from === "" || !path.endsWith("/StatChunks");
