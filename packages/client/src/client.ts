@@ -33,7 +33,7 @@ import { currentCursor, watchChanges } from "./feed/watch.js";
 import type { Watch } from "./model/change.js";
 import { explainFile } from "./files/explain.js";
 import type { Explanation } from "./model/explanation.js";
-import { expect, FileCalls } from "./files/file-calls.js";
+import { expectAnswer, FileCalls } from "./files/file-calls.js";
 import type {
   DeleteResult,
   FileContent,
@@ -48,7 +48,7 @@ import { entriesOf, type ListEntry } from "./model/list-entry.js";
 import { layoutOf } from "./admin/layout.js";
 import { Versions } from "./files/versions.js";
 import type { VersionEntry } from "./model/version.js";
-import { pagesAhead } from "./files/listing.js";
+import { prefetchedPages } from "./files/listing.js";
 import { AbortListeners } from "./operation/abort-listeners.js";
 import { CongestionWindow, Throughput } from "./operation/congestion-window.js";
 import { FileTurns } from "./operation/file-turns.js";
@@ -79,7 +79,7 @@ import type {
   WatchEventsOptions,
   WatchOptions,
 } from "./options.js";
-import { callWith, checkTimeout } from "./operation/call-options.js";
+import { toCallOptions, checkTimeout } from "./operation/call-options.js";
 import type { Buckets, Checkup, Layout, QuorumFs, Scrub, Uploads } from "./quorumfs.js";
 import { attributesOf, checkPageSize, lockOf, mutationOf } from "./files/mutation-request.js";
 import { hedgesPerRead, RetryBudget } from "./retry/retry-budget.js";
@@ -134,13 +134,13 @@ export class Client implements QuorumFs {
   readonly workloadReports: WorkloadReports;
   readonly #options: ClientOptions;
   readonly #control: ControlPlane;
-  readonly #watch: ClusterWatch;
+  readonly #clusterWatch: ClusterWatch;
   readonly #deps: OperationDeps;
   readonly #calls: FileCalls;
   readonly #versions: Versions;
   readonly #transfers: Transfers;
   readonly #feed: FeedContext;
-  readonly #closed = new AbortController();
+  readonly #closeController = new AbortController();
   #closing: Promise<void> | undefined;
 
   constructor(options: ClientOptions) {
@@ -163,15 +163,15 @@ export class Client implements QuorumFs {
       throughput: new Throughput(),
       turns: new FileTurns(queueLimit),
       abortListeners: new AbortListeners(),
-      pausing: new Set(),
+      pausedOperations: new Set(),
     };
-    this.#watch = new ClusterWatch({
+    this.#clusterWatch = new ClusterWatch({
       ...options,
       control: this.#control,
       onView: (view) => dataNodes.install(view),
       onLoads: (loads) => dataNodes.updateLoads(loads),
     });
-    const view = (): ClusterView => this.#view();
+    const view = (): ClusterView => this.#requireView();
     this.#calls = new FileCalls({ deps: this.#deps, seen: new SeenVersions(), view });
     this.#versions = new Versions(this.#calls, random);
     this.#transfers = new Transfers({
@@ -181,14 +181,14 @@ export class Client implements QuorumFs {
       view,
       chunkCache: options.chunkCache,
     });
-    setMaxListeners(0, this.#closed.signal);
-    this.#feed = { clock, random, dataNodes, view, control: this.#control, closed: this.#closed.signal };
+    setMaxListeners(0, this.#closeController.signal);
+    this.#feed = { clock, random, dataNodes, view, control: this.#control, closed: this.#closeController.signal };
     this.uploads = this.#transfers.uploads;
     this.layout = layoutOf({ control: this.#control, clock, random });
     const nodes = () => new Map([...dataNodes.targets].map(([id, { bulk }]) => [id, bulk]));
     this.buckets = bucketsOf({
       control: this.#control,
-      view: () => this.#watch.view,
+      view: () => this.#clusterWatch.view,
       nodes,
       feed: this,
       clock,
@@ -207,25 +207,25 @@ export class Client implements QuorumFs {
     this.audit = auditOf({ control: this.#control, nodes });
     this.keys = accessKeysOf({ control: this.#control, nodes, clock, random });
     this.gateways = gatewaysOf(this.#control);
-    const clusterId = () => this.#watch.view?.clusterId ?? "";
+    const clusterId = () => this.#clusterWatch.view?.clusterId ?? "";
     this.security = securityOf({ control: this.#control, endpoints: options.endpoints, clusterId, nodes, clock });
   }
 
   /** @throws QuorumError `unavailable` if no SuperNode answers within `timeoutMs` */
   async start(timeoutMs: number): Promise<void> {
-    await this.#watch.start(timeoutMs);
+    await this.#clusterWatch.start(timeoutMs);
   }
 
   async put(name: string, content: FileContent, options: PutOptions = {}): Promise<PutResult> {
-    const checked = this.#checkPut(name, options);
-    const putting = this.#transfers.put(name, content, checked);
-    return await (checked.tracer ? checked.tracer.record(putting) : putting);
+    const checkedOptions = this.#checkPut(name, options);
+    const putting = this.#transfers.put(name, content, checkedOptions);
+    return await (checkedOptions.tracer ? checkedOptions.tracer.record(putting) : putting);
   }
 
   #checkPut(name: string, options: PutOptions): CheckedPutOptions {
     const mutation = mutationOf(name, options, this.#options.random);
     const attributes = typeof options.attributes === "function" ? options.attributes : attributesOf(options.attributes);
-    const tracer = this.#trace("put", name, options, mutation.requestId);
+    const tracer = this.#startTrace("put", name, options, mutation.requestId);
     const lock = lockOf(options.lock);
     return { ...options, timeoutMs: checkTimeout(options.timeoutMs), mutation, attributes, lock, tracer };
   }
@@ -253,9 +253,9 @@ export class Client implements QuorumFs {
       versionId,
       ...(signal && { signal }),
     });
-    const checked = this.#checkPut(to, { attributes: source.file.attributes, ...options });
-    const copying = this.#transfers.copy(source, to, checked);
-    return checked.tracer ? checked.tracer.record(copying) : copying;
+    const checkedOptions = this.#checkPut(to, { attributes: source.file.attributes, ...options });
+    const copying = this.#transfers.copy(source, to, checkedOptions);
+    return checkedOptions.tracer ? checkedOptions.tracer.record(copying) : copying;
   }
 
   async share(name: string, options: ShareOptions = {}): Promise<ShareLink> {
@@ -266,14 +266,14 @@ export class Client implements QuorumFs {
 
   async get(name: string, options: GetOptions = {}): Promise<GetResult> {
     if (options.asOf !== undefined) return this.get(name, await this.#versions.resolve(name, options));
-    const tracer = this.#trace("get", name, options);
+    const tracer = this.#startTrace("get", name, options);
     const getting = this.#transfers.get(name, tracer ? { ...options, tracer } : options);
     return await (tracer ? tracer.record(getting) : getting);
   }
 
   async read(name: string, options: GetOptions = {}): Promise<ReadResult> {
     if (options.asOf !== undefined) return this.read(name, await this.#versions.resolve(name, options));
-    const tracer = this.#trace("read", name, options);
+    const tracer = this.#startTrace("read", name, options);
     return this.#transfers.read(name, tracer ? { ...options, tracer } : options);
   }
 
@@ -283,7 +283,7 @@ export class Client implements QuorumFs {
 
   async stat(name: string, options: ReadOptions = {}): Promise<StatResult> {
     if (options.asOf !== undefined) return this.stat(name, await this.#versions.resolve(name, options));
-    const tracer = this.#trace("stat", name, options);
+    const tracer = this.#startTrace("stat", name, options);
     return tracer ? tracer.record(this.#calls.stat(name, { ...options, tracer })) : this.#calls.stat(name, options);
   }
 
@@ -291,7 +291,7 @@ export class Client implements QuorumFs {
     if (options.versionId !== undefined) return this.#versions.purge(name, options);
     const mutation = mutationOf(name, options, this.#options.random);
     const { signal, evenIfAbsent } = options;
-    const tracer = this.#trace("delete", name, options, mutation.requestId);
+    const tracer = this.#startTrace("delete", name, options, mutation.requestId);
     const timeoutMs = checkTimeout(options.timeoutMs);
     const deleting = this.#calls.delete(name, { mutation, evenIfAbsent, timeoutMs, signal, tracer });
     return tracer ? tracer.record(deleting) : deleting;
@@ -319,7 +319,7 @@ export class Client implements QuorumFs {
 
   async explain(name: string, options: OperationOptions = {}): Promise<Explanation> {
     const { clock, dataNodes } = this.#deps;
-    return explainFile({ clock, dataNodes, view: this.#view() }, name, options);
+    return explainFile({ clock, dataNodes, view: this.#requireView() }, name, options);
   }
 
   async *list(bucket: string, options: ListOptions = {}): AsyncGenerator<ListEntry, void, undefined> {
@@ -329,7 +329,7 @@ export class Client implements QuorumFs {
     const prefix = checkPrefix(options.prefix ?? "");
     const delimiter = checkPrefix(options.delimiter ?? "");
     const fetch = (after: string): Promise<ListResponse> => {
-      this.#view();
+      this.#requireView();
       const listing = new Operation<ListResponse>(
         {
           verb: "list",
@@ -338,13 +338,13 @@ export class Client implements QuorumFs {
           replicas: [],
           timeoutMs,
           signal: options.signal,
-          read: (answer) => expect(answer, "list").value,
+          read: (answer) => expectAnswer(answer, "list").value,
         },
         this.#deps,
       );
       return listing.run();
     };
-    for await (const page of pagesAhead(fetch, checkPrefix(options.after ?? ""))) {
+    for await (const page of prefetchedPages(fetch, checkPrefix(options.after ?? ""))) {
       // `yield*` would wrap every entry in more promises.
       for (const entry of entriesOf(bucket, page)) yield entry;
     }
@@ -359,12 +359,12 @@ export class Client implements QuorumFs {
   }
 
   async nodes(options: OperationOptions = {}): Promise<readonly NodeInfo[]> {
-    const { nodes } = await this.#control.ask(AdminServiceService.listNodes, {}, callWith(options));
+    const { nodes } = await this.#control.ask(AdminServiceService.listNodes, {}, toCallOptions(options));
     return nodes.map(toNodeInfo).sort((a, b) => a.id - b.id);
   }
 
   async status(options: OperationOptions = {}): Promise<ClusterStatus> {
-    return toClusterStatus(await this.#control.ask(AdminServiceService.getStatus, {}, callWith(options)));
+    return toClusterStatus(await this.#control.ask(AdminServiceService.getStatus, {}, toCallOptions(options)));
   }
 
   state(options: StateOptions = {}): StateQuery {
@@ -384,7 +384,7 @@ export class Client implements QuorumFs {
   }
 
   /** @returns undefined if neither the caller nor a collector wants a trace */
-  #trace(
+  #startTrace(
     verb: string,
     name: string,
     { trace = false }: TraceOptions,
@@ -402,9 +402,9 @@ export class Client implements QuorumFs {
    * The view used for routing.
    * @throws QuorumError `unavailable` while the cluster is forming, `cancelled` after close
    */
-  #view(): ClusterView {
+  #requireView(): ClusterView {
     if (this.#closing) throw new QuorumError({ code: "cancelled", message: "the client was closed" });
-    const view = this.#watch.view;
+    const view = this.#clusterWatch.view;
     if (!view) throw new QuorumError({ code: "unavailable", message: "the client has not connected yet" });
     view.requireFormed();
     return view;
@@ -416,11 +416,11 @@ export class Client implements QuorumFs {
   }
 
   async #close(): Promise<void> {
-    this.#closed.abort();
+    this.#closeController.abort();
     this.#transfers.close();
     this.#deps.dataNodes.close();
-    for (const operation of [...this.#deps.pausing]) operation.close();
-    await this.#watch.close();
+    for (const operation of [...this.#deps.pausedOperations]) operation.close();
+    await this.#clusterWatch.close();
     this.#control.close();
     await this.#options.chunkCache?.close();
     this.#options.onClosed();

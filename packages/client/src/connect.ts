@@ -89,7 +89,7 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
   const cache =
     cacheFile === undefined ? undefined : new ClusterCache({ file: privateFile(cacheFile), endpoints, log });
   const chunkCache = options.chunkCache && (await DiskChunkCache.open(options.chunkCache, log));
-  const release = options.clock ? noop : holdProcess();
+  const releaseProcess = options.clock ? noop : holdProcess();
   const client = new Client({
     endpoints,
     network,
@@ -101,14 +101,14 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     chunkCache,
     actsFor: options.actsFor,
     pinWrites: options.pinWrites ?? true,
-    onClosed: release,
+    onClosed: releaseProcess,
   });
   try {
     await client.start(timeoutMs);
     return client;
   } catch (error) {
     await client.close();
-    throw stored ? namingLogin(QuorumError.from(error), stored.path) : error;
+    throw stored ? withLoginHint(QuorumError.from(error), stored.path) : error;
   }
 }
 
@@ -117,7 +117,7 @@ function networkOf({ authority, certificate }: Login, log: Log): Network {
 }
 
 /** The caller did not ask for this login, so the error should say that it was used. */
-function namingLogin({ code, message, details, cause }: QuorumError, path: string): QuorumError {
+function withLoginHint({ code, message, details, cause }: QuorumError, path: string): QuorumError {
   const hint = `the login in ${path} was used; if it is for another cluster, remove it with \`quorumfs logout\``;
   return new QuorumError({ code, message: `${message} (${hint})`, details, cause });
 }

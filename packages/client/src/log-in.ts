@@ -19,8 +19,8 @@ export async function logIn(
   const address = parseEndpoint(endpoint);
   const networkFor = (tls: NonNullable<Parameters<typeof grpcNetwork>[0]["tls"]>) =>
     grpcNetwork({ log: silentLog, tls });
-  const proved = await proveAuthority({ address, pair: key, wallMs: clock.wallMs(), networkFor }).finally(
+  const verifiedAuthority = await proveAuthority({ address, pair: key, wallMs: clock.wallMs(), networkFor }).finally(
     holdProcess(),
   );
-  return { endpoints: [address], ...proved, key };
+  return { endpoints: [address], ...verifiedAuthority, key };
 }

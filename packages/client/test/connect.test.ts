@@ -24,7 +24,7 @@ async function open(
 }
 
 describe("connect", () => {
-  it("says what to start if no SuperNode answers", async () => {
+  it("suggests starting a cluster if no SuperNode answers", async () => {
     const cluster = new FakeCluster();
     const { network, clock } = cluster;
     const random = { fraction: () => 0, bytes: (length: number) => new Uint8Array(length) };

@@ -22,7 +22,7 @@ const bytesMin = 16 * chunkBytesMax;
 const queuedBytesMax = 16 * chunkBytesMax;
 // Each eviction scans the directory, so it frees this fraction of the cache at once.
 const evictedShare = 0.1;
-const chunkFile = /^[0-9a-f]{64}\.chunk$/;
+const chunkFilePattern = /^[0-9a-f]{64}\.chunk$/;
 
 export class DiskChunkCache implements ChunkCache {
   readonly #options: ChunkCacheOptions;
@@ -30,7 +30,7 @@ export class DiskChunkCache implements ChunkCache {
   #writes = Promise.resolve();
   #queuedBytes = 0;
   /** How many bytes may be written before the next eviction. */
-  #roomBytes = 0;
+  #bytesUntilEviction = 0;
   #isFailing = false;
 
   private constructor(options: ChunkCacheOptions, log: Log) {
@@ -63,12 +63,12 @@ export class DiskChunkCache implements ChunkCache {
       ]);
       for (let at = 0; at < bytes.length; at += blockBytes) {
         const block = bytes.subarray(at, at + blockBytes);
-        const stored = checksums.readInt32LE(slotOf(offset + at));
-        if (at + block.length > bytesRead || stored !== checksumOf(key, block)) return bytes.subarray(0, at);
+        const storedChecksum = checksums.readInt32LE(checksumOffsetOf(offset + at));
+        if (at + block.length > bytesRead || storedChecksum !== checksumOf(key, block)) return bytes.subarray(0, at);
       }
       return bytes;
     } catch (error) {
-      if (!isMissing(error)) this.#failed(error);
+      if (!isMissing(error)) this.#logFailure(error);
       return new Uint8Array(0);
     }
   }
@@ -78,21 +78,21 @@ export class DiskChunkCache implements ChunkCache {
     this.#queuedBytes += bytes.length;
     this.#writes = this.#writes
       .then(() => this.#write(key, offset, bytes))
-      .catch((error: unknown) => this.#failed(error))
+      .catch((error: unknown) => this.#logFailure(error))
       .finally(() => (this.#queuedBytes -= bytes.length));
   }
 
   async #write(key: string, offset: number, bytes: Uint8Array): Promise<void> {
     const diskBytes = bytes.length + 2 * pageBytes;
-    if (this.#roomBytes < diskBytes) await this.#evict();
-    this.#roomBytes -= diskBytes;
-    const checksums = Buffer.alloc(slotOf(bytes.length));
+    if (this.#bytesUntilEviction < diskBytes) await this.#evict();
+    this.#bytesUntilEviction -= diskBytes;
+    const checksums = Buffer.alloc(checksumOffsetOf(bytes.length));
     for (let at = 0; at < bytes.length; at += blockBytes) {
-      checksums.writeInt32LE(checksumOf(key, bytes.subarray(at, at + blockBytes)), slotOf(at));
+      checksums.writeInt32LE(checksumOf(key, bytes.subarray(at, at + blockBytes)), checksumOffsetOf(at));
     }
     await using file = await open(this.#pathOf(key), constants.O_WRONLY | constants.O_CREAT, 0o600);
     await file.write(bytes, 0, bytes.length, pageBytes + offset);
-    await file.write(checksums, 0, checksums.length, slotOf(offset));
+    await file.write(checksums, 0, checksums.length, checksumOffsetOf(offset));
     this.#isFailing = false;
   }
 
@@ -103,18 +103,18 @@ export class DiskChunkCache implements ChunkCache {
     const files = [];
     for (const name of await readdir(directory)) {
       const path = join(directory, name);
-      const found = chunkFile.test(name) ? await stat(path).catch(noop) : undefined;
-      if (found) files.push({ path, usedMs: found.mtimeMs, bytes: found.blocks * 512 });
+      const stats = chunkFilePattern.test(name) ? await stat(path).catch(noop) : undefined;
+      if (stats) files.push({ path, lastUsedMs: stats.mtimeMs, bytes: stats.blocks * 512 });
     }
     let keptBytes = 0;
-    for (const { path, bytes } of files.sort((a, b) => b.usedMs - a.usedMs)) {
+    for (const { path, bytes } of files.sort((a, b) => b.lastUsedMs - a.lastUsedMs)) {
       keptBytes += bytes;
       if (keptBytes > bytesMax * (1 - evictedShare)) await rm(path, { force: true });
     }
-    this.#roomBytes = bytesMax * evictedShare;
+    this.#bytesUntilEviction = bytesMax * evictedShare;
   }
 
-  #failed(error: unknown): void {
+  #logFailure(error: unknown): void {
     if (!this.#isFailing) this.#log.warn("cache.failed", { directory: this.#options.directory, error: String(error) });
     this.#isFailing = true;
   }
@@ -128,7 +128,7 @@ export class DiskChunkCache implements ChunkCache {
   }
 }
 
-function slotOf(offset: number): number {
+function checksumOffsetOf(offset: number): number {
   return 4 * Math.ceil(offset / blockBytes);
 }
 

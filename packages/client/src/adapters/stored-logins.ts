@@ -44,8 +44,8 @@ export interface StoredLogin {
  * @throws QuorumError `invalid_argument` if the file is damaged
  */
 export async function storedLogin(endpoints: readonly string[]): Promise<StoredLogin | undefined> {
-  const named = process.env["QUORUMFS_LOGIN"];
-  for (const path of named ? [named] : storedPaths(endpoints)) {
+  const explicitPath = process.env["QUORUMFS_LOGIN"];
+  for (const path of explicitPath ? [explicitPath] : storedPaths(endpoints)) {
     const text = await privateFile(path, { bytesMax: smallFileBytesMax }).read();
     if (text !== undefined) return { login: parseLogin(text, path), path };
   }

@@ -2,9 +2,9 @@ import { type AccessKeySet, checkKeyName, invalidArgument, QuorumError } from "@
 import { AccessServiceService } from "@quorumfs/proto";
 import { accessKeySetOf } from "@quorumfs/security";
 import { isWallDate, type WallDate } from "../adapters/wall-date.js";
-import { askNodes, type MaintainedNodes } from "../cluster/ask-nodes.js";
+import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
-import { resumed, type ResumedStreamOptions } from "../cluster/resumed-stream.js";
+import { resumedStream, type ResumedStreamOptions } from "../cluster/resumed-stream.js";
 import {
   type AccessKeyInfo,
   type ExportedAccessKey,
@@ -15,7 +15,7 @@ import {
   toNewAccessKey,
 } from "../model/access-key.js";
 import { required } from "../model/required.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
 export interface CreateAccessKeyOptions extends OperationOptions {
@@ -121,20 +121,20 @@ const graceMsDefault = 24 * 60 * 60 * 1000;
 
 type AccessKeyWatch = Pick<ResumedStreamOptions<never>, "control" | "clock" | "random">;
 
-export function accessKeysOf(watch: AccessKeyWatch & { readonly nodes: MaintainedNodes }): AccessKeys {
+export function accessKeysOf(watch: AccessKeyWatch & { readonly nodes: NodeChannels }): AccessKeys {
   const { control, nodes, clock } = watch;
   return {
     create: (name, options) => create(control, name, options),
     set: (name, options) => set(control, name, options),
     async list(options = {}) {
-      const { keys } = await control.ask(AccessServiceService.listAccessKeys, {}, callWith(options));
+      const { keys } = await control.ask(AccessServiceService.listAccessKeys, {}, toCallOptions(options));
       return keys.map(toAccessKeyInfo);
     },
     enable: (name, options) => setEnabled(control, { name, enabled: true }, options),
     disable: (name, options) => setEnabled(control, { name, enabled: false }, options),
     async delete(name, options = {}) {
       const title = `key delete ${name}`;
-      await control.command(AccessServiceService.deleteAccessKey, { name }, { title, ...callWith(options) });
+      await control.command(AccessServiceService.deleteAccessKey, { name }, { title, ...toCallOptions(options) });
     },
     async rotate(name, options = {}) {
       const { graceMs = graceMsDefault } = options;
@@ -143,17 +143,21 @@ export function accessKeysOf(watch: AccessKeyWatch & { readonly nodes: Maintaine
       }
       const title = `key rotate ${name}`;
       return toNewAccessKey(
-        await control.command(AccessServiceService.rotateAccessKey, { name, graceMs }, { title, ...callWith(options) }),
+        await control.command(
+          AccessServiceService.rotateAccessKey,
+          { name, graceMs },
+          { title, ...toCallOptions(options) },
+        ),
       );
     },
     async export(options = {}) {
-      const { keys } = await control.ask(AccessServiceService.exportAccessKeys, {}, callWith(options));
+      const { keys } = await control.ask(AccessServiceService.exportAccessKeys, {}, toCallOptions(options));
       return keys.map(toExportedAccessKey);
     },
     async import(key, options = {}) {
       const request = { key: fromExportedAccessKey(key) };
       const title = `key import ${key.name}`;
-      await control.command(AccessServiceService.importAccessKey, request, { title, ...callWith(options) });
+      await control.command(AccessServiceService.importAccessKey, request, { title, ...toCallOptions(options) });
     },
     revoke: (name, options) => revoke({ control, nodes, request: { name, revokedAtMs: clock.wallMs() } }, options),
     watch: (options = {}) => watchKeys(watch, options),
@@ -165,13 +169,13 @@ const noPair = { accessKey: "", secretKey: "" };
 async function create(control: ControlPlane, name: string, options: CreateAccessKeyOptions): Promise<NewAccessKey> {
   const { allow, pair: { accessKey, secretKey } = noPair } = options;
   checkKeyName(name);
-  const call = { title: `key create ${name}`, ...callWith(options) };
+  const call = { title: `key create ${name}`, ...toCallOptions(options) };
   const request = { name, rules: [...allow], accessKey, secretKey, expiresAtMs: expiryMs(options.expiresAt) };
   const key = toNewAccessKey(await control.command(AccessServiceService.createAccessKey, request, call));
   if (!request.expiresAtMs || key.expiresAt) return key;
   // A SuperNode of an earlier release ignores the expiry.
   await control.command(AccessServiceService.deleteAccessKey, { name }, call);
-  const message = "this cluster's SuperNode cannot make keys that expire; upgrade it first";
+  const message = "this cluster's SuperNode does not support keys that expire; upgrade it first";
   throw new QuorumError({ code: "precondition_failed", message });
 }
 
@@ -179,10 +183,10 @@ async function set(control: ControlPlane, name: string, options: SetAccessKeyOpt
   const { allow, pair: { accessKey, secretKey } = noPair, expiresAt, dryRun = false } = options;
   if (allow?.length === 0) throw invalidArgument(`access key ${name} needs a rule; to allow nothing, disable it`);
   const request = { name, rules: [...(allow ?? [])], accessKey, secretKey, expiresAtMs: expiryMs(expiresAt), dryRun };
-  const answer = await control.ask(AccessServiceService.setAccessKey, request, callWith(options));
-  const differs = { allow: answer.rulesChanged, expiresAt: answer.expiryChanged, pair: answer.pairChanged };
+  const response = await control.ask(AccessServiceService.setAccessKey, request, toCallOptions(options));
+  const differs = { allow: response.rulesChanged, expiresAt: response.expiryChanged, pair: response.pairChanged };
   const changed = (["allow", "expiresAt", "pair"] as const).filter((option) => differs[option]);
-  return { ...toAccessKeyInfo(required(answer.key, "key")), changed };
+  return { ...toAccessKeyInfo(required(response.key, "key")), changed };
 }
 
 function expiryMs(expiresAt: WallDate | "never" | undefined): number | undefined {
@@ -198,42 +202,42 @@ async function setEnabled(
   request: { readonly name: string; readonly enabled: boolean },
   options: OperationOptions = {},
 ): Promise<AccessKeyInfo> {
-  const { key } = await control.ask(AccessServiceService.setAccessKeyEnabled, request, callWith(options));
+  const { key } = await control.ask(AccessServiceService.setAccessKeyEnabled, request, toCallOptions(options));
   return toAccessKeyInfo(required(key, "key"));
 }
 
 async function revoke(
   cluster: {
     readonly control: ControlPlane;
-    readonly nodes: MaintainedNodes;
+    readonly nodes: NodeChannels;
     readonly request: { readonly name: string; readonly revokedAtMs: number };
   },
   options: OperationOptions = {},
 ): Promise<RevocationResult> {
   const { control, nodes, request } = cluster;
   const method = AccessServiceService.revokeAccessKey;
-  const call = callWith(options);
-  const [superNode, dataNodes] = await Promise.all([
+  const call = toCallOptions(options);
+  const [superNodeError, dataNodes] = await Promise.all([
     control.channel.unary(method, request, call).then(
       () => undefined,
       (thrown: unknown) => QuorumError.from(thrown),
     ),
-    askNodes(nodes, options, (channel, terms) => channel.unary(method, request, terms)),
+    askNodes(nodes, options, (channel, callOptions) => channel.unary(method, request, callOptions)),
   ]);
-  const answers = [{ node: 0, error: superNode }, ...dataNodes];
-  const failed = answers.flatMap(({ node, error }) => (error ? [{ node, error }] : []));
+  const answers = [{ node: 0, error: superNodeError }, ...dataNodes];
+  const failures = answers.flatMap(({ node, error }) => (error ? [{ node, error }] : []));
   // Such a refusal applies to all nodes: the key does not exist, or the caller lacks permission.
-  const refusal = failed.find(({ error }) => error.details.mayHaveRun === undefined && error.code !== "unavailable");
+  const refusal = failures.find(({ error }) => error.details.mayHaveRun === undefined && error.code !== "unavailable");
   if (refusal) throw refusal.error;
-  if (failed.length === answers.length && superNode) throw superNode;
-  return { unreached: failed.map(({ node }) => node) };
+  if (failures.length === answers.length && superNodeError) throw superNodeError;
+  return { unreached: failures.map(({ node }) => node) };
 }
 
 async function* watchKeys(
   watch: AccessKeyWatch,
   call: OperationOptions,
 ): AsyncGenerator<AccessKeySet, void, undefined> {
-  const responses = resumed({
+  const responses = resumedStream({
     ...watch,
     call,
     open: (channel, options) =>

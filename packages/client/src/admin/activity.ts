@@ -2,7 +2,7 @@ import { invalidArgument } from "@quorumfs/core";
 import { AdminServiceService } from "@quorumfs/proto";
 import { toActivitySample } from "../model/activity.js";
 import type { ActivitySample } from "../model/activity.js";
-import { resumed, type ResumedStreamOptions } from "../cluster/resumed-stream.js";
+import { resumedStream, type ResumedStreamOptions } from "../cluster/resumed-stream.js";
 import type { ActivityOptions } from "../options.js";
 
 /** How much history the SuperNode keeps. */
@@ -20,16 +20,16 @@ export async function* watchActivity(
     throw invalidArgument(`historySeconds must be a whole number up to ${historySecondsMax}, got ${historySeconds}`);
   }
   const { clock } = watch;
-  let last: { readonly wallMs: number; readonly heardAtMs: number } | undefined;
-  let isFirst = true;
-  const responses = resumed({
+  let lastSample: { readonly wallMs: number; readonly lastMessageAtMs: number } | undefined;
+  let isFirstResponse = true;
+  const responses = resumedStream({
     ...watch,
     call: options,
     silenceMaxMs,
     open: (channel, call) => {
-      isFirst = true;
+      isFirstResponse = true;
       const missedSeconds =
-        last === undefined ? historySeconds : Math.ceil((clock.nowMs() - last.heardAtMs) / 1000) + 1;
+        lastSample === undefined ? historySeconds : Math.ceil((clock.nowMs() - lastSample.lastMessageAtMs) / 1000) + 1;
       const request = { historySeconds: Math.min(historySecondsMax, missedSeconds) };
       return channel.serverStream(AdminServiceService.watchActivity, request, call);
     },
@@ -37,11 +37,12 @@ export async function* watchActivity(
   for await (const { samples } of responses) {
     // Only history can repeat earlier samples. Later samples are not filtered, since the SuperNode's wall clock may go
     // back.
-    const fresh = isFirst && last ? samples.filter(({ atMs }) => atMs > (last?.wallMs ?? 0)) : samples;
-    for (const sample of fresh) {
-      last = { wallMs: sample.atMs, heardAtMs: clock.nowMs() };
-      yield toActivitySample(sample, isFirst);
+    const newSamples =
+      isFirstResponse && lastSample ? samples.filter(({ atMs }) => atMs > (lastSample?.wallMs ?? 0)) : samples;
+    for (const sample of newSamples) {
+      lastSample = { wallMs: sample.atMs, lastMessageAtMs: clock.nowMs() };
+      yield toActivitySample(sample, isFirstResponse);
     }
-    isFirst = false;
+    isFirstResponse = false;
   }
 }

@@ -20,7 +20,7 @@ import { toHex } from "../model/hex.js";
 const findingsMax = 100;
 const firstLineBytesMax = 1024;
 
-export interface AuditProof {
+export interface AuditEvidence {
   readonly node: number;
   /** The heads of all nodes, not only this one, because a recreated node continues its log under another id. */
   readonly heads: readonly AuditHead[];
@@ -31,37 +31,37 @@ export interface AuditProof {
 }
 
 /** The part of a log that a finding covers. */
-export type FoundGap = Pick<AuditGap, "node" | "log" | "fromEntries" | "toEntries" | "message">;
+export type FindingRange = Pick<AuditGap, "node" | "log" | "fromEntries" | "toEntries" | "message">;
 
 /** A range of entry numbers, or of times in ms; a time of 0 means unknown. */
 type Span = readonly [number, number];
 
 export class AuditChecker {
-  readonly #proof: AuditProof;
+  readonly #evidence: AuditEvidence;
   readonly #findings: AuditFinding[] = [];
-  readonly #gaps: FoundGap[] = [];
+  readonly #gaps: FindingRange[] = [];
   #start: AuditFileStart | undefined;
   /** The end of the log as read so far. */
   #end: AuditPoint & { readonly atMs: number } = { ...firstAuditPoint, atMs: 0 };
   #reader: AuditChainReader | undefined;
   /** The start of a file whose first line is still incomplete. */
-  #beginning: Buffer | undefined;
+  #partialFirstLine: Buffer | undefined;
   /** This log's heads that have yet to be compared, ordered by entry count. */
-  #heads: AuditHead[] = [];
+  #pendingHeads: AuditHead[] = [];
   /** Every hash that the log has had at its current entry count. */
   #hashes = new Set<string>();
-  #provedMs = 0;
+  #provedUntilMs = 0;
   #provedEntries = 0;
   /** From the last matching head to the last mismatching one; the time span ends at the first mismatch. */
-  #rewritten: { readonly entries: Span; readonly ms: Span } | undefined;
+  #rewrittenRange: { readonly entries: Span; readonly ms: Span } | undefined;
 
-  constructor(proof: AuditProof) {
-    const { heads, accepted = [] } = proof;
+  constructor(evidence: AuditEvidence) {
+    const { heads, accepted = [] } = evidence;
     // After an accepted truncation the log continues with different hashes, which the older heads would always
     // contradict.
-    const isVoid = (head: AuditHead): boolean =>
+    const isSuperseded = (head: AuditHead): boolean =>
       accepted.some((gap) => head.atMs <= gap.acceptedAtMs && covers(gap, head, [head.entries, head.entries]));
-    this.#proof = { ...proof, heads: heads.filter((head) => !isVoid(head)) };
+    this.#evidence = { ...evidence, heads: heads.filter((head) => !isSuperseded(head)) };
   }
 
   /** The name of the log that was read, in hexadecimal. */
@@ -70,7 +70,7 @@ export class AuditChecker {
   }
 
   /** One for each finding of {@link result}. */
-  get gaps(): readonly FoundGap[] {
+  get gaps(): readonly FindingRange[] {
     return this.#gaps;
   }
 
@@ -78,14 +78,15 @@ export class AuditChecker {
   add(file: string, content: Uint8Array): void {
     if (file !== "") {
       this.#endFile();
-      this.#beginning = Buffer.alloc(0);
+      this.#partialFirstLine = Buffer.alloc(0);
     }
-    if (!this.#beginning) {
+    if (!this.#partialFirstLine) {
       this.#read(content);
       return;
     }
-    this.#beginning = Buffer.concat([this.#beginning, content]);
-    if (this.#beginning.includes("\n") || this.#beginning.length > firstLineBytesMax) this.#beginFile(this.#beginning);
+    this.#partialFirstLine = Buffer.concat([this.#partialFirstLine, content]);
+    if (this.#partialFirstLine.includes("\n") || this.#partialFirstLine.length > firstLineBytesMax)
+      this.#beginFile(this.#partialFirstLine);
   }
 
   /** @param expired fetched from the SuperNode after the log was read, since files may have expired meanwhile */
@@ -96,32 +97,35 @@ export class AuditChecker {
     readonly findings: readonly AuditFinding[];
   } {
     this.#endFile();
-    this.#compare(Infinity);
-    if (this.#rewritten) {
+    this.#compareHeads(Infinity);
+    if (this.#rewrittenRange) {
       this.#report(
         "edited",
-        { ...this.#rewritten, byHead: true },
+        { ...this.#rewrittenRange, byHead: true },
         "entries were changed or removed, and the hashes after them computed anew",
       );
     }
-    const missing = this.#heads.at(-1);
-    if (missing) {
-      const count = missing.entries - this.#end.entries;
-      const where = { entries: [this.#end.entries + 1, missing.entries], ms: [this.#end.atMs, missing.atMs] } as const;
-      this.#report("removed", { ...where, byHead: true }, missingText(count, "at the end"));
+    const lastUnmatchedHead = this.#pendingHeads.at(-1);
+    if (lastUnmatchedHead) {
+      const count = lastUnmatchedHead.entries - this.#end.entries;
+      const location = {
+        entries: [this.#end.entries + 1, lastUnmatchedHead.entries],
+        ms: [this.#end.atMs, lastUnmatchedHead.atMs],
+      } as const;
+      this.#report("removed", { ...location, byHead: true }, missingText(count, "at the end"));
     }
     this.#checkBeginning(expired);
     this.#checkOtherLogs(expired);
     return {
       entries: this.#end.entries - (this.#start?.entries ?? 0),
       since: this.#start && wallDate(this.#start.atMs),
-      provedUntil: this.#provedMs === 0 ? undefined : wallDate(this.#provedMs),
+      provedUntil: this.#provedUntilMs === 0 ? undefined : wallDate(this.#provedUntilMs),
       findings: this.#findings,
     };
   }
 
   #beginFile(text: Buffer): void {
-    this.#beginning = undefined;
+    this.#partialFirstLine = undefined;
     const start = readAuditFileStart(text.toString("latin1", 0, Math.max(0, text.indexOf("\n"))));
     const { entries, hash, atMs } = this.#end;
     if (!start)
@@ -135,7 +139,7 @@ export class AuditChecker {
       );
       this.#end = start;
       this.#hashes = new Set([start.hash]);
-      this.#heads = this.#heads.filter((head) => head.entries > start.entries);
+      this.#pendingHeads = this.#pendingHeads.filter((head) => head.entries > start.entries);
     } else if (start.hash !== hash || start.entries !== entries) {
       this.#report(
         "edited",
@@ -150,31 +154,31 @@ export class AuditChecker {
   #beginLog(start: AuditFileStart): void {
     this.#start = start;
     this.#end = start;
-    this.#heads = this.#proof.heads
+    this.#pendingHeads = this.#evidence.heads
       .filter(({ log, entries }) => toHex(log) === start.log && entries > start.entries)
       .sort((a, b) => a.entries - b.entries || a.atMs - b.atMs);
   }
 
   #endFile(): void {
-    if (this.#beginning && this.#beginning.length > 0) this.#beginFile(this.#beginning);
-    this.#beginning = undefined;
+    if (this.#partialFirstLine && this.#partialFirstLine.length > 0) this.#beginFile(this.#partialFirstLine);
+    this.#partialFirstLine = undefined;
   }
 
   #read(content: Uint8Array): void {
-    for (const block of this.#reader?.read(content) ?? []) this.#check(block);
+    for (const block of this.#reader?.read(content) ?? []) this.#checkBlock(block);
   }
 
-  #check({ seal, isWhole }: SealedBlock): void {
+  #checkBlock({ seal, isWhole }: SealedBlock): void {
     const { entries, atMs } = this.#end;
     if (!isWhole) {
       this.#report(
         "edited",
         { entries: [entries, seal.entries], ms: [atMs, seal.atMs] },
-        notAsWritten(entries + 1, seal.entries),
+        alteredEntriesText(entries + 1, seal.entries),
       );
     }
     if (seal.entries !== entries) {
-      this.#compare(seal.entries);
+      this.#compareHeads(seal.entries);
       this.#hashes = new Set();
     }
     this.#hashes.add(seal.hash);
@@ -182,26 +186,26 @@ export class AuditChecker {
   }
 
   /** Checks that the log had the hashes of all heads with fewer than `entries` entries. */
-  #compare(entries: number): void {
-    for (let head = this.#heads[0]; head && head.entries < entries; head = this.#heads[0]) {
+  #compareHeads(entries: number): void {
+    for (let head = this.#pendingHeads[0]; head && head.entries < entries; head = this.#pendingHeads[0]) {
       if (head.entries > this.#end.entries) return;
-      this.#heads.shift();
+      this.#pendingHeads.shift();
       if (head.entries === this.#end.entries && this.#hashes.has(toHex(head.hash))) {
-        this.#provedMs = Math.max(this.#provedMs, head.atMs);
+        this.#provedUntilMs = Math.max(this.#provedUntilMs, head.atMs);
         this.#provedEntries = head.entries;
         continue;
       }
       // Once one head differs, all later ones do too, so they are reported as one finding.
-      const { entries: [from] = [this.#provedEntries], ms = [this.#provedMs, head.atMs] as const } =
-        this.#rewritten ?? {};
-      this.#rewritten = { entries: [from, head.entries], ms };
+      const { entries: [from] = [this.#provedEntries], ms = [this.#provedUntilMs, head.atMs] as const } =
+        this.#rewrittenRange ?? {};
+      this.#rewrittenRange = { entries: [from, head.entries], ms };
     }
   }
 
   #checkBeginning(expired: readonly ExpiredAudit[]): void {
     const start = this.#start;
     if (!start) return;
-    const count = start.entries - expiredOf(start.log, expired);
+    const count = start.entries - expiredEntriesOf(start.log, expired);
     if (count > 0) {
       this.#report(
         "removed",
@@ -213,30 +217,30 @@ export class AuditChecker {
 
   /** Looks for missing logs that this node was the last to report. */
   #checkOtherLogs(expired: readonly ExpiredAudit[]): void {
-    const { node, heads, hasLeft = false, accepted = [] } = this.#proof;
-    if (hasLeft && ![...heads, ...accepted].some((known) => known.node === node)) {
-      const what = "the node has left the cluster before it reported on its log; any entries that it had are missing";
-      this.#report("removed", { entries: [0, 0], ms: [0, 0] }, what);
+    const { node, heads, hasLeft = false, accepted = [] } = this.#evidence;
+    if (hasLeft && ![...heads, ...accepted].some((record) => record.node === node)) {
+      const message = "the node left the cluster before it reported on its log; any entries that it had are missing";
+      this.#report("removed", { entries: [0, 0], ms: [0, 0] }, message);
     }
-    for (const { node: keeper, log, entries, atMs } of newestHeads(heads)) {
-      if (keeper !== node || toHex(log) === this.log) continue;
-      const count = entries - expiredOf(toHex(log), expired);
-      const what = hasLeft
+    for (const { node: reportingNode, log, entries, atMs } of newestHeads(heads)) {
+      if (reportingNode !== node || toHex(log) === this.log) continue;
+      const count = entries - expiredEntriesOf(toHex(log), expired);
+      const message = hasLeft
         ? `the node has left the cluster, and its log of ${entriesText(count)} or more is missing`
         : `a whole log of ${entriesText(count)} is missing`;
-      this.#report("removed", { log, entries: [0, entries], ms: [0, atMs], byHead: true }, what);
+      this.#report("removed", { log, entries: [0, entries], ms: [0, atMs], byHead: true }, message);
     }
   }
 
   #report(
     kind: AuditFinding["kind"],
-    where: { readonly log?: Uint8Array; readonly entries: Span; readonly ms: Span; readonly byHead?: true },
+    location: { readonly log?: Uint8Array; readonly entries: Span; readonly ms: Span; readonly byHead?: true },
     message: string,
   ): void {
-    const { node, accepted = [] } = this.#proof;
-    const { log = Buffer.from(this.log ?? "", "hex"), entries, ms } = where;
+    const { node, accepted = [] } = this.#evidence;
+    const { log = Buffer.from(this.log ?? "", "hex"), entries, ms } = location;
     // Heads from before an acceptance are ignored, so a finding based on a head is new, even inside an accepted gap.
-    const isAccepted = where.byHead !== true && accepted.some((gap) => covers(gap, { node, log }, entries));
+    const isAccepted = location.byHead !== true && accepted.some((gap) => covers(gap, { node, log }, entries));
     if (isAccepted || this.#findings.length >= findingsMax) return;
     const time = (atMs: number): WallDate | undefined => (atMs === 0 ? undefined : wallDate(atMs));
     this.#findings.push({ kind, after: time(ms[0]), before: time(ms[1]), message });
@@ -254,18 +258,18 @@ function covers(gap: AuditGap, { node, log }: Pick<AuditHead, "node" | "log">, [
   return isSameLog && gap.fromEntries <= from && to <= gap.toEntries;
 }
 
-function expiredOf(name: string, expired: readonly ExpiredAudit[]): number {
+function expiredEntriesOf(name: string, expired: readonly ExpiredAudit[]): number {
   return Math.max(0, ...expired.filter(({ log }) => toHex(log) === name).map(({ entries }) => entries));
 }
 
-function notAsWritten(first: number, last: number): string {
+function alteredEntriesText(first: number, last: number): string {
   // An empty range is possible, because a block without entries also has a seal.
   if (last <= first) return `entry ${first} is not as it was written`;
   return `of entries ${first} to ${last}, some are not as they were written`;
 }
 
-function missingText(count: number, where: string): string {
-  return `${entriesText(count)} ${where} ${count === 1 ? "is" : "are"} missing`;
+function missingText(count: number, location: string): string {
+  return `${entriesText(count)} ${location} ${count === 1 ? "is" : "are"} missing`;
 }
 
 function entriesText(count: number): string {

@@ -2,9 +2,9 @@
 import { setMaxListeners } from "node:events";
 import { checkBucketName, checkPrefix, invalidArgument, type NodeFailure, QuorumError } from "@quorumfs/core";
 import { type AuditFilter, AuditServiceService, type ListAuditEntriesResponse } from "@quorumfs/proto";
-import type { MaintainedNodes } from "../cluster/ask-nodes.js";
+import type { NodeChannels } from "../cluster/ask-nodes.js";
 import { type AuditEntry, toAuditEntry } from "../model/audit.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { AuditQuery } from "../options.js";
 
 /** Generous, because a log may be gigabytes long. */
@@ -12,31 +12,31 @@ export const auditTimeoutMsDefault = 10 * 60_000;
 const newestMax = 10_000;
 
 export async function* auditEntries(
-  nodes: MaintainedNodes,
+  nodes: NodeChannels,
   query: AuditQuery,
 ): AsyncGenerator<AuditEntry, void, undefined> {
   const request = { filter: filterOf(query), newest: checkNewest(query.newest) };
-  const { timeoutMs } = callWith({ timeoutMs: auditTimeoutMsDefault, ...query });
+  const { timeoutMs } = toCallOptions({ timeoutMs: auditTimeoutMsDefault, ...query });
   // Use a signal of our own: every stream adds a listener, and Node.js warns when the caller's signal has more than
   // ten.
-  const ending = new AbortController();
-  setMaxListeners(0, ending.signal);
-  const end = (): void => ending.abort();
-  query.signal?.addEventListener("abort", end, { once: true });
-  if (query.signal?.aborted === true) end();
-  const call = { timeoutMs, signal: ending.signal };
+  const controller = new AbortController();
+  setMaxListeners(0, controller.signal);
+  const abort = (): void => controller.abort();
+  query.signal?.addEventListener("abort", abort, { once: true });
+  if (query.signal?.aborted === true) abort();
+  const call = { timeoutMs, signal: controller.signal };
   const streams = [...nodes()].map(
     ([node, { channel }]) =>
       new NodeEntries(node, channel.serverStream(AuditServiceService.listAuditEntries, request, call)),
   );
   try {
     await Promise.all(streams.map(async (stream) => stream.advance()));
-    if (request.newest === 0) yield* inOrder(streams);
-    else yield* await lastOf(inOrder(streams), request.newest);
-    requireAll(streams);
+    if (request.newest === 0) yield* mergeByTime(streams);
+    else yield* await lastOf(mergeByTime(streams), request.newest);
+    throwIfAnyFailed(streams);
   } finally {
-    query.signal?.removeEventListener("abort", end);
-    end();
+    query.signal?.removeEventListener("abort", abort);
+    abort();
   }
 }
 
@@ -79,7 +79,7 @@ class NodeEntries {
   }
 }
 
-async function* inOrder(streams: readonly NodeEntries[]): AsyncGenerator<AuditEntry, void, undefined> {
+async function* mergeByTime(streams: readonly NodeEntries[]): AsyncGenerator<AuditEntry, void, undefined> {
   for (;;) {
     const next = streams.reduce<NodeEntries | undefined>(
       (first, stream) =>
@@ -103,7 +103,7 @@ async function lastOf(entries: AsyncIterable<AuditEntry>, count: number): Promis
 }
 
 /** @throws QuorumError the error that all nodes agree on, or else `unavailable` */
-function requireAll(streams: readonly NodeEntries[]): void {
+function throwIfAnyFailed(streams: readonly NodeEntries[]): void {
   const failures = streams.flatMap(({ node, error }) => (error ? [{ node, error }] : []));
   const [first] = failures;
   if (!first) return;

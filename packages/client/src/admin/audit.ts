@@ -1,13 +1,13 @@
 /** Reads the audit logs of all DataNodes as one, and checks them for tampering. */
 import { QuorumError } from "@quorumfs/core";
 import { AuditGap, AuditServiceService, ListAuditHeadsResponse, type RecordRefusalsRequest } from "@quorumfs/proto";
-import { askNodes, type MaintainedNodes } from "../cluster/ask-nodes.js";
+import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { type AuditCheck, type AuditEntry, type AuditFinding, toAcceptedFinding } from "../model/audit.js";
 import { toHex } from "../model/hex.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { AuditQuery, MaintenanceOptions, OperationOptions } from "../options.js";
-import { AuditChecker, type FoundGap, newestHeads } from "./audit-check.js";
+import { AuditChecker, type FindingRange, newestHeads } from "./audit-check.js";
 import { auditEntries, auditTimeoutMsDefault } from "./audit-entries.js";
 
 /**
@@ -48,7 +48,7 @@ export interface Audit {
 
 interface AuditSources {
   readonly control: ControlPlane;
-  readonly nodes: MaintainedNodes;
+  readonly nodes: NodeChannels;
 }
 
 export function auditOf(sources: AuditSources): Audit {
@@ -57,20 +57,20 @@ export function auditOf(sources: AuditSources): Audit {
     entries: (query = {}) => auditEntries(nodes, query),
     verify: async (options = {}) => (await checkLogs(sources, options)).map(({ check }) => check),
     async accept(node, { reason, ...options }) {
-      const [checked] = await checkLogs(sources, { ...options, nodes: [node] });
-      if (!checked) return [];
-      const { check, gaps } = checked;
+      const [result] = await checkLogs(sources, { ...options, nodes: [node] });
+      if (!result) return [];
+      const { check, gaps } = result;
       if (check.error) throw check.error;
       const request = { gaps: gaps.map((gap) => AuditGap.fromPartial(gap)), reason };
       const title = `audit accept ${node}`;
-      await control.command(AuditServiceService.acceptAuditGaps, request, { title, ...callWith(options) });
+      await control.command(AuditServiceService.acceptAuditGaps, request, { title, ...toCallOptions(options) });
       return check.findings;
     },
     async recordRefusals(refusals, options = {}) {
       let failure: unknown = new QuorumError({ code: "unavailable", message: "the cluster has no DataNodes" });
       for (const { channel } of nodes().values()) {
         try {
-          await channel.unary(AuditServiceService.recordRefusals, refusals, callWith(options));
+          await channel.unary(AuditServiceService.recordRefusals, refusals, toCallOptions(options));
           return;
         } catch (thrown) {
           failure = thrown;
@@ -84,25 +84,31 @@ export function auditOf(sources: AuditSources): Audit {
 async function checkLogs(
   { control, nodes }: AuditSources,
   options: MaintenanceOptions,
-): Promise<readonly { readonly check: AuditCheck; readonly gaps: readonly FoundGap[] }[]> {
+): Promise<readonly { readonly check: AuditCheck; readonly gaps: readonly FindingRange[] }[]> {
   const { heads, accepted, formerNodes } = await listHeads(control, options);
   const members = nodes();
-  const departed = new Set([...formerNodes, ...[...heads, ...accepted].map(({ node }) => node)]);
-  for (const node of members.keys()) departed.delete(node);
-  const wanted = options.nodes ?? [...members.keys(), ...departed];
-  const read = (node: number) =>
-    askNodes(nodes, { timeoutMs: auditTimeoutMsDefault, ...options, nodes: [node] }, async (channel, terms) => {
+  const departedNodes = new Set([...formerNodes, ...[...heads, ...accepted].map(({ node }) => node)]);
+  for (const node of members.keys()) departedNodes.delete(node);
+  const nodesToCheck = options.nodes ?? [...members.keys(), ...departedNodes];
+  const readLog = (node: number) =>
+    askNodes(nodes, { timeoutMs: auditTimeoutMsDefault, ...options, nodes: [node] }, async (channel, callOptions) => {
       const checker = new AuditChecker({ node, heads, accepted });
-      const pieces = channel.serverStream(AuditServiceService.readAuditLog, {}, terms);
+      const pieces = channel.serverStream(AuditServiceService.readAuditLog, {}, callOptions);
       for await (const { file, content } of pieces) checker.add(file, content);
       return checker;
     });
-  const answers = (await Promise.all(wanted.filter((node) => !departed.has(node)).map(read))).flat();
+  const answers = (await Promise.all(nodesToCheck.filter((node) => !departedNodes.has(node)).map(readLog))).flat();
   // A node that was reset with a new store continues its log under a new id, which the SuperNode may not know yet.
-  const holders = new Map(answers.map(({ node, answer }) => [answer?.log, node]));
-  const moved = newestHeads(heads).map((head) => ({ ...head, node: holders.get(toHex(head.log)) ?? head.node }));
-  for (const node of wanted.filter((one) => departed.has(one))) {
-    answers.push({ node, answer: new AuditChecker({ node, heads: [...heads, ...moved], accepted, hasLeft: true }) });
+  const nodeByLog = new Map(answers.map(({ node, answer }) => [answer?.log, node]));
+  const reassignedHeads = newestHeads(heads).map((head) => ({
+    ...head,
+    node: nodeByLog.get(toHex(head.log)) ?? head.node,
+  }));
+  for (const node of nodesToCheck.filter((id) => departedNodes.has(id))) {
+    answers.push({
+      node,
+      answer: new AuditChecker({ node, heads: [...heads, ...reassignedHeads], accepted, hasLeft: true }),
+    });
   }
   // Fetched last, because files may have expired during the read.
   const { expired } = await listHeads(control, options);
@@ -110,13 +116,13 @@ async function checkLogs(
     .sort((a, b) => a.node - b.node)
     .map(({ node, answer, error }) => {
       if (error) return { check: { node, error }, gaps: [] };
-      const own = accepted.filter((gap) => gap.node === node).map(toAcceptedFinding);
+      const acceptedFindings = accepted.filter((gap) => gap.node === node).map(toAcceptedFinding);
       return {
-        check: { node, ...answer.result(expired), ...(own.length > 0 && { accepted: own }) },
+        check: { node, ...answer.result(expired), ...(acceptedFindings.length > 0 && { accepted: acceptedFindings }) },
         gaps: answer.gaps,
       };
     })
-    .filter(({ check }) => !departed.has(check.node) || isNotable(check));
+    .filter(({ check }) => !departedNodes.has(check.node) || isNotable(check));
 }
 
 function isNotable(check: AuditCheck): boolean {
@@ -126,11 +132,15 @@ function isNotable(check: AuditCheck): boolean {
 /** The heads of all logs, as reported to the SuperNode. */
 async function listHeads(control: ControlPlane, options: OperationOptions): Promise<ListAuditHeadsResponse> {
   const all = ListAuditHeadsResponse.fromPartial({});
-  for await (const some of control.channel.serverStream(AuditServiceService.listAuditHeads, {}, callWith(options))) {
-    all.heads.push(...some.heads);
-    all.expired.push(...some.expired);
-    all.accepted.push(...some.accepted);
-    all.formerNodes.push(...some.formerNodes);
+  for await (const page of control.channel.serverStream(
+    AuditServiceService.listAuditHeads,
+    {},
+    toCallOptions(options),
+  )) {
+    all.heads.push(...page.heads);
+    all.expired.push(...page.expired);
+    all.accepted.push(...page.accepted);
+    all.formerNodes.push(...page.formerNodes);
   }
   return all;
 }

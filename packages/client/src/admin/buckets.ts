@@ -19,39 +19,39 @@ import {
   NodeState,
 } from "@quorumfs/proto";
 import { wallDate } from "../adapters/wall-date.js";
-import type { MaintainedNodes } from "../cluster/ask-nodes.js";
+import type { NodeChannels } from "../cluster/ask-nodes.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { fromAuditSetting } from "../model/audit.js";
 import { type BucketInfo, byName, toBucketInfo, toBucketSettingsInfo } from "../model/bucket.js";
 import { fromBucketStoreChange, toStorePlan } from "../model/bucket-store.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import type { Buckets, QuorumFs } from "../quorumfs.js";
 import { fromDurability } from "../model/durability.js";
 import { required } from "../model/required.js";
 
-interface BucketsParts {
+interface BucketsDeps {
   readonly control: ControlPlane;
   /** Returns the latest view, or undefined before the first. */
   readonly view: () => ClusterView | undefined;
-  readonly nodes: MaintainedNodes;
+  readonly nodes: NodeChannels;
   readonly feed: Pick<QuorumFs, "watchCursor">;
   readonly clock: Clock;
   readonly random: Random;
 }
 
 /** Several DataNodes are asked, because any one of them may be cut off from the SuperNode, just as this client is. */
-const askedNodesMax = 3;
+const queriedNodesMax = 3;
 /** How long to wait for the other answers after the first. */
-const otherAnswersMs = 100;
+const otherAnswersWaitMs = 100;
 
 /** Bucket administration, served by the SuperNode. */
-export function bucketsOf(parts: BucketsParts): Buckets {
-  const { control, view } = parts;
+export function bucketsOf(deps: BucketsDeps): Buckets {
+  const { control, view } = deps;
   const info = async (name: string, options: OperationOptions = {}): Promise<BucketInfo> => {
     checkBucketName(name);
-    const response = await control.ask(AdminServiceService.getBucket, { name }, callWith(options));
+    const response = await control.ask(AdminServiceService.getBucket, { name }, toCallOptions(options));
     return toBucketInfo(required(response.bucket, "bucket"), response.replicas);
   };
   return {
@@ -65,8 +65,8 @@ export function bucketsOf(parts: BucketsParts): Buckets {
       if (store) await requireSchemeSupport(control, options);
       const request = {
         name,
-        readQuorum: quorum("R", readQuorum),
-        writeQuorum: quorum("W", writeQuorum),
+        readQuorum: quorumToWire("R", readQuorum),
+        writeQuorum: quorumToWire("W", writeQuorum),
         durability: fromDurability(durability),
         ...(audit !== undefined && { audit: fromAuditSetting(audit) }),
         ...(settings !== "{}" && { settings }),
@@ -74,64 +74,64 @@ export function bucketsOf(parts: BucketsParts): Buckets {
         actsFor: options.actsFor,
       };
       const title = `bucket create ${name}`;
-      await control.commandWithId(AdminServiceService.createBucket, request, { title, ...callWith(options) });
+      await control.commandWithId(AdminServiceService.createBucket, request, { title, ...toCallOptions(options) });
       return info(name, options);
     },
     async list(options = {}) {
       const { internal = false } = options;
-      const { buckets, replicas } = await control.ask(AdminServiceService.listBuckets, {}, callWith(options));
-      const listed = buckets.filter(({ name }) => internal || !isInternalBucket(name));
-      return listed.map((bucket) => toBucketInfo(bucket, replicas)).sort(byName);
+      const { buckets, replicas } = await control.ask(AdminServiceService.listBuckets, {}, toCallOptions(options));
+      const visibleBuckets = buckets.filter(({ name }) => internal || !isInternalBucket(name));
+      return visibleBuckets.map((bucket) => toBucketInfo(bucket, replicas)).sort(byName);
     },
     async setAudit(name, setting, options = {}) {
       checkBucketName(name);
       const request = { name, audit: fromAuditSetting(setting) };
       // Idempotent, so it is safe to retry.
-      await control.ask(AdminServiceService.setBucketAudit, request, callWith(options));
+      await control.ask(AdminServiceService.setBucketAudit, request, toCallOptions(options));
       return info(name, options);
     },
     async setFeed(name, keepMs, options = {}) {
       checkBucketName(name);
-      await control.ask(FeedServiceService.setFeed, { name, keepMs: checkFeedKeepMs(keepMs) }, callWith(options));
+      await control.ask(FeedServiceService.setFeed, { name, keepMs: checkFeedKeepMs(keepMs) }, toCallOptions(options));
       return info(name, options);
     },
     async setStore(name, change, options = {}) {
       const request = { name: checkBucketName(name), change: fromBucketStoreChange(change) };
       await requireSchemeSupport(control, options);
       // Idempotent, so it is safe to retry.
-      await control.ask(AdminServiceService.setBucketStore, request, callWith(options));
+      await control.ask(AdminServiceService.setBucketStore, request, toCallOptions(options));
       return info(name, options);
     },
     async planStore(name, change, options = {}) {
       const request = {
         name: checkBucketName(name),
         change: fromBucketStoreChange(change),
-        readQuorum: quorum("R", options.readQuorum),
-        writeQuorum: quorum("W", options.writeQuorum),
+        readQuorum: quorumToWire("R", options.readQuorum),
+        writeQuorum: quorumToWire("W", options.writeQuorum),
       };
       await requireSchemeSupport(control, options);
-      return toStorePlan(await control.ask(AdminServiceService.planBucketStore, request, callWith(options)));
+      return toStorePlan(await control.ask(AdminServiceService.planBucketStore, request, toCallOptions(options)));
     },
     async settings(name, options = {}) {
       const { id, settingsRevision } = await info(name, options);
       // SuperNodes of earlier releases do not offer the call below.
       if (settingsRevision === undefined) return { id, revision: 0, settings: {} };
-      const { settings } = await control.ask(AdminServiceService.getBucketSettings, { name }, callWith(options));
+      const { settings } = await control.ask(AdminServiceService.getBucketSettings, { name }, toCallOptions(options));
       return toBucketSettingsInfo(required(settings, "settings"));
     },
     async setSettings(name, change, options = {}) {
       checkBucketName(name);
       const { ifRevision, actsFor } = options;
-      const feedCursor = change.notifications ? await feedCursorFor(parts, { name, change }, options) : undefined;
+      const feedCursor = change.notifications ? await feedCursorFor(deps, { name, change }, options) : undefined;
       const request = { name, documents: JSON.stringify(change), ifRevision, feedCursor, actsFor };
-      const call = { title: `bucket set ${name}`, ...callWith(options) };
+      const call = { title: `bucket set ${name}`, ...toCallOptions(options) };
       const { settings } = await control
         .commandWithId(AdminServiceService.setBucketSettings, request, call)
-        .catch((thrown: unknown) => explainEarlierRelease(control, QuorumError.from(thrown), options));
+        .catch((thrown: unknown) => rethrowWithUpgradeHint(control, QuorumError.from(thrown), options));
       return toBucketSettingsInfo(required(settings, "settings"));
     },
     ...monitoringOf(control),
-    infoFromDataNodes: (name, options = {}) => infoFromDataNodes(parts, checkBucketName(name), options),
+    infoFromDataNodes: (name, options = {}) => infoFromDataNodes(deps, checkBucketName(name), options),
     areEncrypted() {
       const nodes = [...(view()?.nodes.values() ?? [])].filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
       return nodes.length > 0 && nodes.every(({ encrypts }) => encrypts);
@@ -141,7 +141,7 @@ export function bucketsOf(parts: BucketsParts): Buckets {
       checkBucketName(name);
       const title = `bucket delete ${name}`;
       const request = { name, actsFor: options.actsFor };
-      await control.commandWithId(AdminServiceService.deleteBucket, request, { title, ...callWith(options) });
+      await control.commandWithId(AdminServiceService.deleteBucket, request, { title, ...toCallOptions(options) });
     },
   };
 }
@@ -149,16 +149,16 @@ export function bucketsOf(parts: BucketsParts): Buckets {
 function monitoringOf(control: ControlPlane): Pick<Buckets, "usage" | "replications" | "reportReplication"> {
   return {
     async usage(name, options = {}) {
-      const { samples } = await control.ask(AdminServiceService.getBucketUsage, { name }, callWith(options));
+      const { samples } = await control.ask(AdminServiceService.getBucketUsage, { name }, toCallOptions(options));
       return samples.map(({ atMs, ...sizes }) => ({ at: wallDate(atMs), ...sizes }));
     },
     async replications(name, options = {}) {
-      const { reports } = await control.ask(AdminServiceService.listReplications, { name }, callWith(options));
+      const { reports } = await control.ask(AdminServiceService.listReplications, { name }, toCallOptions(options));
       return reports.map(({ reportedAtMs, ...report }) => ({ ...report, reportedAt: wallDate(reportedAtMs) }));
     },
     async reportReplication(name, report, options = {}) {
       const request = { name, report: { ...report, lagMs: Math.max(0, Math.round(report.lagMs)), reportedAtMs: 0 } };
-      await control.ask(AdminServiceService.reportReplication, request, callWith(options));
+      await control.ask(AdminServiceService.reportReplication, request, toCallOptions(options));
     },
   };
 }
@@ -168,22 +168,22 @@ function monitoringOf(control: ControlPlane): Pick<Buckets, "usage" | "replicati
  * reject the rules.
  */
 async function feedCursorFor(
-  { control, feed }: BucketsParts,
+  { control, feed }: BucketsDeps,
   { name, change }: { readonly name: string; readonly change: BucketSettingsChange },
   options: OperationOptions,
 ): Promise<string | undefined> {
   checkSettingsChange(change, name);
   await requireSettingsSupport(control, options);
-  const { names } = await control.ask(AdminServiceService.listNotificationTargets, {}, callWith(options));
-  const areKnown = change.notifications?.every(({ target }) => names.includes(target));
-  return areKnown ? feed.watchCursor(name, options) : undefined;
+  const { names } = await control.ask(AdminServiceService.listNotificationTargets, {}, toCallOptions(options));
+  const allTargetsExist = change.notifications?.every(({ target }) => names.includes(target));
+  return allTargetsExist ? feed.watchCursor(name, options) : undefined;
 }
 
 /**
  * Rethrows an error, or says that the SuperNode is too old if that is the cause. Such a SuperNode answers an unknown
  * call with `internal`, which would otherwise be reported as an unknown outcome.
  */
-async function explainEarlierRelease(
+async function rethrowWithUpgradeHint(
   control: ControlPlane,
   cause: QuorumError,
   options: OperationOptions,
@@ -203,38 +203,40 @@ function requireSchemeSupport(control: ControlPlane, options: OperationOptions):
   return requireStoreFormat(control, { format: 5, feature: "a scheme" }, options);
 }
 
-/** @param needs the SuperNode store format that introduced the feature */
+/** @param requirement the feature, and the SuperNode store format that introduced it */
 async function requireStoreFormat(
   control: ControlPlane,
-  needs: { readonly format: number; readonly feature: string },
+  requirement: { readonly format: number; readonly feature: string },
   options: OperationOptions,
 ): Promise<void> {
-  const leader = await control.ask(ControlServiceService.findLeader, {}, callWith(options)).catch((thrown: unknown) => {
-    // Release 0.1.0 does not know this call.
-    if (QuorumError.from(thrown).code !== "internal") throw thrown;
-  });
-  if ((leader?.storeFormat ?? 0) >= needs.format) return;
-  const message = `buckets cannot have ${needs.feature} yet: upgrade the SuperNode, which runs an earlier release`;
+  const leader = await control
+    .ask(ControlServiceService.findLeader, {}, toCallOptions(options))
+    .catch((thrown: unknown) => {
+      // Release 0.1.0 does not know this call.
+      if (QuorumError.from(thrown).code !== "internal") throw thrown;
+    });
+  if ((leader?.storeFormat ?? 0) >= requirement.format) return;
+  const message = `buckets cannot have ${requirement.feature} yet: upgrade the SuperNode, which runs an earlier release`;
   throw new QuorumError({ code: "precondition_failed", message });
 }
 
 /** Never returns a deleted bucket: a deletion completes only after every DataNode knows that it has begun. */
-async function infoFromDataNodes(parts: BucketsParts, name: string, options: OperationOptions): Promise<BucketInfo> {
-  const { view, nodes, clock, random } = parts;
+async function infoFromDataNodes(deps: BucketsDeps, name: string, options: OperationOptions): Promise<BucketInfo> {
+  const { view, nodes, clock, random } = deps;
   const rankOf = (id: number) => random.fraction() + (view()?.nodes.get(id)?.state === NodeState.NODE_STATE_UP ? 0 : 1);
-  const ranked = [...nodes()]
+  const rankedNodes = [...nodes()]
     .filter(([id]) => view()?.nodes.get(id)?.role !== NodeRole.NODE_ROLE_LOST)
     .map(([id, { channel }]) => ({ channel, rank: rankOf(id) }))
     .sort((a, b) => a.rank - b.rank);
   const answers: Bucket[] = [];
-  const asked = ranked.slice(0, askedNodesMax).map(async ({ channel }) => {
-    const { bucket } = await channel.unary(AdminServiceService.getBucket, { name }, callWith(options));
+  const requests = rankedNodes.slice(0, queriedNodesMax).map(async ({ channel }) => {
+    const { bucket } = await channel.unary(AdminServiceService.getBucket, { name }, toCallOptions(options));
     answers.push(required(bucket, "bucket"));
   });
-  const settled = new AbortController();
-  void Promise.allSettled(asked).then(() => settled.abort());
-  const cause = await Promise.any(asked).then(
-    () => pause(clock, otherAnswersMs, settled.signal),
+  const allSettled = new AbortController();
+  void Promise.allSettled(requests).then(() => allSettled.abort());
+  const cause = await Promise.any(requests).then(
+    () => pause(clock, otherAnswersWaitMs, allSettled.signal),
     (thrown: unknown) => thrown,
   );
   const [newest] = answers.sort((a, b) => b.id - a.id || (b.settingsRevision ?? 0) - (a.settingsRevision ?? 0));
@@ -243,7 +245,7 @@ async function infoFromDataNodes(parts: BucketsParts, name: string, options: Ope
 }
 
 /** Converts a quorum option for the wire. There, 0 means the default, so an explicit 0 is rejected. */
-function quorum(letter: "R" | "W", value: number | undefined): number {
+function quorumToWire(letter: "R" | "W", value: number | undefined): number {
   if (value === undefined) return 0;
   if (Number.isInteger(value) && value >= 1) return value;
   throw invalidArgument(`${letter} must be a whole number from 1 to N, got ${value}`);

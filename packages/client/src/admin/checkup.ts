@@ -1,10 +1,10 @@
 import { type Clock, invalidArgument } from "@quorumfs/core";
 import { AdminServiceService, MaintenanceServiceService, type ProcessFacts } from "@quorumfs/proto";
-import { askNodes, type MaintainedNodes } from "../cluster/ask-nodes.js";
+import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { type NodeDisk, type NodeProcess, toProcessInfo } from "../model/process.js";
 import { required } from "../model/required.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { Checkup } from "../quorumfs.js";
 
 /** The most files that one call of `disks` writes on each node. */
@@ -13,27 +13,30 @@ const filesMax = 100;
 export interface CheckupOptions {
   readonly control: ControlPlane;
   readonly clock: Clock;
-  readonly nodes: MaintainedNodes;
+  readonly nodes: NodeChannels;
 }
 
 /** Diagnostics that each machine of the cluster reports about itself. */
 export function checkupOf({ control, clock, nodes }: CheckupOptions): Checkup {
-  const timed = async <Response>(ask: () => Promise<Response>, facts: (response: Response) => ProcessFacts) => {
+  const timedProcessInfo = async <Response>(
+    send: () => Promise<Response>,
+    factsOf: (response: Response) => ProcessFacts,
+  ) => {
     const sentAtMs = clock.nowMs();
     const sentAtWallMs = clock.wallMs();
-    const response = await ask();
+    const response = await send();
     const roundTripMs = clock.nowMs() - sentAtMs;
-    return toProcessInfo(facts(response), { roundTripMs, wallMs: sentAtWallMs + roundTripMs / 2 });
+    return toProcessInfo(factsOf(response), { roundTripMs, wallMs: sentAtWallMs + roundTripMs / 2 });
   };
   return {
     superNode: (options = {}) =>
-      timed(
-        () => control.channel.unary(AdminServiceService.getStatus, {}, callWith(options)),
+      timedProcessInfo(
+        () => control.channel.unary(AdminServiceService.getStatus, {}, toCallOptions(options)),
         ({ process }) => required(process, "process"),
       ),
     processes: async (options = {}) => {
       const answers = await askNodes(nodes, options, (channel, call) =>
-        timed(
+        timedProcessInfo(
           () => channel.unary(MaintenanceServiceService.describeProcess, {}, call),
           ({ process }) => required(process, "process"),
         ),

@@ -1,9 +1,9 @@
 import { type CallOptions, type Channel, invalidArgument } from "@quorumfs/core";
 import { AdminServiceService, type EventFilter, Severity, type WatchEventsResponse } from "@quorumfs/proto";
 import type { ControlPlane } from "../cluster/control-plane.js";
-import { resumed, type ResumedStreamOptions } from "../cluster/resumed-stream.js";
+import { resumedStream, type ResumedStreamOptions } from "../cluster/resumed-stream.js";
 import { type ClusterEvent, type EventPage, severities, toEvent } from "../model/event.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { EventFilterOptions, ListEventsOptions, WatchEventsOptions } from "../options.js";
 
 /** The most events in one SuperNode response. */
@@ -19,7 +19,7 @@ export async function listEvents(control: ControlPlane, options: ListEventsOptio
     throw invalidArgument(`limit must be a whole number from 1 to ${limitMax}, got ${limit}`);
   }
   const request = { filter: toFilter(options), beforeId: checkId("before", before), limit };
-  const { events, more } = await control.ask(AdminServiceService.listEvents, request, callWith(options));
+  const { events, more } = await control.ask(AdminServiceService.listEvents, request, toCallOptions(options));
   return { events: events.map(toEvent), more };
 }
 
@@ -30,10 +30,10 @@ export async function* watchEvents(
 ): AsyncGenerator<ClusterEvent, void, undefined> {
   const filter = toFilter(options);
   let after = options.after === undefined ? undefined : checkId("after", options.after);
-  const responses = resumed({
+  const responses = resumedStream({
     ...watch,
     call: options,
-    open: (channel, call) => follow({ channel, call, filter, after, begun: (id) => (after = id) }),
+    open: (channel, call) => follow({ channel, call, filter, after, onStartPosition: (id) => (after = id) }),
   });
   for await (const { events } of responses) {
     for (const event of events) {
@@ -43,33 +43,33 @@ export async function* watchEvents(
   }
 }
 
-interface Following {
+interface FollowOptions {
   readonly channel: Channel;
   readonly call: CallOptions;
   readonly filter: EventFilter;
   /** The id of the last event seen; undefined to watch only new events. */
   readonly after: number | undefined;
   /** Called with the starting position, so that no event is missed if the stream breaks before the first one. */
-  readonly begun: (after: number) => void;
+  readonly onStartPosition: (after: number) => void;
 }
 
-async function* follow(options: Following): AsyncGenerator<WatchEventsResponse, void, undefined> {
-  const { channel, call, filter, begun } = options;
-  const list = (limit: number, of?: EventFilter) =>
+async function* follow(options: FollowOptions): AsyncGenerator<WatchEventsResponse, void, undefined> {
+  const { channel, call, filter, onStartPosition } = options;
+  const list = (limit: number, eventFilter?: EventFilter) =>
     channel.unary(
       AdminServiceService.listEvents,
-      { filter: of, beforeId: 0, limit },
+      { filter: eventFilter, beforeId: 0, limit },
       { ...call, timeoutMs: listTimeoutMs },
     );
-  const newest = (await list(1)).events[0]?.id ?? 0;
-  let after = options.after ?? newest;
-  begun(after);
+  const newestId = (await list(1)).events[0]?.id ?? 0;
+  let after = options.after ?? newestId;
+  onStartPosition(after);
   // On the wire, 0 means "from now on". A SuperNode whose store was recreated restarts its event ids.
-  if (options.after === 0 || after > newest) {
+  if (options.after === 0 || after > newestId) {
     const { events } = await list(limitMax, filter);
-    after = newest;
+    after = newestId;
     yield { events: events.toReversed() };
-    begun(after);
+    onStartPosition(after);
   }
   yield* channel.serverStream(AdminServiceService.watchEvents, { filter, afterId: after }, call);
 }

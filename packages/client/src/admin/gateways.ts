@@ -2,7 +2,7 @@ import { invalidArgument, parseFileName } from "@quorumfs/core";
 import { AccessServiceService } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
 /** An S3 gateway. */
@@ -61,7 +61,7 @@ const validMsDefault = 24 * 60 * 60 * 1000;
 export function gatewaysOf(control: ControlPlane): Gateways {
   return {
     async list(options = {}) {
-      const { gateways } = await control.ask(AccessServiceService.listGateways, {}, callWith(options));
+      const { gateways } = await control.ask(AccessServiceService.listGateways, {}, toCallOptions(options));
       return gateways.map(({ up, lastSeenAtMs, ...gateway }) => ({
         ...gateway,
         state: up ? "up" : "down",
@@ -70,7 +70,7 @@ export function gatewaysOf(control: ControlPlane): Gateways {
     },
     async report(report, options = {}) {
       const request = { ...report, usedKeys: [...report.usedKeys] };
-      await control.channel.unary(AccessServiceService.reportGateway, request, callWith(options));
+      await control.channel.unary(AccessServiceService.reportGateway, request, toCallOptions(options));
     },
   };
 }
@@ -81,6 +81,6 @@ export async function createLink(control: ControlPlane, name: string, options: S
     throw invalidArgument(`validMs must be a whole number of milliseconds, got ${validMs}`);
   }
   const request = { ...parseFileName(name), validMs, upload, versionId, gatewayUrl };
-  const { url, expiresAtMs, key } = await control.ask(AccessServiceService.createLink, request, callWith(options));
+  const { url, expiresAtMs, key } = await control.ask(AccessServiceService.createLink, request, toCallOptions(options));
   return { url, method: upload ? "PUT" : "GET", expiresAt: wallDate(expiresAtMs), key };
 }

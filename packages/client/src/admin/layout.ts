@@ -1,10 +1,10 @@
 import { assignmentsOf, completeQuorum, type Clock, invalidArgument, QuorumError, type Random } from "@quorumfs/core";
 import { AdminServiceService } from "@quorumfs/proto";
 import type { ControlPlane } from "../cluster/control-plane.js";
-import { noSuperNode } from "../cluster/control-plane.js";
+import { noSuperNodeError } from "../cluster/control-plane.js";
 import { hasEnded, type LayoutChange, type NodeChange } from "../model/layout.js";
 import { fromNodeChange, toLayoutChange, toLayoutInfo, toLayoutPlan } from "../model/layout.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import type { Layout } from "../quorumfs.js";
 import { backoffMs } from "../retry/backoff.js";
@@ -20,16 +20,16 @@ export interface LayoutOptions {
 export function layoutOf(options: LayoutOptions): Layout {
   const { control } = options;
   const layout: Layout = {
-    show: async (call = {}) => toLayoutInfo(await control.ask(AdminServiceService.getLayout, {}, callWith(call))),
+    show: async (call = {}) => toLayoutInfo(await control.ask(AdminServiceService.getLayout, {}, toCallOptions(call))),
     partitions: async (call = {}) => {
-      const { cluster } = await control.ask(AdminServiceService.getStatus, {}, callWith(call));
+      const { cluster } = await control.ask(AdminServiceService.getStatus, {}, toCallOptions(call));
       return assignmentsOf(cluster?.layout).map(({ nodes, joining }) => ({ nodes, joining }));
     },
     plan: async (changes = [], call = {}) => {
       const { replicas } = call;
       if (replicas !== undefined) completeQuorum({ replicas });
-      const request = { changes: changes.map(checked), replicas };
-      const { plan } = await control.ask(AdminServiceService.planLayout, request, callWith(call));
+      const request = { changes: changes.map(checkNodeChange), replicas };
+      const { plan } = await control.ask(AdminServiceService.planLayout, request, toCallOptions(call));
       if (replicas !== undefined && plan?.replicas !== replicas) {
         throw new QuorumError({ code: "precondition_failed", message: "this SuperNode cannot change N; upgrade it" });
       }
@@ -41,23 +41,23 @@ export function layoutOf(options: LayoutOptions): Layout {
         throw invalidArgument(`${baseLayout} is not the number of a layout`);
       // An earlier release would ignore `replicas` and apply the rest of the change.
       if (replicas !== undefined) await layout.plan(changes, call);
-      const request = { changes: changes.map(checked), baseLayout, replicas };
+      const request = { changes: changes.map(checkNodeChange), baseLayout, replicas };
       const { change } = await control.command(AdminServiceService.applyLayout, request, {
         title: "the layout change",
-        ...callWith(call),
+        ...toCallOptions(call),
       });
       return change && toLayoutChange(change);
     },
     stop: async (call = {}) => {
       const title = "stopping the layout change";
-      const { change } = await control.command(AdminServiceService.stopLayout, {}, { title, ...callWith(call) });
+      const { change } = await control.command(AdminServiceService.stopLayout, {}, { title, ...toCallOptions(call) });
       return change && toLayoutChange(change);
     },
     history: async (call = {}) => {
-      const { changes } = await control.ask(AdminServiceService.listLayoutChanges, {}, callWith(call));
+      const { changes } = await control.ask(AdminServiceService.listLayoutChanges, {}, toCallOptions(call));
       return changes.map(toLayoutChange);
     },
-    watch: (call = {}) => watch({ ...options, layout, call }),
+    watch: (call = {}) => watchChange({ ...options, layout, call }),
     drain: (node, call) => layout.apply([{ node, role: "draining" }], call),
     activate: (node, call) => layout.apply([{ node, role: "active" }], call),
     remove: (node, { lost = false, ...call } = {}) => layout.apply([{ node, role: lost ? "lost" : "leaving" }], call),
@@ -68,7 +68,7 @@ export function layoutOf(options: LayoutOptions): Layout {
 }
 
 /** 0 means "no node" on the wire. */
-function checked(change: NodeChange) {
+function checkNodeChange(change: NodeChange) {
   for (const id of [change.node, ...(change.replacedBy === undefined ? [] : [change.replacedBy])]) {
     if (!Number.isInteger(id) || id < 1 || id > 0xffff_ffff) throw invalidArgument(`${id} is not the id of a DataNode`);
   }
@@ -77,36 +77,40 @@ function checked(change: NodeChange) {
 }
 
 /** Survives SuperNode restarts, as the change itself does. */
-async function* watch(
+async function* watchChange(
   options: LayoutOptions & { readonly layout: Layout; readonly call: OperationOptions },
 ): AsyncGenerator<LayoutChange, void, undefined> {
   const { control, clock, random, layout, call } = options;
-  const { timeoutMs, signal } = callWith(call);
-  const stream = signal ? { signal } : {};
-  let last: LayoutChange | undefined;
-  let heardAtMs = clock.nowMs();
+  const { timeoutMs, signal } = toCallOptions(call);
+  const streamOptions = signal ? { signal } : {};
+  let lastChange: LayoutChange | undefined;
+  let lastMessageAtMs = clock.nowMs();
   for (let round = 1; ; round += 1) {
     const { channel } = control;
     try {
-      for await (const { change } of channel.serverStream(AdminServiceService.watchLayoutChange, {}, stream)) {
+      for await (const { change } of channel.serverStream(AdminServiceService.watchLayoutChange, {}, streamOptions)) {
         round = 0;
-        heardAtMs = clock.nowMs();
-        last = toLayoutChange(required(change, "change"));
-        yield last;
-        if (hasEnded(last)) return;
+        lastMessageAtMs = clock.nowMs();
+        lastChange = toLayoutChange(required(change, "change"));
+        yield lastChange;
+        if (hasEnded(lastChange)) return;
       }
       // Either no change was in progress, or it ended while we were disconnected.
-      if (last) yield* await outcomeOf(last, layout, call);
+      if (lastChange) yield* await outcomeOf(lastChange, layout, call);
       return;
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       if (error.code !== "unavailable") throw error;
-      if (clock.nowMs() - heardAtMs >= timeoutMs) throw noSuperNode([channel.address], error);
+      if (clock.nowMs() - lastMessageAtMs >= timeoutMs) throw noSuperNodeError([channel.address], error);
     }
     await new Promise<void>((resolve) => void clock.after(backoffMs(Math.max(1, round), random), resolve));
   }
 }
 
-async function outcomeOf(last: LayoutChange, layout: Layout, call: OperationOptions): Promise<readonly LayoutChange[]> {
-  return (await layout.history(call)).filter(({ id }) => id === last.id);
+async function outcomeOf(
+  lastChange: LayoutChange,
+  layout: Layout,
+  call: OperationOptions,
+): Promise<readonly LayoutChange[]> {
+  return (await layout.history(call)).filter(({ id }) => id === lastChange.id);
 }

@@ -1,6 +1,6 @@
 import { AdminServiceService } from "@quorumfs/proto";
 import type { ControlPlane } from "../cluster/control-plane.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
 /**
@@ -28,11 +28,11 @@ export function notificationTargetsOf(control: ControlPlane): NotificationTarget
   const set =
     (exists: boolean) =>
     async (name: string, options: OperationOptions = {}) => {
-      await control.ask(AdminServiceService.setNotificationTarget, { name, exists }, callWith(options));
+      await control.ask(AdminServiceService.setNotificationTarget, { name, exists }, toCallOptions(options));
     };
   return {
     async list(options = {}) {
-      return (await control.ask(AdminServiceService.listNotificationTargets, {}, callWith(options))).names;
+      return (await control.ask(AdminServiceService.listNotificationTargets, {}, toCallOptions(options))).names;
     },
     add: set(true),
     remove: set(false),

@@ -17,22 +17,22 @@ import {
   NodeState,
   RecoveryServiceService,
 } from "@quorumfs/proto";
-import type { MaintainedNodes } from "../cluster/ask-nodes.js";
+import type { NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { type LayoutChange, toLayoutChange } from "../model/layout.js";
 import { type FileLoss, type Recovery, type RecoveryPlan, type RecoveryRisk, toFileLoss } from "../model/recovery.js";
 import { required } from "../model/required.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
 // The timeout is long because a DataNode scans a whole bucket, or all of its chunks, in one call.
-const walkTimeoutMs = 24 * 3_600_000;
+const scanTimeoutMs = 24 * 3_600_000;
 
 export class ClusterRecovery implements Recovery {
   readonly #control: ControlPlane;
-  readonly #nodes: MaintainedNodes;
+  readonly #nodes: NodeChannels;
 
-  constructor(options: { readonly control: ControlPlane; readonly nodes: MaintainedNodes }) {
+  constructor(options: { readonly control: ControlPlane; readonly nodes: NodeChannels }) {
     this.#control = options.control;
     this.#nodes = options.nodes;
   }
@@ -45,30 +45,31 @@ export class ClusterRecovery implements Recovery {
     const { plan } = await this.#control.ask(
       RecoveryServiceService.planRecovery,
       { lostNodes: [...lost] },
-      callWith(options),
+      toCallOptions(options),
     );
     return required(plan, "plan");
   }
 
   async start({ lostNodes, baseLayout }: RecoveryPlan, options: OperationOptions = {}): Promise<LayoutChange> {
     const request = { lostNodes: [...lostNodes], baseLayout };
-    const call = { title: "the recovery", ...callWith(options) };
+    const call = { title: "the recovery", ...toCallOptions(options) };
     const { change } = await this.#control.command(RecoveryServiceService.startRecovery, request, call);
     try {
-      await this.#reinstate(await this.#cluster(options), options);
+      await this.#reinstateVersions(await this.#fetchCluster(options), options);
     } catch (cause) {
       const { code, message } = QuorumError.from(cause);
-      const what = "the recovery has begun, but some versioned files may still be hidden; its report brings them back";
-      throw new QuorumError({ code, message: `${what} (${message})`, cause });
+      const summary =
+        "the recovery has begun, but some versioned files may still be hidden; running its report restores them";
+      throw new QuorumError({ code, message: `${summary} (${message})`, cause });
     }
     return toLayoutChange(required(change, "change"));
   }
 
   async status(options: OperationOptions = {}): Promise<RecoveryRisk | undefined> {
-    const cluster = await this.#cluster(options);
+    const cluster = await this.#fetchCluster(options);
     const { layout, replicas } = cluster;
     if (!layout?.recovery || !isRecovering(layout)) return undefined;
-    const buckets = usersBuckets(cluster).map((bucket) => ({
+    const buckets = userBuckets(cluster).map((bucket) => ({
       name: bucket.name,
       partitions: partitionsAtRisk(layout.recovery, firstQuorumsOf(bucket, replicas)).size,
     }));
@@ -76,28 +77,28 @@ export class ClusterRecovery implements Recovery {
   }
 
   async *report(options: OperationOptions = {}): AsyncGenerator<FileLoss> {
-    const cluster = await this.#cluster(options);
+    const cluster = await this.#fetchCluster(options);
     // Repeat this step, since the caller of `start` may have died before reaching it.
-    await this.#reinstate(cluster, options);
+    await this.#reinstateVersions(cluster, options);
     const layout = cluster.layout?.number ?? 0;
-    const call = callWith({ ...options, timeoutMs: walkTimeoutMs });
-    const channels = this.#survivors(cluster);
+    const call = toCallOptions({ ...options, timeoutMs: scanTimeoutMs });
+    const channels = this.#survivorChannels(cluster);
     const lostVersions = new Map<string, FileLoss>();
     for (const channel of channels) {
       for await (const { files } of channel.serverStream(RecoveryServiceService.listLostVersions, { layout }, call)) {
         for (const loss of files.map(toFileLoss)) lostVersions.set(loss.name, loss);
       }
     }
-    for (const { name: bucket } of usersBuckets(cluster)) {
+    for (const { name: bucket } of userBuckets(cluster)) {
       for await (const { files } of channels[0].serverStream(
         RecoveryServiceService.checkFiles,
         { layout, bucket },
         call,
       )) {
         for (const loss of files.map(toFileLoss)) {
-          const known = loss.versionId === undefined ? lostVersions.get(loss.name) : undefined;
-          if (known) lostVersions.delete(loss.name);
-          yield known && loss.kind === "possibly_old" ? known : loss;
+          const lostVersion = loss.versionId === undefined ? lostVersions.get(loss.name) : undefined;
+          if (lostVersion) lostVersions.delete(loss.name);
+          yield lostVersion && loss.kind === "possibly_old" ? lostVersion : loss;
         }
       }
     }
@@ -105,30 +106,34 @@ export class ClusterRecovery implements Recovery {
   }
 
   async finish(options: OperationOptions = {}): Promise<void> {
-    await this.#reinstate(await this.#cluster(options), options);
+    await this.#reinstateVersions(await this.#fetchCluster(options), options);
     await this.#control.command(
       RecoveryServiceService.finishRecovery,
       {},
-      { title: "finishing the recovery", ...callWith(options) },
+      { title: "finishing the recovery", ...toCallOptions(options) },
     );
   }
 
-  async #reinstate(cluster: Cluster, options: OperationOptions): Promise<void> {
+  async #reinstateVersions(cluster: Cluster, options: OperationOptions): Promise<void> {
     if (!isRecovering(cluster.layout)) return;
     const layout = cluster.layout?.number ?? 0;
-    const call = callWith({ ...options, timeoutMs: walkTimeoutMs });
+    const call = toCallOptions({ ...options, timeoutMs: scanTimeoutMs });
     for (const { name: bucket } of cluster.buckets.filter(({ versioning }) => versioning)) {
-      await this.#survivors(cluster)[0].unary(RecoveryServiceService.reinstateVersions, { layout, bucket }, call);
+      await this.#survivorChannels(cluster)[0].unary(
+        RecoveryServiceService.reinstateVersions,
+        { layout, bucket },
+        call,
+      );
     }
   }
 
-  async #cluster(options: OperationOptions): Promise<Cluster> {
-    const { cluster } = await this.#control.ask(AdminServiceService.getStatus, {}, callWith(options));
+  async #fetchCluster(options: OperationOptions): Promise<Cluster> {
+    const { cluster } = await this.#control.ask(AdminServiceService.getStatus, {}, toCallOptions(options));
     return required(cluster, "cluster");
   }
 
   /** The DataNodes that can have chunks. @throws QuorumError `unavailable` */
-  #survivors({ nodes, layout }: Cluster): readonly [Channel, ...Channel[]] {
+  #survivorChannels({ nodes, layout }: Cluster): readonly [Channel, ...Channel[]] {
     const holders = new Set(assignmentsOf(layout).flatMap(membersOf));
     const [first, ...others] = nodes
       .filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST)
@@ -146,6 +151,6 @@ export class ClusterRecovery implements Recovery {
   }
 }
 
-function usersBuckets({ buckets }: Cluster): readonly Bucket[] {
+function userBuckets({ buckets }: Cluster): readonly Bucket[] {
   return buckets.filter(({ name }) => !isInternalBucket(name));
 }

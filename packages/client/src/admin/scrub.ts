@@ -1,18 +1,18 @@
 import { type Channel, invalidArgument } from "@quorumfs/core";
 import { MaintenanceServiceService, type ScrubStatus } from "@quorumfs/proto";
-import { askNodes, type MaintainedNodes } from "../cluster/ask-nodes.js";
+import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import { required } from "../model/required.js";
 import { type NodeScrub, toScrubInfo } from "../model/scrub.js";
-import type { callWith } from "../operation/call-options.js";
+import type { toCallOptions } from "../operation/call-options.js";
 import type { MaintenanceOptions, StartScrubOptions } from "../options.js";
 import type { Scrub } from "../quorumfs.js";
 
-type CallOptions = ReturnType<typeof callWith>;
+type CallOptions = ReturnType<typeof toCallOptions>;
 
 type AskNode = (channel: Channel, call: CallOptions) => Promise<{ readonly status?: ScrubStatus | undefined }>;
 
 /** Scrub control, served by each DataNode for itself. */
-export function scrubOf(nodes: MaintainedNodes): Scrub {
+export function scrubOf(nodes: NodeChannels): Scrub {
   const ask = async (options: MaintenanceOptions, call: AskNode): Promise<readonly NodeScrub[]> => {
     const answers = await askNodes(nodes, options, async (channel, callOptions) =>
       toScrubInfo(required((await call(channel, callOptions)).status, "status")),

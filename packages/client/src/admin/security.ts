@@ -2,9 +2,9 @@ import type { Clock } from "@quorumfs/core";
 import { MaintenanceServiceService, TrustServiceService } from "@quorumfs/proto";
 import { type Login, newCertificateKeys } from "@quorumfs/security";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
-import { askNodes, type MaintainedNodes } from "../cluster/ask-nodes.js";
+import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
 export interface JoinToken {
@@ -52,14 +52,14 @@ export function securityOf(options: {
   readonly control: ControlPlane;
   readonly endpoints: readonly string[];
   readonly clusterId: () => string;
-  readonly nodes: MaintainedNodes;
+  readonly nodes: NodeChannels;
   readonly clock: Clock;
 }): Security {
   const { control, endpoints, clusterId, nodes } = options;
   return {
     async createJoinToken(call = {}) {
       const { validMs = 0 } = call;
-      const answer = await control.ask(TrustServiceService.createJoinToken, { validMs }, callWith(call));
+      const answer = await control.ask(TrustServiceService.createJoinToken, { validMs }, toCallOptions(call));
       return { token: answer.joinToken, expiresAt: wallDate(answer.expiresAtMs) };
     },
     async createCertificate(keyName, call = {}) {
@@ -69,15 +69,15 @@ export function securityOf(options: {
       const { chain, authority } = await control.ask(
         TrustServiceService.issueClientCertificate,
         request,
-        callWith(call),
+        toCallOptions(call),
       );
       return { endpoints, clusterId: clusterId(), authority, certificate: { chain, privateKey } };
     },
     async plaintextCallers(call = {}) {
       const method = MaintenanceServiceService.listPlaintextCallers;
       const [superNode, dataNodes] = await Promise.all([
-        control.ask(method, {}, callWith(call)),
-        askNodes(nodes, call, (channel, terms) => channel.unary(method, {}, terms)),
+        control.ask(method, {}, toCallOptions(call)),
+        askNodes(nodes, call, (channel, callOptions) => channel.unary(method, {}, callOptions)),
       ]);
       const answers = [{ node: 0, answer: superNode }, ...dataNodes];
       return answers.flatMap(({ node: calledNode, answer }) =>

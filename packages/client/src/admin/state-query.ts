@@ -6,9 +6,9 @@ import {
   type GetFileSystemStateResponse,
   type StateFilter,
 } from "@quorumfs/proto";
-import { type ControlPlane, isUnanswered, noSuperNode } from "../cluster/control-plane.js";
+import { type ControlPlane, isUnanswered, noSuperNodeError } from "../cluster/control-plane.js";
 import type { FileState, StateQuery, StateSummary } from "../model/file-state.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { StateOptions } from "../options.js";
 import { filesOf } from "../model/file-state.js";
 import { toStateSummary } from "../model/file-state.js";
@@ -28,7 +28,7 @@ class RunningQuery implements StateQuery {
   readonly #request: GetFileSystemStateRequest;
   #summary: StateSummary | undefined;
   #isTruncated = false;
-  #last: FileState | undefined;
+  #lastFile: FileState | undefined;
   #filesSoFar = 0;
 
   constructor(control: ControlPlane, options: StateOptions) {
@@ -42,7 +42,7 @@ class RunningQuery implements StateQuery {
   }
 
   get next(): string | undefined {
-    return this.#isTruncated ? this.#last?.name : undefined;
+    return this.#isTruncated ? this.#lastFile?.name : undefined;
   }
 
   get filesSoFar(): number {
@@ -52,7 +52,7 @@ class RunningQuery implements StateQuery {
   async totals(): Promise<StateSummary> {
     for await (const _file of this);
     if (this.#summary) return this.#summary;
-    throw new QuorumError({ code: "internal", message: "the answer of the SuperNode ended without the totals" });
+    throw new QuorumError({ code: "internal", message: "the SuperNode's response ended without the totals" });
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<FileState, void, undefined> {
@@ -62,7 +62,7 @@ class RunningQuery implements StateQuery {
         if (page) {
           this.#filesSoFar += page.files?.count ?? 0;
           for (const file of filesOf(page)) {
-            this.#last = file;
+            this.#lastFile = file;
             yield file;
           }
         }
@@ -74,7 +74,7 @@ class RunningQuery implements StateQuery {
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       throw error.code === "unavailable" && error.details.mayHaveRun === false
-        ? noSuperNode([this.#control.channel.address], error)
+        ? noSuperNodeError([this.#control.channel.address], error)
         : error;
     }
   }
@@ -83,20 +83,21 @@ class RunningQuery implements StateQuery {
   async *#messages(): AsyncGenerator<GetFileSystemStateResponse> {
     for (let attempt = 1; ; attempt += 1) {
       try {
-        yield* this.#ask();
+        yield* this.#openStream();
         return;
       } catch (thrown) {
         const error = QuorumError.from(thrown);
-        const isBrokenOff = isUnanswered(error) && error.details.mayHaveRun !== false && this.#control.channel.isGroup;
-        if (!isBrokenOff || this.#last || attempt === attemptsMax) throw error;
+        const wasInterrupted =
+          isUnanswered(error) && error.details.mayHaveRun !== false && this.#control.channel.isGroup;
+        if (!wasInterrupted || this.#lastFile || attempt === attemptsMax) throw error;
       }
     }
   }
 
-  #ask(): AsyncIterable<GetFileSystemStateResponse> {
+  #openStream(): AsyncIterable<GetFileSystemStateResponse> {
     const { channel } = this.#control;
     const { node, timeoutMs = timeoutMsDefault } = this.#options;
-    const call = callWith({ ...this.#options, timeoutMs });
+    const call = toCallOptions({ ...this.#options, timeoutMs });
     if (node === undefined) return channel.serverStream(ClusterServiceService.getFileSystemState, this.#request, call);
     return channel.serverStream(ClusterServiceService.listFilesOnNode, { ...this.#request, nodeId: node }, call);
   }
@@ -104,15 +105,15 @@ class RunningQuery implements StateQuery {
 
 function requestOf(options: StateOptions): GetFileSystemStateRequest {
   const { after, limit, totalsOnly = false } = options;
-  const place = after === undefined ? undefined : parseFileName(after);
+  const startAfter = after === undefined ? undefined : parseFileName(after);
   if (limit !== undefined && (!Number.isSafeInteger(limit) || limit < 1)) {
     throw invalidArgument(`limit must be a whole number from 1, got ${limit}`);
   }
   if (limit !== undefined && totalsOnly) throw invalidArgument("limit cannot be used with totalsOnly");
   return {
     filter: filterOf(options),
-    afterBucket: place?.bucket ?? "",
-    afterPath: place?.path ?? "",
+    afterBucket: startAfter?.bucket ?? "",
+    afterPath: startAfter?.path ?? "",
     limit: limit ?? 0,
     totalsOnly,
     columns: true,

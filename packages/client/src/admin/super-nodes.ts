@@ -2,7 +2,7 @@ import { parseEndpoint } from "@quorumfs/core";
 import { SuperNodeServiceService, type SuperNodeStatus, TrustServiceService } from "@quorumfs/proto";
 import { wallDate } from "../adapters/wall-date.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import type { JoinToken, ValidityOptions } from "./security.js";
 
@@ -45,11 +45,11 @@ export interface SuperNodes {
 export function superNodesOf(control: ControlPlane): SuperNodes {
   const change = async (request: { add: string; remove: string }, options: OperationOptions = {}): Promise<void> => {
     const title = "the change of SuperNodes";
-    await control.command(SuperNodeServiceService.changeSuperNodes, request, { title, ...callWith(options) });
+    await control.command(SuperNodeServiceService.changeSuperNodes, request, { title, ...toCallOptions(options) });
   };
   return {
     async list(options = {}) {
-      const { superNodes } = await control.ask(SuperNodeServiceService.listSuperNodes, {}, callWith(options));
+      const { superNodes } = await control.ask(SuperNodeServiceService.listSuperNodes, {}, toCallOptions(options));
       return superNodes.map(toSuperNodeInfo);
     },
     known: () => control.channel.addresses,
@@ -58,13 +58,13 @@ export function superNodesOf(control: ControlPlane): SuperNodes {
     remove: async (address, options) => change({ add: "", remove: parseEndpoint(address) }, options),
     async createJoinToken(options = {}) {
       const request = { validMs: options.validMs ?? 0, superNode: true };
-      const answer = await control.ask(TrustServiceService.createJoinToken, request, callWith(options));
+      const answer = await control.ask(TrustServiceService.createJoinToken, request, toCallOptions(options));
       return { token: answer.joinToken, expiresAt: wallDate(answer.expiresAtMs) };
     },
   };
 }
 
 function toSuperNodeInfo({ address, leader, voter, spare, up }: SuperNodeStatus): SuperNodeInfo {
-  const waiting = spare ? "spare" : "standby";
-  return { address, leader, role: voter ? "voter" : waiting, state: up ? "up" : "down" };
+  const nonVoterRole = spare ? "spare" : "standby";
+  return { address, leader, role: voter ? "voter" : nonVoterRole, state: up ? "up" : "down" };
 }

@@ -1,6 +1,6 @@
 import { AdminServiceService } from "@quorumfs/proto";
 import type { ControlPlane } from "../cluster/control-plane.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
 /**
@@ -17,10 +17,10 @@ export interface WorkloadReports {
 export function workloadReportsOf(control: ControlPlane): WorkloadReports {
   return {
     async save(report, options = {}) {
-      await control.ask(AdminServiceService.saveWorkloadReport, { report }, callWith(options));
+      await control.ask(AdminServiceService.saveWorkloadReport, { report }, toCallOptions(options));
     },
     async list(options = {}) {
-      return (await control.ask(AdminServiceService.listWorkloadReports, {}, callWith(options))).reports;
+      return (await control.ask(AdminServiceService.listWorkloadReports, {}, toCallOptions(options))).reports;
     },
   };
 }

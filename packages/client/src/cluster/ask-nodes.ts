@@ -1,10 +1,10 @@
 import { setMaxListeners } from "node:events";
 import { type Channel, invalidArgument, QuorumError } from "@quorumfs/core";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { MaintenanceOptions } from "../options.js";
 
 /** The cluster's DataNodes by id, each with its channel. */
-export type MaintainedNodes = () => ReadonlyMap<number, { readonly channel: Channel }>;
+export type NodeChannels = () => ReadonlyMap<number, { readonly channel: Channel }>;
 
 export type NodeAnswer<Answer> =
   | { readonly node: number; readonly answer: Answer; readonly error?: undefined }
@@ -17,20 +17,20 @@ export type NodeAnswer<Answer> =
  * @throws QuorumError `invalid_argument` if there is no such node
  */
 export async function askNodes<Answer>(
-  nodes: MaintainedNodes,
+  nodes: NodeChannels,
   options: MaintenanceOptions,
-  ask: (channel: Channel, call: ReturnType<typeof callWith>) => Promise<Answer>,
+  ask: (channel: Channel, call: ReturnType<typeof toCallOptions>) => Promise<Answer>,
 ): Promise<readonly NodeAnswer<Answer>[]> {
-  const known = nodes();
+  const peers = nodes();
   // Use a signal of our own: every call adds a listener, and Node.js warns when the caller's signal has more than ten.
-  const shared = new AbortController();
-  setMaxListeners(0, shared.signal);
-  const giveUp = (): void => shared.abort();
-  options.signal?.addEventListener("abort", giveUp, { once: true });
-  if (options.signal?.aborted === true) giveUp();
-  const call = { ...callWith(options), signal: shared.signal };
-  const asked = (options.nodes ?? [...known.keys()]).map(async (node): Promise<NodeAnswer<Answer>> => {
-    const peer = known.get(node);
+  const controller = new AbortController();
+  setMaxListeners(0, controller.signal);
+  const abort = (): void => controller.abort();
+  options.signal?.addEventListener("abort", abort, { once: true });
+  if (options.signal?.aborted === true) abort();
+  const call = { ...toCallOptions(options), signal: controller.signal };
+  const requests = (options.nodes ?? [...peers.keys()]).map(async (node): Promise<NodeAnswer<Answer>> => {
+    const peer = peers.get(node);
     if (!peer) {
       throw invalidArgument(`there is no DataNode ${node}`);
     }
@@ -41,8 +41,8 @@ export async function askNodes<Answer>(
     }
   });
   try {
-    return (await Promise.all(asked)).sort((a, b) => a.node - b.node);
+    return (await Promise.all(requests)).sort((a, b) => a.node - b.node);
   } finally {
-    options.signal?.removeEventListener("abort", giveUp);
+    options.signal?.removeEventListener("abort", abort);
   }
 }

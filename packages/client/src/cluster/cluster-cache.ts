@@ -17,7 +17,7 @@ export interface ClusterCacheOptions {
 export class ClusterCache {
   readonly #options: ClusterCacheOptions;
   /** The view to write once the current write has finished. */
-  #next: Cluster | undefined;
+  #pendingCluster: Cluster | undefined;
   #writing: Promise<void> | undefined;
 
   constructor(options: ClusterCacheOptions) {
@@ -27,30 +27,31 @@ export class ClusterCache {
   /** @returns undefined if there is no usable cache; the reason is logged */
   async load(): Promise<Cluster | undefined> {
     const { file, endpoints, log } = this.#options;
-    const ignored = (reason: string): undefined => void log.warn("cluster.cache-ignored", { file: file.path, reason });
+    const ignoreCache = (reason: string): undefined =>
+      void log.warn("cluster.cache-ignored", { file: file.path, reason });
     try {
       const text = await file.read();
       if (text === undefined) return undefined;
       const stored = parse(text);
-      if (!stored) return ignored("it is damaged, or of another release");
+      if (!stored) return ignoreCache("it is damaged, or was written by another release");
       if (stored.endpoints.some((endpoint) => endpoints.includes(endpoint))) return stored.cluster;
-      return ignored(`it was written for the SuperNode at ${stored.endpoints.join(", ")}`);
+      return ignoreCache(`it was written for the SuperNode at ${stored.endpoints.join(", ")}`);
     } catch (thrown) {
-      return ignored(QuorumError.from(thrown).message);
+      return ignoreCache(QuorumError.from(thrown).message);
     }
   }
 
   /** Writes in the background. If several views are waiting, only the latest is written. */
   save(cluster: Cluster): void {
-    this.#next = cluster;
+    this.#pendingCluster = cluster;
     this.#writing ??= this.#write();
   }
 
   async #write(): Promise<void> {
     const { file, endpoints, log } = this.#options;
-    while (this.#next) {
-      const cluster = this.#next;
-      this.#next = undefined;
+    while (this.#pendingCluster) {
+      const cluster = this.#pendingCluster;
+      this.#pendingCluster = undefined;
       try {
         await file.write(textOf({ endpoints, cluster }));
       } catch (thrown) {
@@ -78,9 +79,9 @@ function textOf({ endpoints, cluster }: StoredCluster): string {
 
 /** @returns undefined if the text was not written by {@link textOf} */
 function parse(text: string): StoredCluster | undefined {
-  const head = text.slice(0, text.indexOf("\n") + 1);
-  const content = text.slice(head.length);
-  if (head !== `${formatName} ${checksumOf(content)}\n`) return undefined;
+  const header = text.slice(0, text.indexOf("\n") + 1);
+  const content = text.slice(header.length);
+  if (header !== `${formatName} ${checksumOf(content)}\n`) return undefined;
   const [endpoints = "", cluster = ""] = content.split("\n");
   return { endpoints: endpoints.split(" "), cluster: Cluster.decode(Buffer.from(cluster, "base64")) };
 }

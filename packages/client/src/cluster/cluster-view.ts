@@ -18,7 +18,7 @@ import {
 } from "@quorumfs/core";
 import type { Bucket, Cluster, Node, Partition } from "@quorumfs/proto";
 import { type BucketInfo, byName, toBucketInfo } from "../model/bucket.js";
-import type { ChunkPlaces } from "./chunk-places.js";
+import type { ChunkPlacement } from "./chunk-placement.js";
 import { shardRoute, type ShardRoute } from "./shard-route.js";
 
 /** Nodes that may have a chunk, in the order in which to ask them. */
@@ -67,16 +67,17 @@ export class ClusterView {
   }
 
   /** The replicas of a chunk in this bucket, and how many of them must store it. */
-  chunkPlaces(bucket: string, upload: Uint8Array, index: number): ChunkPlaces {
-    const known = this.#buckets.get(bucket);
-    const first = known && firstQuorumsOf(known, this.replicas);
-    const needed = ({ length }: readonly number[]): number => (first ? quorumsFor(first, length).write : length);
+  chunkPlacement(bucket: string, upload: Uint8Array, index: number): ChunkPlacement {
+    const bucketConfig = this.#buckets.get(bucket);
+    const initialQuorums = bucketConfig && firstQuorumsOf(bucketConfig, this.replicas);
+    const writeQuorumOf = ({ length }: readonly number[]): number =>
+      initialQuorums ? quorumsFor(initialQuorums, length).write : length;
     const { nodes, joining, survivors } = this.#chunkPartition(upload, index);
     const groups = [nodes, joining].filter((members) => members.length > 0);
     return {
       groups: groups.map((members) => ({
         nodes: members,
-        needed: survivors && members === nodes ? nodes.length : needed(members),
+        needed: survivors && members === nodes ? nodes.length : writeQuorumOf(members),
       })),
       nodes: [...new Set(groups.flat())],
     };
@@ -88,9 +89,9 @@ export class ClusterView {
    */
   chunkReaders(upload: Uint8Array, index: number): ChunkReaders {
     const { nodes, joining } = this.#chunkPartition(upload, index);
-    const next = joining.filter((node) => !nodes.includes(node));
-    const others = [...this.nodes.keys()].filter((node) => !nodes.includes(node) && !next.includes(node));
-    return { replicas: [nodes, next], others };
+    const newReplicas = joining.filter((node) => !nodes.includes(node));
+    const others = [...this.nodes.keys()].filter((node) => !nodes.includes(node) && !newReplicas.includes(node));
+    return { replicas: [nodes, newReplicas], others };
   }
 
   /**

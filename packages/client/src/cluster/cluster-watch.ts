@@ -3,7 +3,7 @@ import { type Cluster, ClusterServiceService, type Loads, type WatchLayoutRespon
 import { backoffMs } from "../retry/backoff.js";
 import type { ClusterCache } from "./cluster-cache.js";
 import { ClusterView } from "./cluster-view.js";
-import { type ControlPlane, noSuperNode } from "./control-plane.js";
+import { type ControlPlane, noSuperNodeError } from "./control-plane.js";
 
 // Load reports arrive about once a second. After this much silence, the SuperNode or its connection is hung.
 const silenceMaxMs = 10_000;
@@ -23,7 +23,8 @@ export interface ClusterWatchOptions {
 }
 
 /**
- * Follows the cluster as the SuperNode publishes it. While no SuperNode answers, the last view stays in use, so reads
+ * Keeps the client's view of the cluster up to date, from the SuperNode's stream of updates.
+ * While no SuperNode answers, the last view stays in use, so reads
  * and writes continue.
  */
 export class ClusterWatch {
@@ -31,13 +32,13 @@ export class ClusterWatch {
   readonly #abort = new AbortController();
   #view: ClusterView | undefined;
   /** The view from the cache file, used if no SuperNode answers. */
-  #cached: Cluster | undefined;
+  #cachedCluster: Cluster | undefined;
   /** Whether the view comes from the cache file and no SuperNode has confirmed it yet. */
-  #isCached = false;
-  #lost = false;
+  #isViewFromCache = false;
+  #isDisconnected = false;
   #lastError: QuorumError | undefined;
   #cancelPause: CancelTimer | undefined;
-  readonly #waiting = new Set<() => void>();
+  readonly #viewWaiters = new Set<() => void>();
   #running: Promise<void> | undefined;
 
   constructor(options: ClusterWatchOptions) {
@@ -55,16 +56,16 @@ export class ClusterWatch {
    * @throws QuorumError `unavailable` if there is none within `timeoutMs`
    */
   async start(timeoutMs: number): Promise<ClusterView> {
-    this.#cached = await this.#options.cache?.load();
-    this.#options.control.channel.learn({ superNodes: this.#cached?.superNodes });
+    this.#cachedCluster = await this.#options.cache?.load();
+    this.#options.control.channel.learn({ superNodes: this.#cachedCluster?.superNodes });
     this.#running ??= this.#run();
-    const waitMs = this.#cached ? Math.min(timeoutMs, cacheFallbackMs) : timeoutMs;
+    const waitMs = this.#cachedCluster ? Math.min(timeoutMs, cacheFallbackMs) : timeoutMs;
     await new Promise<void>((resolve) => {
       const cancel = this.#options.clock.after(waitMs, () => {
         this.#useCached();
         resolve();
       });
-      this.#waiting.add(() => {
+      this.#viewWaiters.add(() => {
         cancel();
         resolve();
       });
@@ -72,18 +73,18 @@ export class ClusterWatch {
     if (this.#view) return this.#view;
     // The SuperNode is reachable, and a retry would be refused too.
     if (this.#lastError?.code === "permission_denied") throw this.#lastError;
-    throw noSuperNode(this.#options.endpoints, this.#lastError);
+    throw noSuperNodeError(this.#options.endpoints, this.#lastError);
   }
 
   async #run(): Promise<void> {
     const { random } = this.#options;
     for (let round = 1; !this.#abort.signal.aborted; round += 1) {
       try {
-        const before = this.#view;
+        const previousView = this.#view;
         await this.#follow();
-        if (this.#view !== before) round = 1;
+        if (this.#view !== previousView) round = 1;
       } catch (thrown) {
-        this.#onLost(QuorumError.from(thrown));
+        this.#onDisconnected(QuorumError.from(thrown));
       }
       await this.#pause(backoffMs(round, random));
     }
@@ -93,31 +94,31 @@ export class ClusterWatch {
   async #follow(): Promise<void> {
     const { control, clock } = this.#options;
     const attempt = new AbortController();
-    const giveUp = (): void => attempt.abort();
-    this.#abort.signal.addEventListener("abort", giveUp, { once: true });
-    let cancelSilence = clock.after(silenceMaxMs, giveUp);
+    const abort = (): void => attempt.abort();
+    this.#abort.signal.addEventListener("abort", abort, { once: true });
+    let cancelSilenceTimer = clock.after(silenceMaxMs, abort);
     try {
       const updates = control.channel.serverStream(
         ClusterServiceService.watchLayout,
-        { revision: this.#isCached ? 0 : (this.#view?.revision ?? 0) },
+        { revision: this.#isViewFromCache ? 0 : (this.#view?.revision ?? 0) },
         { signal: attempt.signal },
       );
       for await (const { update } of updates) {
-        cancelSilence();
-        cancelSilence = clock.after(silenceMaxMs, giveUp);
-        this.#take(update);
+        cancelSilenceTimer();
+        cancelSilenceTimer = clock.after(silenceMaxMs, abort);
+        this.#applyUpdate(update);
       }
       throw new QuorumError({ code: "unavailable", message: "the SuperNode closed the connection" });
     } finally {
-      cancelSilence();
-      this.#abort.signal.removeEventListener("abort", giveUp);
+      cancelSilenceTimer();
+      this.#abort.signal.removeEventListener("abort", abort);
     }
   }
 
-  #take(update: WatchLayoutResponse["update"]): void {
+  #applyUpdate(update: WatchLayoutResponse["update"]): void {
     const { log, onLoads } = this.#options;
-    if (this.#lost) {
-      this.#lost = false;
+    if (this.#isDisconnected) {
+      this.#isDisconnected = false;
       log.info("cluster.found", {});
     }
     switch (update?.$case) {
@@ -125,61 +126,62 @@ export class ClusterWatch {
         onLoads(update.value);
         return;
       case "cluster":
-        this.#takeCluster(update.value);
+        this.#applyCluster(update.value);
         return;
       case undefined:
         return;
     }
   }
 
-  #takeCluster(cluster: Cluster): void {
+  #applyCluster(cluster: Cluster): void {
     const { control, log, cache } = this.#options;
     const view = new ClusterView(cluster);
-    const old = this.#view;
-    const isOther = old !== undefined && view.clusterId !== old.clusterId;
-    if (isOther && !this.#isCached) {
-      const message = `the SuperNode now belongs to a different cluster: ${view.clusterId} instead of ${old.clusterId}`;
+    const previous = this.#view;
+    const isOtherCluster = previous !== undefined && view.clusterId !== previous.clusterId;
+    if (isOtherCluster && !this.#isViewFromCache) {
+      const message = `the SuperNode now belongs to a different cluster: ${view.clusterId} instead of ${previous.clusterId}`;
       throw new QuorumError({ code: "permission_denied", message });
     }
-    if (isOther) log.warn("cluster.cache-ignored", { reason: `the SuperNode belongs to cluster ${view.clusterId}` });
+    if (isOtherCluster)
+      log.warn("cluster.cache-ignored", { reason: `the SuperNode belongs to cluster ${view.clusterId}` });
     // Ignore a SuperNode that was restored from an old state.
-    else if (old && view.layout < old.layout) return;
+    else if (previous && view.layout < previous.layout) return;
     // Ignore a deposed leader too.
-    else if (old && !this.#isCached && cluster.superNodes && view.revision < old.revision) return;
+    else if (previous && !this.#isViewFromCache && cluster.superNodes && view.revision < previous.revision) return;
     control.channel.learn(cluster);
-    this.#isCached = false;
+    this.#isViewFromCache = false;
     this.#install(view);
     if (view.layout > 0) cache?.save(cluster);
   }
 
   #install(view: ClusterView): void {
     this.#view = view;
-    this.#cached = undefined;
+    this.#cachedCluster = undefined;
     this.#options.onView(view);
-    this.#wakeWaiting();
+    this.#wakeWaiters();
   }
 
-  #wakeWaiting(): void {
-    for (const wake of this.#waiting) wake();
-    this.#waiting.clear();
+  #wakeWaiters(): void {
+    for (const wake of this.#viewWaiters) wake();
+    this.#viewWaiters.clear();
   }
 
   #useCached(): void {
-    if (!this.#cached || this.#view || this.#abort.signal.aborted) return;
-    this.#isCached = true;
-    const { clusterId, revision } = this.#cached;
+    if (!this.#cachedCluster || this.#view || this.#abort.signal.aborted) return;
+    this.#isViewFromCache = true;
+    const { clusterId, revision } = this.#cachedCluster;
     this.#options.log.warn("cluster.cached", { clusterId, revision, error: this.#lastError?.message });
-    this.#install(new ClusterView(this.#cached));
+    this.#install(new ClusterView(this.#cachedCluster));
   }
 
-  #onLost(error: QuorumError): void {
+  #onDisconnected(error: QuorumError): void {
     if (this.#abort.signal.aborted) return;
     this.#lastError = error;
     this.#useCached();
-    if (error.code === "permission_denied" && !this.#view) this.#wakeWaiting();
-    if (this.#lost) return;
-    this.#lost = true;
-    if (this.#view && !this.#isCached) this.#options.log.warn("cluster.lost", { error: error.message });
+    if (error.code === "permission_denied" && !this.#view) this.#wakeWaiters();
+    if (this.#isDisconnected) return;
+    this.#isDisconnected = true;
+    if (this.#view && !this.#isViewFromCache) this.#options.log.warn("cluster.lost", { error: error.message });
   }
 
   #pause(pauseMs: number): Promise<void> {

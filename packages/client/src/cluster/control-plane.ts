@@ -11,7 +11,7 @@ import { LeaderChannel } from "@quorumfs/rpc";
 import { backoffMs } from "../retry/backoff.js";
 
 // Longer than a SuperNode restart; a longer outage should be reported to the user.
-const retryForMs = 5_000;
+const askRetryLimitMs = 5_000;
 // After a SuperNode is back, the channel reports its last failure until it connects again, which takes up to a second.
 const reconnectMs = 1_500;
 
@@ -49,25 +49,31 @@ export class ControlPlane {
     throw new QuorumError({ code: "cancelled", message: "the client was closed" });
   }
 
-  /** Retries until a leader answers or time runs out. Only for idempotent calls. */
+  /** Makes a call, and retries until a leader answers or time runs out. Only for idempotent calls. */
   async ask<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
     options: { readonly timeoutMs: number; readonly signal?: CallOptions["signal"] },
   ): Promise<Response> {
     try {
-      return await this.#repeat(method, request, options, { mayRepeat: isUnanswered, forMs: retryForMs });
+      return await this.#callWithRetries(method, request, options, {
+        isRetryable: isUnanswered,
+        retryLimitMs: askRetryLimitMs,
+      });
     } catch (thrown) {
       const error = QuorumError.from(thrown);
-      throw isUnanswered(error) ? this.#unreachable(error) : error;
+      throw isUnanswered(error) ? this.#unreachableError(error) : error;
     }
   }
 
-  async #repeat<Request, Response>(
+  async #callWithRetries<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
     options: Omit<CommandOptions, "title">,
-    { mayRepeat, forMs }: { readonly mayRepeat: (error: QuorumError) => boolean; readonly forMs: number },
+    {
+      isRetryable,
+      retryLimitMs,
+    }: { readonly isRetryable: (error: QuorumError) => boolean; readonly retryLimitMs: number },
   ): Promise<Response> {
     const { clock, random } = this.#options;
     const startedAtMs = clock.nowMs();
@@ -79,7 +85,7 @@ export class ControlPlane {
       } catch (thrown) {
         const error = QuorumError.from(thrown);
         const elapsedMs = clock.nowMs() - startedAtMs;
-        if (!mayRepeat(error) || elapsedMs >= Math.min(forMs, options.timeoutMs) || this.#closed) throw error;
+        if (!isRetryable(error) || elapsedMs >= Math.min(retryLimitMs, options.timeoutMs) || this.#closed) throw error;
       }
       await pause(clock, backoffMs(round, random));
     }
@@ -92,11 +98,14 @@ export class ControlPlane {
     options: CommandOptions,
   ): Promise<Response> {
     try {
-      return await this.#repeat(method, request, options, { mayRepeat: isUnsent, forMs: reconnectMs });
+      return await this.#callWithRetries(method, request, options, {
+        isRetryable: isUnsent,
+        retryLimitMs: reconnectMs,
+      });
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       if (error.details.mayHaveRun === undefined) throw error;
-      if (!error.details.mayHaveRun) throw error.code === "unavailable" ? this.#unreachable(error) : error;
+      if (!error.details.mayHaveRun) throw error.code === "unavailable" ? this.#unreachableError(error) : error;
       throw new QuorumError({
         code: "unknown_outcome",
         message: `cannot tell whether ${options.title} took effect (${error.message})`,
@@ -116,23 +125,23 @@ export class ControlPlane {
   ): Promise<Response> {
     const { clock, random } = this.#options;
     if (!this.channel.isGroup) return this.command(method, request, options);
-    const identified = { ...request, requestId: random.bytes(16) };
+    const requestWithId = { ...request, requestId: random.bytes(16) };
     const deadlineMs = clock.nowMs() + options.timeoutMs;
     try {
-      return await this.command(method, identified, options);
-    } catch (unknown) {
+      return await this.command(method, requestWithId, options);
+    } catch (firstError) {
       const timeoutMs = deadlineMs - clock.nowMs();
-      if (QuorumError.from(unknown).code !== "unknown_outcome" || timeoutMs <= 0) throw unknown;
-      return this.ask(method, identified, { ...options, timeoutMs }).catch((thrown: unknown) => {
+      if (QuorumError.from(firstError).code !== "unknown_outcome" || timeoutMs <= 0) throw firstError;
+      return this.ask(method, requestWithId, { ...options, timeoutMs }).catch((thrown: unknown) => {
         // The first attempt is known to have had no effect only if the leader has looked up its id.
-        throw ["precondition_failed", "not_found"].includes(QuorumError.from(thrown).code) ? thrown : unknown;
+        throw ["precondition_failed", "not_found"].includes(QuorumError.from(thrown).code) ? thrown : firstError;
       });
     }
   }
 
-  #unreachable(cause: QuorumError): QuorumError {
+  #unreachableError(cause: QuorumError): QuorumError {
     if (cause.code === "unknown_outcome") return cause;
-    return noSuperNode(this.#channel.addresses, cause);
+    return noSuperNodeError(this.#channel.addresses, cause);
   }
 
   /** Idempotent. */
@@ -152,7 +161,7 @@ function isUnsent({ code, details }: QuorumError): boolean {
   return code === "unavailable" && details.mayHaveRun === false;
 }
 
-export function noSuperNode(endpoints: readonly string[], cause: QuorumError | undefined): QuorumError {
+export function noSuperNodeError(endpoints: readonly string[], cause: QuorumError | undefined): QuorumError {
   if (cause?.details.notLeader) return cause;
   const reason = cause ? ` (${cause.message})` : "";
   return new QuorumError({

@@ -1,8 +1,8 @@
 import { type CallOptions, type Channel, type Clock, noop, pause, QuorumError, type Random } from "@quorumfs/core";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import { backoffMs } from "../retry/backoff.js";
-import { type ControlPlane, noSuperNode } from "./control-plane.js";
+import { type ControlPlane, noSuperNodeError } from "./control-plane.js";
 
 export interface ResumedStreamOptions<Message> {
   readonly control: ControlPlane;
@@ -22,45 +22,45 @@ export interface ResumedStreamOptions<Message> {
  * @throws QuorumError `unavailable` if none answers for `timeoutMs`, `cancelled` by the signal, or the SuperNode's
  * refusal
  */
-export async function* resumed<Message>(
+export async function* resumedStream<Message>(
   options: ResumedStreamOptions<Message>,
 ): AsyncGenerator<Message, void, undefined> {
   const { control, clock, random, silenceMaxMs, open } = options;
-  const { timeoutMs, signal } = callWith(options.call);
-  let heardAtMs = clock.nowMs();
+  const { timeoutMs, signal } = toCallOptions(options.call);
+  let lastMessageAtMs = clock.nowMs();
   for (let round = 1; ; round += 1) {
     const { channel } = control;
     const attempt = new AbortController();
-    const giveUp = (): void => attempt.abort();
-    signal?.addEventListener("abort", giveUp, { once: true });
-    if (signal?.aborted === true) giveUp();
-    const watchSilence = () => (silenceMaxMs === undefined ? noop : clock.after(silenceMaxMs, giveUp));
-    let endSilence = watchSilence();
+    const abort = (): void => attempt.abort();
+    signal?.addEventListener("abort", abort, { once: true });
+    if (signal?.aborted === true) abort();
+    const startSilenceTimer = () => (silenceMaxMs === undefined ? noop : clock.after(silenceMaxMs, abort));
+    let cancelSilenceTimer = startSilenceTimer();
     let failure: QuorumError | undefined;
     try {
       for await (const message of open(channel, { signal: attempt.signal })) {
-        endSilence();
+        cancelSilenceTimer();
         round = 0;
-        heardAtMs = clock.nowMs();
+        lastMessageAtMs = clock.nowMs();
         yield message;
-        heardAtMs = clock.nowMs();
-        endSilence = watchSilence();
+        lastMessageAtMs = clock.nowMs();
+        cancelSilenceTimer = startSilenceTimer();
       }
     } catch (thrown) {
       failure = QuorumError.from(thrown);
     } finally {
-      endSilence();
-      signal?.removeEventListener("abort", giveUp);
+      cancelSilenceTimer();
+      signal?.removeEventListener("abort", abort);
     }
-    if (signal?.aborted === true) throw cancelled(failure);
+    if (signal?.aborted === true) throw cancelledError(failure);
     const isSilent = attempt.signal.aborted;
     if (failure && failure.code !== "unavailable" && !isSilent) throw failure;
-    if (clock.nowMs() - heardAtMs >= timeoutMs) throw noSuperNode([channel.address], failure);
+    if (clock.nowMs() - lastMessageAtMs >= timeoutMs) throw noSuperNodeError([channel.address], failure);
     await pause(clock, backoffMs(Math.max(1, round), random), signal);
   }
 }
 
-function cancelled(cause: QuorumError | undefined): QuorumError {
+function cancelledError(cause: QuorumError | undefined): QuorumError {
   if (cause?.code === "cancelled") return cause;
   return new QuorumError({ code: "cancelled", message: "the watch was cancelled", cause });
 }

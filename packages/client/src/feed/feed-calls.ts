@@ -15,7 +15,7 @@ export interface FeedContext extends Pick<OperationDeps, "clock" | "random" | "d
   readonly closed: AbortSignal;
 }
 
-interface FeedTerms extends Pick<WatchOptions, "signal" | "onRetry"> {
+interface FeedCallOptions extends Pick<WatchOptions, "signal" | "onRetry"> {
   readonly bucket: string;
   readonly prefix: string;
   /** The timeout of one request, including its retries; may be Infinity. */
@@ -23,47 +23,51 @@ interface FeedTerms extends Pick<WatchOptions, "signal" | "onRetry"> {
 }
 
 // Slightly longer than a DataNode needs in the worst case, with a hung peer and slow reads.
-const attemptMs = 12_000;
+const attemptTimeoutMs = 12_000;
 const backOff = { firstMs: 20, longestMs: 1000 } as const;
 
 export class FeedCalls {
   readonly #context: FeedContext;
-  readonly #terms: FeedTerms;
+  readonly #options: FeedCallOptions;
   #node: number | undefined;
 
-  constructor(context: FeedContext, terms: FeedTerms) {
+  constructor(context: FeedContext, options: FeedCallOptions) {
     this.#context = context;
-    this.#terms = terms;
+    this.#options = options;
   }
 
   /** @param cursor if undefined, requests an initial cursor and turns the feed on if necessary */
   async read(cursor: FeedCursor | undefined, waitMs = 0): Promise<ReadChangesResponse> {
     // AbortSignal.any() is avoided: on Node.js 20, its result stays in memory for as long as the signals that it
     // follows.
-    const stop = new AbortController();
-    const abort = (): void => stop.abort();
-    const sources = [this.#context.closed, this.#terms.signal];
+    const controller = new AbortController();
+    const abort = (): void => controller.abort();
+    const sources = [this.#context.closed, this.#options.signal];
     for (const source of sources) source?.addEventListener("abort", abort);
     if (sources.some((source) => source?.aborted)) abort();
     try {
-      return await this.#retry(cursor, waitMs, stop.signal);
+      return await this.#readWithRetries(cursor, waitMs, controller.signal);
     } finally {
       for (const source of sources) source?.removeEventListener("abort", abort);
     }
   }
 
-  async #retry(cursor: FeedCursor | undefined, waitMs: number, signal: AbortSignal): Promise<ReadChangesResponse> {
+  async #readWithRetries(
+    cursor: FeedCursor | undefined,
+    waitMs: number,
+    signal: AbortSignal,
+  ): Promise<ReadChangesResponse> {
     const { clock, random, view } = this.#context;
-    const { bucket, timeoutMs, onRetry } = this.#terms;
+    const { bucket, timeoutMs, onRetry } = this.#options;
     const deadlineMs = clock.nowMs() + waitMs + timeoutMs;
     const tried: number[] = [];
     for (let failures = 1; ; failures += 1) {
       if (signal.aborted) throw new QuorumError({ code: "cancelled", message: "the watch was cancelled" });
       try {
         if (tried.length >= view().nodes.size) tried.length = 0;
-        const leftMs = Math.max(1, Math.min(waitMs + attemptMs, deadlineMs - clock.nowMs()));
+        const remainingMs = Math.max(1, Math.min(waitMs + attemptTimeoutMs, deadlineMs - clock.nowMs()));
         const response = await this.#attempt({ cursor, waitMs: failures === 1 ? waitMs : 0 }, tried, {
-          timeoutMs: leftMs,
+          timeoutMs: remainingMs,
           signal,
         });
         if (response.expired !== "") throw cursorExpired(bucket, response.expired);
@@ -84,7 +88,7 @@ export class FeedCalls {
     call: { readonly timeoutMs: number; readonly signal: AbortSignal },
   ): Promise<ReadChangesResponse> {
     const { control, dataNodes, clock, view } = this.#context;
-    const { bucket, prefix } = this.#terms;
+    const { bucket, prefix } = this.#options;
     if (!request.cursor && view().buckets.find(({ name }) => name === bucket)?.feedKeepMs === undefined) {
       await control.ask(FeedServiceService.startFeed, { bucket, prefix }, call);
     }

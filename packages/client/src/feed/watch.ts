@@ -8,7 +8,8 @@ import { SeenVersions } from "../retry/seen-versions.js";
 import { formatCursor, parseCursor } from "./cursor.js";
 import { FeedCalls, type FeedContext } from "./feed-calls.js";
 
-const idleMs = 2000;
+// Once a watch has caught up, each request waits this long on the DataNode for new changes.
+const idleWaitMs = 2000;
 
 export function watchChanges(context: FeedContext, bucket: string, options: WatchOptions): Watch {
   return {
@@ -30,7 +31,7 @@ export async function currentCursor(
 
 async function* batchesOf(context: FeedContext, bucket: string, options: WatchOptions): AsyncGenerator<ChangeBatch> {
   const calls = callsFor(context, bucket, options);
-  const isNew = repeatFilter();
+  const isNew = duplicateFilter();
   let { since } = options;
   for (let waitMs = 0; ;) {
     const response = await calls.read(since === undefined ? undefined : parseCursor(since), waitMs);
@@ -43,14 +44,14 @@ async function* batchesOf(context: FeedContext, bucket: string, options: WatchOp
     yield { changes, cursor, caughtUp };
     if (caughtUp && options.follow === false) return;
     since = cursor;
-    waitMs = caughtUp ? idleMs : 0;
+    waitMs = caughtUp ? idleWaitMs : 0;
   }
 }
 
 function callsFor(context: FeedContext, bucket: string, options: WatchOptions): FeedCalls {
   checkBucketName(bucket);
-  const isEndless = options.follow !== false && options.timeoutMs === undefined;
-  const timeoutMs = isEndless ? Infinity : checkTimeout(options.timeoutMs);
+  const retriesForever = options.follow !== false && options.timeoutMs === undefined;
+  const timeoutMs = retriesForever ? Infinity : checkTimeout(options.timeoutMs);
   return new FeedCalls(context, { ...options, bucket, prefix: checkPrefix(options.prefix ?? ""), timeoutMs });
 }
 
@@ -58,15 +59,15 @@ function callsFor(context: FeedContext, bucket: string, options: WatchOptions): 
  * Drops duplicates among recent changes. Every replica logs a write, and their entries may arrive in different
  * responses.
  */
-function repeatFilter(): (change: WireChange) => boolean {
+function duplicateFilter(): (change: WireChange) => boolean {
   const seen = new SeenVersions();
   return ({ file, deleted }) => {
     const { path, version } = required(file, "file");
     // Versions are compared only between consecutive puts or consecutive deletes. A switch from one to the other is
     // never dropped.
-    const run = Number(deleted);
-    if (version <= seen.get(path, run)) return false;
-    seen.note(path, run, version);
+    const changeType = Number(deleted);
+    if (version <= seen.get(path, changeType)) return false;
+    seen.record(path, changeType, version);
     return true;
   };
 }

@@ -82,7 +82,7 @@ export class FileCalls {
   put(name: string, call: PutCall): Promise<PutResult> {
     const { body, attributes, lock, mutation, timeoutMs, signal, repair, tracer } = call;
     const { bucket, path } = parseFileName(name);
-    const { bucketId, replicas } = this.#place(bucket, path);
+    const { bucketId, replicas } = this.#locate(bucket, path);
     const { content, etag, manifest, size } =
       body.kind === "inline"
         ? { content: body.bytes, etag: body.etag ?? sha256(body.bytes), manifest: noBytes, size: 0 }
@@ -99,10 +99,10 @@ export class FileCalls {
       repair,
       tracer,
       read: (answer) => {
-        const { file, vote } = expect(answer, "put").value;
+        const { file, vote } = expectAnswer(answer, "put").value;
         const info = toFileInfo(bucket, required(file, "file"));
-        this.#note(name, bucketId, info.version);
-        if (lock && info.versionId === undefined) throw lockIgnored(name);
+        this.#recordVersion(name, bucketId, info.version);
+        if (lock && info.versionId === undefined) throw lockIgnoredError(name);
         const { acknowledged, replicas, durability } = toVoteInfo(vote);
         return { file: info, acknowledged, replicas, durability };
       },
@@ -112,22 +112,22 @@ export class FileCalls {
   /** Checks inline content against its SHA-256, and a manifest against its checksum and the file's size. */
   get(name: string, options: ReadCall): Promise<FoundFile> {
     const { bucket, path } = parseFileName(name);
-    const { bucketId, replicas } = this.#place(bucket, path);
+    const { bucketId, replicas } = this.#locate(bucket, path);
     const consistency = fromConsistency(options.consistency);
-    const version = versionRequest({ bucket, path, withContent: true }, options);
+    const readVersionRequest = versionRequest({ bucket, path, withContent: true }, options);
     return this.#run<FoundFile>({
       verb: "get",
       name,
-      request: version ?? { $case: "get", value: { bucket, path, consistency, acceptManifest: true } },
+      request: readVersionRequest ?? { $case: "get", value: { bucket, path, consistency, acceptManifest: true } },
       replicas,
       timeoutMs: checkTimeout(options.timeoutMs),
       signal: options.signal,
       tracer: options.tracer,
       read: (answer) => {
-        const response = expect(answer, version ? "readVersion" : "get").value;
+        const response = expectAnswer(answer, readVersionRequest ? "readVersion" : "get").value;
         const file = toFileInfo(bucket, required(response.file, "file"));
         const { acknowledged, replicas, durability } = toVoteInfo(response.vote);
-        this.#note(name, bucketId, file.version);
+        this.#recordVersion(name, bucketId, file.version);
         if (response.manifest.length === 0) {
           const bytes = verifiedContent(file, response.content);
           return { kind: "inline", bytes, file, acknowledged, replicas, durability };
@@ -141,21 +141,21 @@ export class FileCalls {
 
   stat(name: string, options: ReadCall): Promise<StatResult> {
     const { bucket, path } = parseFileName(name);
-    const { bucketId, replicas } = this.#place(bucket, path);
+    const { bucketId, replicas } = this.#locate(bucket, path);
     const consistency = fromConsistency(options.consistency);
-    const version = versionRequest({ bucket, path, withContent: false }, options);
+    const readVersionRequest = versionRequest({ bucket, path, withContent: false }, options);
     return this.#run({
       verb: "stat",
       name,
-      request: version ?? { $case: "stat", value: { bucket, path, consistency } },
+      request: readVersionRequest ?? { $case: "stat", value: { bucket, path, consistency } },
       replicas,
       timeoutMs: checkTimeout(options.timeoutMs),
       signal: options.signal,
       tracer: options.tracer,
       read: (answer) => {
-        const { file, vote } = expect(answer, version ? "readVersion" : "stat").value;
+        const { file, vote } = expectAnswer(answer, readVersionRequest ? "readVersion" : "stat").value;
         const info = toFileInfo(bucket, required(file, "file"));
-        this.#note(name, bucketId, info.version);
+        this.#recordVersion(name, bucketId, info.version);
         return { file: info, ...toVoteInfo(vote) };
       },
     });
@@ -169,7 +169,7 @@ export class FileCalls {
   ): Promise<DeleteResult> {
     const { mutation, evenIfAbsent, timeoutMs, signal, tracer } = call;
     const { bucket, path } = parseFileName(name);
-    const { bucketId, replicas } = this.#place(bucket, path);
+    const { bucketId, replicas } = this.#locate(bucket, path);
     return this.#run({
       verb: "delete",
       name,
@@ -181,8 +181,8 @@ export class FileCalls {
       signal,
       tracer,
       read: (answer) => {
-        const { version, vote, versionId } = expect(answer, "delete").value;
-        this.#note(name, bucketId, version);
+        const { version, vote, versionId } = expectAnswer(answer, "delete").value;
+        this.#recordVersion(name, bucketId, version);
         return { version, ...toVoteInfo(vote), ...(versionId !== undefined && { versionId, deleteMarker: true }) };
       },
     });
@@ -194,7 +194,7 @@ export class FileCalls {
     { mutation, timeoutMs, signal }: Pick<PutCall, "mutation" | "timeoutMs" | "signal">,
   ): Promise<ChangedVersion> {
     const { bucket, path } = parseFileName(name);
-    const { bucketId, replicas } = this.#place(bucket, path);
+    const { bucketId, replicas } = this.#locate(bucket, path);
     return this.#run({
       verb: request.change?.$case ?? "change",
       name,
@@ -205,8 +205,8 @@ export class FileCalls {
       timeoutMs,
       signal,
       read: (answer) => {
-        const { file, vote, deleteMarker, revision } = expect(answer, "changeVersion").value;
-        this.#note(name, bucketId, revision);
+        const { file, vote, deleteMarker, revision } = expectAnswer(answer, "changeVersion").value;
+        this.#recordVersion(name, bucketId, revision);
         return { file: toFileInfo(bucket, required(file, "file")), deleteMarker, ...toVoteInfo(vote) };
       },
     });
@@ -220,11 +220,11 @@ export class FileCalls {
       request: { $case: "listVersions", value },
       replicas: [],
       ...call,
-      read: (answer) => expect(answer, "listVersions").value,
+      read: (answer) => expectAnswer(answer, "listVersions").value,
     });
   }
 
-  #place(
+  #locate(
     bucket: string,
     path: string,
   ): { readonly bucketId: number | undefined; readonly replicas: readonly number[] } {
@@ -238,8 +238,8 @@ export class FileCalls {
     if (bucketId !== undefined && !mutation.mayHaveRun) mutation.seenVersion = this.#options.seen.get(name, bucketId);
   }
 
-  #note(name: string, bucketId: number | undefined, version: number): void {
-    if (bucketId !== undefined) this.#options.seen.note(name, bucketId, version);
+  #recordVersion(name: string, bucketId: number | undefined, version: number): void {
+    if (bucketId !== undefined) this.#options.seen.record(name, bucketId, version);
   }
 
   #run<Result>(spec: OperationSpec<Result>): Promise<Result> {
@@ -257,7 +257,7 @@ function versionRequest(
   return { $case: "readVersion", value: { ...file, versionId } };
 }
 
-function lockIgnored(name: string): QuorumError {
+function lockIgnoredError(name: string): QuorumError {
   const message = `${name} was stored without its lock, by a DataNode of an earlier release; upgrade all nodes`;
   return new QuorumError({ code: "precondition_failed", message });
 }
@@ -265,7 +265,7 @@ function lockIgnored(name: string): QuorumError {
 type AnswerTo<Case extends Request["$case"]> = Extract<Answer, { $case: Case }>;
 
 /** @throws QuorumError `internal` if the answer is of another kind */
-export function expect<Case extends Request["$case"]>(answer: Answer, kind: Case): AnswerTo<Case> {
+export function expectAnswer<Case extends Request["$case"]>(answer: Answer, kind: Case): AnswerTo<Case> {
   if (isAnswerTo(answer, kind)) return answer;
   throw new QuorumError({ code: "internal", message: `a DataNode answered ${answer.$case} to a request for ${kind}` });
 }

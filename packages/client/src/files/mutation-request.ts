@@ -10,13 +10,16 @@ import { fromHex } from "../model/hex.js";
 const pageSizeDefault = 1000;
 const pageSizeMax = 10_000;
 
-type MutationTerms = Pick<PutOptions, keyof ConditionOptions | "ifAbsent" | "requestId" | "mayHaveRun" | "resume">;
+type MutationRequestOptions = Pick<
+  PutOptions,
+  keyof ConditionOptions | "ifAbsent" | "requestId" | "mayHaveRun" | "resume"
+>;
 
 /**
  * Builds a mutation's request id and condition.
  * @throws QuorumError `invalid_argument`
  */
-export function mutationOf(name: string, options: MutationTerms, random: Random): Mutation {
+export function mutationOf(name: string, options: MutationRequestOptions, random: Random): Mutation {
   const { requestId, resume = false } = options;
   const mayHaveRun = options.mayHaveRun ?? resume;
   if ((mayHaveRun || resume) && requestId === undefined) {
@@ -32,11 +35,11 @@ export function mutationOf(name: string, options: MutationTerms, random: Random)
   };
 }
 
-function conditionOf(options: MutationTerms): Condition | undefined {
+function conditionOf(options: MutationRequestOptions): Condition | undefined {
   const { ifVersion, ifAbsent, ifMatch } = options;
-  const given = [ifVersion !== undefined, ifAbsent === true, ifMatch !== undefined].filter(Boolean).length;
-  if (given === 0) return undefined;
-  if (given > 1) throw invalidArgument("only one of ifVersion, ifAbsent and ifMatch can be used");
+  const conditionCount = [ifVersion !== undefined, ifAbsent === true, ifMatch !== undefined].filter(Boolean).length;
+  if (conditionCount === 0) return undefined;
+  if (conditionCount > 1) throw invalidArgument("only one of ifVersion, ifAbsent and ifMatch can be used");
   if (ifMatch !== undefined) {
     return { test: { $case: "ifMatch", value: fromHex(ifMatch, { what: "ifMatch", byteLength: 32 }) } };
   }

@@ -66,7 +66,7 @@ export class Versions {
     if (asOf === undefined) return options;
     if (versionId !== undefined) throw invalidArgument("only one of versionId and asOf can be used");
     const timeMs = checkTime(asOf).getTime();
-    const version = await this.#newest(name, options, ({ modifiedAt }) => modifiedAt.getTime() <= timeMs);
+    const version = await this.#findNewest(name, options, ({ modifiedAt }) => modifiedAt.getTime() <= timeMs);
     if (version && !version.isDeleteMarker) return { ...options, versionId: version.versionId, asOf: undefined };
     throw new QuorumError({
       code: "not_found",
@@ -86,8 +86,8 @@ export class Versions {
   }
 
   async undelete(name: string, options: OperationOptions): Promise<PutResult> {
-    const version = await this.#newest(name, options, ({ isDeleteMarker }) => !isDeleteMarker);
-    if (!version) throw new QuorumError({ code: "not_found", message: `${name} has no version to bring back` });
+    const version = await this.#findNewest(name, options, ({ isDeleteMarker }) => !isDeleteMarker);
+    if (!version) throw new QuorumError({ code: "not_found", message: `${name} has no version to restore` });
     if (!version.isLatest)
       return await this.restore(name, { ...options, versionId: version.versionId, ifAbsent: true });
     const details = { currentVersion: version.version };
@@ -106,8 +106,8 @@ export class Versions {
     const { retention, legalHold } = options;
     if (retention === undefined && legalHold === undefined)
       throw invalidArgument("lock needs a retention or a legalHold");
-    const wanted = retention === null ? noRetention : retention && retentionOf(retention);
-    return await this.#amend(name, { retention: wanted, legalHold }, options);
+    const newRetention = retention === null ? noRetention : retention && retentionOf(retention);
+    return await this.#amend(name, { retention: newRetention, legalHold }, options);
   }
 
   async #amend(name: string, value: AmendVersion, options: ChangeOptions): Promise<PutResult> {
@@ -122,10 +122,10 @@ export class Versions {
     return this.#calls.changeVersion(name, request, { mutation, timeoutMs: checkTimeout(options.timeoutMs), signal });
   }
 
-  async #newest(
+  async #findNewest(
     name: string,
     { timeoutMs, signal }: OperationOptions,
-    isWanted: (version: VersionInfo) => boolean,
+    matches: (version: VersionInfo) => boolean,
   ): Promise<VersionInfo | undefined> {
     const { bucket, path } = parseFileName(name);
     const options = {
@@ -136,7 +136,7 @@ export class Versions {
     };
     for await (const entry of this.list(bucket, options)) {
       if (entry.kind !== "version" || entry.path !== path) break;
-      if (isWanted(entry)) return entry;
+      if (matches(entry)) return entry;
     }
     return undefined;
   }

@@ -29,10 +29,10 @@ const attemptsMax = 3;
 export async function* dueRemovals(scan: Scan): AsyncGenerator<Removal> {
   const { rules } = scan.policy();
   const { versioning } = await scan.fs.buckets.info(scan.bucket, scan.call);
-  const forFiles = rules.filter((rule) => rule.expireDays ?? rule.expireAtMs);
-  const forVersions = rules.filter((rule) => rule.expireMarkers || rule.expireOlderDays || rule.keepOlder);
-  if (versioning) for (const prefix of prefixesOf([...forFiles, ...forVersions])) yield* dueVersions(scan, prefix);
-  else for (const prefix of prefixesOf(forFiles)) yield* dueFiles(scan, prefix);
+  const fileRules = rules.filter((rule) => rule.expireDays ?? rule.expireAtMs);
+  const versionRules = rules.filter((rule) => rule.expireMarkers || rule.expireOlderDays || rule.keepOlder);
+  if (versioning) for (const prefix of prefixesOf([...fileRules, ...versionRules])) yield* dueVersions(scan, prefix);
+  else for (const prefix of prefixesOf(fileRules)) yield* dueFiles(scan, prefix);
   for (const prefix of prefixesOf(rules.filter((rule) => rule.abortUploadsDays))) yield* dueUploads(scan, prefix);
 }
 
@@ -58,7 +58,7 @@ async function* dueFiles(scan: Scan, prefix: string): AsyncGenerator<Removal> {
 }
 
 /** The versions of one file that the listing has returned so far. */
-interface History {
+interface FileHistory {
   /** Replaced when the file turns out to have a newer version. */
   current: VersionInfo;
   /** The removal of the current version, if it is due. */
@@ -71,18 +71,18 @@ interface History {
 
 async function* dueVersions(scan: Scan, prefix: string): AsyncGenerator<Removal> {
   const { fs, bucket, call, policy, nowMs } = scan;
-  let file: History | undefined;
+  let fileHistory: FileHistory | undefined;
   // Removing a delete marker that still has versions behind it would bring the file back.
-  const expiryOf = (history?: History) =>
+  const currentRemovalOf = (history?: FileHistory) =>
     history?.expiry && (history.expiry.kind === "file" || history.last.isLatest) ? [history.expiry] : [];
   for await (const version of fs.versions(bucket, { ...call, prefix })) {
     if (version.kind !== "version" || policy().rules.length === 0) return;
     const { name, size, versionId: id, lock } = version;
     if (version.isLatest) {
-      yield* expiryOf(file);
-      file = { current: version, expiry: dueCurrent(scan, version), last: version, older: 0 };
-    } else if (file?.current.name === name) {
-      const history = file;
+      yield* currentRemovalOf(fileHistory);
+      fileHistory = { current: version, expiry: dueCurrent(scan, version), last: version, older: 0 };
+    } else if (fileHistory?.current.name === name) {
+      const history = fileHistory;
       const older = { sinceMs: history.last.modifiedAt.getTime(), newer: history.older };
       const rule = dueRule(scan, policy().older(version, older));
       history.last = version;
@@ -92,7 +92,7 @@ async function* dueVersions(scan: Scan, prefix: string): AsyncGenerator<Removal>
       if (rule) yield { kind: "version", name, id, size, rule, isLocked, remove };
     }
   }
-  yield* expiryOf(file);
+  yield* currentRemovalOf(fileHistory);
 }
 
 function dueCurrent(scan: Scan, current: VersionInfo): Removal | undefined {
@@ -110,7 +110,7 @@ function dueCurrent(scan: Scan, current: VersionInfo): Removal | undefined {
  * current, and must be kept. A newly written version does not stop the purge: otherwise a file that is written
  * constantly would never lose its old versions.
  */
-async function purgeOlder(scan: Scan, history: History, version: VersionInfo): Promise<unknown> {
+async function purgeOlder(scan: Scan, history: FileHistory, version: VersionInfo): Promise<unknown> {
   for (let attempt = 1; ; attempt += 1) {
     const { current } = history;
     try {

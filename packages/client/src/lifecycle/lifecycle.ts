@@ -19,7 +19,7 @@ import { AdminServiceService, LifecyclePass as WirePass } from "@quorumfs/proto"
 import { requireSettingsSupport } from "../admin/buckets.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { type LifecycleAction, type LifecyclePass, type LifecycleStatus, toLifecyclePass } from "../model/lifecycle.js";
-import { callWith } from "../operation/call-options.js";
+import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import type { QuorumFs } from "../quorumfs.js";
 import { dueRemovals, type Removal } from "./due-removals.js";
@@ -49,7 +49,7 @@ export interface Lifecycle {
   run(bucket: string, options?: RunLifecycleOptions): Promise<LifecyclePass>;
 }
 
-interface LifecycleParts {
+interface LifecycleDeps {
   readonly fs: QuorumFs;
   readonly control: ControlPlane;
   readonly clock: Clock;
@@ -58,26 +58,26 @@ interface LifecycleParts {
 /** How many removals run at once, and therefore the most that a rule can still remove after it is withdrawn. */
 const batchMax = 64;
 /** The timeout for optional calls, whose failure does not stop the pass. */
-const optionalCallMs = 3000;
+const optionalCallTimeoutMs = 3000;
 
-export function lifecycleOf(parts: LifecycleParts): Lifecycle {
+export function lifecycleOf(deps: LifecycleDeps): Lifecycle {
   return {
     async status(bucket, options = {}) {
-      const { rules, dayMs, lastPass } = await fetchRules(parts, { name: bucket, toRun: false }, options);
+      const { rules, dayMs, lastPass } = await fetchRules(deps, { name: bucket, toRun: false }, options);
       return { rules, dayMs, ...(lastPass && { lastPass: toLifecyclePass(lastPass) }) };
     },
-    run: (bucket, options = {}) => run(parts, bucket, options),
+    run: (bucket, options = {}) => run(deps, bucket, options),
   };
 }
 
 async function fetchRules(
-  { control }: LifecycleParts,
+  { control }: LifecycleDeps,
   request: { readonly name: string; readonly toRun: boolean },
   options: OperationOptions,
 ) {
   checkBucketName(request.name);
   const response = await control
-    .ask(AdminServiceService.getLifecycle, request, callWith(options))
+    .ask(AdminServiceService.getLifecycle, request, toCallOptions(options))
     .catch(async (thrown: unknown) => {
       if (QuorumError.from(thrown).code === "internal") await requireSettingsSupport(control, options);
       throw thrown;
@@ -85,33 +85,37 @@ async function fetchRules(
   return { ...response, rules: JSON.parse(response.rules) as readonly LifecycleRule[] };
 }
 
-async function run(parts: LifecycleParts, name: string, options: RunLifecycleOptions): Promise<LifecyclePass> {
-  const { fs, control, clock } = parts;
-  const { dryRun = false, rules: chosen, onAction, ...call } = options;
-  if (chosen) checkLifecycleRules(chosen);
+async function run(deps: LifecycleDeps, name: string, options: RunLifecycleOptions): Promise<LifecyclePass> {
+  const { fs, control, clock } = deps;
+  const { dryRun = false, rules: selectedRules, onAction, ...call } = options;
+  if (selectedRules) checkLifecycleRules(selectedRules);
   const request = { name, toRun: !dryRun };
-  const { bucketId, rules, dayMs, nowMs } = await fetchRules(parts, request, call);
+  const { bucketId, rules, dayMs, nowMs } = await fetchRules(deps, request, call);
   const pass = WirePass.create({ startedAtMs: nowMs });
-  const beganMs = clock.nowMs();
-  const ended = () => ({ ...pass, endedAtMs: nowMs + Math.round(clock.nowMs() - beganMs) });
-  const report = (how: OperationOptions) =>
-    control.ask(AdminServiceService.reportLifecyclePass, { name, bucketId, pass: ended() }, callWith(how));
+  const startedAtMs = clock.nowMs();
+  const finishedPass = () => ({ ...pass, endedAtMs: nowMs + Math.round(clock.nowMs() - startedAtMs) });
+  const report = (callOptions: OperationOptions) =>
+    control.ask(
+      AdminServiceService.reportLifecyclePass,
+      { name, bucketId, pass: finishedPass() },
+      toCallOptions(callOptions),
+    );
 
-  let policy = new LifecyclePolicy(chosen ?? rules, dayMs);
+  let policy = new LifecyclePolicy(selectedRules ?? rules, dayMs);
   const apply = async (batch: readonly Removal[]): Promise<void> => {
     if (!dryRun) {
-      const latest = await fetchRules(parts, request, call);
+      const latest = await fetchRules(deps, request, call);
       const isStored = (rule: LifecycleRule) => latest.rules.some((other) => isDeepStrictEqual(rule, other));
       policy = new LifecyclePolicy(latest.bucketId === bucketId ? policy.rules.filter(isStored) : [], dayMs);
     }
-    const confirmed = batch.filter(({ rule }) => policy.rules.includes(rule));
-    const actions = await Promise.all(confirmed.map((removal) => perform(removal, dryRun)));
-    for (const action of actions) count(pass, action);
+    const stillDue = batch.filter(({ rule }) => policy.rules.includes(rule));
+    const actions = await Promise.all(stillDue.map((removal) => performRemoval(removal, dryRun)));
+    for (const action of actions) addToTotals(pass, action);
     for (const action of actions) await onAction?.(action);
   };
 
   try {
-    const scan = { fs, bucket: name, call, policy: () => policy, nowMs: await conservativeTime(parts, nowMs) };
+    const scan = { fs, bucket: name, call, policy: () => policy, nowMs: await conservativeTime(deps, nowMs) };
     const batch: Removal[] = [];
     for await (const removal of dueRemovals({ ...scan, onExamined: () => (pass.examined += 1) })) {
       if (batch.push(removal) === batchMax) await apply(batch.splice(0));
@@ -119,24 +123,27 @@ async function run(parts: LifecycleParts, name: string, options: RunLifecycleOpt
     if (batch.length > 0) await apply(batch);
   } catch (thrown) {
     pass.error = QuorumError.from(thrown).message;
-    if (!dryRun) await report({ timeoutMs: optionalCallMs }).catch(noop);
+    if (!dryRun) await report({ timeoutMs: optionalCallTimeoutMs }).catch(noop);
     throw thrown;
   }
   if (!dryRun) await report(call);
-  return toLifecyclePass(ended());
+  return toLifecyclePass(finishedPass());
 }
 
 /**
  * The SuperNode's time, or that of most DataNodes if it is earlier, so that one clock that jumps ahead cannot empty a
  * bucket. DataNodes report their time only to callers with the `observe` right.
  */
-async function conservativeTime({ fs, clock }: LifecycleParts, superNodeMs: number): Promise<number> {
-  const answers = await fs.checkup.processes({ timeoutMs: optionalCallMs });
+async function conservativeTime({ fs, clock }: LifecycleDeps, superNodeMs: number): Promise<number> {
+  const answers = await fs.checkup.processes({ timeoutMs: optionalCallTimeoutMs });
   const aheadMs = answers.flatMap(({ process }) => process?.clockAheadMs ?? []).sort((a, b) => a - b);
   return Math.min(superNodeMs, clock.wallMs() + (aheadMs[(aheadMs.length - 1) >> 1] ?? Infinity));
 }
 
-async function perform({ remove, rule, isLocked, ...subject }: Removal, dryRun: boolean): Promise<LifecycleAction> {
+async function performRemoval(
+  { remove, rule, isLocked, ...subject }: Removal,
+  dryRun: boolean,
+): Promise<LifecycleAction> {
   const action = { ...subject, rule: rule.id };
   if (isLocked) return { ...action, outcome: "locked" };
   if (dryRun) return { ...action, outcome: "due" };
@@ -151,7 +158,7 @@ async function perform({ remove, rule, isLocked, ...subject }: Removal, dryRun: 
   }
 }
 
-function count(pass: WirePass, { kind, size, outcome, error }: LifecycleAction): void {
+function addToTotals(pass: WirePass, { kind, size, outcome, error }: LifecycleAction): void {
   if (outcome === "due" || outcome === "removed") {
     pass[`${kind}s`] += 1;
     pass.bytes += size;

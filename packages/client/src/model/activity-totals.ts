@@ -21,7 +21,7 @@ import type {
  */
 export function summarizeActivity(samples: readonly ActivitySample[]): ActivitySample {
   const last = samples.at(-1);
-  assert(last !== undefined, "there is no activity in no time");
+  assert(last !== undefined, "summarizing activity needs at least one sample");
   const seconds = samples.reduce((sum, sample) => sum + sample.seconds, 0);
   const weighted = samples.map((sample) => ({ sample, weight: sample.seconds / seconds }));
   return {

@@ -61,11 +61,11 @@ export interface StorePlan {
 }
 
 export function toBucketStoreInfo({ scheme, afterMs, classes }: BucketStore): BucketStoreInfo {
-  const text = (one: Scheme | undefined) => (one ? schemeName(one) : "default");
+  const text = (value: Scheme | undefined) => (value ? schemeName(value) : "default");
   return {
     scheme: text(scheme),
     afterMs,
-    classes: Object.fromEntries(classes.map((one) => [one.name, text(one.scheme)])),
+    classes: Object.fromEntries(classes.map((storageClass) => [storageClass.name, text(storageClass.scheme)])),
   };
 }
 
@@ -92,7 +92,7 @@ export function toStorePlan({ store, before, after, classes, warnings }: PlanBuc
 export function toProtection(wire: WireProtection | undefined): Protection {
   const protection = required(wire, "protection");
   const [content, records] = [required(protection.content, "content"), required(protection.records, "records")];
-  const least = (unit: keyof Failures) => Math.min(content[unit], records[unit]);
-  const survives = { disks: least("disks"), machines: least("machines"), zones: least("zones") };
+  const minimumOf = (unit: keyof Failures) => Math.min(content[unit], records[unit]);
+  const survives = { disks: minimumOf("disks"), machines: minimumOf("machines"), zones: minimumOf("zones") };
   return { ...protection, survives, content, records };
 }

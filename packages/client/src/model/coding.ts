@@ -39,11 +39,12 @@ export interface DegradedChunks {
 
 /** Adds up the reports of DataNodes. Each repairs its own chunks, so the slowest decides how long that takes. */
 export function toCodingInfo(reports: readonly CodingStatus[]): CodingInfo {
-  const sum = (of: (report: CodingStatus) => number) => reports.reduce((total, report) => total + of(report), 0);
+  const sum = (valueOf: (report: CodingStatus) => number) =>
+    reports.reduce((total, report) => total + valueOf(report), 0);
   const degraded = new Map<number, DegradedChunks>();
   for (const { spare, chunks, bytes } of reports.flatMap((report) => report.degraded)) {
-    const known = degraded.get(spare) ?? { chunks: 0, bytes: 0 };
-    degraded.set(spare, { spare, chunks: known.chunks + chunks, bytes: known.bytes + bytes });
+    const subtotal = degraded.get(spare) ?? { chunks: 0, bytes: 0 };
+    degraded.set(spare, { spare, chunks: subtotal.chunks + chunks, bytes: subtotal.bytes + bytes });
   }
   const repairMs = Math.max(0, ...reports.map(repairMsOf));
   return {

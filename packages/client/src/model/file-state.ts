@@ -71,14 +71,14 @@ export function* filesOf({ bucket, files, placements, placementOf }: FilePage): 
   const versions = viewOf(files.versions);
   const sizes = viewOf(files.sizes);
   const modified = viewOf(files.modifiedAtMs);
-  const places = viewOf(placementOf);
+  const placementIndices = viewOf(placementOf);
   // Converting all etags at once is many times faster than converting each one.
   const etags = toHex(files.etags);
   const paths = splitPaths(utf8.decode(files.paths));
   for (let index = 0; index < paths.length; index += 1) {
     const path = paths[index] ?? "";
     const at = index * numberBytes;
-    const place = placements[places.byteLength === 0 ? 0 : places.getUint16(index * 2, true)];
+    const placement = placements[placementIndices.byteLength === 0 ? 0 : placementIndices.getUint16(index * 2, true)];
     yield {
       name: `${bucket}/${path}`,
       bucket,
@@ -86,8 +86,8 @@ export function* filesOf({ bucket, files, placements, placementOf }: FilePage): 
       version: versions.getFloat64(at, true),
       size: sizes.getFloat64(at, true),
       etag: etags.slice(index * etagDigits, (index + 1) * etagDigits),
-      holders: place?.holders ?? [],
-      behind: place?.behind ?? [],
+      holders: placement?.holders ?? [],
+      behind: placement?.behind ?? [],
       modifiedAt: wallDate(modified.getFloat64(at, true)),
     };
   }

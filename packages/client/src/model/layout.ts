@@ -178,8 +178,8 @@ export function toLayoutInfo({ number, shares, change }: GetLayoutResponse): Lay
 }
 
 function unevennessOf(shares: readonly NodeShare[]): number {
-  const entitled = shares.filter(({ idealPartitions }) => idealPartitions > 0);
-  const differences = entitled.map(
+  const nodesWithShare = shares.filter(({ idealPartitions }) => idealPartitions > 0);
+  const differences = nodesWithShare.map(
     ({ partitions, idealPartitions }) => Math.abs(partitions - idealPartitions) / idealPartitions,
   );
   return Math.max(0, ...differences);

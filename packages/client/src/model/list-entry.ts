@@ -27,7 +27,7 @@ export function entriesOf(bucket: string, page: ListResponse): readonly ListEntr
 
 const lengthBytes = 2;
 /** Offsets from the end of a packed file's path. */
-const at = { version: 0, size: 8, modifiedAt: 16, etag: 24, attributeCount: 56, attributes: 58 } as const;
+const fieldOffsets = { version: 0, size: 8, modifiedAt: 16, etag: 24, attributeCount: 56, attributes: 58 } as const;
 
 /** Reads `ListResponse.packed_files`, whose format is described in `file.proto`. */
 function unpackFiles(bucket: string, packed: Uint8Array): readonly ListEntry[] {
@@ -46,7 +46,7 @@ class PackedFiles {
   readonly #view: DataView;
   #offset = 0;
   /** The attribute names of the previous file, with their offsets. Consecutive files usually have the same names. */
-  readonly #names: { readonly name: string; readonly start: number; readonly end: number }[] = [];
+  readonly #previousNames: { readonly name: string; readonly start: number; readonly end: number }[] = [];
 
   constructor({ buffer, byteOffset, length }: Uint8Array) {
     this.#bytes = Buffer.from(buffer, byteOffset, length);
@@ -63,17 +63,17 @@ class PackedFiles {
     const pathStart = this.#offset + lengthBytes;
     const pathEnd = pathStart + view.getUint16(this.#offset, true);
     const path = this.#bytes.toString("utf8", pathStart, pathEnd);
-    this.#offset = pathEnd + at.attributes;
+    this.#offset = pathEnd + fieldOffsets.attributes;
     return {
       kind: "file",
       name: `${bucket}/${path}`,
       bucket,
       path,
-      version: view.getFloat64(pathEnd + at.version, true),
-      size: view.getFloat64(pathEnd + at.size, true),
-      etag: this.#bytes.toString("hex", pathEnd + at.etag, pathEnd + at.attributeCount),
-      modifiedAt: wallDate(view.getFloat64(pathEnd + at.modifiedAt, true)),
-      attributes: this.#attributes(view.getUint16(pathEnd + at.attributeCount, true)),
+      version: view.getFloat64(pathEnd + fieldOffsets.version, true),
+      size: view.getFloat64(pathEnd + fieldOffsets.size, true),
+      etag: this.#bytes.toString("hex", pathEnd + fieldOffsets.etag, pathEnd + fieldOffsets.attributeCount),
+      modifiedAt: wallDate(view.getFloat64(pathEnd + fieldOffsets.modifiedAt, true)),
+      attributes: this.#attributes(view.getUint16(pathEnd + fieldOffsets.attributeCount, true)),
     };
   }
 
@@ -85,7 +85,7 @@ class PackedFiles {
       const nameEnd = nameStart + this.#view.getUint16(this.#offset, true);
       this.#offset = nameEnd + this.#view.getUint16(this.#offset + lengthBytes, true);
       if (this.#offset > this.#bytes.length) throw new RangeError("an attribute ends outside the listing");
-      const name = this.#name(index, nameStart, nameEnd);
+      const name = this.#attributeName(index, nameStart, nameEnd);
       const value = this.#bytes.toString("utf8", nameEnd, this.#offset);
       if (name !== "__proto__") attributes[name] = value;
       // An assignment would set the prototype.
@@ -95,16 +95,17 @@ class PackedFiles {
   }
 
   /** Reusing a name saves decoding it, and V8's search for it among the known property names. */
-  #name(index: number, start: number, end: number): string {
+  #attributeName(index: number, start: number, end: number): string {
     const bytes = this.#bytes;
-    const known = this.#names[index];
-    if (known && known.end - known.start === end - start) {
-      let same = 0;
-      while (start + same < end && bytes[start + same] === bytes[known.start + same]) same += 1;
-      if (start + same === end) return known.name;
+    const previous = this.#previousNames[index];
+    if (previous && previous.end - previous.start === end - start) {
+      let matchingBytes = 0;
+      while (start + matchingBytes < end && bytes[start + matchingBytes] === bytes[previous.start + matchingBytes])
+        matchingBytes += 1;
+      if (start + matchingBytes === end) return previous.name;
     }
     const name = bytes.toString("utf8", start, end);
-    this.#names[index] = { name, start, end };
+    this.#previousNames[index] = { name, start, end };
     return name;
   }
 }

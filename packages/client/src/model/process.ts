@@ -25,12 +25,12 @@ export type NodeDisk =
 
 export function toProcessInfo(
   facts: ProcessFacts,
-  here: { readonly roundTripMs: number; readonly wallMs: number },
+  measurement: { readonly roundTripMs: number; readonly wallMs: number },
 ): ProcessInfo {
   const { wallMs, runtimeVersion, filesOpen, filesMax: max } = facts;
   return {
-    roundTripMs: here.roundTripMs,
-    clockAheadMs: wallMs - here.wallMs,
+    roundTripMs: measurement.roundTripMs,
+    clockAheadMs: wallMs - measurement.wallMs,
     runtimeVersion: runtimeVersion === "" ? undefined : runtimeVersion,
     files: max === 0 ? undefined : { open: filesOpen, max },
   };

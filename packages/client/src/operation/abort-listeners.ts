@@ -5,16 +5,16 @@ import type { CancelSignal } from "@quorumfs/core";
  * operations, and Node warns of a leak at the eleventh listener.
  */
 export class AbortListeners {
-  readonly #operations = new WeakMap<CancelSignal, Set<() => void>>();
+  readonly #callbacksBySignal = new WeakMap<CancelSignal, Set<() => void>>();
 
   add(signal: CancelSignal, onAbort: () => void): void {
-    const known = this.#operations.get(signal);
-    if (known) {
-      known.add(onAbort);
+    const callbacks = this.#callbacksBySignal.get(signal);
+    if (callbacks) {
+      callbacks.add(onAbort);
       return;
     }
     const operations = new Set([onAbort]);
-    this.#operations.set(signal, operations);
+    this.#callbacksBySignal.set(signal, operations);
     const abortAll = (): void => {
       for (const abort of [...operations]) abort();
     };
@@ -23,6 +23,6 @@ export class AbortListeners {
 
   /** The listener on the signal stays registered: it retains only an empty set. */
   remove(signal: CancelSignal, onAbort: () => void): void {
-    this.#operations.get(signal)?.delete(onAbort);
+    this.#callbacksBySignal.get(signal)?.delete(onAbort);
   }
 }

@@ -1,38 +1,38 @@
 import type { QuorumError } from "@quorumfs/core";
 import { ErrorCode, type FileResponse } from "@quorumfs/proto";
 import type { CancelCall } from "@quorumfs/rpc";
-import type { Target, Waiting } from "../routing/target.js";
+import type { Target, WaitingRequest } from "../routing/target.js";
 import type { Answer, OperationSpec } from "./operation-spec.js";
 
 // The coordinator gives up a little before the client does. Its report of what is missing is more useful than a
 // timeout, and an attempt that it has given up cannot take effect unnoticed during a retry.
-const coordinatorsShare = 0.9;
+const coordinatorTimeoutShare = 0.9;
 // A hung node is detected sooner, by its silence. This longer timeout is for a single request stuck in a live node.
 const timeoutFactor = 3;
 
 /** The operation that an attempt belongs to. */
 export interface AttemptOwner {
-  readonly kind: Waiting["kind"];
+  readonly kind: WaitingRequest["kind"];
   readonly spec: OperationSpec;
   readonly operationId: Uint8Array;
   readonly actsFor: string | undefined;
   /** Called once, unless the attempt is cancelled first. */
   onEnd(attempt: Attempt, error: QuorumError | undefined, response: FileResponse | undefined): void;
-  /** See {@link Waiting}. Like `onSilence`, only called while the attempt runs. */
+  /** See {@link WaitingRequest}. Like `onSilence`, only called while the attempt runs. */
   onLate(attempt: Attempt): void;
   onSilence(attempt: Attempt, silentMs: number, usualMs: number): void;
 }
 
 /** The usual timeout of an attempt at this node. */
-export function attemptTimeoutMs(target: Target, kind: Waiting["kind"]): number {
+export function attemptTimeoutMs(target: Target, kind: WaitingRequest["kind"]): number {
   return timeoutFactor * target.latency[kind].timeoutMs;
 }
 
 /** One request to one DataNode: a first attempt, a retry or a hedged read. */
-export class Attempt implements Waiting {
-  readonly kind: Waiting["kind"];
+export class Attempt implements WaitingRequest {
+  readonly kind: WaitingRequest["kind"];
   readonly target: Target;
-  readonly askedAtMs: number;
+  readonly sentAtMs: number;
   readonly timeoutMs: number;
   /** The node may decline it; see `FileRequest.pinned`. */
   readonly isPinned: boolean;
@@ -44,15 +44,15 @@ export class Attempt implements Waiting {
     const { request, tracer } = owner.spec;
     this.kind = owner.kind;
     this.target = target;
-    this.askedAtMs = nowMs;
+    this.sentAtMs = nowMs;
     this.timeoutMs = timeoutMs;
     this.isPinned = isPinned;
     this.#owner = owner;
-    target.began(this, nowMs);
+    target.recordSent(this, nowMs);
     this.#cancelCall = target.session.call(
       {
         id: 0,
-        timeoutMs: Math.ceil(timeoutMs * coordinatorsShare),
+        timeoutMs: Math.ceil(timeoutMs * coordinatorTimeoutShare),
         operation: request,
         operationId: owner.operationId,
         trace: tracer?.recordsSteps ?? false,
@@ -90,16 +90,16 @@ export class Attempt implements Waiting {
   recordAnswer(answer: Answer | undefined, nowMs: number): boolean {
     const error = answer?.$case === "error" ? answer.value : undefined;
     const isRefusal = error?.code === ErrorCode.ERROR_CODE_RESOURCE_EXHAUSTED && error.retryAfterMs > 0;
-    if (isRefusal) this.target.refused(this, nowMs);
-    else this.target.answered(this, nowMs);
+    if (isRefusal) this.target.recordRefusal(this, nowMs);
+    else this.target.recordAnswer(this, nowMs);
     return isRefusal;
   }
 
   /** Records that there was no answer. Only `unavailable` counts against the node. */
   recordFailure(error: QuorumError): void {
-    this.#owner.spec.tracer?.unanswered(this.target.id, this.askedAtMs, error);
-    if (error.code === "unavailable") this.target.failed(this);
-    else this.target.abandoned(this);
+    this.#owner.spec.tracer?.recordNoAnswer(this.target.id, this.sentAtMs, error);
+    if (error.code === "unavailable") this.target.recordFailure(this);
+    else this.target.stopWaitingFor(this);
   }
 
   /** Stops waiting for the answer. Does nothing once the attempt has ended. */
@@ -107,6 +107,6 @@ export class Attempt implements Waiting {
     if (!this.#cancelCall) return;
     this.#cancelCall();
     this.#cancelCall = undefined;
-    this.target.abandoned(this);
+    this.target.stopWaitingFor(this);
   }
 }

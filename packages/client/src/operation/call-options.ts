@@ -12,7 +12,7 @@ export function checkTimeout(timeoutMs: number = timeoutMsDefault): number {
 }
 
 /** Validates the options of a call to the SuperNode. */
-export function callWith(options: OperationOptions): { timeoutMs: number; signal?: AbortSignal } {
+export function toCallOptions(options: OperationOptions): { timeoutMs: number; signal?: AbortSignal } {
   const timeoutMs = checkTimeout(options.timeoutMs);
   return options.signal ? { timeoutMs, signal: options.signal } : { timeoutMs };
 }

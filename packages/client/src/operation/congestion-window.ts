@@ -4,10 +4,10 @@ import type { QueueLimit } from "./queue-limit.js";
 // The window never shrinks below this, because two requests detect the end of an overload sooner than one.
 const sizeMin = 2;
 // The window shrinks to this fraction on a refusal, but only once per burst of refusals.
-const cut = 0.7;
-const cutEveryMs = 50;
+const shrinkFactor = 0.7;
+const shrinkEveryMs = 50;
 // The window grows by one, plus this fraction, for each full window of answers.
-const growth = 0.02;
+const growthFraction = 0.02;
 
 /**
  * Limits how many operations run at once; the rest queue in order. Like TCP's congestion window, the limit shrinks when
@@ -16,12 +16,12 @@ const growth = 0.02;
 export class CongestionWindow {
   readonly #sizeMax: number;
   #size: number;
-  #cutAtMs = -Infinity;
+  #shrunkAtMs = -Infinity;
   readonly #queueLimit: QueueLimit;
-  #taken = 0;
+  #running = 0;
   #waiting: Turn[] = [];
   #head = 0;
-  #admitting = false;
+  #isAdmitting = false;
   #holds = 0;
 
   constructor(size: number, queueLimit: QueueLimit) {
@@ -36,24 +36,24 @@ export class CongestionWindow {
   }
 
   /** Called when the server is overloaded. */
-  narrow(nowMs: number): void {
-    if (nowMs - this.#cutAtMs < cutEveryMs) return;
-    this.#cutAtMs = nowMs;
-    this.#size = Math.max(Math.min(sizeMin, this.#sizeMax), Math.min(this.#size, this.#taken) * cut);
+  shrink(nowMs: number): void {
+    if (nowMs - this.#shrunkAtMs < shrinkEveryMs) return;
+    this.#shrunkAtMs = nowMs;
+    this.#size = Math.max(Math.min(sizeMin, this.#sizeMax), Math.min(this.#size, this.#running) * shrinkFactor);
   }
 
   /** Called when the server has completed a request. */
-  widen(): void {
-    if (this.#size < this.#sizeMax) this.#size = Math.min(this.#sizeMax, this.#size + 1 / this.#size + growth);
+  grow(): void {
+    if (this.#size < this.#sizeMax) this.#size = Math.min(this.#sizeMax, this.#size + 1 / this.#size + growthFraction);
   }
 
   /** Whether no operation is running. Unless admissions are on {@link hold}, none is waiting either. */
   get idle(): boolean {
-    return this.#taken === 0;
+    return this.#running === 0;
   }
 
-  get taken(): number {
-    return this.#taken;
+  get running(): number {
+    return this.#running;
   }
 
   /**
@@ -63,8 +63,8 @@ export class CongestionWindow {
    * @throws QuorumError `resource_exhausted` if too many are waiting
    */
   enter(begin: Turn): boolean {
-    if (this.#open) {
-      this.#taken += 1;
+    if (this.#hasFreeSlot) {
+      this.#running += 1;
       if (!begin()) this.leave();
       return true;
     }
@@ -74,7 +74,7 @@ export class CongestionWindow {
   }
 
   leave(): void {
-    this.#taken -= 1;
+    this.#running -= 1;
     this.#admit();
   }
 
@@ -88,24 +88,24 @@ export class CongestionWindow {
     this.#admit();
   }
 
-  get #open(): boolean {
-    return this.#taken < this.#size && this.#holds === 0;
+  get #hasFreeSlot(): boolean {
+    return this.#running < this.#size && this.#holds === 0;
   }
 
   #admit(): void {
     // An admitted operation may finish at once and re-enter here; the loop below then continues instead of recursing.
-    if (this.#admitting) return;
-    this.#admitting = true;
-    while (this.#open) {
-      const next = this.#next();
+    if (this.#isAdmitting) return;
+    this.#isAdmitting = true;
+    while (this.#hasFreeSlot) {
+      const next = this.#dequeue();
       if (!next) break;
-      this.#taken += 1;
-      if (!next()) this.#taken -= 1;
+      this.#running += 1;
+      if (!next()) this.#running -= 1;
     }
-    this.#admitting = false;
+    this.#isAdmitting = false;
   }
 
-  #next(): Turn | undefined {
+  #dequeue(): Turn | undefined {
     const next = this.#waiting[this.#head];
     if (!next) return undefined;
     this.#queueLimit.leave();
@@ -118,10 +118,10 @@ export class CongestionWindow {
   }
 }
 
-// The rate is measured per window. A longer gap is an outage rather than a low rate, and must not cause refusals.
-const windowMs = 250;
+// The rate is measured per interval. A longer gap is an outage rather than a low rate, and must not cause refusals.
+const intervalMs = 250;
 const gapMaxMs = 500;
-const gain = 0.3;
+const smoothingFactor = 0.3;
 
 /** Measures the rate at which operations finish, to estimate queueing time. */
 export class Throughput {
@@ -129,13 +129,13 @@ export class Throughput {
   #count = 0;
   #sinceMs: number | undefined;
 
-  note(nowMs: number): void {
+  recordCompletion(nowMs: number): void {
     this.#sinceMs ??= nowMs;
     this.#count += 1;
     const elapsedMs = nowMs - this.#sinceMs;
-    if (elapsedMs < windowMs) return;
+    if (elapsedMs < intervalMs) return;
     const perMs = this.#count / Math.min(elapsedMs, gapMaxMs);
-    this.#perMs = this.#perMs === undefined ? perMs : this.#perMs + (perMs - this.#perMs) * gain;
+    this.#perMs = this.#perMs === undefined ? perMs : this.#perMs + (perMs - this.#perMs) * smoothingFactor;
     this.#count = 0;
     this.#sinceMs = nowMs;
   }

@@ -9,17 +9,17 @@ import type { QueueLimit } from "./queue-limit.js";
  */
 const turnsPerFile = 4;
 
-interface FileTurn {
+interface FileQueue {
   readonly window: CongestionWindow;
   /** The DataNode that was asked last. */
   coordinator: number | undefined;
   /** If set, new mutations wait until the running ones finish; then another coordinator is picked. */
-  leaving: boolean;
+  isSwitchingCoordinator: boolean;
 }
 
 export class FileTurns {
   readonly #queueLimit: QueueLimit;
-  readonly #files = new TransientMap<string, FileTurn>();
+  readonly #files = new TransientMap<string, FileQueue>();
 
   constructor(queueLimit: QueueLimit) {
     this.#queueLimit = queueLimit;
@@ -29,7 +29,11 @@ export class FileTurns {
   enter(name: string, begin: Turn): boolean {
     let file = this.#files.get(name);
     if (!file) {
-      file = { window: new CongestionWindow(turnsPerFile, this.#queueLimit), coordinator: undefined, leaving: false };
+      file = {
+        window: new CongestionWindow(turnsPerFile, this.#queueLimit),
+        coordinator: undefined,
+        isSwitchingCoordinator: false,
+      };
       this.#files.set(name, file);
     }
     return file.window.enter(begin);
@@ -39,8 +43,8 @@ export class FileTurns {
     const file = this.#files.get(name);
     if (!file) return;
     file.window.leave();
-    if (file.leaving && file.window.idle) {
-      file.leaving = false;
+    if (file.isSwitchingCoordinator && file.window.idle) {
+      file.isSwitchingCoordinator = false;
       file.coordinator = undefined;
       file.window.release();
     }
@@ -57,7 +61,7 @@ export class FileTurns {
 
   /** Whether mutations other than the caller's are running. */
   isShared(name: string): boolean {
-    return (this.#files.get(name)?.window.taken ?? 0) > 1;
+    return (this.#files.get(name)?.window.running ?? 0) > 1;
   }
 
   /**
@@ -66,8 +70,8 @@ export class FileTurns {
    */
   leaveCoordinator(name: string): void {
     const file = this.#files.get(name);
-    if (!file || file.leaving) return;
-    file.leaving = true;
+    if (!file || file.isSwitchingCoordinator) return;
+    file.isSwitchingCoordinator = true;
     file.window.hold();
   }
 
@@ -77,7 +81,7 @@ export class FileTurns {
    */
   reserve(name: string): boolean {
     const window = this.#files.get(name)?.window;
-    if (window?.taken !== 1 || window.waiting > 0) return false;
+    if (window?.running !== 1 || window.waiting > 0) return false;
     this.leaveCoordinator(name);
     return true;
   }
@@ -89,13 +93,13 @@ export class FileTurns {
 
   /**
    * Blocks new mutations while one is in doubt, since they could push it out of the file's history. The caller must
-   * have entered and not left, and must call {@link settled} once.
+   * have entered and not left, and must call {@link unblock} once.
    */
-  inDoubt(name: string): void {
+  block(name: string): void {
     this.#files.get(name)?.window.hold();
   }
 
-  settled(name: string): void {
+  unblock(name: string): void {
     this.#files.get(name)?.window.release();
   }
 }

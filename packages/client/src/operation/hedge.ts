@@ -9,18 +9,18 @@ export function startHedge(
   { clock, dataNodes, hedgeBudget, log }: OperationDeps,
   read: {
     readonly owner: AttemptOwner;
-    readonly late: Attempt;
+    readonly lateAttempt: Attempt;
     readonly tried: readonly number[];
     readonly remainingMs: number;
   },
 ): Attempt | undefined {
-  const { owner, late, tried, remainingMs } = read;
+  const { owner, lateAttempt, tried, remainingMs } = read;
   const { spec, kind } = owner;
   const nowMs = clock.nowMs();
-  const target = dataNodes.pickHedge(spec.replicas, tried, nowMs, late.target);
+  const target = dataNodes.pickHedge(spec.replicas, tried, nowMs, lateAttempt.target);
   if (!target || remainingMs <= 0 || !hedgeBudget.withdraw(nowMs)) return undefined;
-  log.debug("operation.hedged", { operation: titleOf(spec), node: late.target.id, second: target.id });
-  spec.tracer?.hedged(target.id);
+  log.debug("operation.hedged", { operation: titleOf(spec), node: lateAttempt.target.id, second: target.id });
+  spec.tracer?.recordHedge(target.id);
   // The timeout leaves room for a third attempt if both requests are lost.
   return new Attempt(owner, target, nowMs, Math.min(remainingMs, attemptTimeoutMs(target, kind)));
 }

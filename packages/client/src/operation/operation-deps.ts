@@ -27,5 +27,5 @@ export interface OperationDeps {
   readonly turns: FileTurns;
   readonly abortListeners: AbortListeners;
   /** Operations that are backing off, so that closing the client can end them. Those in flight end with their lane. */
-  readonly pausing: Set<{ close(): void }>;
+  readonly pausedOperations: Set<{ close(): void }>;
 }

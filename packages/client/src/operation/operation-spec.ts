@@ -1,6 +1,6 @@
 import type { CancelSignal } from "@quorumfs/core";
 import type { FileRequest, FileResponse } from "@quorumfs/proto";
-import type { Waiting } from "../routing/target.js";
+import type { WaitingRequest } from "../routing/target.js";
 import type { OperationTracer } from "../tracing/operation-tracer.js";
 
 export type Request = Exclude<NonNullable<FileRequest["operation"]>, { $case: "cancel" }>;
@@ -41,7 +41,7 @@ export function intentOf(request: Request): "read" | "put" | "delete" {
   return request.$case === "put" || request.$case === "delete" ? request.$case : "read";
 }
 
-export function kindOf(request: Request): Waiting["kind"] {
+export function kindOf(request: Request): WaitingRequest["kind"] {
   switch (request.$case) {
     case "put":
     case "delete":
@@ -57,6 +57,6 @@ export function kindOf(request: Request): Waiting["kind"] {
   }
 }
 
-export function mutationOf(request: Request): { mayHaveRun: boolean; seenVersion: number } | undefined {
+export function mutationIn(request: Request): { mayHaveRun: boolean; seenVersion: number } | undefined {
   return "mutation" in request.value ? request.value.mutation : undefined;
 }

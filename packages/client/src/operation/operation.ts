@@ -12,17 +12,17 @@ import { assert, type CancelTimer, noop, QuorumError } from "@quorumfs/core";
 import type { FileResponse } from "@quorumfs/proto";
 import { errorFromDetail } from "@quorumfs/rpc";
 import { type NextStep, RetryPolicy } from "../retry/retry-policy.js";
-import type { Waiting } from "../routing/target.js";
+import type { WaitingRequest } from "../routing/target.js";
 import { Attempt, type AttemptOwner, attemptTimeoutMs } from "./attempt.js";
 import { isConclusive, startHedge } from "./hedge.js";
 import type { OperationDeps } from "./operation-deps.js";
-import { type Answer, intentOf, kindOf, mutationOf, type OperationSpec, titleOf } from "./operation-spec.js";
+import { type Answer, intentOf, kindOf, mutationIn, type OperationSpec, titleOf } from "./operation-spec.js";
 import { pickCoordinator, pickPinnedCoordinator } from "./pick-coordinator.js";
 import { QueueTicket, type TicketOwner } from "./queue-ticket.js";
 import { isRefusal, RetrySchedule } from "./retry-schedule.js";
 
 // An attempt that used this share of its timeout shows that the timeout was too short.
-const nearlyTimedOut = 0.8;
+const nearTimeoutShare = 0.8;
 // After queueing, an operation starts only if it has this many times the expected latency left, since an attempt that
 // is cut off costs the cluster as much as one that completes. A larger margin would waste good chances where latencies
 // vary widely.
@@ -32,7 +32,7 @@ const noId = new Uint8Array(0);
 const noNodes: readonly number[] = [];
 
 export class Operation<Result> implements TicketOwner, AttemptOwner {
-  readonly kind: Waiting["kind"];
+  readonly kind: WaitingRequest["kind"];
   readonly spec: OperationSpec<Result>;
   /** Identifies a read in the DataNodes' logs. Empty for a mutation, which has a request id. */
   readonly operationId: Uint8Array;
@@ -66,7 +66,7 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
       kind: intentOf(spec.request),
       requestId: spec.requestId,
       operationId: this.operationId,
-      mayHaveRun: mutationOf(spec.request)?.mayHaveRun ?? false,
+      mayHaveRun: mutationIn(spec.request)?.mayHaveRun ?? false,
     });
   }
 
@@ -91,11 +91,11 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
   }
 
   onQueued(): void {
-    if (!this.#isDone && !this.#cancelPause) this.#pause(this.spec.timeoutMs, () => this.#outOfTime());
+    if (!this.#isDone && !this.#cancelPause) this.#pause(this.spec.timeoutMs, () => this.#failAtDeadline());
   }
 
   onQueueTooLong(waitMs: number, excessMs: number): void {
-    this.onRefused(this.#policy.tooLate(waitMs, excessMs));
+    this.onRefused(this.#policy.queueTooLongError(waitMs, excessMs));
   }
 
   /**
@@ -110,7 +110,10 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     const { clock, budget, hedgeBudget } = this.#deps;
     const hasQueued = this.#cancelPause !== undefined;
     if (hasQueued) {
-      this.spec.tracer?.waits(clock.nowMs() - this.#startedAtMs, "because this client has many operations in progress");
+      this.spec.tracer?.recordWait(
+        clock.nowMs() - this.#startedAtMs,
+        "because this client has many operations in progress",
+      );
     }
     this.#endPause();
     budget.deposit();
@@ -124,18 +127,18 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     const deps = this.#deps;
     const nowMs = deps.clock.nowMs();
     const remainingMs = this.#remainingMs(nowMs);
-    if (remainingMs <= 0) return this.#outOfTime();
-    const pinned = kind === "write" && !this.#attempt ? pickPinnedCoordinator(deps, spec, nowMs) : undefined;
-    const target = pinned ?? pickCoordinator(deps, this, this.#tried, nowMs);
+    if (remainingMs <= 0) return this.#failAtDeadline();
+    const pinnedTarget = kind === "write" && !this.#attempt ? pickPinnedCoordinator(deps, spec, nowMs) : undefined;
+    const target = pinnedTarget ?? pickCoordinator(deps, this, this.#tried, nowMs);
     if (!target) return this.#nextRound();
     if (hasQueued && remainingMs < marginFactor * target.latency[kind].expectedMs(nowMs)) {
-      return this.#fail(this.#policy.tooLate(spec.timeoutMs - remainingMs, remainingMs));
+      return this.#fail(this.#policy.queueTooLongError(spec.timeoutMs - remainingMs, remainingMs));
     }
     const timeoutMs = Math.min(remainingMs, attemptTimeoutMs(target, kind) * 2 ** this.#slowAttempts);
-    const mutation = mutationOf(spec.request);
+    const mutation = mutationIn(spec.request);
     if (mutation) mutation.mayHaveRun = this.#policy.mayHaveRun;
-    spec.tracer?.attempt(target.id, nowMs, spec.verb);
-    this.#attempt = new Attempt(this, target, nowMs, timeoutMs, pinned !== undefined);
+    spec.tracer?.recordAttempt(target.id, nowMs, spec.verb);
+    this.#attempt = new Attempt(this, target, nowMs, timeoutMs, pinnedTarget !== undefined);
   }
 
   onEnd(attempt: Attempt, error: QuorumError | undefined, response: FileResponse | undefined): void {
@@ -143,41 +146,42 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     if (attempt === this.#hedge) return this.#onHedgeEnd(attempt, error, response);
     const { clock, dataNodes, window } = this.#deps;
     const nowMs = clock.nowMs();
-    const elapsedMs = nowMs - attempt.askedAtMs;
-    if (elapsedMs >= attempt.timeoutMs * nearlyTimedOut) this.#slowAttempts += 1;
+    const elapsedMs = nowMs - attempt.sentAtMs;
+    if (elapsedMs >= attempt.timeoutMs * nearTimeoutShare) this.#slowAttempts += 1;
     if (error) return this.#onUnanswered(attempt, error, elapsedMs >= attempt.timeoutMs);
-    this.spec.tracer?.answered(attempt.target.id, attempt.askedAtMs, response?.trace);
+    this.spec.tracer?.recordAnswer(attempt.target.id, attempt.sentAtMs, response?.trace);
     if (attempt.isPinned && response?.declined) {
       // Another client writes this file too, so both have to use its first replica. The attempt had no effect.
-      attempt.target.abandoned(attempt);
+      attempt.target.stopWaitingFor(attempt);
       dataNodes.pin.reject(nowMs);
       return this.#send();
     }
-    if (this.kind === "write") dataNodes.pin.answered(attempt, nowMs);
-    if (attempt.recordAnswer(response?.result, nowMs)) window.narrow(nowMs);
+    if (this.kind === "write") dataNodes.pin.recordAnswer(attempt, nowMs);
+    if (attempt.recordAnswer(response?.result, nowMs)) window.shrink(nowMs);
     this.#onAnswer(attempt, response?.result);
   }
 
-  onLate(late: Attempt): void {
+  onLate(lateAttempt: Attempt): void {
     if (this.#hedge) return;
     const remainingMs = this.#remainingMs(this.#deps.clock.nowMs());
-    this.#hedge = startHedge(this.#deps, { owner: this, late, tried: this.#tried, remainingMs });
+    this.#hedge = startHedge(this.#deps, { owner: this, lateAttempt, tried: this.#tried, remainingMs });
   }
 
   #onHedgeEnd(hedge: Attempt, error: QuorumError | undefined, response: FileResponse | undefined): void {
     const nowMs = this.#deps.clock.nowMs();
-    const late = this.#attempt?.isRunning ? this.#attempt : undefined;
+    const lateAttempt = this.#attempt?.isRunning ? this.#attempt : undefined;
     this.#hedge = undefined;
     if (error) {
       hedge.recordFailure(error);
-      if (!late) this.#retry(hedge, this.#policy.unanswered(error, nowMs >= hedge.askedAtMs + hedge.timeoutMs), error);
+      if (!lateAttempt)
+        this.#retry(hedge, this.#policy.onNoAnswer(error, nowMs >= hedge.sentAtMs + hedge.timeoutMs), error);
       return;
     }
-    this.spec.tracer?.answered(hedge.target.id, hedge.askedAtMs, response?.trace);
-    if (hedge.recordAnswer(response?.result, nowMs)) this.#deps.window.narrow(nowMs);
-    if (late && !isConclusive(response?.result)) return;
-    late?.cancel();
-    late?.target.outrun(late, nowMs);
+    this.spec.tracer?.recordAnswer(hedge.target.id, hedge.sentAtMs, response?.trace);
+    if (hedge.recordAnswer(response?.result, nowMs)) this.#deps.window.shrink(nowMs);
+    if (lateAttempt && !isConclusive(response?.result)) return;
+    lateAttempt?.cancel();
+    lateAttempt?.target.recordLostRace(lateAttempt, nowMs);
     this.#onAnswer(hedge, response?.result);
   }
 
@@ -200,13 +204,13 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
   #onUnanswered(attempt: Attempt, reason: QuorumError, timedOut: boolean): void {
     const { clock, dataNodes } = this.#deps;
     // A lane fails calls with `cancelled` when this client is closed, and also when its node has left the cluster.
-    const hasLeft = reason.code === "cancelled" && !dataNodes.closed;
+    const nodeHasLeft = reason.code === "cancelled" && !dataNodes.closed;
     const { message, details } = reason;
-    const error = hasLeft ? new QuorumError({ code: "unavailable", message, details, cause: reason }) : reason;
+    const error = nodeHasLeft ? new QuorumError({ code: "unavailable", message, details, cause: reason }) : reason;
     attempt.recordFailure(error);
-    if (timedOut) attempt.target.latency[this.kind].missed(clock.nowMs() - attempt.askedAtMs);
-    const step = this.#policy.unanswered(error, timedOut);
-    if (error.code === "cancelled") this.#fail(this.#policy.cancelled(error));
+    if (timedOut) attempt.target.latency[this.kind].missed(clock.nowMs() - attempt.sentAtMs);
+    const step = this.#policy.onNoAnswer(error, timedOut);
+    if (error.code === "cancelled") this.#fail(this.#policy.cancellationError(error));
     else this.#retry(attempt, step, error);
   }
 
@@ -219,13 +223,13 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     } catch (thrown) {
       return this.#onError(attempt, QuorumError.from(thrown));
     }
-    this.#deps.window.widen();
+    this.#deps.window.grow();
     if (this.#finish()) this.#resolve(result);
   }
 
   #onError(attempt: Attempt, error: QuorumError): void {
-    if (this.#adoptsVersion(error)) return this.#send();
-    const step = this.#policy.answered(error);
+    if (this.#adoptNewerVersion(error)) return this.#send();
+    const step = this.#policy.onErrorAnswer(error);
     const { repair } = this.spec;
     // A node that suggests a retry delay is overloaded, not missing data.
     if (!repair || error.code !== "unavailable" || error.details.retryAfterMs !== undefined) {
@@ -237,9 +241,11 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
   /**
    * Updates `seenVersion` if the file has changed so often since then that the coordinator could not tell a retry from
    * a first attempt. This is safe as long as no attempt may have taken effect.
+   *
+   * @returns whether it was updated, so that the mutation should be sent again
    */
-  #adoptsVersion({ code, details }: QuorumError): boolean {
-    const mutation = mutationOf(this.spec.request);
+  #adoptNewerVersion({ code, details }: QuorumError): boolean {
+    const mutation = mutationIn(this.spec.request);
     if (!mutation || code !== "unavailable" || details.currentVersion === undefined) return false;
     if (this.#policy.mayHaveRun || details.currentVersion <= mutation.seenVersion) return false;
     mutation.seenVersion = details.currentVersion;
@@ -247,38 +253,40 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
   }
 
   #repair(repair: () => Promise<boolean>, attempt: Attempt, step: NextStep, error: QuorumError): void {
-    const { clock, pausing } = this.#deps;
-    pausing.add(this);
-    const onRepaired = (hasHelped: boolean): void => {
+    const { clock, pausedOperations } = this.#deps;
+    pausedOperations.add(this);
+    const onRepaired = (restoredChunks: boolean): void => {
       if (this.#isDone) return;
-      pausing.delete(this);
-      if (hasHelped) this.#startedAtMs = clock.nowMs();
+      pausedOperations.delete(this);
+      if (restoredChunks) this.#startedAtMs = clock.nowMs();
       this.#retry(attempt, step, error);
     };
-    repair().then(onRepaired, (thrown: unknown) => this.#fail(this.#policy.cancelled(QuorumError.from(thrown))));
+    repair().then(onRepaired, (thrown: unknown) =>
+      this.#fail(this.#policy.cancellationError(QuorumError.from(thrown))),
+    );
   }
 
   /** Follows the policy's decision about a failed attempt. */
-  #retry(failed: Attempt, step: NextStep, error: QuorumError): void {
+  #retry(failedAttempt: Attempt, step: NextStep, error: QuorumError): void {
     const { log, clock } = this.#deps;
-    if (step.next === "finish") return this.#fail(this.#policy.verdict());
+    if (step.next === "finish") return this.#fail(this.#policy.finalError());
     if (this.#policy.mayHaveRun) this.#ticket.blockFile();
     const schedule = (this.#schedule ??= new RetrySchedule(this.spec.replicas, this.#deps));
-    if (step.next !== "again") schedule.tried.push(failed.target.id);
+    if (step.next !== "again") schedule.tried.push(failedAttempt.target.id);
     // The running hedge takes the place of a retry.
     if (this.#hedge) return;
     log.debug("operation.retried", {
       operation: titleOf(this.spec),
       requestId: this.spec.requestId,
-      node: failed.target.id,
+      node: failedAttempt.target.id,
       code: error.code,
       error: error.message,
-      elapsedMs: clock.nowMs() - failed.askedAtMs,
+      elapsedMs: clock.nowMs() - failedAttempt.sentAtMs,
       retryAfterMs: error.details.retryAfterMs,
     });
     const pauseMs = schedule.pauseAfter(step, error);
     // Fail now if the retry would start after the deadline.
-    if (isRefusal(step) && pauseMs >= this.#remainingMs(clock.nowMs())) this.#outOfTime();
+    if (isRefusal(step) && pauseMs >= this.#remainingMs(clock.nowMs())) this.#failAtDeadline();
     else this.#sendAfter(pauseMs);
   }
 
@@ -294,19 +302,19 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
 
   #sendAfter(pauseMs: number): void {
     if (pauseMs === 0) return this.#send();
-    this.spec.tracer?.waits(pauseMs, "before the next attempt");
+    this.spec.tracer?.recordWait(pauseMs, "before the next attempt");
     this.#pause(pauseMs, () => this.#send());
   }
 
-  /** Calls `then` after the pause, or fails at the deadline if that comes first. */
-  #pause(pauseMs: number, then: () => void): void {
-    const { clock, pausing } = this.#deps;
+  /** Calls `onElapsed` after the pause, or fails at the deadline if that comes first. */
+  #pause(pauseMs: number, onElapsed: () => void): void {
+    const { clock, pausedOperations } = this.#deps;
     const remainingMs = this.#remainingMs(clock.nowMs());
-    pausing.add(this);
+    pausedOperations.add(this);
     this.#cancelPause = clock.after(Math.min(pauseMs, Math.max(0, remainingMs)), () => {
       this.#endPause();
-      if (pauseMs >= remainingMs) this.#outOfTime();
-      else then();
+      if (pauseMs >= remainingMs) this.#failAtDeadline();
+      else onElapsed();
     });
   }
 
@@ -314,15 +322,15 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     if (!this.#cancelPause) return;
     this.#cancelPause();
     this.#cancelPause = undefined;
-    this.#deps.pausing.delete(this);
+    this.#deps.pausedOperations.delete(this);
   }
 
   #remainingMs(nowMs: number): number {
     return this.#startedAtMs + this.spec.timeoutMs - nowMs;
   }
 
-  #outOfTime(): void {
-    this.#fail(this.#policy.outOfTime(this.#deps.clock.nowMs() - this.#startedAtMs));
+  #failAtDeadline(): void {
+    this.#fail(this.#policy.deadlineError(this.#deps.clock.nowMs() - this.#startedAtMs));
   }
 
   readonly #onAbort = (): void => {
@@ -333,9 +341,9 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
   #cancel(error: QuorumError): void {
     if (this.#attempt?.isRunning) {
       this.#attempt.cancel();
-      this.#policy.abandoned();
+      this.#policy.onAbandoned();
     }
-    this.#fail(this.#policy.cancelled(error));
+    this.#fail(this.#policy.cancellationError(error));
   }
 
   #fail(error: QuorumError): void {
@@ -347,7 +355,7 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     if (this.#isDone) return false;
     this.#isDone = true;
     this.#hedge?.cancel();
-    if (this.spec.repair) this.#deps.pausing.delete(this);
+    if (this.spec.repair) this.#deps.pausedOperations.delete(this);
     if (this.spec.signal) this.#deps.abortListeners.remove(this.spec.signal, this.#onAbort);
     this.#endPause();
     this.#ticket.leave();

@@ -1,4 +1,4 @@
-import type { Target, Waiting } from "../routing/target.js";
+import type { Target, WaitingRequest } from "../routing/target.js";
 import type { OperationDeps } from "./operation-deps.js";
 import type { OperationSpec, Request } from "./operation-spec.js";
 
@@ -16,7 +16,7 @@ type Deps = Pick<OperationDeps, "dataNodes" | "turns">;
  */
 export function pickCoordinator(
   deps: Deps,
-  { kind, spec }: { readonly kind: Waiting["kind"]; readonly spec: OperationSpec },
+  { kind, spec }: { readonly kind: WaitingRequest["kind"]; readonly spec: OperationSpec },
   tried: readonly number[],
   nowMs: number,
 ): Target | undefined {
@@ -32,13 +32,14 @@ function pickWriter(
   tried: readonly number[],
   nowMs: number,
 ): Target | undefined {
-  const present = turns.coordinatorOf(name);
-  const shared = present !== undefined && turns.isShared(name) ? dataNodes.target(present) : undefined;
-  if (shared?.tier === 0 && !tried.includes(shared.id)) {
-    if (shared.isSlow(nowMs)) turns.leaveCoordinator(name);
-    return shared;
+  const currentCoordinator = turns.coordinatorOf(name);
+  const sharedTarget =
+    currentCoordinator !== undefined && turns.isShared(name) ? dataNodes.target(currentCoordinator) : undefined;
+  if (sharedTarget?.tier === 0 && !tried.includes(sharedTarget.id)) {
+    if (sharedTarget.isSlow(nowMs)) turns.leaveCoordinator(name);
+    return sharedTarget;
   }
-  const target = dataNodes.pickWriter(replicas, tried, nowMs, present);
+  const target = dataNodes.pickWriter(replicas, tried, nowMs, currentCoordinator);
   if (target) turns.setCoordinator(name, target.id);
   return target;
 }

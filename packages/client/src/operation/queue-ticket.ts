@@ -1,17 +1,17 @@
 import { QuorumError } from "@quorumfs/core";
-import type { Waiting } from "../routing/target.js";
+import type { WaitingRequest } from "../routing/target.js";
 import type { OperationDeps } from "./operation-deps.js";
 import type { OperationSpec } from "./operation-spec.js";
 
 // An operation that would spend more than this share of its timeout in the queue is refused at once. One that starts
 // with hardly any time left is wasted work, and enough of those leave no capacity for anything else.
-const waitingShare = 0.3;
+const queueTimeShareMax = 0.3;
 // A queue shorter than this is never refused, whatever throughput was measured.
 const queueLengthMin = 256;
 
 /** The operation that holds a ticket. */
 export interface TicketOwner {
-  readonly kind: Waiting["kind"];
+  readonly kind: WaitingRequest["kind"];
   readonly spec: OperationSpec;
   readonly isDone: boolean;
   /** The operation has to wait. Called once for each queue. */
@@ -56,7 +56,7 @@ export class QueueTicket {
     if (owner.isDone) return false;
     const { window, throughput } = this.#deps;
     const waitMs = window.waiting < queueLengthMin ? 0 : throughput.expectedWaitMs(window.waiting);
-    const excessMs = waitMs - owner.spec.timeoutMs * waitingShare;
+    const excessMs = waitMs - owner.spec.timeoutMs * queueTimeShareMax;
     if (excessMs > 0) {
       owner.onQueueTooLong(waitMs, excessMs);
       return false;
@@ -82,7 +82,7 @@ export class QueueTicket {
   blockFile(): void {
     if (!this.#hasFileTurn || this.#blocksFile) return;
     this.#blocksFile = true;
-    this.#deps.turns.inDoubt(this.#owner.spec.name);
+    this.#deps.turns.block(this.#owner.spec.name);
   }
 
   /** Releases whatever the ticket holds. Called once. */
@@ -90,10 +90,10 @@ export class QueueTicket {
     const { window, throughput, turns, clock } = this.#deps;
     const { name } = this.#owner.spec;
     if (this.#isInWindow) {
-      if (window.waiting > 0) throughput.note(clock.nowMs());
+      if (window.waiting > 0) throughput.recordCompletion(clock.nowMs());
       window.leave();
     }
-    if (this.#blocksFile) turns.settled(name);
+    if (this.#blocksFile) turns.unblock(name);
     if (this.#hasFileTurn) turns.leave(name);
   }
 }

@@ -1,10 +1,10 @@
 import type { QuorumError } from "@quorumfs/core";
-import { backoffMs, hintedMs } from "../retry/backoff.js";
+import { backoffMs, jitteredHintMs } from "../retry/backoff.js";
 import type { NextStep } from "../retry/retry-policy.js";
 import type { OperationDeps } from "./operation-deps.js";
 
 // A retry that exceeds the budget skips this many back-off rounds: it pauses for 160 ms at first, and up to a second.
-const unaffordableRounds = 3;
+const overBudgetRounds = 3;
 // Each consecutive refusal beyond the budget doubles the pause that the node asked for, at most this many times.
 const doublingsMax = 3;
 
@@ -29,19 +29,19 @@ export class RetrySchedule {
   /** Charges the retry to the budget if `step` says so. @returns the pause in ms; 0 means retry at once */
   pauseAfter(step: NextStep, { details: { retryAfterMs } }: QuorumError): number {
     const { budget, clock, random, dataNodes } = this.#deps;
-    const isAffordable = !step.charged || budget.withdraw(clock.nowMs());
+    const isWithinBudget = !step.charged || budget.withdraw(clock.nowMs());
     if (isRefusal(step)) {
-      this.#refusals = isAffordable ? 0 : Math.min(this.#refusals + 1, doublingsMax);
+      this.#refusals = isWithinBudget ? 0 : Math.min(this.#refusals + 1, doublingsMax);
       // Prefer the node's hint, since it knows best when it will have room.
       const hintMs = retryAfterMs ?? backoffMs(1, random);
       const hasRoomElsewhere =
         retryAfterMs !== undefined && dataNodes.hasRoom(this.#replicas, this.tried, clock.nowMs());
-      return hasRoomElsewhere && isAffordable ? 0 : hintedMs(hintMs * 2 ** this.#refusals, random);
+      return hasRoomElsewhere && isWithinBudget ? 0 : jitteredHintMs(hintMs * 2 ** this.#refusals, random);
     }
-    if (step.next === "elsewhere" && isAffordable) return 0;
-    const round = isAffordable ? this.#round : this.#round + unaffordableRounds;
+    if (step.next === "elsewhere" && isWithinBudget) return 0;
+    const round = isWithinBudget ? this.#round : this.#round + overBudgetRounds;
     this.#round += 1;
-    return Math.max(hintedMs(retryAfterMs ?? 0, random), backoffMs(round, random));
+    return Math.max(jitteredHintMs(retryAfterMs ?? 0, random), backoffMs(round, random));
   }
 
   /** Starts over after every node has been tried. @returns the pause in ms */

@@ -14,6 +14,6 @@ export function backoffMs(round: number, random: Random): number {
 }
 
 /** The pause after a retry-after hint: at least the hint, plus jitter so that clients do not all return at once. */
-export function hintedMs(retryAfterMs: number, random: Random): number {
+export function jitteredHintMs(retryAfterMs: number, random: Random): number {
   return retryAfterMs * (1 + random.fraction() / 2);
 }

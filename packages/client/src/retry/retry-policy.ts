@@ -35,25 +35,25 @@ export interface NextStep {
 
 const finish: NextStep = { next: "finish", charged: false };
 const elsewhere: NextStep = { next: "elsewhere", charged: false };
-const elsewhereIfAffordable: NextStep = { next: "elsewhere", charged: true };
+const elsewhereWithinBudget: NextStep = { next: "elsewhere", charged: true };
 const later: NextStep = { next: "later", charged: false };
 const again: NextStep = { next: "again", charged: false };
-const againIfAffordable: NextStep = { next: "again", charged: true };
+const againWithinBudget: NextStep = { next: "again", charged: true };
 
 // After this many `unknown_outcome` answers to attempts with may_have_run, further retries will not learn more.
 const unknownAnswersMax = 3;
 // A corrupt or invalid answer is retried twice.
-const doubtfulAnswersMax = 3;
+const suspectAnswersMax = 3;
 
 export class RetryPolicy {
   readonly #options: RetryPolicyOptions;
   #mayHaveRun: boolean;
   #attempts = 0;
   #unknownAnswers = 0;
-  #doubtfulAnswers = 0;
+  #suspectAnswers = 0;
   /** The last error returned by a coordinator, which is more informative than a connection failure. */
-  #answer: QuorumError | undefined;
-  #silence: QuorumError | undefined;
+  #lastErrorAnswer: QuorumError | undefined;
+  #lastTransportError: QuorumError | undefined;
   /** Whether the outcome of all attempts so far is known. */
   #isDefinite = false;
 
@@ -68,9 +68,9 @@ export class RetryPolicy {
   }
 
   /** The coordinator answered the last attempt with an error. */
-  answered(error: QuorumError): NextStep {
+  onErrorAnswer(error: QuorumError): NextStep {
     this.#attempts += 1;
-    this.#answer = error;
+    this.#lastErrorAnswer = error;
     switch (error.code) {
       case "precondition_failed":
         this.#isDefinite = true;
@@ -92,38 +92,38 @@ export class RetryPolicy {
       case "quorum_unavailable":
         return later;
       case "resource_exhausted":
-        return againIfAffordable;
+        return againWithinBudget;
       case "corrupt":
-        return this.#doubtful();
+        return this.#onSuspectAnswer();
       case "cancelled":
       case "internal":
         // The error does not show how far the attempt got.
         this.#mayHaveRun ||= this.#isMutation;
-        return this.#doubtful();
+        return this.#onSuspectAnswer();
       case "unknown_outcome":
-        return this.#onUnknown(error);
+        return this.#onUnknownOutcome(error);
     }
   }
 
   /** The last attempt got no answer; `error` comes from the transport. */
-  unanswered(error: QuorumError, timedOut: boolean): NextStep {
+  onNoAnswer(error: QuorumError, timedOut: boolean): NextStep {
     this.#attempts += 1;
-    this.#silence = error;
-    this.#noteUnsettled(error);
+    this.#lastTransportError = error;
+    this.#updateMayHaveRun(error);
     // A newly created key may not have reached every node yet.
-    if (error.code === "permission_denied") return this.#doubtful() === finish ? finish : later;
+    if (error.code === "permission_denied") return this.#onSuspectAnswer() === finish ? finish : later;
     // The client's own queue is full, so nothing was sent.
     if (error.code === "resource_exhausted") return later;
-    return timedOut ? elsewhereIfAffordable : elsewhere;
+    return timedOut ? elsewhereWithinBudget : elsewhere;
   }
 
   /** The operation is ending while an attempt may still be running. */
-  abandoned(): void {
+  onAbandoned(): void {
     this.#mayHaveRun ||= this.#isMutation;
   }
 
   /** Usually caused by concurrent writers, but this coordinator may also be cut off. */
-  #onUnknown({ details }: QuorumError): NextStep {
+  #onUnknownOutcome({ details }: QuorumError): NextStep {
     const wasInDoubt = this.#mayHaveRun;
     this.#mayHaveRun ||= this.#isMutation;
     if (!wasInDoubt) return again;
@@ -133,13 +133,13 @@ export class RetryPolicy {
     return this.#unknownAnswers < unknownAnswersMax ? later : finish;
   }
 
-  #noteUnsettled(error: QuorumError): void {
+  #updateMayHaveRun(error: QuorumError): void {
     this.#mayHaveRun ||= this.#isMutation && error.details.mayHaveRun !== false;
   }
 
-  #doubtful(): NextStep {
-    this.#doubtfulAnswers += 1;
-    return this.#doubtfulAnswers < doubtfulAnswersMax ? elsewhere : finish;
+  #onSuspectAnswer(): NextStep {
+    this.#suspectAnswers += 1;
+    return this.#suspectAnswers < suspectAnswersMax ? elsewhere : finish;
   }
 
   get #isMutation(): boolean {
@@ -147,45 +147,45 @@ export class RetryPolicy {
   }
 
   /** The error for the caller after `finish`. */
-  verdict(): QuorumError {
-    const error = this.#answer ?? this.#silence ?? this.#noAttempt();
-    return this.#isDefinite || !this.#mayHaveRun ? this.#withRequestId(error) : this.#unknown(error);
+  finalError(): QuorumError {
+    const error = this.#lastErrorAnswer ?? this.#lastTransportError ?? this.#notStartedError();
+    return this.#isDefinite || !this.#mayHaveRun ? this.#withRequestId(error) : this.#unknownOutcomeError(error);
   }
 
   /** The error for the caller at the deadline. */
-  outOfTime(elapsedMs: number): QuorumError {
-    const error = this.#answer ?? this.#silence ?? this.#noAttempt();
-    if (this.#mayHaveRun) return this.#unknown(error);
-    const effort = `gave up after ${this.#attempts} ${this.#attempts === 1 ? "attempt" : "attempts"} in ${Math.round(elapsedMs)} ms`;
+  deadlineError(elapsedMs: number): QuorumError {
+    const error = this.#lastErrorAnswer ?? this.#lastTransportError ?? this.#notStartedError();
+    if (this.#mayHaveRun) return this.#unknownOutcomeError(error);
+    const attemptsText = `gave up after ${this.#attempts} ${this.#attempts === 1 ? "attempt" : "attempts"} in ${Math.round(elapsedMs)} ms`;
     const { code, details } = this.#withRequestId(error);
-    return new QuorumError({ code, message: `${error.message}; ${effort}`, details, cause: error });
+    return new QuorumError({ code, message: `${error.message}; ${attemptsText}`, details, cause: error });
   }
 
   /** The error for the caller after a cancellation, for instance by its signal. */
-  cancelled(error: QuorumError): QuorumError {
-    return this.#mayHaveRun ? this.#unknown(error) : this.#withRequestId(error);
+  cancellationError(error: QuorumError): QuorumError {
+    return this.#mayHaveRun ? this.#unknownOutcomeError(error) : this.#withRequestId(error);
   }
 
   /** The error for an operation that would queue too long. Built directly, not copied: overload produces many. */
-  tooLate(waitMs: number, retryAfterMs: number): QuorumError {
+  queueTooLongError(waitMs: number, retryAfterMs: number): QuorumError {
     const { title, requestId } = this.#options;
-    const waits = `would wait ${Math.round(waitMs)} ms for its turn`;
+    const waitText = `would wait ${Math.round(waitMs)} ms for its turn`;
     const details = { retryAfterMs: Math.ceil(retryAfterMs), mayHaveRun: this.#mayHaveRun };
     return new QuorumError({
       code: "resource_exhausted",
-      message: `${title} ${waits}: the cluster is overloaded; start fewer operations at once, or allow more time`,
+      message: `${title} ${waitText}: the cluster is overloaded; start fewer operations at once, or allow more time`,
       details: requestId === undefined ? details : { ...details, requestId },
     });
   }
 
-  #noAttempt(): QuorumError {
+  #notStartedError(): QuorumError {
     return new QuorumError({
       code: "resource_exhausted",
       message: `${this.#options.title} timed out before it could start: this client has too many operations in progress`,
     });
   }
 
-  #unknown(cause: QuorumError): QuorumError {
+  #unknownOutcomeError(cause: QuorumError): QuorumError {
     const { title, requestId } = this.#options;
     return new QuorumError({
       code: "unknown_outcome",

@@ -1,7 +1,7 @@
 // The size of each of the two generations. Together they hold at most 65,536 names, in about 10 MB.
 const generationMax = 32_768;
 
-interface Seen {
+interface SeenVersion {
   readonly bucketId: number;
   version: number;
 }
@@ -14,8 +14,8 @@ interface Seen {
  * that were not used meanwhile. That is cheaper than moving an entry on each use.
  */
 export class SeenVersions {
-  #young = new Map<string, Seen>();
-  #old = new Map<string, Seen>();
+  #young = new Map<string, SeenVersion>();
+  #old = new Map<string, SeenVersion>();
 
   /** 0 if nothing is known of the file. A bucket recreated under an old name restarts its versions. */
   get(name: string, bucketId: number): number {
@@ -23,7 +23,7 @@ export class SeenVersions {
     return seen?.bucketId === bucketId ? seen.version : 0;
   }
 
-  note(name: string, bucketId: number, version: number): void {
+  record(name: string, bucketId: number, version: number): void {
     const young = this.#young.get(name);
     if (young?.bucketId === bucketId) {
       if (version > young.version) young.version = version;
@@ -33,7 +33,7 @@ export class SeenVersions {
     this.#add(name, { bucketId, version: old?.bucketId === bucketId ? Math.max(version, old.version) : version });
   }
 
-  #add(name: string, seen: Seen): void {
+  #add(name: string, seen: SeenVersion): void {
     this.#young.set(name, seen);
     if (this.#young.size < generationMax) return;
     this.#old = this.#young;

@@ -26,11 +26,11 @@ export class BulkPeer {
   #failures = 0;
   #backoffUntilMs = -Infinity;
   /** Bytes requested from the node and not yet received. */
-  readingBytes = 0;
+  pendingReadBytes = 0;
   /** Time to the first byte of a chunk. */
-  readonly firstBytes = new Latency();
+  readonly firstByteLatency = new Latency();
   /** Chunks still being sent to this node that are already durable on a quorum. */
-  straggling = 0;
+  stragglerCount = 0;
   /** Whether the latest transfer was fast enough for large pieces. */
   isFast = false;
 
@@ -47,27 +47,26 @@ export class BulkPeer {
   }
 
   /** The remaining back-off time; 0 if there is none. */
-  backoffLeftMs(nowMs: number): number {
+  backoffRemainingMs(nowMs: number): number {
     return Math.max(0, this.#backoffUntilMs - nowMs);
   }
 
   /** Records a connection failure, timeout or refusal. Failures during the back-off count as one. */
-  failed(nowMs: number, retryAfterMs = 0): void {
+  recordFailure(nowMs: number, retryAfterMs = 0): void {
     this.isFast = false;
-    if (this.backoffLeftMs(nowMs) > 0) return;
+    if (this.backoffRemainingMs(nowMs) > 0) return;
     const backoffMs = Math.min(backoffLongestMs, backoffFirstMs * 2 ** this.#failures);
     this.#failures += 1;
     this.#backoffUntilMs = nowMs + Math.max(backoffMs, retryAfterMs);
   }
 
-  /** Records a success. */
-  worked(): void {
+  recordSuccess(): void {
     this.#failures = 0;
     this.#backoffUntilMs = -Infinity;
   }
 
   /** Records a completed transfer to or from the node. */
-  transferred(bytes: number, elapsedMs: number): void {
+  recordTransfer(bytes: number, elapsedMs: number): void {
     // A small transfer says nothing about the link's speed.
     if (bytes >= blockBytes) this.isFast = bytes >= elapsedMs * fastBytesPerMs;
   }

@@ -5,7 +5,7 @@ import { BulkPeer } from "./bulk-peer.js";
 import { PartitionFloors } from "./partition-floors.js";
 import { Session } from "./session.js";
 import type { TimedKind } from "./outlier-detector.js";
-import { type Rank, rankWorst, Target } from "./target.js";
+import { type Rank, worstRank, Target } from "./target.js";
 import { pinnedOperationsMax, WritePin } from "./write-pin.js";
 
 export interface DataNodesOptions {
@@ -31,10 +31,10 @@ export class DataNodes {
     this.pin = new WritePin({
       pick: (nowMs) => {
         if (!options.pinWrites) return undefined;
-        const suitable = [...this.#targets.values()].filter((target) => suitsPin(target, nowMs));
+        const suitable = [...this.#targets.values()].filter((target) => canBePinned(target, nowMs));
         return this.#betterOfTwo(suitable, nowMs)?.id;
       },
-      isHealthy: (node, nowMs) => suitsPin(this.#targets.get(node), nowMs),
+      isHealthy: (node, nowMs) => canBePinned(this.#targets.get(node), nowMs),
       random: options.random,
     });
   }
@@ -46,12 +46,12 @@ export class DataNodes {
     this.#clusterId = view.clusterId;
     this.#floors.follow(view);
     for (const node of view.nodes.values()) {
-      const known = this.#targets.get(node.id);
-      if (known?.address === node.address && known.certificateId === node.certificateId) {
-        known.update(node);
+      const existing = this.#targets.get(node.id);
+      if (existing?.address === node.address && existing.certificateId === node.certificateId) {
+        existing.update(node);
         continue;
       }
-      known?.close();
+      existing?.close();
       const { clock } = this.#options;
       const { id, address, certificateId } = node;
       const server = certificateId === "" ? undefined : ({ role: "datanode", id: certificateId } as const);
@@ -106,17 +106,17 @@ export class DataNodes {
    *
    * @param replicas in order of preference
    * @param tried ids to exclude
-   * @param present the node already coordinating this file; it wins ties
+   * @param currentCoordinator the node already coordinating this file; it wins ties
    */
   pickWriter(
     replicas: readonly number[],
     tried: readonly number[],
     nowMs: number,
-    present: number | undefined,
+    currentCoordinator: number | undefined,
   ): Target | undefined {
     let best: Target | undefined;
     let bestRank = Infinity;
-    for (const id of present === undefined ? replicas : [present, ...replicas]) {
+    for (const id of currentCoordinator === undefined ? replicas : [currentCoordinator, ...replicas]) {
       const target = this.#targets.get(id);
       if (!target || tried.includes(id)) continue;
       const rank = target.rank(nowMs);
@@ -131,7 +131,7 @@ export class DataNodes {
     const node = this.pin.nodeAt(nowMs);
     if (node === undefined || !replicas.includes(node)) return undefined;
     const target = this.#targets.get(node);
-    return suitsPin(target, nowMs) && target.session.pending < pinnedOperationsMax ? target : undefined;
+    return canBePinned(target, nowMs) && target.session.pending < pinnedOperationsMax ? target : undefined;
   }
 
   /** Whether an untried node is healthy and not overloaded. */
@@ -155,8 +155,8 @@ export class DataNodes {
     const pinned = this.pickPinned(replicas, nowMs);
     if (pinned && !tried.includes(pinned.id)) return pinned;
     const last = this.#lastReader;
-    const mayJoin = last?.session.isFillingFrame && replicas.includes(last.id) && !tried.includes(last.id);
-    if (!mayJoin || last.rank(nowMs) > 0) this.#lastReader = this.pickByLoad(replicas, tried, nowMs);
+    const mayJoinFrame = last?.session.isFillingFrame && replicas.includes(last.id) && !tried.includes(last.id);
+    if (!mayJoinFrame || last.rank(nowMs) > 0) this.#lastReader = this.pickByLoad(replicas, tried, nowMs);
     return this.#lastReader;
   }
 
@@ -169,7 +169,7 @@ export class DataNodes {
   }
 
   #pickAmong(ids: readonly number[], tried: readonly number[], nowMs: number): Target | undefined {
-    let bestRank: Rank = rankWorst;
+    let bestRank: Rank = worstRank;
     let candidates: Target[] = [];
     for (const id of ids) {
       const target = this.#targets.get(id);
@@ -211,6 +211,6 @@ export class DataNodes {
   }
 }
 
-function suitsPin(target: Target | undefined, nowMs: number): target is Target {
+function canBePinned(target: Target | undefined, nowMs: number): target is Target {
   return target?.session.takesPinned === true && target.rank(nowMs) === 0;
 }

@@ -13,18 +13,18 @@ export type TimedKind = "read" | "write";
 const windowMs = 200;
 const answersMin = 3;
 // Older measurements are stale.
-const freshMs = 10_000;
+const measurementAgeMaxMs = 10_000;
 // A node is slow if it exceeds a multiple of the usual latency by this margin, which is too small for users to notice.
 const slackMs = 10;
-const factor = 4;
-const ejectedFirstMs = 1_000;
-const ejectedLongestMs = 30_000;
+const slowFactor = 4;
+const ejectionFirstMs = 1_000;
+const ejectionLongestMs = 30_000;
 // A node that is slow again within this time after its readmission has relapsed.
 const relapseMs = 10_000;
 
-interface Window {
+interface SampleWindow {
   answers: number;
-  quickestMs: number;
+  fastestMs: number;
   endsAtMs: number;
   /** The previous window's fastest answer. */
   usualMs: number | undefined;
@@ -33,33 +33,33 @@ interface Window {
 
 /** Whether `elapsedMs` is far above the usual latency of other nodes. */
 export function isSlow(elapsedMs: number, usualMs: number): boolean {
-  return elapsedMs > usualMs * factor + slackMs;
+  return elapsedMs > usualMs * slowFactor + slackMs;
 }
 
 export class OutlierDetector {
-  readonly #windows: Readonly<Record<TimedKind, Window>> = { read: emptyWindow(), write: emptyWindow() };
-  #ejectedMs = 0;
+  readonly #windows: Readonly<Record<TimedKind, SampleWindow>> = { read: emptyWindow(), write: emptyWindow() };
+  #ejectionMs = 0;
   #isEjected = false;
   #readmittedAtMs = -Infinity;
 
   /** @returns whether this answer completed a window, so that the node can be compared with the others */
-  answered(kind: TimedKind, elapsedMs: number, nowMs: number): boolean {
+  recordAnswer(kind: TimedKind, elapsedMs: number, nowMs: number): boolean {
     const window = this.#windows[kind];
     if (window.answers === 0) window.endsAtMs = nowMs + windowMs;
     window.answers += 1;
-    window.quickestMs = Math.min(window.quickestMs, elapsedMs);
+    window.fastestMs = Math.min(window.fastestMs, elapsedMs);
     if (nowMs < window.endsAtMs || window.answers < answersMin) return false;
-    window.usualMs = window.quickestMs;
+    window.usualMs = window.fastestMs;
     window.closedAtMs = nowMs;
     window.answers = 0;
-    window.quickestMs = Infinity;
+    window.fastestMs = Infinity;
     return true;
   }
 
   /** The fastest recent answer; undefined if there are too few samples. */
   usualMs(kind: TimedKind, nowMs: number): number | undefined {
     const { usualMs, closedAtMs } = this.#windows[kind];
-    return nowMs - closedAtMs <= freshMs ? usualMs : undefined;
+    return nowMs - closedAtMs <= measurementAgeMaxMs ? usualMs : undefined;
   }
 
   get isEjected(): boolean {
@@ -73,10 +73,10 @@ export class OutlierDetector {
   eject(nowMs: number): number {
     if (!this.#isEjected) {
       const isRelapse = nowMs - this.#readmittedAtMs < relapseMs;
-      this.#ejectedMs = isRelapse ? Math.min(ejectedLongestMs, this.#ejectedMs * 2) : ejectedFirstMs;
+      this.#ejectionMs = isRelapse ? Math.min(ejectionLongestMs, this.#ejectionMs * 2) : ejectionFirstMs;
     }
     this.#isEjected = true;
-    return this.#ejectedMs;
+    return this.#ejectionMs;
   }
 
   /** Ends the ejection, because the node is fast again. */
@@ -86,6 +86,6 @@ export class OutlierDetector {
   }
 }
 
-function emptyWindow(): Window {
-  return { answers: 0, quickestMs: Infinity, endsAtMs: 0, usualMs: undefined, closedAtMs: -Infinity };
+function emptyWindow(): SampleWindow {
+  return { answers: 0, fastestMs: Infinity, endsAtMs: 0, usualMs: undefined, closedAtMs: -Infinity };
 }

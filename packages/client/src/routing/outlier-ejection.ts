@@ -28,7 +28,7 @@ export class OutlierEjection {
     this.#options = options;
   }
 
-  /** Whether it should get no new operations. */
+  /** Whether the node should get no new operations. */
   isEjected(nowMs: number): boolean {
     return (
       this.#detector.isEjected || (this.#probedAtMs !== undefined && this.#isSlow(nowMs - this.#probedAtMs, nowMs))
@@ -36,8 +36,8 @@ export class OutlierEjection {
   }
 
   /** @param elapsedMs Infinity if a node that was asked later answered first */
-  answered(kind: TimedKind, elapsedMs: number, nowMs: number): void {
-    if (!this.#detector.answered(kind, elapsedMs, nowMs)) return;
+  recordAnswer(kind: TimedKind, elapsedMs: number, nowMs: number): void {
+    if (!this.#detector.recordAnswer(kind, elapsedMs, nowMs)) return;
     const ownMs = this.#detector.usualMs(kind, nowMs);
     const usualMs = this.#options.peerLatency(kind, nowMs);
     if (ownMs === undefined || usualMs === undefined || !isSlow(ownMs, usualMs)) return;
@@ -54,23 +54,23 @@ export class OutlierEjection {
   probe(): void {
     if (this.#probedAtMs !== undefined) return;
     const { clock, probe } = this.#options;
-    const askedAtMs = clock.nowMs();
-    const isAsked = probe((alive) => {
+    const sentAtMs = clock.nowMs();
+    const wasSent = probe((alive) => {
       this.#probedAtMs = undefined;
       const nowMs = clock.nowMs();
-      if (alive && !this.#isSlow(nowMs - askedAtMs, nowMs)) this.readmit();
+      if (alive && !this.#isSlow(nowMs - sentAtMs, nowMs)) this.readmit();
       else this.eject();
     });
-    if (isAsked) this.#probedAtMs = askedAtMs;
+    if (wasSent) this.#probedAtMs = sentAtMs;
     else if (this.#detector.isEjected) this.eject();
   }
 
-  /** Keeps operations away from it for a while, and then probes it. */
+  /** Keeps operations away from the node for a while, and then probes it. */
   eject(): void {
     const { clock } = this.#options;
-    const ejectedMs = this.#detector.eject(clock.nowMs());
+    const ejectionMs = this.#detector.eject(clock.nowMs());
     this.#cancelProbe?.();
-    this.#cancelProbe = clock.after(ejectedMs, () => this.probe());
+    this.#cancelProbe = clock.after(ejectionMs, () => this.probe());
   }
 
   #isSlow(elapsedMs: number, nowMs: number): boolean {

@@ -99,7 +99,7 @@ export class Session {
       },
       bytesOf,
       cancelRequest: (id) => FileRequest.fromPartial({ operation: { $case: "cancel", value: id } }),
-      tellsDenials: true,
+      reportsDenials: true,
       clock,
       random,
       onChange,

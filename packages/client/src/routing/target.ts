@@ -1,7 +1,7 @@
 import type { CancelTimer, Clock, QuorumError } from "@quorumfs/core";
 import { FileRequest, type Load, type Node, NodeState } from "@quorumfs/proto";
 import type { BulkPeer } from "./bulk-peer.js";
-import { LateWatch, WaitingList } from "./waiting-list.js";
+import { LateRequestDetector, WaitingList } from "./waiting-list.js";
 import { Latency } from "./latency.js";
 import type { TimedKind } from "./outlier-detector.js";
 import { OutlierEjection } from "./outlier-ejection.js";
@@ -29,10 +29,10 @@ const overloadedForMs = 1000;
 export type Tier = 0 | 1 | 2;
 
 /** An operation that waits for a target's answer. */
-export interface Waiting {
+export interface WaitingRequest {
   readonly kind: "read" | "write" | "list";
   /** When the target was asked. */
-  readonly askedAtMs: number;
+  readonly sentAtMs: number;
   /** The answer is later than nearly all others. Called for reads, possibly more than once. */
   onLate(): void;
   /** The target has been silent for longer than usual. An operation that has waited long enough fails over. */
@@ -44,7 +44,7 @@ export interface Waiting {
  * failing.
  */
 export type Rank = 0 | 1 | 2 | 3 | 4;
-export const rankWorst: Rank = 4;
+export const worstRank: Rank = 4;
 
 /** The latency of the fastest other target; undefined if unknown. */
 export type PeerLatency = (kind: TimedKind, target: Target, nowMs: number) => number | undefined;
@@ -64,45 +64,45 @@ export class Target {
    * When the silence began: requests are pending, and the node has answered neither us nor, as far as we know, others.
    */
   #silentSinceMs = 0;
-  #cancelWatch: CancelTimer | undefined;
+  #cancelSilenceCheck: CancelTimer | undefined;
   #cancelProbe: CancelTimer | undefined;
-  #stateTier: Tier = 0;
+  #reportedTier: Tier = 0;
   #incarnation = 0;
   #load: Load | undefined;
   /** Whether the node was unreachable or did not answer, and has shown no sign of life since. */
-  #failing = false;
-  #probing = false;
+  #isFailing = false;
+  #isProbing = false;
   readonly #ejection: OutlierEjection;
-  readonly #lateReads: LateWatch;
-  readonly #lateWrites: LateWatch;
+  readonly #lateReads: LateRequestDetector;
+  readonly #lateWrites: LateRequestDetector;
   #refusedAtMs = -Infinity;
   #closed = false;
   #answeredAtMs = 0;
-  /** When a probe last showed that it completes writes of other clients. */
+  /** When a probe last showed that the node completes writes of other clients. */
   #seenWritingAtMs = -Infinity;
 
   constructor(
     node: Node,
-    parts: {
+    deps: {
       readonly session: Session;
       readonly bulk: BulkPeer;
       readonly clock: Clock;
       readonly peerLatency: PeerLatency;
     },
   ) {
-    this.#clock = parts.clock;
+    this.#clock = deps.clock;
     this.id = node.id;
     this.address = node.address;
     this.certificateId = node.certificateId;
-    this.session = parts.session;
-    this.bulk = parts.bulk;
-    const { clock, peerLatency } = parts;
+    this.session = deps.session;
+    this.bulk = deps.bulk;
+    const { clock, peerLatency } = deps;
     this.#ejection = new OutlierEjection({
       clock,
-      probe: (done) => this.#ask((error) => done(!error)),
+      probe: (done) => this.#sendProbe((error) => done(!error)),
       peerLatency: (kind, nowMs) => peerLatency(kind, this, nowMs),
     });
-    this.#lateReads = new LateWatch({
+    this.#lateReads = new LateRequestDetector({
       kind: "read",
       clock,
       waiting: this.#waiting,
@@ -110,11 +110,11 @@ export class Target {
       onLate: (read) => read.onLate(),
     });
     // Two coordinators on one file slow each other down, so a late write keeps waiting; later ones may avoid the node.
-    this.#lateWrites = new LateWatch({
+    this.#lateWrites = new LateRequestDetector({
       kind: "write",
       clock,
       waiting: this.#waiting,
-      lateMs: () => this.#silentMs,
+      lateMs: () => this.#silentAfterMs,
       onLate: () => {
         if (clock.nowMs() - this.#seenWritingAtMs >= busyProbeEveryMs) this.#ejection.probe();
       },
@@ -124,13 +124,13 @@ export class Target {
   /** Applies the SuperNode's report. A node that has returned counts as healthy at once. */
   update(node: Node): void {
     const tier = tierOf(node);
-    const isBack = node.incarnation !== this.#incarnation || (tier === 0 && this.#stateTier !== 0);
+    const isBack = node.incarnation !== this.#incarnation || (tier === 0 && this.#reportedTier !== 0);
     if (isBack) {
-      this.#failing = false;
-      this.bulk.worked();
+      this.#isFailing = false;
+      this.bulk.recordSuccess();
       this.#ejection.readmit();
     }
-    this.#stateTier = tier;
+    this.#reportedTier = tier;
     this.#incarnation = node.incarnation;
     if (node.load) this.#load = node.load;
   }
@@ -140,12 +140,12 @@ export class Target {
   }
 
   get tier(): Tier {
-    return this.#failing ? 2 : this.#stateTier;
+    return this.#isFailing ? 2 : this.#reportedTier;
   }
 
   rank(nowMs: number): Rank {
-    if (this.#failing || this.#stateTier === 2) return 4;
-    if (this.#stateTier === 1) return 3;
+    if (this.#isFailing || this.#reportedTier === 2) return 4;
+    if (this.#reportedTier === 1) return 3;
     if (this.isSlow(nowMs)) return 2;
     return nowMs - this.#refusedAtMs < overloadedForMs ? 1 : 0;
   }
@@ -156,20 +156,20 @@ export class Target {
   }
 
   /** Records a refusal due to overload. */
-  refused(waiting: Waiting, nowMs: number): void {
+  recordRefusal(request: WaitingRequest, nowMs: number): void {
     this.#refusedAtMs = nowMs;
-    this.#heard(waiting, nowMs);
+    this.#recordResponse(request, nowMs);
   }
 
   #isSilent(nowMs: number): boolean {
     // Listings are expected to be slow.
     if (this.#waiting.size === this.#waitingLists) return false;
-    if (nowMs - this.#silentSinceMs <= this.#silentMs) return false;
+    if (nowMs - this.#silentSinceMs <= this.#silentAfterMs) return false;
     this.#ejection.probe();
     return true;
   }
 
-  get #silentMs(): number {
+  get #silentAfterMs(): number {
     const usualMs = Math.max(this.latency.read.p95Ms, this.latency.write.p95Ms);
     return Math.max(silentMinMs, usualMs * silentFactor);
   }
@@ -183,67 +183,67 @@ export class Target {
   readCost(nowMs: number): number {
     const delayMs = this.#load?.eventLoopDelayMs ?? 0;
     // The node's reported load includes our own requests, as they were up to a second ago.
-    const own = this.#waiting.size;
-    const ahead = Math.max(own, this.#load?.inFlight ?? 0) + own;
-    return (this.latency.read.expectedMs(nowMs) + delayMs + 0.05) * (1 + ahead);
+    const ownRequests = this.#waiting.size;
+    const requestsAhead = Math.max(ownRequests, this.#load?.inFlight ?? 0) + ownRequests;
+    return (this.latency.read.expectedMs(nowMs) + delayMs + 0.05) * (1 + requestsAhead);
   }
 
-  began(waiting: Waiting, nowMs: number): void {
+  recordSent(request: WaitingRequest, nowMs: number): void {
     if (this.#waiting.size === 0) this.#silentSinceMs = nowMs;
-    this.#waiting.add(waiting);
-    if (waiting.kind === "list") this.#waitingLists += 1;
-    if (!this.#cancelWatch) this.#watchFor(this.#silenceMaxMs);
-    this.#lateReads.began(waiting);
-    this.#lateWrites.began(waiting);
+    this.#waiting.add(request);
+    if (request.kind === "list") this.#waitingLists += 1;
+    if (!this.#cancelSilenceCheck) this.#checkSilenceAfter(this.#hungAfterMs);
+    this.#lateReads.recordSent(request);
+    this.#lateWrites.recordSent(request);
   }
 
   /** The operation stopped waiting, which says nothing about the target. */
-  abandoned(waiting: Waiting): void {
-    if (this.#waiting.delete(waiting) && waiting.kind === "list") this.#waitingLists -= 1;
+  stopWaitingFor(request: WaitingRequest): void {
+    if (this.#waiting.delete(request) && request.kind === "list") this.#waitingLists -= 1;
   }
 
-  answered(waiting: Waiting, nowMs: number): void {
-    this.#heard(waiting, nowMs);
-    const elapsedMs = nowMs - waiting.askedAtMs;
-    this.latency[waiting.kind].measured(elapsedMs, nowMs);
-    if (waiting.kind !== "list") this.#ejection.answered(waiting.kind, elapsedMs, nowMs);
+  recordAnswer(request: WaitingRequest, nowMs: number): void {
+    this.#recordResponse(request, nowMs);
+    const elapsedMs = nowMs - request.sentAtMs;
+    this.latency[request.kind].measured(elapsedMs, nowMs);
+    if (request.kind !== "list") this.#ejection.recordAnswer(request.kind, elapsedMs, nowMs);
   }
 
-  #heard(waiting: Waiting, nowMs: number): void {
-    this.abandoned(waiting);
-    this.#failing = false;
+  #recordResponse(request: WaitingRequest, nowMs: number): void {
+    this.stopWaitingFor(request);
+    this.#isFailing = false;
     this.#silentSinceMs = nowMs;
     this.#answeredAtMs = nowMs;
   }
 
   /** Records that a node that was asked later answered first. */
-  outrun(waiting: Waiting, nowMs: number): void {
-    this.abandoned(waiting);
-    this.latency[waiting.kind].measured(nowMs - waiting.askedAtMs, nowMs);
-    if (waiting.kind !== "list") this.#ejection.answered(waiting.kind, Infinity, nowMs);
+  recordLostRace(request: WaitingRequest, nowMs: number): void {
+    this.stopWaitingFor(request);
+    this.latency[request.kind].measured(nowMs - request.sentAtMs, nowMs);
+    if (request.kind !== "list") this.#ejection.recordAnswer(request.kind, Infinity, nowMs);
   }
 
   /** An attempt got no answer: the connection failed, or it took too long. */
-  failed(waiting: Waiting): void {
-    this.abandoned(waiting);
+  recordFailure(request: WaitingRequest): void {
+    this.stopWaitingFor(request);
     // A node that is answering other calls is slow, not gone.
-    if (this.#answeredAtMs > waiting.askedAtMs || this.#failing) return;
-    this.#failing = true;
-    this.#probe();
+    if (this.#answeredAtMs > request.sentAtMs || this.#isFailing) return;
+    this.#isFailing = true;
+    this.#probeForRecovery();
   }
 
   /**
    * Detects when a hung target recovers. It may still be cut off from its peers, so it is ejected for a while first.
    */
-  #probe(): void {
-    if (!this.#failing || this.#probing) return;
-    this.#probing = this.#ask((error) => {
-      this.#probing = false;
+  #probeForRecovery(): void {
+    if (!this.#isFailing || this.#isProbing) return;
+    this.#isProbing = this.#sendProbe((error) => {
+      this.#isProbing = false;
       if (error) {
-        this.#cancelProbe = this.#clock.after(probeAgainMs, () => this.#probe());
+        this.#cancelProbe = this.#clock.after(probeAgainMs, () => this.#probeForRecovery());
         return;
       }
-      this.#failing = false;
+      this.#isFailing = false;
       this.#ejection.eject();
     });
   }
@@ -252,11 +252,11 @@ export class Target {
    * Probes with an empty request, which a live node rejects immediately. No probe is needed while disconnected: the
    * lane reconnects and reports it.
    */
-  #ask(done: (error: QuorumError | undefined) => void): boolean {
+  #sendProbe(done: (error: QuorumError | undefined) => void): boolean {
     if (this.#closed || !this.session.up) return false;
-    const askedAtMs = this.#clock.nowMs();
+    const sentAtMs = this.#clock.nowMs();
     this.session.call(FileRequest.fromPartial({}), { timeoutMs: probeTimeoutMs }, (error, response) => {
-      if (response?.lastWriteAgoMs !== undefined) this.#wroteAt(askedAtMs - response.lastWriteAgoMs);
+      if (response?.lastWriteAgoMs !== undefined) this.#recordWriteAt(sentAtMs - response.lastWriteAgoMs);
       done(error);
     });
     return true;
@@ -266,7 +266,7 @@ export class Target {
    * The node completed a write at `atMs` or later. If that was for another client, ours may just be queued behind it,
    * and should keep its place: a second coordinator for the same file would slow both down.
    */
-  #wroteAt(atMs: number): void {
+  #recordWriteAt(atMs: number): void {
     if (atMs <= this.#silentSinceMs) return;
     this.#silentSinceMs = atMs;
     this.#answeredAtMs = atMs;
@@ -277,33 +277,33 @@ export class Target {
    * A target that is completely silent for this long is hung. One that answers some calls is only slow, and abandoning
    * calls would make it slower.
    */
-  get #silenceMaxMs(): number {
+  get #hungAfterMs(): number {
     const { read, write, list } = this.latency;
     const filesMs = Math.max(read.timeoutMs, write.timeoutMs);
     return this.#waitingLists > 0 ? Math.max(filesMs, list.timeoutMs) : filesMs;
   }
 
-  #watchFor(delayMs: number): void {
-    this.#cancelWatch = this.#clock.after(delayMs, () => {
-      this.#cancelWatch = undefined;
+  #checkSilenceAfter(delayMs: number): void {
+    this.#cancelSilenceCheck = this.#clock.after(delayMs, () => {
+      this.#cancelSilenceCheck = undefined;
       if (this.#waiting.size === 0) return;
       const silentMs = this.#clock.nowMs() - this.#silentSinceMs;
-      const silenceMaxMs = this.#silenceMaxMs;
-      if (silentMs < silenceMaxMs) return this.#watchFor(silenceMaxMs - silentMs);
-      for (const waiting of [...this.#waiting]) waiting.onSilence(silentMs, silenceMaxMs);
-      if (this.#waiting.size > 0 && !this.#cancelWatch) this.#watchFor(silenceMaxMs);
+      const hungAfterMs = this.#hungAfterMs;
+      if (silentMs < hungAfterMs) return this.#checkSilenceAfter(hungAfterMs - silentMs);
+      for (const request of [...this.#waiting]) request.onSilence(silentMs, hungAfterMs);
+      if (this.#waiting.size > 0 && !this.#cancelSilenceCheck) this.#checkSilenceAfter(hungAfterMs);
     });
   }
 
   /** The session has connected or disconnected. */
   connectionChanged(up: boolean): void {
-    this.#failing = !up;
+    this.#isFailing = !up;
   }
 
   /** Idempotent. */
   close(): void {
     this.#closed = true;
-    this.#cancelWatch?.();
+    this.#cancelSilenceCheck?.();
     this.#ejection.close();
     this.#lateReads.close();
     this.#lateWrites.close();

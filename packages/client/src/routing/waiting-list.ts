@@ -1,31 +1,31 @@
 import type { CancelTimer, Clock } from "@quorumfs/core";
-import type { Waiting } from "./target.js";
+import type { WaitingRequest } from "./target.js";
 
 /**
  * The operations that wait for one DataNode, oldest first. A Set is avoided because its discarded hash tables would
  * keep finished operations and their content alive until a full garbage collection. Answers come roughly in order, so a
  * search ends near the front.
  */
-export class WaitingList implements Iterable<Waiting> {
-  readonly #operations: Waiting[] = [];
+export class WaitingList implements Iterable<WaitingRequest> {
+  readonly #operations: WaitingRequest[] = [];
 
   get size(): number {
     return this.#operations.length;
   }
 
-  add(waiting: Waiting): void {
-    this.#operations.push(waiting);
+  add(request: WaitingRequest): void {
+    this.#operations.push(request);
   }
 
   /** @returns whether it was there */
-  delete(waiting: Waiting): boolean {
-    const index = this.#operations.indexOf(waiting);
+  delete(request: WaitingRequest): boolean {
+    const index = this.#operations.indexOf(request);
     if (index === 0) this.#operations.shift();
     else if (index > 0) this.#operations.splice(index, 1);
     return index >= 0;
   }
 
-  [Symbol.iterator](): Iterator<Waiting> {
+  [Symbol.iterator](): Iterator<WaitingRequest> {
     return this.#operations.values();
   }
 }
@@ -33,30 +33,30 @@ export class WaitingList implements Iterable<Waiting> {
 // The check interval while operations are waiting.
 const pollEveryMs = 10;
 
-export interface LateWatchOptions {
+export interface LateRequestDetectorOptions {
   readonly clock: Clock;
-  readonly kind: Waiting["kind"];
+  readonly kind: WaitingRequest["kind"];
   /** In arrival order. */
-  readonly waiting: Iterable<Waiting>;
+  readonly waiting: Iterable<WaitingRequest>;
   /** A call that waits longer than this is late. */
   readonly lateMs: () => number;
   /** Called for each late operation, repeatedly while it waits. */
-  readonly onLate: (waiting: Waiting) => void;
+  readonly onLate: (request: WaitingRequest) => void;
 }
 
 /** Detects late operations of one kind. Uses a single timer, which runs only while some are waiting. */
-export class LateWatch {
-  readonly #options: LateWatchOptions;
+export class LateRequestDetector {
+  readonly #options: LateRequestDetectorOptions;
   #cancelTimer: CancelTimer | undefined;
 
-  constructor(options: LateWatchOptions) {
+  constructor(options: LateRequestDetectorOptions) {
     this.#options = options;
   }
 
   /** An operation has started waiting. */
-  began(waiting: Waiting): void {
+  recordSent(request: WaitingRequest): void {
     const { kind, lateMs } = this.#options;
-    if (waiting.kind === kind && !this.#cancelTimer) this.#checkAfter(lateMs());
+    if (request.kind === kind && !this.#cancelTimer) this.#checkAfter(lateMs());
   }
 
   close(): void {
@@ -70,11 +70,11 @@ export class LateWatch {
       const lateSinceMs = clock.nowMs() - lateMs();
       let anyWaiting = false;
       // Iterate over a copy: the callbacks may remove and add entries.
-      for (const each of [...waiting]) {
-        if (each.kind !== kind) continue;
+      for (const request of [...waiting]) {
+        if (request.kind !== kind) continue;
         anyWaiting = true;
-        if (each.askedAtMs > lateSinceMs) break;
-        onLate(each);
+        if (request.sentAtMs > lateSinceMs) break;
+        onLate(request);
       }
       if (anyWaiting && !this.#cancelTimer) this.#checkAfter(pollEveryMs);
     });

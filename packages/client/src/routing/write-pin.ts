@@ -51,8 +51,8 @@ interface Load {
 
 interface Pin {
   readonly node: number;
-  readonly unpinnedMs: number;
-  /** The load at which `unpinnedMs` was measured. */
+  readonly unpinnedLatencyMs: number;
+  /** The load at which `unpinnedLatencyMs` was measured. */
   readonly load: Load;
   /** Measured periods, and the sum of their mean latencies. */
   periods: number;
@@ -66,7 +66,7 @@ export class WritePin {
   /** The first period after a change is not measured: files need a PREPARE at their new coordinator. */
   #isSettling = true;
   /** Running mean of the latency without a pin. */
-  #unpinnedMs: number | undefined;
+  #unpinnedLatencyMs: number | undefined;
   #pin: Pin | undefined;
   /**
    * The node of a pin that has ended only because the load changed or paused. It gets the next pin too, because it is
@@ -86,17 +86,17 @@ export class WritePin {
   }
 
   /** Counts an answered write. */
-  answered(write: { readonly askedAtMs: number }, nowMs: number): void {
+  recordAnswer(write: { readonly sentAtMs: number }, nowMs: number): void {
     if (nowMs - this.#period.startMs >= periodMs) this.#endPeriod(nowMs);
     this.#period.writes += 1;
-    this.#period.sumMs += nowMs - write.askedAtMs;
+    this.#period.sumMs += nowMs - write.sentAtMs;
   }
 
   /** Ends a pin that hurts performance. The pause before the next one grows each time. */
   reject(nowMs: number): void {
     if (!this.#pin) return;
     this.#backoffUntilMs = nowMs + this.#backoff.nextMs();
-    this.#change(undefined);
+    this.#setPin(undefined);
   }
 
   #endPeriod(nowMs: number): void {
@@ -107,25 +107,25 @@ export class WritePin {
     const isSteady = nowMs - startMs < 2 * periodMs && writes >= writesMin;
     if (!isSteady || inFlight < inFlightMin || inFlight > pinnedOperationsMax) this.#suspend();
     else if (this.#isSettling) this.#isSettling = false;
-    else if (this.#pin) this.#judge(this.#pin, load, nowMs);
-    else this.#consider(load, nowMs);
+    else if (this.#pin) this.#evaluatePin(this.#pin, load, nowMs);
+    else this.#considerPinning(load, nowMs);
   }
 
-  #consider(load: Load, nowMs: number): void {
+  #considerPinning(load: Load, nowMs: number): void {
     const latencyMs = latencyOf(load);
-    const unpinnedMs = ((this.#unpinnedMs ?? latencyMs) + latencyMs) / 2;
-    this.#unpinnedMs = unpinnedMs;
+    const unpinnedLatencyMs = ((this.#unpinnedLatencyMs ?? latencyMs) + latencyMs) / 2;
+    this.#unpinnedLatencyMs = unpinnedLatencyMs;
     const node = nowMs >= this.#backoffUntilMs ? this.#nextNode(nowMs) : undefined;
-    if (node !== undefined) this.#change({ node, unpinnedMs, load, periods: 0, sumMs: 0 });
+    if (node !== undefined) this.#setPin({ node, unpinnedLatencyMs, load, periods: 0, sumMs: 0 });
   }
 
   #nextNode(nowMs: number): number | undefined {
-    const warm = this.#warmNode;
+    const warmNode = this.#warmNode;
     this.#warmNode = undefined;
-    return warm !== undefined && this.#options.isHealthy(warm, nowMs) ? warm : this.#options.pick(nowMs);
+    return warmNode !== undefined && this.#options.isHealthy(warmNode, nowMs) ? warmNode : this.#options.pick(nowMs);
   }
 
-  #judge(pin: Pin, load: Load, nowMs: number): void {
+  #evaluatePin(pin: Pin, load: Load, nowMs: number): void {
     if (isHeavier(load, pin.load) || isHeavier(pin.load, load)) {
       // Latencies under different loads cannot be compared. A trial that ends this way counts as failed, so that trials
       // become rare if the load keeps changing.
@@ -137,22 +137,22 @@ export class WritePin {
     pin.sumMs += latencyMs;
     const isTrialOver = pin.periods >= trialPeriods;
     const isSlower =
-      latencyMs > periodSlowdownMax * pin.unpinnedMs ||
-      (isTrialOver && pin.sumMs / pin.periods > slowdownMax * pin.unpinnedMs);
+      latencyMs > periodSlowdownMax * pin.unpinnedLatencyMs ||
+      (isTrialOver && pin.sumMs / pin.periods > slowdownMax * pin.unpinnedLatencyMs);
     if (isSlower || !this.#options.isHealthy(pin.node, nowMs)) return this.reject(nowMs);
     if (isTrialOver) this.#backoff.reset();
-    if (pin.periods >= pinnedPeriodsMax) this.#change(undefined);
+    if (pin.periods >= pinnedPeriodsMax) this.#setPin(undefined);
   }
 
   #suspend(): void {
     if (this.#pin) this.#warmNode = this.#pin.node;
-    this.#change(undefined);
+    this.#setPin(undefined);
   }
 
-  #change(pin: Pin | undefined): void {
+  #setPin(pin: Pin | undefined): void {
     this.#pin = pin;
     this.#isSettling = true;
-    this.#unpinnedMs = undefined;
+    this.#unpinnedLatencyMs = undefined;
   }
 }
 

@@ -22,7 +22,7 @@ export interface OperationTracerOptions {
   readonly span: Span | undefined;
 }
 
-type Facts = Partial<Omit<TraceStep, "kind">>;
+type StepFields = Partial<Omit<TraceStep, "kind">>;
 
 export class OperationTracer {
   readonly operationId: Uint8Array;
@@ -31,9 +31,9 @@ export class OperationTracer {
   readonly #span: Span | undefined;
   readonly #startedAtMs: number;
   readonly #steps: TraceStep[] = [];
-  #leftOut = 0;
+  #omittedSteps = 0;
   #attempts = 0;
-  #isOver = false;
+  #hasEnded = false;
 
   constructor({ clock, operationId, recordsSteps, span }: OperationTracerOptions) {
     this.operationId = operationId;
@@ -51,43 +51,43 @@ export class OperationTracer {
   /** The steps so far; undefined if the caller did not ask for them. */
   get trace(): OperationTrace | undefined {
     if (!this.recordsSteps) return undefined;
-    return { operationId: toHex(this.operationId), steps: [...this.#steps], leftOut: this.#leftOut };
+    return { operationId: toHex(this.operationId), steps: [...this.#steps], leftOut: this.#omittedSteps };
   }
 
-  attempt(node: number, askedAtMs: number, verb: string): void {
+  recordAttempt(node: number, sentAtMs: number, verb: string): void {
     this.#attempts += 1;
     const detail = this.#attempts === 1 ? verb : `${verb}, attempt ${this.#attempts}`;
-    this.#add("attempt", { atMs: askedAtMs - this.#startedAtMs, node, detail });
+    this.#add("attempt", { atMs: sentAtMs - this.#startedAtMs, node, detail });
     this.#span?.event("attempt", { "quorumfs.node": node, "quorumfs.attempt": this.#attempts });
   }
 
   /** A coordinator has answered, with a result or an error. */
-  answered(node: number, askedAtMs: number, trace: WireTrace | undefined): void {
-    const tookMs = this.#clock.nowMs() - askedAtMs;
-    const offsetMs = askedAtMs - this.#startedAtMs;
+  recordAnswer(node: number, sentAtMs: number, trace: WireTrace | undefined): void {
+    const tookMs = this.#clock.nowMs() - sentAtMs;
+    const offsetMs = sentAtMs - this.#startedAtMs;
     for (const step of trace?.steps ?? []) this.#push(toTraceStep(step, node, offsetMs));
-    this.#leftOut += trace?.leftOut ?? 0;
+    this.#omittedSteps += trace?.leftOut ?? 0;
     this.#add("answered", { node, tookMs });
   }
 
-  unanswered(node: number, askedAtMs: number, error: QuorumError): void {
-    this.#add("failed", { node, tookMs: this.#clock.nowMs() - askedAtMs, detail: error.message });
+  recordNoAnswer(node: number, sentAtMs: number, error: QuorumError): void {
+    this.#add("failed", { node, tookMs: this.#clock.nowMs() - sentAtMs, detail: error.message });
     this.#span?.event("failure", { "quorumfs.node": node, "quorumfs.reason": error.message });
   }
 
-  hedged(node: number): void {
+  recordHedge(node: number): void {
     this.#add("hedged", { node, detail: "the first node is slow, so another one is asked too" });
     this.#span?.event("hedged", { "quorumfs.node": node });
   }
 
   /** Records the start of a pause. */
-  waits(tookMs: number, detail: string): void {
+  recordWait(tookMs: number, detail: string): void {
     this.#add("waited", { tookMs, detail });
     this.#span?.event("waited", { "quorumfs.waited_ms": tookMs, "quorumfs.reason": detail });
   }
 
   /** Chunks that were sent or fetched since `sinceMs`. */
-  transferred(sinceMs: number, detail: string): void {
+  recordTransfer(sinceMs: number, detail: string): void {
     const tookMs = this.#clock.nowMs() - sinceMs;
     this.#add("transfer", { tookMs, detail });
     this.#span?.event("transfer", { "quorumfs.took_ms": tookMs, "quorumfs.detail": detail });
@@ -100,17 +100,17 @@ export class OperationTracer {
   async record<Result extends object>(work: Promise<Result>): Promise<Result & { readonly trace?: OperationTrace }> {
     try {
       const result = await work;
-      this.ended(undefined);
+      this.end(undefined);
       const { trace } = this;
       return trace ? { ...result, trace } : result;
     } catch (thrown) {
-      throw this.failed(QuorumError.from(thrown));
+      throw this.endWithError(QuorumError.from(thrown));
     }
   }
 
   /** Ends the operation. @returns the error, with the trace in its details */
-  failed(error: QuorumError): QuorumError {
-    this.ended(error);
+  endWithError(error: QuorumError): QuorumError {
+    this.end(error);
     const { trace } = this;
     if (!trace) return error;
     const { code, message, details, cause } = error;
@@ -118,15 +118,15 @@ export class OperationTracer {
   }
 
   /** Only the first call counts. */
-  ended(error: QuorumError | undefined): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+  end(error: QuorumError | undefined): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
     const tookMs = this.#clock.nowMs() - this.#startedAtMs;
     this.#add("decided", { tookMs, detail: error ? `${error.code}: ${error.message}` : "done" });
     this.#span?.end(error);
   }
 
-  #add(kind: TraceStepKind, facts: Facts): void {
+  #add(kind: TraceStepKind, fields: StepFields): void {
     const {
       atMs = this.#clock.nowMs() - this.#startedAtMs,
       coordinator,
@@ -134,20 +134,20 @@ export class OperationTracer {
       tookMs = 0,
       ballot,
       detail = "",
-    } = facts;
+    } = fields;
     this.#push({ atMs, kind, coordinator, node, tookMs, ballot, detail });
   }
 
   #push(step: TraceStep): void {
     if (!this.recordsSteps) return;
     if (this.#steps.length < stepsMax)
-      this.#steps.push({ ...step, atMs: toMicros(step.atMs), tookMs: toMicros(step.tookMs) });
-    else this.#leftOut += 1;
+      this.#steps.push({ ...step, atMs: roundToMicroseconds(step.atMs), tookMs: roundToMicroseconds(step.tookMs) });
+    else this.#omittedSteps += 1;
   }
 }
 
 /** Finer precision would be noise. */
-function toMicros(ms: number): number {
+function roundToMicroseconds(ms: number): number {
   return Math.round(ms * 1000) / 1000;
 }
 

@@ -7,7 +7,7 @@ import type { TransferContext } from "./transfer-context.js";
 import type { UploadOptions } from "./upload.js";
 
 // Short, because the cleanup delays the caller's error. A DataNode that needs longer finishes on its own.
-const afterFailureMs = 2_000;
+const cleanupTimeoutMs = 2_000;
 
 /** Like {@link askNodes}, for all DataNodes of a transfer. */
 export function askAllNodes<Answer>(
@@ -37,5 +37,5 @@ export async function freeFailedUpload(
   error: QuorumError,
 ): Promise<void> {
   upload.lifetime.end(error);
-  if (error.code !== "unknown_outcome") await abortChunks(context, upload, { timeoutMs: afterFailureMs });
+  if (error.code !== "unknown_outcome") await abortChunks(context, upload, { timeoutMs: cleanupTimeoutMs });
 }

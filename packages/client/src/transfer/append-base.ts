@@ -10,7 +10,7 @@ import type { Lifetime } from "./lifetime.js";
 import { SavedSha256 } from "./saved-sha256.js";
 import type { ChunkOwner } from "./chunk-owner.js";
 import type { TransferContext } from "./transfer-context.js";
-import type { NextPiece, RunningHash } from "./upload-content.js";
+import type { NextPiece, IncrementalHash } from "./upload-content.js";
 
 /** The file to append to, and the append's timeout. */
 export interface AppendScope {
@@ -26,20 +26,20 @@ const noBytes = new Uint8Array(0);
 export class AppendBase {
   readonly #context: TransferContext;
   readonly #scope: AppendScope;
-  readonly found: FoundFile | undefined;
+  readonly current: FoundFile | undefined;
 
-  private constructor(context: TransferContext, scope: AppendScope, found: FoundFile | undefined) {
+  private constructor(context: TransferContext, scope: AppendScope, current: FoundFile | undefined) {
     this.#context = context;
     this.#scope = scope;
-    this.found = found;
+    this.current = current;
   }
 
   /** Reads the current version. */
   static async read(context: TransferContext, scope: AppendScope): Promise<AppendBase> {
     const { name, timeoutMs, signal } = scope;
     try {
-      const found = await context.calls.get(name, signal ? { timeoutMs, signal } : { timeoutMs });
-      return new AppendBase(context, scope, found);
+      const current = await context.calls.get(name, signal ? { timeoutMs, signal } : { timeoutMs });
+      return new AppendBase(context, scope, current);
     } catch (thrown) {
       // The bucket may be missing instead; the vote will report that.
       if (thrown instanceof QuorumError && thrown.code === "not_found")
@@ -49,28 +49,28 @@ export class AppendBase {
   }
 
   get size(): number {
-    return this.found?.file.size ?? 0;
+    return this.current?.file.size ?? 0;
   }
 
   /** The inline content; undefined if the file is stored in chunks. */
   get inline(): Uint8Array | undefined {
-    return this.found?.kind === "manifest" ? undefined : (this.found?.bytes ?? noBytes);
+    return this.current?.kind === "manifest" ? undefined : (this.current?.bytes ?? noBytes);
   }
 
   /** The condition that no other writer has changed the file since. */
   get condition(): Condition {
-    if (!this.found) return { test: { $case: "ifAbsent", value: true } };
-    return { test: { $case: "ifVersion", value: this.found.file.version } };
+    if (!this.current) return { test: { $case: "ifAbsent", value: true } };
+    return { test: { $case: "ifVersion", value: this.current.file.version } };
   }
 
   get attributes(): Map<string, string> {
-    return attributesOf(this.found?.file.attributes);
+    return attributesOf(this.current?.file.attributes);
   }
 
   async extents(owner: ChunkOwner): Promise<readonly Extent[]> {
-    if (this.found?.kind !== "manifest") return [];
+    if (this.current?.kind !== "manifest") return [];
     const { name } = this.#scope;
-    const { manifest } = this.found;
+    const { manifest } = this.current;
     return extentsOf(this.#context, { name, owner, size: this.size, manifest }, this.#scope);
   }
 
@@ -79,24 +79,24 @@ export class AppendBase {
    * @throws QuorumError `corrupt`
    */
   async hash(owner: ChunkOwner): Promise<SavedSha256> {
-    if (this.found?.kind !== "manifest") {
+    if (this.current?.kind !== "manifest") {
       const hash = await SavedSha256.start();
       hash.update(this.inline ?? noBytes);
       return hash;
     }
-    const { file, manifest } = this.found;
-    const saved = await SavedSha256.resume(manifest.hashState, file.etag);
-    if (saved) return saved;
+    const { file, manifest } = this.current;
+    const resumedHash = await SavedSha256.resume(manifest.hashState, file.etag);
+    if (resumedHash) return resumedHash;
     const hash = await SavedSha256.start();
     const source = { extents: await this.extents(owner), offset: 0, length: file.size, owner };
-    await readChunks(this.#context, this.#scope, source, (next) => drain(next, hash));
+    await readChunks(this.#context, this.#scope, source, (next) => hashAll(next, hash));
     if (!isContentHash(file.etag) || toHex(hash.digest()) === file.etag) return hash;
     const message = `the content of ${file.name} does not match its SHA-256; nothing was appended`;
     throw new QuorumError({ code: "corrupt", message });
   }
 }
 
-/** Opens a download of a range, passes it to `act`, and closes it afterwards. */
+/** Opens a download of a range, passes it to `action`, and closes it afterwards. */
 export function readChunks<Result>(
   context: TransferContext,
   scope: AppendScope,
@@ -106,18 +106,18 @@ export function readChunks<Result>(
     readonly length: number;
     readonly owner: ChunkOwner;
   },
-  act: (next: NextPiece) => Promise<Result>,
+  action: (next: NextPiece) => Promise<Result>,
 ): Promise<Result> {
   const { extents, offset, length, owner } = source;
   const { name, timeoutMs } = scope;
-  if (length === 0) return act(async () => undefined);
+  if (length === 0) return action(async () => undefined);
   return scope.lifetime.withChild((lifetime) => {
     const range = { offset, length };
     const download = new Download(context, { name, owner, extents, range, timeoutMs, lifetime });
-    return act(() => download.next());
+    return action(() => download.next());
   });
 }
 
-export async function drain(next: NextPiece, hash: RunningHash): Promise<void> {
+export async function hashAll(next: NextPiece, hash: IncrementalHash): Promise<void> {
   for (let piece = await next(); piece; piece = await next()) hash.update(piece);
 }

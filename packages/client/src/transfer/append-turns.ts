@@ -12,25 +12,25 @@ export class AppendTurns {
   }
 
   /**
-   * Runs `act` when it is this append's turn.
+   * Runs `action` when it is this append's turn.
    *
-   * @throws QuorumError `resource_exhausted` if too many are waiting, the error that ended the lifetime, or what `act`
-   * throws
+   * @throws QuorumError `resource_exhausted` if too many are waiting, the error that ended the lifetime, or what
+   * `action` throws
    */
-  async run<Result>(name: string, lifetime: Lifetime, act: () => Promise<Result>): Promise<Result> {
-    const waits = this.#queue.isTaken(name);
-    if (waits) this.#queueLimit.enter();
+  async run<Result>(name: string, lifetime: Lifetime, action: () => Promise<Result>): Promise<Result> {
+    const mustWait = this.#queue.isTaken(name);
+    if (mustWait) this.#queueLimit.enter();
     let hasTurn = false;
     const turn = new Promise<void>((resolve) => {
       this.#queue.enter(name, () => {
-        hasTurn = !waits || !lifetime.ended;
+        hasTurn = !mustWait || !lifetime.ended;
         resolve();
         return hasTurn;
       });
     });
     try {
-      if (waits) await lifetime.race(turn).finally(() => this.#queueLimit.leave());
-      return await act();
+      if (mustWait) await lifetime.race(turn).finally(() => this.#queueLimit.leave());
+      return await action();
     } finally {
       if (hasTurn) this.#queue.leave(name);
     }

@@ -17,7 +17,7 @@ export class BlockCheck {
   readonly #piece: ChunkPiece;
   readonly #span: ChunkSpan;
   #checksums: readonly number[] | undefined;
-  /** Where the next wanted byte lies. */
+  /** The offset in the chunk of the next byte to deliver. */
   #position: number;
 
   constructor(piece: ChunkPiece, span: ChunkSpan) {
@@ -33,7 +33,7 @@ export class BlockCheck {
    */
   take(message: ReadChunkResponse): Uint8Array {
     const { data, offset, chunkCrc32c } = message;
-    this.#checksums ??= this.#checked(chunkCrc32c);
+    this.#checksums ??= this.#verifyChecksums(chunkCrc32c);
     const start = this.#position - (this.#position % blockBytes);
     if (offset !== start || data.length === 0) throw corrupt(`it sent bytes from offset ${offset} instead of ${start}`);
     for (let at = 0; at < data.length; at += blockBytes) {
@@ -46,14 +46,14 @@ export class BlockCheck {
     return bytes;
   }
 
-  #checked(checksums: readonly number[]): readonly number[] {
+  #verifyChecksums(checksums: readonly number[]): readonly number[] {
     const { bytes, checksum } = this.#piece;
-    let whole = 0;
+    let combined = 0;
     for (const [index, block] of checksums.entries()) {
-      whole = combineCrc32c(whole, block, Math.min(blockBytes, bytes - index * blockBytes));
+      combined = combineCrc32c(combined, block, Math.min(blockBytes, bytes - index * blockBytes));
     }
-    if (checksums.length === Math.ceil(bytes / blockBytes) && whole === checksum) return checksums;
-    throw corrupt("its copy is not the chunk that was stored");
+    if (checksums.length === Math.ceil(bytes / blockBytes) && combined === checksum) return checksums;
+    throw corrupt("its copy of the chunk does not match the manifest");
   }
 }
 

@@ -9,7 +9,7 @@ import { ownerOf } from "./chunk-owner.js";
 import { commit } from "./commit.js";
 import { extentsOf } from "./file-extents.js";
 import type { Lifetime } from "./lifetime.js";
-import { keptChanging, backOffAfterConflict } from "./conflict-backoff.js";
+import { contentionError, backOffAfterConflict } from "./conflict-backoff.js";
 import { Progress } from "./progress.js";
 import type { TransferContext } from "./transfer-context.js";
 import { Upload } from "./upload.js";
@@ -27,48 +27,49 @@ export async function changeAttributes(context: TransferContext, change: Attribu
   const { name, timeoutMs, signal, lifetime, ifVersion } = change;
   const startedAtMs = context.clock.nowMs();
   for (let round = 1; ; round += 1) {
-    const found = await context.calls.get(name, signal ? { timeoutMs, signal } : { timeoutMs });
-    checkConditions(found.file, change);
+    const currentFile = await context.calls.get(name, signal ? { timeoutMs, signal } : { timeoutMs });
+    checkConditions(currentFile.file, change);
     try {
-      return await putAgain(context, found, change);
+      return await putAgain(context, currentFile, change);
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       if (error.code !== "precondition_failed" || ifVersion !== undefined) throw error;
-      if (context.clock.nowMs() - startedAtMs >= timeoutMs) throw keptChanging(name, timeoutMs, error);
+      if (context.clock.nowMs() - startedAtMs >= timeoutMs) throw contentionError(name, timeoutMs, error);
     }
     await backOffAfterConflict(context, lifetime, round);
   }
 }
 
 function checkConditions({ name, version, etag }: FileInfo, { ifVersion, ifMatch }: ConditionOptions): void {
-  const failed = (condition: Condition): QuorumError =>
+  const conditionError = (condition: Condition): QuorumError =>
     conditionFailed({ file: name, condition, currentVersion: version });
-  if (ifVersion !== undefined && ifVersion !== version) throw failed({ kind: "version", counter: ifVersion });
-  if (ifMatch !== undefined && ifMatch.toLowerCase() !== etag) throw failed({ kind: "etag", etag: etagOf(ifMatch) });
+  if (ifVersion !== undefined && ifVersion !== version) throw conditionError({ kind: "version", counter: ifVersion });
+  if (ifMatch !== undefined && ifMatch.toLowerCase() !== etag)
+    throw conditionError({ kind: "etag", etag: etagOf(ifMatch) });
 }
 
 function etagOf(text: string): Uint8Array {
   return fromHex(text, { what: "etag", byteLength: 32 });
 }
 
-async function putAgain(context: TransferContext, found: FoundFile, change: AttributeChange): Promise<PutResult> {
+async function putAgain(context: TransferContext, currentFile: FoundFile, change: AttributeChange): Promise<PutResult> {
   const { name, attributes, timeoutMs, signal, lifetime } = change;
-  const { version, size, etag: etagText } = found.file;
+  const { version, size, etag: etagText } = currentFile.file;
   const requestId = context.random.bytes(16);
   const condition = { test: { $case: "ifVersion", value: version } } as const;
   const mutation: Mutation = { requestId, mayHaveRun: false, mayBeRepeated: true, seenVersion: 0, condition };
   const etag = etagOf(etagText);
   const call = { attributes, mutation, timeoutMs, signal };
-  if (found.kind === "inline") {
-    return context.calls.put(name, { body: { kind: "inline", bytes: found.bytes, etag }, ...call });
+  if (currentFile.kind === "inline") {
+    return context.calls.put(name, { body: { kind: "inline", bytes: currentFile.bytes, etag }, ...call });
   }
-  const { manifest } = found;
+  const { manifest } = currentFile;
   const owner = await ownerOf(context, name, lifetime);
   const extents = await extentsOf(context, { name, owner, size, manifest }, { timeoutMs, lifetime });
   const progress = new Progress(context.clock, { totalBytes: undefined, lifetime });
   const { bucket } = parseFileName(name);
   // A very large manifest is stored in chunks (pages), which belong to this mutation's upload.
-  const sending = { name, bucket, owner, upload: requestId, timeoutMs, lifetime, progress, resume: false };
-  const upload = new Upload(context, sending);
+  const uploadOptions = { name, bucket, owner, upload: requestId, timeoutMs, lifetime, progress, resume: false };
+  const upload = new Upload(context, uploadOptions);
   return commit(context, upload, { extents, size, etag, hashState: manifest.hashState, ...call });
 }

@@ -28,10 +28,10 @@ export class CachedSpanRead {
   readonly #options: SpanReadOptions;
   readonly #key: string;
   /** The span, widened to whole blocks. */
-  readonly #blocks: ChunkSpan;
-  readonly #views: Uint8Array[] = [];
+  readonly #alignedSpan: ChunkSpan;
+  readonly #readyPieces: Uint8Array[] = [];
   #position: number;
-  #rest: SpanRead | undefined;
+  #remainderRead: SpanRead | undefined;
   #isCancelled = false;
 
   constructor(context: TransferContext, cache: ChunkCache, options: SpanReadOptions) {
@@ -43,59 +43,59 @@ export class CachedSpanRead {
     const chunk = [context.view().clusterId, owner.bucket, owner.path, piece.index, piece.bytes, piece.checksum];
     this.#key = createHash("sha256").update(JSON.stringify(chunk)).update(piece.upload).digest("hex");
     this.#position = span.offset - (span.offset % blockBytes);
-    this.#blocks = {
+    this.#alignedSpan = {
       offset: this.#position,
       end: Math.min(piece.bytes, Math.ceil(span.end / blockBytes) * blockBytes),
     };
   }
 
   start(): void {
-    void this.#cache.read(this.#key, this.#blocks).then((cached) => {
+    void this.#cache.read(this.#key, this.#alignedSpan).then((cached) => {
       if (this.#isCancelled) return;
       this.#deliver(cached);
-      if (this.#position < this.#blocks.end) this.#fetchRest();
+      if (this.#position < this.#alignedSpan.end) this.#fetchRemainder();
       this.#options.onChange();
     });
   }
 
-  #fetchRest(): void {
-    const span = { offset: this.#position, end: this.#blocks.end };
+  #fetchRemainder(): void {
+    const span = { offset: this.#position, end: this.#alignedSpan.end };
     // A copy, because the reader may change or reuse what it is given.
     const copy = Buffer.allocUnsafeSlow(span.end - span.offset);
     const onChange = (): void => {
-      for (let bytes = rest.take(); bytes; bytes = rest.take()) {
+      for (let bytes = remainderRead.take(); bytes; bytes = remainderRead.take()) {
         copy.set(bytes, this.#position - span.offset);
         this.#deliver(bytes);
         if (this.#position === span.end) this.#cache.write(this.#key, span.offset, copy);
       }
       this.#options.onChange();
     };
-    const rest: SpanRead = new SpanRead(this.#context, { ...this.#options, span, onChange });
-    this.#rest = rest;
-    rest.start();
+    const remainderRead: SpanRead = new SpanRead(this.#context, { ...this.#options, span, onChange });
+    this.#remainderRead = remainderRead;
+    remainderRead.start();
   }
 
   #deliver(bytes: Uint8Array): void {
     const { offset, end } = this.#options.span;
-    const wanted = bytes.subarray(Math.max(0, offset - this.#position), Math.max(0, end - this.#position));
+    const bytesInSpan = bytes.subarray(Math.max(0, offset - this.#position), Math.max(0, end - this.#position));
     this.#position += bytes.length;
-    if (wanted.length > 0) this.#views.push(wanted);
+    if (bytesInSpan.length > 0) this.#readyPieces.push(bytesInSpan);
   }
 
   take(): Uint8Array | undefined {
-    return this.#views.shift();
+    return this.#readyPieces.shift();
   }
 
   get done(): boolean {
-    return this.#views.length === 0 && (this.#rest?.done ?? this.#position === this.#blocks.end);
+    return this.#readyPieces.length === 0 && (this.#remainderRead?.done ?? this.#position === this.#alignedSpan.end);
   }
 
   get error(): QuorumError | undefined {
-    return this.#rest?.error;
+    return this.#remainderRead?.error;
   }
 
   cancel(): void {
     this.#isCancelled = true;
-    this.#rest?.cancel();
+    this.#remainderRead?.cancel();
   }
 }

@@ -1,6 +1,6 @@
 import { type CancelTimer, type ChunkPiece, QuorumError } from "@quorumfs/core";
 import { ChunkServiceService } from "@quorumfs/proto";
-import { isSafe } from "../cluster/chunk-places.js";
+import { hasQuorum } from "../cluster/chunk-placement.js";
 import { type ChunkSource, downloadChunk } from "./chunk-repair.js";
 import type { TransferContext } from "./transfer-context.js";
 import type { Upload } from "./upload.js";
@@ -8,7 +8,7 @@ import type { Upload } from "./upload.js";
 // A chunk takes tens of milliseconds. A replica that lags the quorum by this much is abandoned, and fetches the chunk
 // after the vote.
 const stragglerMs = 500;
-const answerMsMax = 10_000;
+const callTimeoutMsMax = 10_000;
 
 export interface ChunkCopy {
   readonly source: ChunkSource;
@@ -23,14 +23,14 @@ export interface ChunkCopy {
  */
 export async function copyChunk(context: TransferContext, upload: Upload, copy: ChunkCopy): Promise<void> {
   const { lifetime, progress } = upload.options;
-  const holders = await askReplicas(context, upload, copy);
+  const holders = await copyOnReplicas(context, upload, copy);
   lifetime.check();
-  if (isSafe(upload.places(copy.index), (node) => holders.has(node))) progress.add(copy.piece.bytes);
+  if (hasQuorum(upload.placement(copy.index), (node) => holders.has(node))) progress.add(copy.piece.bytes);
   else await upload.send(copy.index, await downloadChunk(context, upload, copy.source, copy.piece));
 }
 
 /** @returns the replicas on which the new chunk is durable */
-async function askReplicas(
+async function copyOnReplicas(
   { clock, dataNodes, log }: TransferContext,
   upload: Upload,
   { source, piece, index }: ChunkCopy,
@@ -42,27 +42,28 @@ async function askReplicas(
     index: piece.index,
     target: { owner, upload: id, index, size: piece.bytes, crc32c: piece.checksum },
   };
-  const places = upload.places(index);
+  const placement = upload.placement(index);
   const holders = new Set<number>();
-  const giveUp = new AbortController();
-  const call = { timeoutMs: Math.min(timeoutMs, answerMsMax), signal: giveUp.signal };
-  const forget = lifetime.onEnd(() => giveUp.abort());
+  const controller = new AbortController();
+  const call = { timeoutMs: Math.min(timeoutMs, callTimeoutMsMax), signal: controller.signal };
+  const unsubscribe = lifetime.onEnd(() => controller.abort());
   let cancelTimer: CancelTimer | undefined;
-  const ask = async (node: number): Promise<void> => {
+  const requestCopy = async (node: number): Promise<void> => {
     const peer = dataNodes.targets.get(node)?.bulk;
-    if (!peer || peer.backoffLeftMs(clock.nowMs()) > 0) return;
+    if (!peer || peer.backoffRemainingMs(clock.nowMs()) > 0) return;
     try {
       await peer.channel.unary(ChunkServiceService.copyChunk, request, call);
-      peer.worked();
+      peer.recordSuccess();
       holders.add(node);
-      if (isSafe(places, (each) => holders.has(each))) cancelTimer ??= clock.after(stragglerMs, () => giveUp.abort());
+      if (hasQuorum(placement, (each) => holders.has(each)))
+        cancelTimer ??= clock.after(stragglerMs, () => controller.abort());
     } catch (thrown) {
-      if (giveUp.signal.aborted && !lifetime.ended) peer.failed(clock.nowMs());
+      if (controller.signal.aborted && !lifetime.ended) peer.recordFailure(clock.nowMs());
       log.debug("chunk.not-copied", { node, error: QuorumError.from(thrown).message });
     }
   };
-  await Promise.all(places.nodes.map(ask));
+  await Promise.all(placement.nodes.map(requestCopy));
   cancelTimer?.();
-  forget();
+  unsubscribe();
   return holders;
 }

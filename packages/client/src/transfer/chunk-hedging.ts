@@ -12,38 +12,38 @@ const delayMinMs = 50;
 // The largest fraction of reads that is hedged. More than one in twenty are slow only while the estimate warms up, or
 // when hedging does not help.
 const hedgesPerRead = 0.1;
-const hedgesFree = 2;
+const initialHedges = 2;
 
 export class ChunkHedging {
-  readonly #all = new Latency();
+  readonly #overallLatency = new Latency();
   #reads = 0;
   #hedges = 0;
 
   /** Records that the first bytes of a read have arrived. */
-  answered(peer: BulkPeer, elapsedMs: number, nowMs: number): void {
+  recordAnswer(peer: BulkPeer, elapsedMs: number, nowMs: number): void {
     this.#reads += 1;
-    this.#all.measured(elapsedMs, nowMs);
-    peer.firstBytes.measured(elapsedMs, nowMs);
+    this.#overallLatency.measured(elapsedMs, nowMs);
+    peer.firstByteLatency.measured(elapsedMs, nowMs);
   }
 
   /** Records that another replica, asked later, answered first. */
-  outrun(peer: BulkPeer, elapsedMs: number, nowMs: number): void {
-    peer.firstBytes.measured(elapsedMs, nowMs);
+  recordLostRace(peer: BulkPeer, elapsedMs: number, nowMs: number): void {
+    peer.firstByteLatency.measured(elapsedMs, nowMs);
   }
 
   /** How long to wait for the first replica's first bytes before asking a second one; at most `longestMs`. */
   delayMs(longestMs: number): number {
-    const mayHedge = this.#hedges < hedgesFree + this.#reads * hedgesPerRead;
-    return mayHedge ? Math.min(longestMs, Math.max(delayMinMs, this.#all.p95Ms)) : longestMs;
+    const mayHedge = this.#hedges < initialHedges + this.#reads * hedgesPerRead;
+    return mayHedge ? Math.min(longestMs, Math.max(delayMinMs, this.#overallLatency.p95Ms)) : longestMs;
   }
 
   /** Records that a second replica was asked. */
-  hedged(): void {
+  recordHedge(): void {
     this.#hedges += 1;
   }
 
   /** Whether a replica has been so much slower than the fastest that it should be asked last. */
-  isSlow(peer: BulkPeer, quickestMs: number, nowMs: number): boolean {
-    return isSlow(peer.firstBytes.expectedMs(nowMs), quickestMs);
+  isSlow(peer: BulkPeer, fastestMs: number, nowMs: number): boolean {
+    return isSlow(peer.firstByteLatency.expectedMs(nowMs), fastestMs);
   }
 }

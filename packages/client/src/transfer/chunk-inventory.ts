@@ -6,14 +6,14 @@ import type { TransferContext } from "./transfer-context.js";
 /** Chunks per request; the answer takes about 12 bytes for each. */
 export const inventoryChunksMax = 16_384;
 // An answer takes one index lookup, so a node that needs longer counts as unreachable.
-const answerMs = 2_000;
+const callTimeoutMs = 2_000;
 
 /** A snapshot of which DataNodes have which chunks of one upload. */
 export interface ChunkInventory {
   /** Nodes on which the chunk is durable with this size and CRC-32C. */
   holders(index: number, chunk: { readonly bytes: number; readonly checksum: number }): readonly number[];
   /** Nodes that did not answer. */
-  readonly silent: readonly NodeFailure[];
+  readonly unreachable: readonly NodeFailure[];
 }
 
 /**
@@ -23,7 +23,7 @@ export interface ChunkInventory {
  * @param options.renew whether to extend the lease of the stored chunks
  * @param options.forVote count only chunks that a new version may reference; default: all stored chunks
  */
-export async function takeInventory(
+export async function fetchInventory(
   context: TransferContext,
   owner: ChunkOwner,
   ranges: readonly ChunkRange[],
@@ -31,21 +31,21 @@ export async function takeInventory(
 ): Promise<ChunkInventory> {
   const { renew, forVote = false, signal } = options;
   const request = { owner: { ...owner }, ranges: [...ranges], renew, forVote };
-  const silent: NodeFailure[] = [];
+  const unreachable: NodeFailure[] = [];
   const answers = new Map<number, readonly ChunkState[]>();
-  const call = signal ? { timeoutMs: answerMs, signal } : { timeoutMs: answerMs };
-  const questions = [...context.dataNodes.targets].map(async ([node, { bulk }]) => {
+  const call = signal ? { timeoutMs: callTimeoutMs, signal } : { timeoutMs: callTimeoutMs };
+  const requests = [...context.dataNodes.targets].map(async ([node, { bulk }]) => {
     try {
       const { chunks } = await bulk.channel.unary(ChunkServiceService.statChunks, request, call);
       answers.set(node, chunks);
     } catch (thrown) {
-      silent.push({ node, reason: QuorumError.from(thrown).message });
+      unreachable.push({ node, reason: QuorumError.from(thrown).message });
     }
   });
-  await Promise.all(questions);
+  await Promise.all(requests);
   const positions = positionsOf(ranges);
   return {
-    silent,
+    unreachable,
     holders: (index, { bytes, checksum }) => {
       const holders: number[] = [];
       const position = positions.get(index) ?? -1;

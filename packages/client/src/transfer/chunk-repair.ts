@@ -11,32 +11,32 @@ import {
   type NodeFailure,
   QuorumError,
 } from "@quorumfs/core";
-import { isSafe } from "../cluster/chunk-places.js";
+import { hasQuorum } from "../cluster/chunk-placement.js";
 import { backoffMs } from "../retry/backoff.js";
-import { type ChunkInventory, inventoryChunksMax, takeInventory } from "./chunk-inventory.js";
+import { type ChunkInventory, inventoryChunksMax, fetchInventory } from "./chunk-inventory.js";
 import type { ChunkBuffer } from "./chunk-buffer.js";
 import type { ChunkOwner } from "./chunk-owner.js";
 import { Download } from "./download.js";
 import type { TransferContext } from "./transfer-context.js";
 import type { Upload } from "./upload.js";
 
-/** Builds the error for a chunk that no DataNode has. `silent` lists the nodes that did not answer. */
-export type LostChunk = (piece: ChunkPiece, silent: readonly NodeFailure[]) => QuorumError;
+/** Builds the error for a chunk that no DataNode has. `unreachable` lists the nodes that did not answer. */
+export type LostChunkErrorFactory = (piece: ChunkPiece, unreachable: readonly NodeFailure[]) => QuorumError;
 
 /**
  * @param extents of this upload
- * @param lost builds the error for a lost chunk; by default it says how to resume the upload
+ * @param lostError builds the error for a lost chunk; by default it says how to resume the upload
  * @returns whether any chunk was repaired
- * @throws QuorumError `lost` if no node has a chunk any more; otherwise the same errors as the upload
+ * @throws QuorumError from `lostError` if no node has a chunk any more; otherwise the same errors as the upload
  */
 export async function repairChunks(
   context: TransferContext,
   upload: Upload,
   extents: readonly Extent[],
-  lost: LostChunk = (piece, silent) => gone(upload, piece, silent),
+  lostError: LostChunkErrorFactory = (piece, unreachable) => lostChunkError(upload, piece, unreachable),
 ): Promise<boolean> {
   let hasRepaired = false;
-  for (const batch of batchesOf(extents)) if (await repairBatch(context, upload, batch, lost)) hasRepaired = true;
+  for (const batch of batchesOf(extents)) if (await repairBatch(context, upload, batch, lostError)) hasRepaired = true;
   return hasRepaired;
 }
 
@@ -66,7 +66,7 @@ export function* batchesOf(extents: readonly Extent[]): Generator<readonly Exten
   if (batch.length > 0) yield batch;
 }
 
-interface Lacking {
+interface UnderReplicatedChunk {
   readonly extent: Extent;
   readonly piece: ChunkPiece;
   /** No node that answered has the chunk. */
@@ -77,43 +77,52 @@ async function repairBatch(
   context: TransferContext,
   upload: Upload,
   batch: readonly ExtentPart[],
-  lost: LostChunk,
+  lostError: LostChunkErrorFactory,
 ): Promise<boolean> {
   const { clock, random } = context;
   const { owner, lifetime, timeoutMs } = upload.options;
   const ranges = batch.map(({ range }) => range);
   const startedAtMs = clock.nowMs();
   for (let round = 1; ; round += 1) {
-    const inventory = await lifetime.race(takeInventory(context, owner, ranges, { renew: true, forVote: true }));
-    const lacking = batch.flatMap((part) => lackingOf(upload, part, inventory));
-    if (lacking.length === 0) return round > 1;
-    const missing = lacking.find(({ isLost }) => isLost);
-    if (!missing) {
-      await copy(context, upload, lacking);
+    const inventory = await lifetime.race(fetchInventory(context, owner, ranges, { renew: true, forVote: true }));
+    const underReplicated = batch.flatMap((part) => findUnderReplicated(upload, part, inventory));
+    if (underReplicated.length === 0) return round > 1;
+    const lostChunk = underReplicated.find(({ isLost }) => isLost);
+    if (!lostChunk) {
+      await replicateChunks(context, upload, underReplicated);
       return true;
     }
     // Nodes that did not answer may have it, and may be back soon.
-    const { silent } = inventory;
-    if (silent.length === 0 || clock.nowMs() - startedAtMs >= timeoutMs) throw lost(missing.piece, silent);
+    const { unreachable } = inventory;
+    if (unreachable.length === 0 || clock.nowMs() - startedAtMs >= timeoutMs)
+      throw lostError(lostChunk.piece, unreachable);
     await lifetime.race(new Promise<void>((resolve) => clock.after(backoffMs(round, random), resolve)));
   }
 }
 
-function lackingOf(upload: Upload, { extent, range }: ExtentPart, inventory: ChunkInventory): readonly Lacking[] {
-  const lacking: Lacking[] = [];
+function findUnderReplicated(
+  upload: Upload,
+  { extent, range }: ExtentPart,
+  inventory: ChunkInventory,
+): readonly UnderReplicatedChunk[] {
+  const underReplicated: UnderReplicatedChunk[] = [];
   const offset = (range.first - extent.first) * extent.chunkBytes;
   const length = Math.min(range.count * extent.chunkBytes, extentBytes(extent) - offset);
   for (const piece of chunksOf([extent], { offset, length })) {
     const holders = inventory.holders(piece.index, piece);
-    if (isSafe(upload.places(piece.index), (node) => holders.includes(node))) continue;
-    lacking.push({ extent, piece, isLost: holders.length === 0 });
+    if (hasQuorum(upload.placement(piece.index), (node) => holders.includes(node))) continue;
+    underReplicated.push({ extent, piece, isLost: holders.length === 0 });
   }
-  return lacking;
+  return underReplicated;
 }
 
-async function copy(context: TransferContext, upload: Upload, lacking: readonly Lacking[]): Promise<void> {
+async function replicateChunks(
+  context: TransferContext,
+  upload: Upload,
+  underReplicated: readonly UnderReplicatedChunk[],
+): Promise<void> {
   const { name, owner } = upload.options;
-  for (const { extent, piece } of lacking) {
+  for (const { extent, piece } of underReplicated) {
     upload.sendAgain(piece.index, await downloadChunk(context, upload, { name, owner, extents: [extent] }, piece));
   }
   await upload.settle();
@@ -135,9 +144,9 @@ export async function downloadChunk(
   const { timeoutMs, lifetime } = upload.options;
   const buffer = await upload.buffer(bytes);
   try {
-    await lifetime.withChild(async (reading) => {
+    await lifetime.withChild(async (readLifetime) => {
       const range = { offset: fileOffset, length: bytes };
-      const download = new Download(context, { ...source, range, timeoutMs, lifetime: reading });
+      const download = new Download(context, { ...source, range, timeoutMs, lifetime: readLifetime });
       for (let piece = await download.next(); piece; piece = await download.next()) buffer.append(piece);
     });
     return buffer;
@@ -147,12 +156,12 @@ export async function downloadChunk(
   }
 }
 
-function gone(upload: Upload, { index }: ChunkPiece, silent: readonly NodeFailure[]): QuorumError {
+function lostChunkError(upload: Upload, { index }: ChunkPiece, unreachable: readonly NodeFailure[]): QuorumError {
   return new QuorumError({
     code: "unavailable",
     message:
       `chunk ${index} of ${upload.options.name} was stored, but no DataNode that answers still has it; ` +
       "upload the file again with the same request id and resume",
-    details: { nodes: silent },
+    details: { nodes: unreachable },
   });
 }

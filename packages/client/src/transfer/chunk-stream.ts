@@ -21,14 +21,14 @@ export interface ChunkStreamOptions {
 export class ChunkStream {
   readonly #options: ChunkStreamOptions;
   readonly #stream: Duplex<ReadChunkRequest, ReadChunkResponse>;
-  readonly #check: BlockCheck;
+  readonly #blockCheck: BlockCheck;
   #position: number;
   /** How much of the next piece has been counted as progress. */
   #countedBytes = 0;
   #ended = false;
   /** When bytes last arrived, or the attempt began. */
-  progressedAtMs: number;
-  readonly askedAtMs: number;
+  lastProgressAtMs: number;
+  readonly sentAtMs: number;
   /** Whether any bytes have arrived. */
   hasBegun = false;
 
@@ -36,11 +36,11 @@ export class ChunkStream {
     const { peer, owner, piece, span, clock } = options;
     const { upload, index } = piece;
     this.#options = options;
-    this.#check = new BlockCheck(piece, span);
+    this.#blockCheck = new BlockCheck(piece, span);
     this.#position = span.offset;
-    this.askedAtMs = clock.nowMs();
-    this.progressedAtMs = this.askedAtMs;
-    peer.readingBytes += span.end - span.offset;
+    this.sentAtMs = clock.nowMs();
+    this.lastProgressAtMs = this.sentAtMs;
+    peer.pendingReadBytes += span.end - span.offset;
     // No deadline here: the reader switches to another replica if no bytes arrive.
     this.#stream = peer.channel.duplex(ChunkServiceService.readChunk, {});
     this.#stream.onMessage((message) => this.#onMessage(message));
@@ -76,10 +76,10 @@ export class ChunkStream {
     this.#countedBytes = 0;
     const { span, clock, peer, onBytes } = this.#options;
     try {
-      const bytes = this.#check.take(message);
+      const bytes = this.#blockCheck.take(message);
       this.#position += bytes.length;
-      this.progressedAtMs = clock.nowMs();
-      peer.readingBytes -= bytes.length;
+      this.lastProgressAtMs = clock.nowMs();
+      peer.pendingReadBytes -= bytes.length;
       onBytes(bytes);
     } catch (thrown) {
       const { code, message } = QuorumError.from(thrown);
@@ -90,7 +90,7 @@ export class ChunkStream {
       return;
     }
     if (this.#position < span.end) return;
-    peer.transferred(span.end - span.offset, this.progressedAtMs - this.askedAtMs);
+    peer.recordTransfer(span.end - span.offset, this.lastProgressAtMs - this.sentAtMs);
     this.#end(undefined);
   }
 
@@ -104,19 +104,19 @@ export class ChunkStream {
   }
 
   #end(error: QuorumError | undefined): void {
-    if (!this.#leave()) return;
+    if (!this.#markEnded()) return;
     this.#options.onEnd(error);
   }
 
   /** Idempotent; does nothing after the end. */
   cancel(): void {
-    if (this.#leave()) this.#stream.cancel();
+    if (this.#markEnded()) this.#stream.cancel();
   }
 
-  #leave(): boolean {
+  #markEnded(): boolean {
     if (this.#ended) return false;
     this.#ended = true;
-    this.#options.peer.readingBytes -= this.#options.span.end - this.#position;
+    this.#options.peer.pendingReadBytes -= this.#options.span.end - this.#position;
     return true;
   }
 }

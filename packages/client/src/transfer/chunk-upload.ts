@@ -1,11 +1,17 @@
 /**
- * Sends one chunk to all replicas of its partition in parallel. It is safe once W have it on disk; slower replicas may
- * continue as long as the memory is not needed. A failed replica is retried only if W cannot be reached without it,
- * since it will fetch missing chunks from its peers anyway.
+ * Sends one chunk to all replicas of its partition in parallel. It has its quorum once W have it on disk; slower
+ * replicas may continue as long as the memory is not needed. A failed replica is retried only if W cannot be reached
+ * without it, since it will fetch missing chunks from its peers anyway.
  */
 import { type CancelTimer, type NodeFailure, QuorumError } from "@quorumfs/core";
 import type { ChunkHeader } from "@quorumfs/proto";
-import { type ChunkPlaces, isPrevented, isSafe, isWanted, worstOf } from "../cluster/chunk-places.js";
+import {
+  type ChunkPlacement,
+  isQuorumImpossible,
+  hasQuorum,
+  wouldHelpQuorum,
+  weakestGroup,
+} from "../cluster/chunk-placement.js";
 import type { BulkPeer } from "../routing/bulk-peer.js";
 import type { ChunkBuffer } from "./chunk-buffer.js";
 import { ChunkWrite } from "./chunk-write.js";
@@ -17,7 +23,7 @@ import type { Straggler } from "./upload-buffers.js";
 const stallMs = 2_000;
 // A chunk that was written to the stream may still sit in our buffers and the kernel's. Draining them at 1 Mbit/s takes
 // this long.
-const buffersMsMax = 35_000;
+const transitAllowanceMsMax = 35_000;
 
 export interface ChunkUploadOptions {
   /** For messages: `chunk 17 of files/x`. */
@@ -29,10 +35,10 @@ export interface ChunkUploadOptions {
   /** Already filled. Returned to the pool once all sends have ended. */
   readonly buffer: ChunkBuffer;
   /** The chunk's replicas and write quorum. Called before every attempt, since the layout may change. */
-  readonly places: () => ChunkPlaces;
+  readonly placement: () => ChunkPlacement;
   /** The longest time without progress. */
   readonly timeoutMs: number;
-  /** Called once, when the chunk is safe or has failed for good. */
+  /** Called once, when the chunk has its quorum or has failed for good. */
   readonly onSettled: (error: QuorumError | undefined) => void;
   /** Called once, when the buffer has been given back. */
   readonly onReleased: () => void;
@@ -43,14 +49,14 @@ export class ChunkUpload implements Straggler {
   readonly #context: TransferContext;
   readonly #header: ChunkHeader;
   readonly #writes = new Map<number, ChunkWrite>();
-  readonly #stored = new Set<number>();
+  readonly #storedOn = new Set<number>();
   /** The latest error of each node that has failed. */
   readonly #failures = new Map<number, QuorumError>();
   /** The most progress that a write to each node has made. */
-  readonly #furthest = new Map<number, number>();
+  readonly #progressByNode = new Map<number, number>();
   #settled = false;
   #released = false;
-  #progressedAtMs: number;
+  #lastProgressAtMs: number;
   /** How long the latest successful replica took; the others may share the same slow link. */
   #storedWithinMs: number | undefined;
   #cancelTimer: CancelTimer | undefined;
@@ -60,7 +66,7 @@ export class ChunkUpload implements Straggler {
     this.#context = context;
     this.#options = options;
     this.#header = { owner: { ...owner }, upload, index, size: buffer.size, crc32c: checksum };
-    this.#progressedAtMs = context.clock.nowMs();
+    this.#lastProgressAtMs = context.clock.nowMs();
   }
 
   get buffer(): ChunkBuffer {
@@ -81,30 +87,33 @@ export class ChunkUpload implements Straggler {
     if (this.#settled) return;
     this.#cancelTimer?.();
     try {
-      const places = this.#options.places();
-      if (isSafe(places, (node) => this.#stored.has(node))) return this.#onSafe();
-      const refusal = this.#finalRefusal(places);
-      if (refusal) return this.#settle(refusal);
-      this.#begin(places);
-      const buffersMs = Math.max(0, ...[...this.#writes.values()].map((write) => this.#buffersMs(write)));
-      const silentMs = this.#context.clock.nowMs() - this.#progressedAtMs;
-      const remainingMs = this.#options.timeoutMs + buffersMs - silentMs;
-      if (remainingMs <= 0) return this.#settle(this.#outOfTime(places));
-      this.#advanceIn(Math.min(remainingMs, this.#nextRetryMs(places.nodes)));
+      const placement = this.#options.placement();
+      if (hasQuorum(placement, (node) => this.#storedOn.has(node))) return this.#onQuorum();
+      const refusal = this.#permanentRefusal(placement);
+      if (refusal) return this.#fail(refusal);
+      this.#startWrites(placement);
+      const transitAllowanceMs = Math.max(
+        0,
+        ...[...this.#writes.values()].map((write) => this.#transitAllowanceMs(write)),
+      );
+      const silentMs = this.#context.clock.nowMs() - this.#lastProgressAtMs;
+      const remainingMs = this.#options.timeoutMs + transitAllowanceMs - silentMs;
+      if (remainingMs <= 0) return this.#fail(this.#timeoutError(placement));
+      this.#advanceIn(Math.min(remainingMs, this.#nextRetryMs(placement.nodes)));
     } catch (thrown) {
-      this.#settle(QuorumError.from(thrown));
+      this.#fail(QuorumError.from(thrown));
     }
   }
 
   /** How long a replica may stay silent because its data is still in transit. */
-  #buffersMs(write: ChunkWrite): number {
+  #transitAllowanceMs(write: ChunkWrite): number {
     if (!write.hasSent) return 0;
-    return this.#storedWithinMs === undefined ? buffersMsMax : 2 * this.#storedWithinMs;
+    return this.#storedWithinMs === undefined ? transitAllowanceMsMax : 2 * this.#storedWithinMs;
   }
 
   /** How long a replica has made no progress, as far as that can be known. */
   #idleMs(write: ChunkWrite, nowMs: number): number {
-    return nowMs - write.progressedAtMs - this.#buffersMs(write);
+    return nowMs - write.lastProgressAtMs - this.#transitAllowanceMs(write);
   }
 
   #advanceIn(delayMs: number): void {
@@ -113,31 +122,32 @@ export class ChunkUpload implements Straggler {
   }
 
   /** Sends to healthy nodes: to all of them at first, later only to as many as the quorum lacks. */
-  #begin(places: ChunkPlaces): void {
+  #startWrites(placement: ChunkPlacement): void {
     const { clock, dataNodes, buffers } = this.#context;
     const nowMs = clock.nowMs();
-    const isFirst = this.#writes.size === 0 && this.#failures.size === 0 && this.#stored.size === 0;
-    const isBegun = (node: number) => this.#writes.has(node) || this.#stored.has(node);
+    const isFirstRound = this.#writes.size === 0 && this.#failures.size === 0 && this.#storedOn.size === 0;
+    const isStarted = (node: number) => this.#writes.has(node) || this.#storedOn.has(node);
     // A hung replica may recover, but do not count on it for the quorum.
-    const isExpected = (node: number) => {
+    const isExpectedToStore = (node: number) => {
       const write = this.#writes.get(node);
-      return write ? this.#idleMs(write, nowMs) < stallMs : this.#stored.has(node);
+      return write ? this.#idleMs(write, nowMs) < stallMs : this.#storedOn.has(node);
     };
-    if (!isFirst && isSafe(places, isExpected)) return;
+    if (!isFirstRound && hasQuorum(placement, isExpectedToStore)) return;
     const peers: BulkPeer[] = [];
-    for (const node of places.nodes) {
+    for (const node of placement.nodes) {
       const peer = dataNodes.target(node)?.bulk;
-      if (peer && !isBegun(node) && peer.backoffLeftMs(nowMs) === 0) peers.push(peer);
+      if (peer && !isStarted(node) && peer.backoffRemainingMs(nowMs) === 0) peers.push(peer);
     }
-    peers.sort((a, b) => a.straggling - b.straggling);
+    peers.sort((a, b) => a.stragglerCount - b.stragglerCount);
     for (const peer of peers) {
       // Skip a replica whose unfinished chunks already hold their share of memory, if the others make a quorum.
-      if (peer.straggling > 0 && buffers.crowded && !isWanted(places, peer.id, isExpected)) continue;
-      this.#write(peer);
+      if (peer.stragglerCount > 0 && buffers.isUnderPressure && !wouldHelpQuorum(placement, peer.id, isExpectedToStore))
+        continue;
+      this.#startWrite(peer);
     }
   }
 
-  #write(peer: BulkPeer): void {
+  #startWrite(peer: BulkPeer): void {
     const { clock } = this.#context;
     const write: ChunkWrite = new ChunkWrite({
       peer,
@@ -154,9 +164,9 @@ export class ChunkUpload implements Straggler {
    * Only bytes beyond the previous maximum count as progress, so a replica that keeps failing at one offset times out.
    */
   #onProgress(node: number, progress: number): void {
-    if (progress <= (this.#furthest.get(node) ?? -1)) return;
-    this.#furthest.set(node, progress);
-    this.#progressedAtMs = this.#context.clock.nowMs();
+    if (progress <= (this.#progressByNode.get(node) ?? -1)) return;
+    this.#progressByNode.set(node, progress);
+    this.#lastProgressAtMs = this.#context.clock.nowMs();
   }
 
   #onEnd(write: ChunkWrite, error: QuorumError | undefined): void {
@@ -165,23 +175,23 @@ export class ChunkUpload implements Straggler {
     this.#writes.delete(peer.id);
     if (error) {
       this.#failures.set(peer.id, error);
-      peer.failed(clock.nowMs(), error.details.retryAfterMs);
+      peer.recordFailure(clock.nowMs(), error.details.retryAfterMs);
       log.debug("chunk.refused", { chunk: this.#options.title, node: peer.id, code: error.code, error: error.message });
     } else {
-      this.#stored.add(peer.id);
-      this.#progressedAtMs = clock.nowMs();
-      this.#storedWithinMs = this.#progressedAtMs - write.beganAtMs;
-      peer.worked();
-      peer.transferred(this.#header.size, this.#storedWithinMs);
+      this.#storedOn.add(peer.id);
+      this.#lastProgressAtMs = clock.nowMs();
+      this.#storedWithinMs = this.#lastProgressAtMs - write.startedAtMs;
+      peer.recordSuccess();
+      peer.recordTransfer(this.#header.size, this.#storedWithinMs);
     }
     if (!this.#settled) return this.#advance();
-    peer.straggling -= 1;
+    peer.stragglerCount -= 1;
     this.#releaseIfIdle();
   }
 
-  #onSafe(): void {
+  #onQuorum(): void {
     this.#settled = true;
-    for (const { peer } of this.#writes.values()) peer.straggling += 1;
+    for (const { peer } of this.#writes.values()) peer.stragglerCount += 1;
     if (this.#writes.size > 0) {
       this.#context.buffers.addStraggler(this);
       this.#watchStragglers();
@@ -192,38 +202,38 @@ export class ChunkUpload implements Straggler {
 
   #watchStragglers(): void {
     const nowMs = this.#context.clock.nowMs();
-    let leftMs = stallMs;
+    let nextCheckMs = stallMs;
     for (const write of [...this.#writes.values()]) {
       const idleMs = this.#idleMs(write, nowMs);
       if (idleMs < stallMs) {
-        leftMs = Math.min(leftMs, stallMs - idleMs);
+        nextCheckMs = Math.min(nextCheckMs, stallMs - idleMs);
         continue;
       }
-      this.#leaveBehind(write);
-      write.peer.failed(nowMs);
+      this.#abandonWrite(write);
+      write.peer.recordFailure(nowMs);
     }
     this.#releaseIfIdle();
-    if (!this.#released) this.#cancelTimer = this.#context.clock.after(leftMs, () => this.#watchStragglers());
+    if (!this.#released) this.#cancelTimer = this.#context.clock.after(nextCheckMs, () => this.#watchStragglers());
   }
 
-  #leaveBehind(write: ChunkWrite): void {
+  #abandonWrite(write: ChunkWrite): void {
     write.cancel();
-    write.peer.straggling -= 1;
+    write.peer.stragglerCount -= 1;
     this.#writes.delete(write.peer.id);
   }
 
-  cut(): void {
-    for (const write of [...this.#writes.values()]) this.#leaveBehind(write);
+  abandon(): void {
+    for (const write of [...this.#writes.values()]) this.#abandonWrite(write);
     this.#releaseIfIdle();
   }
 
   /** Abandons the chunk on all replicas. Idempotent. */
   cancel(error: QuorumError): void {
-    if (this.#settled) this.cut();
-    else this.#settle(error);
+    if (this.#settled) this.abandon();
+    else this.#fail(error);
   }
 
-  #settle(error: QuorumError): void {
+  #fail(error: QuorumError): void {
     if (this.#settled) return;
     this.#settled = true;
     for (const write of this.#writes.values()) write.cancel();
@@ -237,7 +247,7 @@ export class ChunkUpload implements Straggler {
     this.#released = true;
     this.#cancelTimer?.();
     this.#context.buffers.removeStraggler(this);
-    this.#context.buffers.give(this.#options.buffer);
+    this.#context.buffers.giveBack(this.#options.buffer);
     this.#options.onReleased();
   }
 
@@ -247,37 +257,39 @@ export class ChunkUpload implements Straggler {
     const nowMs = clock.nowMs();
     let shortestMs = stallMs;
     for (const node of nodes) {
-      const backoffLeftMs = this.#writes.has(node) ? 0 : (dataNodes.target(node)?.bulk.backoffLeftMs(nowMs) ?? 0);
-      if (backoffLeftMs > 0) shortestMs = Math.min(shortestMs, backoffLeftMs);
+      const backoffRemainingMs = this.#writes.has(node)
+        ? 0
+        : (dataNodes.target(node)?.bulk.backoffRemainingMs(nowMs) ?? 0);
+      if (backoffRemainingMs > 0) shortestMs = Math.min(shortestMs, backoffRemainingMs);
     }
     return shortestMs;
   }
 
-  /** Returns an error if so many replicas reject the chunk permanently that it can never be safe. */
-  #finalRefusal(places: ChunkPlaces): QuorumError | undefined {
+  /** Returns an error if so many replicas reject the chunk permanently that it can never reach its quorum. */
+  #permanentRefusal(placement: ChunkPlacement): QuorumError | undefined {
     const refusals = new Map<number, QuorumError>();
-    for (const node of places.nodes) {
+    for (const node of placement.nodes) {
       const failure = this.#failures.get(node);
-      if (failure && isFinal(failure) && !this.#stored.has(node)) refusals.set(node, failure);
+      if (failure && isPermanent(failure) && !this.#storedOn.has(node)) refusals.set(node, failure);
     }
-    return isPrevented(places, (node) => refusals.has(node)) ? [...refusals.values()][0] : undefined;
+    return isQuorumImpossible(placement, (node) => refusals.has(node)) ? [...refusals.values()][0] : undefined;
   }
 
-  #outOfTime(places: ChunkPlaces): QuorumError {
+  #timeoutError(placement: ChunkPlacement): QuorumError {
     const { title, timeoutMs } = this.#options;
     const reasons: NodeFailure[] = [];
-    for (const node of places.nodes) {
+    for (const node of placement.nodes) {
       const failure = this.#failures.get(node);
       if (failure) reasons.push({ node, reason: failure.message });
-      else if (!this.#stored.has(node)) reasons.push({ node, reason: "no progress" });
+      else if (!this.#storedOn.has(node)) reasons.push({ node, reason: "no progress" });
     }
-    const full = new Map([...this.#failures].filter(([, { code }]) => code === "resource_exhausted"));
-    const isFull = isPrevented(places, (node) => full.has(node));
-    const { needed, got } = worstOf(places, (node) => this.#stored.has(node));
+    const fullNodes = new Map([...this.#failures].filter(([, { code }]) => code === "resource_exhausted"));
+    const isFull = isQuorumImpossible(placement, (node) => fullNodes.has(node));
+    const { needed, got } = weakestGroup(placement, (node) => this.#storedOn.has(node));
     return new QuorumError({
       code: isFull ? "resource_exhausted" : "quorum_unavailable",
       message: isFull
-        ? `${title} needs ${needed} DataNodes, but too many accept no new content (${[...full.values()][0]?.message ?? ""}); delete files or add DataNodes`
+        ? `${title} needs ${needed} DataNodes, but too many are refusing new content (${[...fullNodes.values()][0]?.message ?? ""}); delete files or add DataNodes`
         : `${title} needs ${needed} DataNodes but only ${got} stored it; no progress for ${Math.round(timeoutMs)} ms`,
       details: { needed, got, nodes: reasons },
     });
@@ -285,6 +297,6 @@ export class ChunkUpload implements Straggler {
 }
 
 /** Whether the refusal is permanent, so that a retry cannot help. */
-function isFinal({ code }: QuorumError): boolean {
+function isPermanent({ code }: QuorumError): boolean {
   return code === "invalid_argument" || code === "precondition_failed" || code === "permission_denied";
 }

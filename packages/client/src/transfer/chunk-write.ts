@@ -32,23 +32,23 @@ export class ChunkWrite {
   readonly #stream: Duplex<WriteChunkRequest, WriteChunkResponse>;
   readonly #pieceBytes: number;
   #position = 0;
-  #received = 0;
+  #acknowledgedBytes = 0;
   #ended = false;
-  readonly beganAtMs: number;
+  readonly startedAtMs: number;
   /** When the stream last accepted data, the replica answered, or the attempt began. */
-  progressedAtMs: number;
+  lastProgressAtMs: number;
 
   constructor(options: ChunkWriteOptions) {
     const { peer, header, bytes, clock } = options;
     this.#options = options;
-    this.beganAtMs = clock.nowMs();
-    this.progressedAtMs = this.beganAtMs;
+    this.startedAtMs = clock.nowMs();
+    this.lastProgressAtMs = this.startedAtMs;
     // No deadline here: the chunk's upload cancels writes that make no progress.
     this.#stream = peer.channel.duplex(ChunkServiceService.writeChunk, {});
     this.#stream.onMessage((message) => this.#onMessage(message));
     this.#stream.onDrain(() => {
       if (this.#position === 0 || this.#ended || this.#position === bytes.length) return;
-      this.#progress();
+      this.#reportProgress();
       this.#send();
     });
     this.#stream.onEnd((error) => {
@@ -73,8 +73,8 @@ export class ChunkWrite {
 
   #onMessage({ step, received }: WriteChunkResponse): void {
     if (this.#ended) return;
-    if (received !== undefined) this.#received = Math.min(received, this.#position);
-    this.#progress();
+    if (received !== undefined) this.#acknowledgedBytes = Math.min(received, this.#position);
+    this.#reportProgress();
     switch (step?.$case) {
       case "proceed":
         if (this.#position === 0) this.#send();
@@ -90,17 +90,17 @@ export class ChunkWrite {
 
   #send(): void {
     const { bytes } = this.#options;
-    for (let isFree = true; isFree && this.#position < bytes.length;) {
+    for (let canWrite = true; canWrite && this.#position < bytes.length;) {
       const value = bytes.subarray(this.#position, this.#position + this.#pieceBytes);
       this.#position += value.length;
-      isFree = this.#stream.write({ part: { $case: "data", value } });
+      canWrite = this.#stream.write({ part: { $case: "data", value } });
     }
     if (this.#position === bytes.length) this.#stream.end();
   }
 
-  #progress(): void {
-    this.progressedAtMs = this.#options.clock.nowMs();
-    this.#options.onProgress(this.#position + this.#received);
+  #reportProgress(): void {
+    this.lastProgressAtMs = this.#options.clock.nowMs();
+    this.#options.onProgress(this.#position + this.#acknowledgedBytes);
   }
 
   #failureOf(error: Error | undefined): QuorumError {

@@ -24,20 +24,21 @@ export interface CommitOptions {
   /** The chunk index of the first manifest page, if there are pages. Default: the lowest allowed. */
   readonly firstPage?: number;
   /** Called when chunks of this upload may be missing; default: {@link repairChunks}. */
-  readonly repair?: (own: readonly Extent[]) => Promise<boolean>;
+  readonly repair?: (ownExtents: readonly Extent[]) => Promise<boolean>;
 }
 
 /** @throws QuorumError the same errors as `put` */
 export async function commit(context: TransferContext, upload: Upload, options: CommitOptions): Promise<PutResult> {
   const { extents, size, etag, hashState, attributes, lock, mutation, timeoutMs, signal, tracer } = options;
-  const { firstPage = firstPageIndex, repair = (lacking) => repairChunks(context, upload, lacking) } = options;
+  const { firstPage = firstPageIndex, repair = (extentsToRepair) => repairChunks(context, upload, extentsToRepair) } =
+    options;
   const { name, upload: id } = upload.options;
   let bytes = encodeManifest({ extents, hashState });
-  const own = extents.filter((extent) => extent.upload === id);
+  const ownExtents = extents.filter((extent) => extent.upload === id);
   if (bytes.length > manifestBytesMax) {
     const pages = await uploadPages(upload, { extents, hashState: new Uint8Array(0) }, firstPage);
     bytes = encodeManifest({ extents: [], pages, hashState });
-    own.push(pages);
+    ownExtents.push(pages);
   }
   upload.options.lifetime.check();
   return context.calls.put(name, {
@@ -48,7 +49,7 @@ export async function commit(context: TransferContext, upload: Upload, options: 
     timeoutMs,
     signal,
     tracer,
-    repair: () => repair(own),
+    repair: () => repair(ownExtents),
   });
 }
 

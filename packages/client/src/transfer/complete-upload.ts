@@ -16,12 +16,12 @@ import type { UploadedPart } from "../model/uploaded-part.js";
 import { repairChunks } from "./chunk-repair.js";
 import { commit } from "./commit.js";
 import { attributesToCommit, type CheckedPutOptions, putBytes } from "./file-put.js";
-import { bytesOf, extentsOfParts, partLost } from "./part-extents.js";
+import { readExtents, extentsOfParts, lostPartError } from "./part-extents.js";
 import { type PartScope, uploadOf } from "./part-scope.js";
 import type { TransferContext } from "./transfer-context.js";
 
 // How many chunk indices the manifest pages can start at. The pages take at most two chunks.
-const firstPages = 2 ** 32 - firstPageIndex - 2;
+const firstPageChoices = 2 ** 32 - firstPageIndex - 2;
 
 /** @throws QuorumError the same errors as `put`; `invalid_argument` if a part is not stored any more */
 export async function completeUpload(
@@ -33,53 +33,56 @@ export async function completeUpload(
   const extents = await extentsOfParts(context, scope, parts);
   const size = extentsBytes(extents);
   if (size <= inlineBytesMax) {
-    return putBytes(context.calls, scope.name, await bytesOf(context, scope, extents), call);
+    return putBytes(context.calls, scope.name, await readExtents(context, scope, extents), call);
   }
   const etag = etagOfParts(parts);
   const attributes = attributesToCommit(call, { size, etag });
   const upload = uploadOf(context, scope);
-  const attempt = (mutation: Mutation, repair: (own: readonly Extent[]) => Promise<boolean>): Promise<PutResult> => {
+  const attempt = (
+    mutation: Mutation,
+    repair: (ownExtents: readonly Extent[]) => Promise<boolean>,
+  ): Promise<PutResult> => {
     const { timeoutMs, signal } = call;
     // A random index, because a failed attempt with other parts may have left pages that cannot be overwritten.
-    const firstPage = firstPageIndex + Math.floor(context.random.fraction() * firstPages);
-    const stored = { extents, size, etag, hashState: new Uint8Array(0), attributes, lock: call.lock, firstPage };
-    return commit(context, upload, { ...stored, mutation, timeoutMs, signal, repair });
+    const firstPage = firstPageIndex + Math.floor(context.random.fraction() * firstPageChoices);
+    const content = { extents, size, etag, hashState: new Uint8Array(0), attributes, lock: call.lock, firstPage };
+    return commit(context, upload, { ...content, mutation, timeoutMs, signal, repair });
   };
-  let lost: QuorumError | undefined;
-  const onLost = (piece: ChunkPiece, silent: readonly NodeFailure[]): QuorumError =>
-    (lost = lostPart(scope.name, { parts, extents, piece, silent }));
+  let lostError: QuorumError | undefined;
+  const onLost = (piece: ChunkPiece, unreachable: readonly NodeFailure[]): QuorumError =>
+    (lostError = errorForLostChunk(scope.name, { parts, extents, piece, unreachable }));
   try {
-    return await attempt(call.mutation, (own) => repairChunks(context, upload, own, onLost));
+    return await attempt(call.mutation, (ownExtents) => repairChunks(context, upload, ownExtents, onLost));
   } catch (thrown) {
-    const reason = lost;
+    const reason = lostError;
     if (!reason) throw thrown;
     // The upload may have been completed long ago and overwritten since. The file then still remembers the request id,
     // though the chunks are gone.
-    const earlier = attempt({ ...call.mutation, mayHaveRun: true }, () => Promise.reject(reason));
-    return earlier.catch(() => Promise.reject(reason));
+    const earlierResult = attempt({ ...call.mutation, mayHaveRun: true }, () => Promise.reject(reason));
+    return earlierResult.catch(() => Promise.reject(reason));
   }
 }
 
-function lostPart(
+function errorForLostChunk(
   name: string,
   missing: {
     readonly parts: readonly UploadedPart[];
     readonly extents: readonly Extent[];
     readonly piece: ChunkPiece;
-    readonly silent: readonly NodeFailure[];
+    readonly unreachable: readonly NodeFailure[];
   },
 ): QuorumError {
-  const { parts, extents, piece, silent } = missing;
-  const at = extents.findIndex(({ first, checksums }) => {
+  const { parts, extents, piece, unreachable } = missing;
+  const extentIndex = extents.findIndex(({ first, checksums }) => {
     return piece.index >= first && piece.index < first + checksums.length;
   });
-  const number = parts.filter(({ size }) => size > 0)[at]?.number;
+  const number = parts.filter(({ size }) => size > 0)[extentIndex]?.number;
   const part = number === undefined ? `the list of parts of ${name}` : `part ${number} of ${name}`;
-  if (silent.length === 0) return partLost(part);
+  if (unreachable.length === 0) return lostPartError(part);
   return new QuorumError({
     code: "unavailable",
     message: `no DataNode that answers has ${part}; try again when all of them are up`,
-    details: { nodes: silent },
+    details: { nodes: unreachable },
   });
 }
 
@@ -87,11 +90,11 @@ const lengthBytes = 8;
 
 /** The content's SHA-256 if there is only one non-empty part; otherwise a hash of the parts (see `isContentHash`). */
 export function etagOfParts(parts: readonly Pick<UploadedPart, "etag" | "size">[]): Uint8Array {
-  const filled = parts.filter(({ size }) => size > 0);
-  const [only] = filled;
-  if (only && filled.length === 1) return Buffer.from(only.etag, "hex");
+  const nonEmptyParts = parts.filter(({ size }) => size > 0);
+  const [only] = nonEmptyParts;
+  if (only && nonEmptyParts.length === 1) return Buffer.from(only.etag, "hex");
   const hash = createHash("sha256");
-  for (const { etag, size } of filled) {
+  for (const { etag, size } of nonEmptyParts) {
     const length = Buffer.alloc(lengthBytes);
     length.writeBigUInt64BE(BigInt(size));
     hash.update(Buffer.from(etag, "hex")).update(length);

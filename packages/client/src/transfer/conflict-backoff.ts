@@ -20,7 +20,7 @@ export async function backOffAfterConflict(
   await lifetime.race(new Promise<void>((resolve) => clock.after(pauseMs, resolve)));
 }
 
-export function keptChanging(name: string, timeoutMs: number, cause: QuorumError): QuorumError {
+export function contentionError(name: string, timeoutMs: number, cause: QuorumError): QuorumError {
   const message = `other clients kept changing ${name} for ${timeoutMs} ms; try again later`;
   return new QuorumError({ code: "unavailable", message, cause });
 }

@@ -9,7 +9,7 @@ export class ContentReader {
   readonly size: number | undefined;
   /** Whether pieces from {@link next} stay unchanged until the transfer ends; other sources may reuse their memory. */
   readonly keepsPieces: boolean;
-  #read = 0;
+  #bytesRead = 0;
   #ended = false;
 
   /**
@@ -18,55 +18,57 @@ export class ContentReader {
    */
   constructor(name: string, content: FileContent, options: { readonly size?: number | undefined } = {}) {
     this.#name = name;
-    const known = lengthOf(content);
-    const { size = known } = options;
+    const actualSize = lengthOf(content);
+    const { size = actualSize } = options;
     if (size !== undefined) this.#checkSize(size);
-    if (known !== undefined && known !== size) throw this.#sizeMismatch(known, size);
+    if (actualSize !== undefined && actualSize !== size) throw this.#sizeMismatch(actualSize, size);
     this.size = size;
-    this.keepsPieces = known !== undefined;
+    this.keepsPieces = actualSize !== undefined;
     try {
       this.#iterator = iteratorOf(name, content);
     } catch (cause) {
       // The stream already has another reader.
-      throw unreadable(name, cause);
+      throw unreadableError(name, cause);
     }
   }
 
   /**
    * The next non-empty piece, or undefined at the end. The source owns it and may overwrite it later.
    *
-   * @throws QuorumError `invalid_argument` if the length is not as announced, or what the source has thrown, as `cause`
+   * @throws QuorumError `invalid_argument` if the length is not as declared, or what the source has thrown, as `cause`
    */
   async next(): Promise<Uint8Array | undefined> {
     while (!this.#ended) {
-      const result = await this.#step();
+      const result = await this.#nextFromSource();
       if (result.done === true) {
         this.#ended = true;
-        if (this.size !== undefined && this.#read !== this.size) throw this.#sizeMismatch(this.#read, this.size);
+        if (this.size !== undefined && this.#bytesRead !== this.size)
+          throw this.#sizeMismatch(this.#bytesRead, this.size);
         return undefined;
       }
-      const piece = this.#checked(result.value);
+      const piece = this.#checkPiece(result.value);
       if (piece.length > 0) return piece;
     }
     return undefined;
   }
 
-  async #step(): Promise<IteratorResult<unknown>> {
+  async #nextFromSource(): Promise<IteratorResult<unknown>> {
     try {
       return await this.#iterator.next();
     } catch (cause) {
       this.#ended = true;
-      throw unreadable(this.#name, cause);
+      throw unreadableError(this.#name, cause);
     }
   }
 
-  #checked(piece: unknown): Uint8Array {
+  #checkPiece(piece: unknown): Uint8Array {
     if (!(piece instanceof Uint8Array)) {
       throw invalidArgument(`the content of ${this.#name} must consist of Uint8Array, not ${typeof piece}`);
     }
-    this.#read += piece.length;
-    this.#checkSize(this.#read);
-    if (this.size !== undefined && this.#read > this.size) throw this.#sizeMismatch(`${this.#read} or more`, this.size);
+    this.#bytesRead += piece.length;
+    this.#checkSize(this.#bytesRead);
+    if (this.size !== undefined && this.#bytesRead > this.size)
+      throw this.#sizeMismatch(`${this.#bytesRead} or more`, this.size);
     return piece;
   }
 
@@ -76,17 +78,17 @@ export class ContentReader {
   }
 
   #sizeMismatch(actual: number | string, size: number | undefined): QuorumError {
-    return invalidArgument(`the content of ${this.#name} has ${actual} bytes, not the announced ${size}`);
+    return invalidArgument(`the content of ${this.#name} has ${actual} bytes, not the declared ${size}`);
   }
 
   /** Releases the source if it has not ended, without waiting for it. Idempotent. */
   close(): void {
     if (this.#ended) return;
     this.#ended = true;
-    void this.#return();
+    void this.#closeSource();
   }
 
-  async #return(): Promise<void> {
+  async #closeSource(): Promise<void> {
     try {
       await this.#iterator.return?.();
     } catch {
@@ -110,7 +112,7 @@ function iteratorOf(name: string, content: FileContent): Iterator<unknown> | Asy
   throw invalidArgument(`the content of ${name} must be bytes, text, a Blob, a stream or an iterable of Uint8Array`);
 }
 
-function unreadable(name: string, cause: unknown): QuorumError {
+function unreadableError(name: string, cause: unknown): QuorumError {
   const code = cause instanceof QuorumError ? cause.code : "invalid_argument";
   const reason = cause instanceof Error ? cause.message : String(cause);
   return new QuorumError({ code, message: `the content of ${name} could not be read: ${reason}`, cause });

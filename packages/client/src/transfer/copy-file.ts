@@ -26,18 +26,18 @@ export const chunkCopiesMax = 6;
 
 export async function copyFile(
   context: TransferContext,
-  found: FoundFile,
+  sourceFile: FoundFile,
   name: string,
   call: { readonly options: CheckedPutOptions; readonly lifetime: Lifetime },
 ): Promise<PutResult> {
   // Small content has already arrived with the answer.
-  if (found.kind === "inline") return putContent(context, name, found.bytes, call);
+  if (sourceFile.kind === "inline") return putContent(context, name, sourceFile.bytes, call);
   const { options, lifetime } = call;
   const { mutation, timeoutMs, signal, tracer } = options;
   const {
     file: { name: from, size },
     manifest,
-  } = found;
+  } = sourceFile;
   if (options.requestId === undefined) await precheckCondition(context, name, mutation.condition, options);
   const origin = { name: from, owner: await ownerOf(context, from, lifetime) };
   const source = {
@@ -57,9 +57,9 @@ export async function copyFile(
   });
 
   const sinceMs = context.clock.nowMs();
-  const remaining = numbered(chunksOf(source.extents, { offset: 0, length: size }));
+  const remainingChunks = withIndices(chunksOf(source.extents, { offset: 0, length: size }));
   const copyRemaining = async (): Promise<void> => {
-    for (const chunk of remaining) {
+    for (const chunk of remainingChunks) {
       await lifetime.within(context.chunkCopies, () => copyChunk(context, upload, { source, ...chunk }));
       renewal.onRead();
     }
@@ -67,17 +67,17 @@ export async function copyFile(
   try {
     await Promise.all(Array.from({ length: chunkCopiesMax }, copyRemaining));
     await upload.settle();
-    tracer?.transferred(sinceMs, `${size} bytes were copied from ${from}`);
+    tracer?.recordTransfer(sinceMs, `${size} bytes were copied from ${from}`);
 
-    const content = { size, etag: fromHex(found.file.etag, { what: "etag", byteLength: 32 }) };
-    const stored = {
+    const content = { size, etag: fromHex(sourceFile.file.etag, { what: "etag", byteLength: 32 }) };
+    const version = {
       ...content,
       extents: renumbered(source.extents, mutation.requestId),
       hashState: manifest.hashState,
       lock: options.lock,
     };
     const attributes = attributesToCommit(options, content);
-    const result = await commit(context, upload, { ...stored, attributes, mutation, timeoutMs, signal, tracer });
+    const result = await commit(context, upload, { ...version, attributes, mutation, timeoutMs, signal, tracer });
     progress.finish();
     return result;
   } catch (thrown) {
@@ -87,7 +87,7 @@ export async function copyFile(
   }
 }
 
-function* numbered(pieces: Iterable<ChunkPiece>): Generator<{ readonly piece: ChunkPiece; readonly index: number }> {
+function* withIndices(pieces: Iterable<ChunkPiece>): Generator<{ readonly piece: ChunkPiece; readonly index: number }> {
   let index = 0;
   for (const piece of pieces) yield { piece, index: index++ };
 }

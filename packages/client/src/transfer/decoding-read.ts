@@ -22,7 +22,7 @@ export function sourcesToDecode(
 ): ShardSources | undefined {
   const shards = holders.map((node, number) => {
     const target = dataNodes.target(node);
-    const isUp = target?.tier === 0 && target.bulk.backoffLeftMs(clock.nowMs()) === 0;
+    const isUp = target?.tier === 0 && target.bulk.backoffRemainingMs(clock.nowMs()) === 0;
     return isUp ? { number, peer: target.bulk } : undefined;
   });
   const data = shards.slice(0, scheme.data);
@@ -52,7 +52,7 @@ export class DecodingRead {
   /** Empty once the read has ended, was cancelled, or has started over. */
   #shards: readonly IncomingShard[] = [];
   #cancelTimer: CancelTimer = noop;
-  #verified: Uint8Array[] | undefined;
+  #verifiedPieces: Uint8Array[] | undefined;
   #fallback: SpanRead | undefined;
 
   constructor(context: TransferContext, options: DecodingReadOptions) {
@@ -62,15 +62,15 @@ export class DecodingRead {
 
   start(): void {
     this.#shards = this.#options.sources.map((source) => this.#open(source));
-    this.#watch();
+    this.#restartStallTimer();
   }
 
   take(): Uint8Array | undefined {
-    return this.#fallback?.take() ?? this.#verified?.shift();
+    return this.#fallback?.take() ?? this.#verifiedPieces?.shift();
   }
 
   get done(): boolean {
-    return this.#fallback?.done ?? this.#verified?.length === 0;
+    return this.#fallback?.done ?? this.#verifiedPieces?.length === 0;
   }
 
   get error(): QuorumError | undefined {
@@ -94,13 +94,13 @@ export class DecodingRead {
       if (!this.#shards.includes(shard)) return;
       shard.pieces.push(data);
       shard.missingBytes -= data.length;
-      if (shard.missingBytes < 0) this.#startOver("a shard is too long");
-      else if (this.#shards.every(({ missingBytes }) => missingBytes === 0)) this.#finish();
-      else this.#watch();
+      if (shard.missingBytes < 0) this.#fallBack("a shard is too long");
+      else if (this.#shards.every(({ missingBytes }) => missingBytes === 0)) this.#decode();
+      else this.#restartStallTimer();
     });
     stream.onEnd((error) => {
       if (!this.#shards.includes(shard) || shard.missingBytes === 0) return;
-      this.#startOver(error ? QuorumError.from(error).message : "a shard is too short");
+      this.#fallBack(error ? QuorumError.from(error).message : "a shard is too short");
     });
     stream.write({
       owner: { bucket: owner.bucket, path: owner.path },
@@ -115,15 +115,15 @@ export class DecodingRead {
     return shard;
   }
 
-  #watch(): void {
+  #restartStallTimer(): void {
     this.#cancelTimer();
     this.#cancelTimer = this.#context.clock.after(Math.min(stallMs, this.#options.timeoutMs / 2), () => {
       for (const { peer, missingBytes } of this.#shards) if (missingBytes > 0) peer.isFast = false;
-      this.#startOver("a holder is not sending any data");
+      this.#fallBack("a holder is not sending any data");
     });
   }
 
-  #finish(): void {
+  #decode(): void {
     const { piece, route, onChange } = this.#options;
     const blocks = this.#shards.map(({ number, pieces }) => ({ number, blocks: pieces.flatMap(splitIntoBlocks) }));
     for (let index = 0; index < (blocks[0]?.blocks.length ?? 0); index += 1) {
@@ -140,13 +140,13 @@ export class DecodingRead {
       size += bytes.length;
       checksum = crc32c(bytes, checksum);
     }
-    if (checksum !== piece.checksum) return this.#startOver("the decoded chunk does not match its checksum");
+    if (checksum !== piece.checksum) return this.#fallBack("the decoded chunk does not match its checksum");
     this.cancel();
-    this.#verified = decoded;
+    this.#verifiedPieces = decoded;
     onChange();
   }
 
-  #startOver(reason: string): void {
+  #fallBack(reason: string): void {
     const { name, piece } = this.#options;
     this.#context.log.debug("chunk.decode-failed", { file: name, chunk: piece.index, error: reason });
     this.cancel();

@@ -25,7 +25,7 @@ export interface DownloadOptions {
   readonly lifetime: Lifetime;
 }
 
-interface Rest {
+interface ChunkRemainder {
   readonly piece: ChunkPiece;
   offset: number;
   readonly end: number;
@@ -37,12 +37,12 @@ export class Download {
   readonly #readAhead: ReadAhead;
   readonly #pieces: Iterator<ChunkPiece, void, undefined>;
   /** The part of the current chunk that has not been requested yet. */
-  #rest: Rest | undefined;
+  #remainder: ChunkRemainder | undefined;
   /** In file order; the first is being read. */
   readonly #spans: (SpanRead | CachedSpanRead | DecodingRead)[] = [];
   /** The bytes of the read-ahead budget that this download holds. */
-  #held = 0;
-  #isFlowing = false;
+  #reservedBytes = 0;
+  #hasDelivered = false;
   #wake: () => void = noop;
 
   constructor(context: TransferContext, options: DownloadOptions) {
@@ -77,40 +77,45 @@ export class Download {
   }
 
   #deliver(bytes: Uint8Array): Uint8Array {
-    this.#held -= bytes.length;
+    this.#reservedBytes -= bytes.length;
     this.#readAhead.free(bytes.length);
-    this.#isFlowing = true;
+    this.#hasDelivered = true;
     this.#prefetch();
     return bytes;
   }
 
   #prefetch(): void {
     // Start with one request: more would delay the first byte, and be wasted if the reader stops early.
-    while (this.#isFlowing || this.#spans.length === 0) {
-      const rest = this.#rest ?? this.#nextRest();
-      if (!rest) return;
-      this.#rest = rest;
-      const route = this.#routeOf(rest);
-      const sources = route && this.#sourcesToDecode(rest, route);
-      const wantedEnd = route && !sources ? Math.min(rest.end, route.end) : rest.end;
-      const granted = this.#readAhead.take(wantedEnd - rest.offset, {
-        held: this.#held,
+    while (this.#hasDelivered || this.#spans.length === 0) {
+      const remainder = this.#remainder ?? this.#nextRemainder();
+      if (!remainder) return;
+      this.#remainder = remainder;
+      const route = this.#routeOf(remainder);
+      const sources = route && this.#sourcesToDecode(remainder, route);
+      const wantedEnd = route && !sources ? Math.min(remainder.end, route.end) : remainder.end;
+      const grantedBytes = this.#readAhead.take(wantedEnd - remainder.offset, {
+        reservedBytes: this.#reservedBytes,
         isIdle: this.#spans.length === 0,
       });
-      if (granted === 0) return;
-      this.#held += granted;
+      if (grantedBytes === 0) return;
+      this.#reservedBytes += grantedBytes;
       // Reads cost whole blocks, so cut at a block boundary to avoid reading a block twice.
-      const cut = rest.offset + granted;
-      const end = cut === wantedEnd ? cut : cut - (cut % blockBytes);
-      this.#readAhead.free(cut - end);
-      this.#held -= cut - end;
-      this.#ask(rest.piece, { offset: rest.offset, end }, route, end === rest.end ? sources : undefined);
-      if (end === rest.end) this.#rest = undefined;
-      else rest.offset = end;
+      const grantedEnd = remainder.offset + grantedBytes;
+      const end = grantedEnd === wantedEnd ? grantedEnd : grantedEnd - (grantedEnd % blockBytes);
+      this.#readAhead.free(grantedEnd - end);
+      this.#reservedBytes -= grantedEnd - end;
+      this.#startRead(
+        remainder.piece,
+        { offset: remainder.offset, end },
+        route,
+        end === remainder.end ? sources : undefined,
+      );
+      if (end === remainder.end) this.#remainder = undefined;
+      else remainder.offset = end;
     }
   }
 
-  #routeOf({ piece, offset }: Rest): ShardRoute | undefined {
+  #routeOf({ piece, offset }: ChunkRemainder): ShardRoute | undefined {
     const { clock, view } = this.#context;
     const { owner, modifiedAtMs } = this.#options;
     if (modifiedAtMs === undefined) return undefined;
@@ -120,12 +125,12 @@ export class Download {
   }
 
   /** Decoding needs the whole chunk, so it does not suit a part of one, or a cache that may hold a part. */
-  #sourcesToDecode({ piece, offset, end }: Rest, route: ShardRoute): ShardSources | undefined {
+  #sourcesToDecode({ piece, offset, end }: ChunkRemainder, route: ShardRoute): ShardSources | undefined {
     const isWhole = offset === 0 && end === piece.bytes && !this.#context.chunkCache;
     return isWhole ? sourcesToDecode(this.#context, route) : undefined;
   }
 
-  #nextRest(): Rest | undefined {
+  #nextRemainder(): ChunkRemainder | undefined {
     const next = this.#pieces.next();
     if (next.done === true) return undefined;
     const { range } = this.#options;
@@ -137,7 +142,12 @@ export class Download {
     };
   }
 
-  #ask(piece: ChunkPiece, span: ChunkSpan, route: ShardRoute | undefined, sources: ShardSources | undefined): void {
+  #startRead(
+    piece: ChunkPiece,
+    span: ChunkSpan,
+    route: ShardRoute | undefined,
+    sources: ShardSources | undefined,
+  ): void {
     const { name, owner, timeoutMs } = this.#options;
     const { chunkCache } = this.#context;
     const options = {
@@ -161,7 +171,7 @@ export class Download {
 
   #stop(): void {
     for (const span of this.#spans) span.cancel();
-    this.#readAhead.free(this.#held);
-    this.#held = 0;
+    this.#readAhead.free(this.#reservedBytes);
+    this.#reservedBytes = 0;
   }
 }

@@ -22,18 +22,18 @@ import type { FileContent, PutResult } from "../model/file.js";
 import type { AppendOptions } from "../options.js";
 import { toHex } from "../model/hex.js";
 import { freeFailedUpload } from "./abort-upload.js";
-import { AppendBase, type AppendScope, drain, readChunks } from "./append-base.js";
+import { AppendBase, type AppendScope, hashAll, readChunks } from "./append-base.js";
 import { mergeableTail } from "./append-tail.js";
 import { commit } from "./commit.js";
 import { ContentReader } from "./content-reader.js";
-import { continued, readHead } from "./file-put.js";
+import { prependPieces, readHead } from "./file-put.js";
 import type { Lifetime } from "./lifetime.js";
-import { keptChanging, backOffAfterConflict } from "./conflict-backoff.js";
+import { contentionError, backOffAfterConflict } from "./conflict-backoff.js";
 import { type ChunkOwner, ownerOf } from "./chunk-owner.js";
 import { Progress } from "./progress.js";
 import type { SavedSha256 } from "./saved-sha256.js";
 import type { TransferContext } from "./transfer-context.js";
-import { interrupted, Upload } from "./upload.js";
+import { withRequestId, Upload } from "./upload.js";
 import { type NextPiece, uploadContent } from "./upload-content.js";
 
 // The chunk index for a file's former inline content when the appended bytes are already in chunks. It is above any
@@ -68,7 +68,7 @@ export async function appendContent(
   }
 }
 
-interface AppendTerms {
+interface AppendParams {
   readonly progress: Progress;
   readonly requestId: Uint8Array;
   readonly ifVersion: number | undefined;
@@ -81,10 +81,10 @@ class Append {
   readonly #ifVersion: number | undefined;
   #requestId: Uint8Array;
   /** The index of the upload's next chunk. */
-  #index = 0;
+  #nextChunkIndex = 0;
   #lastUpload: Upload | undefined;
 
-  constructor(context: TransferContext, scope: AppendScope, { progress, requestId, ifVersion }: AppendTerms) {
+  constructor(context: TransferContext, scope: AppendScope, { progress, requestId, ifVersion }: AppendParams) {
     this.#context = context;
     this.#scope = scope;
     this.#progress = progress;
@@ -97,16 +97,18 @@ class Append {
       const { lifetime } = this.#scope;
       const head = await readHead(reader, lifetime);
       if (head.ended) return await this.#appendPieces(head.pieces);
-      const next = continued(head.pieces, reader);
+      const next = prependPieces(head.pieces, reader);
       return await lifetime.within(this.#context.largeAppends, async () => {
         const chunk = await readHead({ next, keepsPieces: reader.keepsPieces }, lifetime, chunkBytesMax);
-        return chunk.ended ? this.#appendPieces(chunk.pieces) : this.#appendStream(continued(chunk.pieces, { next }));
+        return chunk.ended
+          ? this.#appendPieces(chunk.pieces)
+          : this.#appendStream(prependPieces(chunk.pieces, { next }));
       });
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       // An append cannot be resumed.
       if (this.#lastUpload) await freeFailedUpload(this.#context, this.#lastUpload.options, error);
-      throw interrupted(error, toHex(this.#requestId));
+      throw withRequestId(error, toHex(this.#requestId));
     }
   }
 
@@ -114,112 +116,120 @@ class Append {
     const [first] = pieces;
     const bytes = first && pieces.length === 1 ? first : Buffer.concat(pieces);
     this.#progress.totalBytes = bytes.length;
-    const result = await this.#retryOnConflict((base) => this.#appendBytes(base, bytes), await this.#current());
+    const result = await this.#retryOnConflict((base) => this.#appendBytes(base, bytes), await this.#readBase());
     this.#progress.add(bytes.length);
     return result;
   }
 
-  async #current(): Promise<AppendBase> {
+  async #readBase(): Promise<AppendBase> {
     const base = await AppendBase.read(this.#context, this.#scope);
-    const currentVersion = base.found?.file.version ?? 0;
-    const counter = this.#ifVersion ?? currentVersion;
-    if (counter === currentVersion) return base;
-    throw conditionFailed({ file: this.#scope.name, condition: { kind: "version", counter }, currentVersion });
+    const currentVersion = base.current?.file.version ?? 0;
+    const expectedVersion = this.#ifVersion ?? currentVersion;
+    if (expectedVersion === currentVersion) return base;
+    throw conditionFailed({
+      file: this.#scope.name,
+      condition: { kind: "version", counter: expectedVersion },
+      currentVersion,
+    });
   }
 
   /** Retries until an attempt no longer loses the race to another writer. */
-  async #retryOnConflict(attempt: (base: AppendBase) => Promise<PutResult>, first: AppendBase): Promise<PutResult> {
+  async #retryOnConflict(attempt: (base: AppendBase) => Promise<PutResult>, firstBase: AppendBase): Promise<PutResult> {
     const { clock } = this.#context;
     const { name, lifetime, timeoutMs } = this.#scope;
     const startedAtMs = clock.nowMs();
-    let base = first;
+    let base = firstBase;
     for (let round = 1; ; round += 1) {
       try {
         return await attempt(base);
       } catch (thrown) {
         const error = QuorumError.from(thrown);
         if (error.code !== "precondition_failed" || this.#ifVersion !== undefined) throw error;
-        if (clock.nowMs() - startedAtMs >= timeoutMs) throw keptChanging(name, timeoutMs, error);
+        if (clock.nowMs() - startedAtMs >= timeoutMs) throw contentionError(name, timeoutMs, error);
         // Without a version in the error, this request id was refused permanently.
-        if (error.details.currentVersion === undefined) this.#renewId();
+        if (error.details.currentVersion === undefined) this.#renewRequestId();
       }
       await backOffAfterConflict(this.#context, lifetime, round);
-      base = await this.#current();
+      base = await this.#readBase();
     }
   }
 
-  #renewId(): void {
+  #renewRequestId(): void {
     this.#requestId = this.#context.random.bytes(16);
-    this.#index = 0;
+    this.#nextChunkIndex = 0;
   }
 
   async #appendBytes(base: AppendBase, bytes: Uint8Array): Promise<PutResult> {
     const { name } = this.#scope;
-    if (base.found && bytes.length === 0) {
-      const { file, acknowledged, replicas, durability } = base.found;
+    if (base.current && bytes.length === 0) {
+      const { file, acknowledged, replicas, durability } = base.current;
       return { file, acknowledged, replicas, durability };
     }
     const { inline } = base;
     if (inline && inline.length + bytes.length <= inlineBytesMax) {
       const body = { kind: "inline", bytes: Buffer.concat([inline, bytes]) } as const;
-      return this.#context.calls.put(name, { body, ...this.#terms(base) });
+      return this.#context.calls.put(name, { body, ...this.#putOptions(base) });
     }
     const owner = await this.#owner();
     const hash = await base.hash(owner);
     hash.update(bytes);
     const extents = await base.extents(owner);
     const tail = mergeableTail(extents, bytes.length);
-    const before = inline?.length ?? tail.bytes;
-    const upload = this.#upload(owner, undefined);
+    const rewrittenBytes = inline?.length ?? tail.bytes;
+    const upload = this.#newUpload(owner, undefined);
     const source = { extents, offset: base.size - tail.bytes, length: tail.bytes, owner };
     const { extent } = await readChunks(this.#context, this.#scope, source, (next) => {
-      const pieces = oneAfterAnother([inline ? piecesOf([inline]) : next, piecesOf([bytes])]);
-      return uploadContent(upload, pieces, { first: this.#index, size: before + bytes.length });
+      const pieces = concatPieces([inline ? piecesOf([inline]) : next, piecesOf([bytes])]);
+      return uploadContent(upload, pieces, { first: this.#nextChunkIndex, size: rewrittenBytes + bytes.length });
     });
-    assert(extent !== undefined, "an append has bytes");
-    this.#index += extent.checksums.length;
+    assert(extent !== undefined, "a non-empty append produced no extent");
+    this.#nextChunkIndex += extent.checksums.length;
     return this.#commit(upload, base, { extents: [...tail.kept, extent], size: base.size + bytes.length, hash });
   }
 
   /** Appends more than a chunk: stores it while reading, then retries the vote as needed. */
   async #appendStream(next: NextPiece): Promise<PutResult> {
     const owner = await this.#owner();
-    const first = await this.#current();
-    let hash: SavedSha256 | undefined = await first.hash(owner);
-    let upload = this.#upload(owner, this.#progress);
+    const firstBase = await this.#readBase();
+    let hash: SavedSha256 | undefined = await firstBase.hash(owner);
+    let upload = this.#newUpload(owner, this.#progress);
     const stored = await uploadContent(upload, next, { first: 0, hash });
     const { size } = stored;
     this.#progress.totalBytes = size;
-    let added = stored.extent;
-    assert(added !== undefined, "more than a chunk has bytes");
-    let extent: Extent = added;
+    let addedExtent = stored.extent;
+    assert(addedExtent !== undefined, "an append of more than a chunk produced no extent");
+    let extent: Extent = addedExtent;
     return this.#retryOnConflict(async (base) => {
       if (upload.options.upload !== this.#requestId) {
-        upload = this.#upload(owner, undefined);
-        added = await this.#copied(upload, { extent, size });
-        assert(added !== undefined, "a copy has bytes");
-        extent = added;
+        upload = this.#newUpload(owner, undefined);
+        addedExtent = await this.#copyToUpload(upload, { extent, size });
+        assert(addedExtent !== undefined, "copying the appended content produced no extent");
+        extent = addedExtent;
       }
-      hash ??= await this.#rehashed(base, { extent, size }, owner);
-      const whole = { extents: [...(await this.#before(upload, base)), extent], size: base.size + size, hash };
+      hash ??= await this.#rehash(base, { extent, size }, owner);
+      const newVersion = {
+        extents: [...(await this.#baseExtents(upload, base)), extent],
+        size: base.size + size,
+        hash,
+      };
       // The hash computed so far included the old base version, so discard it.
       hash = undefined;
-      return this.#commit(upload, base, whole);
-    }, first);
+      return this.#commit(upload, base, newVersion);
+    }, firstBase);
   }
 
   /** The extents that precede the appended content. */
-  async #before(upload: Upload, base: AppendBase): Promise<readonly Extent[]> {
+  async #baseExtents(upload: Upload, base: AppendBase): Promise<readonly Extent[]> {
     const { inline } = base;
     if (!inline) return base.extents(upload.options.owner);
-    const first = prefixIndex + this.#index;
-    this.#index += 1;
+    const first = prefixIndex + this.#nextChunkIndex;
+    this.#nextChunkIndex += 1;
     const { extent } = await uploadContent(upload, piecesOf([inline]), { first, size: inline.length });
     return extent ? [extent] : [];
   }
 
   /** Copies the appended content into chunks of another upload. */
-  async #copied(
+  async #copyToUpload(
     upload: Upload,
     { extent, size }: { readonly extent: Extent; readonly size: number },
   ): Promise<Extent | undefined> {
@@ -231,14 +241,14 @@ class Append {
   }
 
   /** The hash of another base version followed by the appended content. */
-  async #rehashed(
+  async #rehash(
     base: AppendBase,
     { extent, size }: { readonly extent: Extent; readonly size: number },
     owner: ChunkOwner,
   ): Promise<SavedSha256> {
     const hash = await base.hash(owner);
     const source = { extents: [extent], offset: 0, length: size, owner };
-    await readChunks(this.#context, this.#scope, source, (next) => drain(next, hash));
+    await readChunks(this.#context, this.#scope, source, (next) => hashAll(next, hash));
     return hash;
   }
 
@@ -247,7 +257,7 @@ class Append {
   }
 
   /** @param progress undefined if the upload includes old content, or is a resend */
-  #upload(owner: ChunkOwner, progress: Progress | undefined): Upload {
+  #newUpload(owner: ChunkOwner, progress: Progress | undefined): Upload {
     const { name, timeoutMs, lifetime } = this.#scope;
     this.#lastUpload = new Upload(this.#context, {
       name,
@@ -265,14 +275,14 @@ class Append {
   #commit(
     upload: Upload,
     base: AppendBase,
-    whole: { readonly extents: readonly Extent[]; readonly size: number; readonly hash: SavedSha256 },
+    newVersion: { readonly extents: readonly Extent[]; readonly size: number; readonly hash: SavedSha256 },
   ): Promise<PutResult> {
-    const { extents, size, hash } = whole;
+    const { extents, size, hash } = newVersion;
     const stored = { extents, size, etag: hash.digest(), hashState: hash.save() };
-    return commit(this.#context, upload, { ...stored, ...this.#terms(base) });
+    return commit(this.#context, upload, { ...stored, ...this.#putOptions(base) });
   }
 
-  #terms({ condition, attributes }: AppendBase) {
+  #putOptions({ condition, attributes }: AppendBase) {
     const { timeoutMs, signal } = this.#scope;
     const requestId = this.#requestId;
     const mutation = { requestId, mayHaveRun: false, mayBeRepeated: true, seenVersion: 0, condition };
@@ -281,17 +291,17 @@ class Append {
 }
 
 function piecesOf(pieces: readonly Uint8Array[]): NextPiece {
-  const left = pieces.filter(({ length }) => length > 0);
-  return async () => left.shift();
+  const remaining = pieces.filter(({ length }) => length > 0);
+  return async () => remaining.shift();
 }
 
-function oneAfterAnother(parts: readonly NextPiece[]): NextPiece {
-  const left = [...parts];
+function concatPieces(parts: readonly NextPiece[]): NextPiece {
+  const remaining = [...parts];
   return async () => {
-    for (let part = left[0]; part; part = left[0]) {
+    for (let part = remaining[0]; part; part = remaining[0]) {
       const piece = await part();
       if (piece) return piece;
-      left.shift();
+      remaining.shift();
     }
     return undefined;
   };

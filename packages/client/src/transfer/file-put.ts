@@ -22,7 +22,7 @@ import { ownerOf } from "./chunk-owner.js";
 import { Progress } from "./progress.js";
 import type { TransferContext } from "./transfer-context.js";
 import { Upload } from "./upload.js";
-import { type NextPiece, sha256Running, uploadContent } from "./upload-content.js";
+import { type NextPiece, incrementalSha256, uploadContent } from "./upload-content.js";
 
 /** The validated options of a put. */
 export interface CheckedPutOptions extends Omit<PutOptions, "attributes" | "lock"> {
@@ -65,10 +65,10 @@ export function attributesToCommit(
   { attributes, onCommit }: Pick<CheckedPutOptions, "attributes" | "onCommit">,
   { size, etag }: { readonly size: number; readonly etag: Uint8Array },
 ): Map<string, string> {
-  const decided =
+  const finalAttributes =
     typeof attributes === "function" ? attributesOf(computeAttributes(attributes, { size, etag })) : attributes;
   onCommit?.();
-  return decided;
+  return finalAttributes;
 }
 
 function computeAttributes(
@@ -118,28 +118,28 @@ export async function putContent(
       progress,
       resume: options.resume ?? false,
     });
-    const hash = sha256Running();
+    const hash = incrementalSha256();
     const sinceMs = context.clock.nowMs();
-    const { extent, size } = await uploadContent(upload, continued(head.pieces, reader), {
+    const { extent, size } = await uploadContent(upload, prependPieces(head.pieces, reader), {
       first: 0,
       hash,
       size: reader.size,
     });
     progress.totalBytes = size;
-    tracer?.transferred(
+    tracer?.recordTransfer(
       sinceMs,
       `${size} bytes in ${extent?.checksums.length ?? 0} chunks are stored on W replicas each`,
     );
     const extents = extent ? [extent] : [];
     const etag = hash.digest();
     const attributes = attributesToCommit(options, { size, etag });
-    const stored = { extents, size, etag, hashState: new Uint8Array(0), lock: options.lock };
-    const result = await commit(context, upload, { ...stored, attributes, mutation, timeoutMs, signal, tracer });
+    const version = { extents, size, etag, hashState: new Uint8Array(0), lock: options.lock };
+    const result = await commit(context, upload, { ...version, attributes, mutation, timeoutMs, signal, tracer });
     progress.finish();
     return result;
   } catch (thrown) {
     const error = QuorumError.from(thrown);
-    if (upload && !isKeptAfter(error, options)) await freeFailedUpload(context, upload.options, error);
+    if (upload && !keepsChunksAfter(error, options)) await freeFailedUpload(context, upload.options, error);
     throw error;
   } finally {
     reader.close();
@@ -149,7 +149,7 @@ export async function putContent(
 /**
  * Whether a failed put keeps its chunks for resuming. By default it does, unless it failed because the disks are full.
  */
-function isKeptAfter({ code }: QuorumError, { keepOnFailure, resume = false }: CheckedPutOptions): boolean {
+function keepsChunksAfter({ code }: QuorumError, { keepOnFailure, resume = false }: CheckedPutOptions): boolean {
   return keepOnFailure ?? (resume || code !== "resource_exhausted");
 }
 
@@ -173,7 +173,7 @@ export async function readHead(
 }
 
 /** Yields the pieces that were already read, then the rest. */
-export function continued(pieces: readonly Uint8Array[], reader: { readonly next: NextPiece }): NextPiece {
+export function prependPieces(pieces: readonly Uint8Array[], reader: { readonly next: NextPiece }): NextPiece {
   const head = [...pieces];
   return async () => head.shift() ?? reader.next();
 }
@@ -192,23 +192,23 @@ export async function precheckCondition(
   const test = condition?.test;
   if (!test) return;
   const { timeoutMs, signal } = options;
-  const file = await current(context, name, signal ? { timeoutMs, signal } : { timeoutMs });
-  const failed = (wanted: CoreCondition): QuorumError =>
-    conditionFailed({ file: name, condition: wanted, currentVersion: file?.version ?? 0 });
+  const file = await statIfExists(context, name, signal ? { timeoutMs, signal } : { timeoutMs });
+  const conditionError = (unmetCondition: CoreCondition): QuorumError =>
+    conditionFailed({ file: name, condition: unmetCondition, currentVersion: file?.version ?? 0 });
   switch (test.$case) {
     case "ifVersion":
-      if (file?.version !== test.value) throw failed({ kind: "version", counter: test.value });
+      if (file?.version !== test.value) throw conditionError({ kind: "version", counter: test.value });
       return;
     case "ifAbsent":
-      if (test.value && file) throw failed({ kind: "absent" });
+      if (test.value && file) throw conditionError({ kind: "absent" });
       return;
     case "ifMatch":
-      if (file?.etag !== toHex(test.value)) throw failed({ kind: "etag", etag: test.value });
+      if (file?.etag !== toHex(test.value)) throw conditionError({ kind: "etag", etag: test.value });
       return;
   }
 }
 
-async function current(
+async function statIfExists(
   context: TransferContext,
   name: string,
   options: { readonly timeoutMs: number; readonly signal?: AbortSignal },

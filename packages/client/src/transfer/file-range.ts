@@ -12,9 +12,9 @@ export interface FileRange {
  */
 export function rangeOf(
   file: FileInfo,
-  wanted: { readonly offset?: number | undefined; readonly length?: number | undefined },
+  requested: { readonly offset?: number | undefined; readonly length?: number | undefined },
 ): FileRange {
-  const { offset = 0, length = file.size } = wanted;
+  const { offset = 0, length = file.size } = requested;
   checkNumber("offset", offset);
   checkNumber("length", length);
   if (offset > file.size)
@@ -22,7 +22,7 @@ export function rangeOf(
   return { offset, length: Math.min(length, file.size - offset) };
 }
 
-function checkNumber(what: string, value: number): void {
+function checkNumber(name: string, value: number): void {
   if (!Number.isSafeInteger(value) || value < 0)
-    throw invalidArgument(`${what} must be a whole number of bytes, got ${value}`);
+    throw invalidArgument(`${name} must be a whole number of bytes, got ${value}`);
 }

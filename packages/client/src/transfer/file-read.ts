@@ -79,12 +79,12 @@ async function chunkReader(
     renewal.onRead();
     if (next) return next();
     next = () => download.next();
-    if (range.length === size && isContentHash(file.etag) && checksHash()) next = hashChecked(next, file);
+    if (range.length === size && isContentHash(file.etag) && checksHash()) next = withHashCheck(next, file);
     return next();
   };
 }
 
-function hashChecked(next: NextPiece, { name, etag }: FoundFile["file"]): NextPiece {
+function withHashCheck(next: NextPiece, { name, etag }: FoundFile["file"]): NextPiece {
   const hash = createHash("sha256");
   return async () => {
     const piece = await next();

@@ -10,7 +10,7 @@ import type { TransferContext } from "./transfer-context.js";
 
 // Two renewals in a row can be lost without the lease expiring.
 const renewEveryMs = 3 * 60_000;
-const answerMs = 30_000;
+const callTimeoutMs = 30_000;
 // The most chunks that DataNodes accept in one request. No file has more extents than this.
 const chunksMax = 65_536;
 // A stream that has not been read for this long counts as abandoned, and its chunks are released.
@@ -29,26 +29,26 @@ export interface LeaseRenewalOptions {
 export class LeaseRenewal {
   readonly #context: TransferContext;
   readonly #options: LeaseRenewalOptions;
-  #readAtMs: number;
+  #lastReadAtMs: number;
   #cancelTimer: CancelTimer | undefined;
 
   constructor(context: TransferContext, options: LeaseRenewalOptions) {
     this.#context = context;
     this.#options = options;
-    this.#readAtMs = context.clock.nowMs();
+    this.#lastReadAtMs = context.clock.nowMs();
     options.lifetime.finally(() => this.#cancelTimer?.());
     this.#schedule();
   }
 
   /** Called when the reader asks for more. */
   onRead(): void {
-    this.#readAtMs = this.#context.clock.nowMs();
+    this.#lastReadAtMs = this.#context.clock.nowMs();
   }
 
   #schedule(): void {
     this.#cancelTimer = this.#context.clock.after(renewEveryMs, () => {
       const { name, lifetime, mayIdle = false } = this.#options;
-      if (!mayIdle && this.#context.clock.nowMs() - this.#readAtMs >= abandonedAfterMs) {
+      if (!mayIdle && this.#context.clock.nowMs() - this.#lastReadAtMs >= abandonedAfterMs) {
         const message = `reading ${name} was abandoned: nothing was read for ${abandonedAfterMs / 3_600_000} hours`;
         return lifetime.end(new QuorumError({ code: "cancelled", message }));
       }
@@ -61,17 +61,19 @@ export class LeaseRenewal {
     const { owner, extents } = this.#options;
     const { dataNodes, log } = this.#context;
     // Any one chunk renews its whole upload on a node, so a subset is enough for a very large file.
-    const each = Math.max(1, Math.floor(chunksMax / extents.length));
+    const chunksPerExtent = Math.max(1, Math.floor(chunksMax / extents.length));
     const ranges = extents.map(({ upload, first, checksums }) => ({
       upload,
       first,
-      count: Math.min(checksums.length, each),
+      count: Math.min(checksums.length, chunksPerExtent),
     }));
     const request = { owner: { ...owner }, ranges, renew: true, forVote: false };
     for (const { bulk } of dataNodes.targets.values()) {
-      bulk.channel.unary(ChunkServiceService.statChunks, request, { timeoutMs: answerMs }).catch((thrown: unknown) => {
-        log.debug("chunks.not-renewed", { node: bulk.id, error: QuorumError.from(thrown).message });
-      });
+      bulk.channel
+        .unary(ChunkServiceService.statChunks, request, { timeoutMs: callTimeoutMs })
+        .catch((thrown: unknown) => {
+          log.debug("chunks.not-renewed", { node: bulk.id, error: QuorumError.from(thrown).message });
+        });
     }
   }
 }

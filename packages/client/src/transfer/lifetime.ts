@@ -30,7 +30,7 @@ export class Lifetime {
     if (this.#error) throw this.#error;
   }
 
-  /** Ends it with an error. Idempotent. */
+  /** Ends the lifetime with an error. Idempotent. */
   end(error: QuorumError): void {
     if (this.#ended) return;
     this.#error = error;
@@ -39,7 +39,7 @@ export class Lifetime {
     this.#listeners.clear();
   }
 
-  /** Marks it as completed: listeners are not called, and later errors are ignored. Idempotent. */
+  /** Marks the transfer as completed: listeners are not called, and later errors are ignored. Idempotent. */
   done(): void {
     if (this.#ended) return;
     this.#finish();
@@ -48,7 +48,7 @@ export class Lifetime {
 
   #finish(): void {
     this.#ended = true;
-    for (const clean of this.#cleanup) clean();
+    for (const cleanup of this.#cleanup) cleanup();
   }
 
   /**
@@ -60,36 +60,36 @@ export class Lifetime {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Runs `clean` at the end, on success or failure. */
-  finally(clean: () => void): void {
-    if (this.#ended) clean();
-    else this.#cleanup.push(clean);
+  /** Runs `cleanup` at the end, on success or failure. */
+  finally(cleanup: () => void): void {
+    if (this.#ended) cleanup();
+    else this.#cleanup.push(cleanup);
   }
 
-  /** Runs `act` in a child lifetime, which ends when `act` settles or this lifetime ends. */
-  async withChild<Result>(act: (child: Lifetime) => Promise<Result>): Promise<Result> {
+  /** Runs `action` in a child lifetime, which ends when `action` settles or this lifetime ends. */
+  async withChild<Result>(action: (child: Lifetime) => Promise<Result>): Promise<Result> {
     const child = new Lifetime();
-    const forget = this.onEnd((error) => child.end(error));
+    const unsubscribe = this.onEnd((error) => child.end(error));
     try {
       this.check();
-      return await act(child);
+      return await action(child);
     } finally {
       child.done();
-      forget();
+      unsubscribe();
     }
   }
 
   /** Like `promise`, but rejects as soon as this lifetime ends; the promise then continues unobserved. */
   race<T>(promise: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const forget = this.onEnd(reject);
+      const unsubscribe = this.onEnd(reject);
       promise.then(
         (value) => {
-          forget();
+          unsubscribe();
           resolve(value);
         },
         (thrown: unknown) => {
-          forget();
+          unsubscribe();
           reject(QuorumError.from(thrown));
         },
       );
@@ -97,18 +97,21 @@ export class Lifetime {
     });
   }
 
-  /** Runs `act` with one unit of a semaphore. @throws QuorumError the error that ended this lifetime during the wait */
-  async within<Result>(semaphore: Semaphore, act: () => Promise<Result>): Promise<Result> {
+  /**
+   * Runs `action` with one unit of a semaphore.
+   * @throws QuorumError the error that ended this lifetime during the wait
+   */
+  async within<Result>(semaphore: Semaphore, action: () => Promise<Result>): Promise<Result> {
     this.check();
-    const waiting = new CancelSource();
-    const forget = this.onEnd((error) => waiting.abort(error));
+    const cancelWait = new CancelSource();
+    const unsubscribe = this.onEnd((error) => cancelWait.abort(error));
     try {
-      return await semaphore.run(act, waiting);
+      return await semaphore.run(action, cancelWait);
     } catch (thrown) {
       this.check();
       throw thrown;
     } finally {
-      forget();
+      unsubscribe();
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
  * The chunks of a version are deleted a few minutes after it is overwritten. To a reader of the old version, this looks
- * like damage, because no replica has them. Only a look at the file's current version can tell the two apart.
+ * like damage, because no replica has them. Only checking the file's current version can tell the two apart.
  */
 import { QuorumError } from "@quorumfs/core";
 import type { FileCalls } from "../files/file-calls.js";
@@ -14,20 +14,20 @@ import type { ReadOptions } from "../options.js";
 export async function overwrittenOr(
   calls: Pick<FileCalls, "stat">,
   file: Pick<FileInfo, "name" | "version" | "versionId">,
-  reading: { readonly error: QuorumError; readonly timeoutMs: number },
+  failedRead: { readonly error: QuorumError; readonly timeoutMs: number },
 ): Promise<QuorumError> {
-  const { error, timeoutMs } = reading;
+  const { error, timeoutMs } = failedRead;
   if (error.code !== "corrupt") return error;
-  const now = await versionNow(calls, file.name, { timeoutMs, versionId: file.versionId });
+  const currentVersion = await currentVersionOf(calls, file.name, { timeoutMs, versionId: file.versionId });
   // A version with an id of its own keeps its chunks until it is purged.
-  const isKept = now !== 0 && file.versionId !== undefined && file.versionId !== "null";
-  if (now === undefined || now === file.version || isKept) return error;
-  const message = `${file.name} was ${now === 0 ? "deleted" : "overwritten"} while it was being read, and its old content is gone; read it again`;
+  const isKept = currentVersion !== 0 && file.versionId !== undefined && file.versionId !== "null";
+  if (currentVersion === undefined || currentVersion === file.version || isKept) return error;
+  const message = `${file.name} was ${currentVersion === 0 ? "deleted" : "overwritten"} while it was being read, and its old content is gone; read it again`;
   return new QuorumError({ code: "unavailable", message, details: error.details, cause: error });
 }
 
 /** @returns 0 if there is no such file; undefined if that cannot be found out */
-async function versionNow(
+async function currentVersionOf(
   calls: Pick<FileCalls, "stat">,
   name: string,
   options: ReadOptions,

@@ -22,18 +22,18 @@ export function checkParts(name: string, parts: readonly UploadedPart[]): readon
     checkPartNumber(number);
     if (seen.has(number)) throw invalidArgument(`part ${number} was given twice`);
     seen.add(number);
-    const isSize = Number.isSafeInteger(size) && size >= 0 && size <= partBytesMax;
-    if (!isSize || typeof chunks !== "string" || !/^[0-9a-f]{64}$/.test(etag)) throw notAsStored(number);
+    const isValidSize = Number.isSafeInteger(size) && size >= 0 && size <= partBytesMax;
+    if (!isValidSize || typeof chunks !== "string" || !/^[0-9a-f]{64}$/.test(etag)) throw alteredPartError(number);
     total += size;
   }
   if (total <= fileBytesMax) return parts;
   throw invalidArgument(`${name} would be ${total} bytes; the limit is ${fileBytesMax} bytes (5 TiB)`);
 }
 
-export function notAsStored(number: number): QuorumError {
-  return invalidArgument(`part ${number} is not as it was returned when it was stored`);
+export function alteredPartError(number: number): QuorumError {
+  return invalidArgument(`part ${number} differs from the description that was returned when it was stored`);
 }
 
-export function partTooLarge(number: number): QuorumError {
+export function partTooLargeError(number: number): QuorumError {
   return invalidArgument(`part ${number} is larger than ${partBytesMax} bytes (5 GiB)`);
 }

@@ -8,10 +8,10 @@
  */
 import { assert, chunkBytesMax, type Extent, firstPageIndex, type Random } from "@quorumfs/core";
 import type { UploadedPart } from "../model/uploaded-part.js";
-import { notAsStored, partBytesMax, partNumberMax } from "./part-checks.js";
+import { alteredPartError, partBytesMax, partNumberMax } from "./part-checks.js";
 
 /** The most checksums that fit in a part's description: enough for 256 MiB. */
-const listedMax = 64;
+const inlineChecksumsMax = 64;
 const indicesPerPart = Math.floor(firstPageIndex / partNumberMax);
 const chunksPerPartMax = partBytesMax / chunkBytesMax;
 const wordBytes = 4;
@@ -19,26 +19,26 @@ const wordBytes = 4;
 /** Picks a random first chunk index for a part with this number. */
 export function firstIndexOf(number: number, random: Random): number {
   // Leave room for the chunk that holds the checksums.
-  const starts = indicesPerPart - chunksPerPartMax - 1;
-  return (number - 1) * indicesPerPart + Math.floor(random.fraction() * starts);
+  const startChoices = indicesPerPart - chunksPerPartMax - 1;
+  return (number - 1) * indicesPerPart + Math.floor(random.fraction() * startChoices);
 }
 
 /** A decoded description: the part's chunks, or the location of their checksums. */
 export type PartChunks =
   | { readonly kind: "none" }
-  | { readonly kind: "listed"; readonly extent: Extent }
-  | { readonly kind: "elsewhere"; readonly list: Extent; readonly open: (list: Uint8Array) => Extent };
+  | { readonly kind: "inline"; readonly extent: Extent }
+  | { readonly kind: "separate"; readonly list: Extent; readonly toExtent: (list: Uint8Array) => Extent };
 
 /** @returns the checksum list to store after the part's chunks; undefined if it fits into the description */
-export function listOf(extent: Extent): Uint8Array | undefined {
-  return extent.checksums.length > listedMax ? wordsToBytes(extent.checksums) : undefined;
+export function checksumListOf(extent: Extent): Uint8Array | undefined {
+  return extent.checksums.length > inlineChecksumsMax ? wordsToBytes(extent.checksums) : undefined;
 }
 
-/** @param list the chunk that holds the result of {@link listOf} */
+/** @param list the chunk that holds the result of {@link checksumListOf} */
 export function describeChunks(extent: Extent | undefined, list: Extent | undefined): string {
   if (!extent) return "";
   const checksums = list?.checksums ?? extent.checksums;
-  assert(checksums.length <= listedMax, "the description of a part has no room for its checksums");
+  assert(checksums.length <= inlineChecksumsMax, "the description of a part has no room for its checksums");
   return wordsToBytes([extent.first, ...checksums]).toString("base64url");
 }
 
@@ -46,20 +46,21 @@ export function describeChunks(extent: Extent | undefined, list: Extent | undefi
 export function chunksOfPart(part: UploadedPart, upload: Uint8Array): PartChunks {
   const { number, size, chunks } = part;
   const count = Math.ceil(size / chunkBytesMax);
-  const isListed = count <= listedMax;
+  const hasInlineChecksums = count <= inlineChecksumsMax;
   const [first = 0, ...checksums] = bytesToWords(Buffer.from(chunks, "base64url"));
-  const isWhole = size === 0 ? chunks === "" : checksums.length === (isListed ? count : 1);
-  const start = (number - 1) * indicesPerPart;
-  if (!isWhole || (size > 0 && (first < start || first + count >= start + indicesPerPart))) throw notAsStored(number);
+  const isComplete = size === 0 ? chunks === "" : checksums.length === (hasInlineChecksums ? count : 1);
+  const rangeStart = (number - 1) * indicesPerPart;
+  if (!isComplete || (size > 0 && (first < rangeStart || first + count >= rangeStart + indicesPerPart)))
+    throw alteredPartError(number);
   if (size === 0) return { kind: "none" };
   const extentOf = (all: readonly number[]): Extent => {
     const lastBytes = size - (count - 1) * chunkBytesMax;
     return { upload, first, chunkBytes: chunkBytesMax, lastBytes, checksums: all };
   };
-  if (isListed) return { kind: "listed", extent: extentOf(checksums) };
+  if (hasInlineChecksums) return { kind: "inline", extent: extentOf(checksums) };
   const listBytes = count * wordBytes;
   const list = { upload, first: first + count, chunkBytes: listBytes, lastBytes: listBytes, checksums };
-  return { kind: "elsewhere", list, open: (bytes) => extentOf(bytesToWords(bytes)) };
+  return { kind: "separate", list, toExtent: (bytes) => extentOf(bytesToWords(bytes)) };
 }
 
 function wordsToBytes(words: readonly number[]): Buffer {

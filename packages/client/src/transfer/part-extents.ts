@@ -16,8 +16,8 @@ export async function extentsOfParts(
 ): Promise<readonly Extent[]> {
   const extents: (Extent | undefined)[] = [];
   for (let at = 0; at < parts.length; at += listsAtOnce) {
-    const some = parts.slice(at, at + listsAtOnce).map((part) => extentOf(context, scope, part));
-    extents.push(...(await Promise.all(some)));
+    const batch = parts.slice(at, at + listsAtOnce).map((part) => extentOf(context, scope, part));
+    extents.push(...(await Promise.all(batch)));
   }
   return extents.filter((extent) => extent !== undefined);
 }
@@ -27,15 +27,15 @@ async function extentOf(context: TransferContext, scope: PartScope, part: Upload
   switch (chunks.kind) {
     case "none":
       return undefined;
-    case "listed":
+    case "inline":
       return chunks.extent;
-    case "elsewhere":
-      return chunks.open(await bytesOf(context, scope, [chunks.list]));
+    case "separate":
+      return chunks.toExtent(await readExtents(context, scope, [chunks.list]));
   }
 }
 
 /** Reads small content into memory. @throws QuorumError `invalid_argument` if it is not stored any more */
-export async function bytesOf(
+export async function readExtents(
   context: TransferContext,
   scope: PartScope,
   extents: readonly Extent[],
@@ -48,11 +48,11 @@ export async function bytesOf(
     });
   } catch (thrown) {
     const error = QuorumError.from(thrown);
-    throw error.code === "corrupt" ? partLost(`a part of ${scope.name}`) : error;
+    throw error.code === "corrupt" ? lostPartError(`a part of ${scope.name}`) : error;
   }
   return Buffer.concat(pieces);
 }
 
-export function partLost(part: string): QuorumError {
+export function lostPartError(part: string): QuorumError {
   return invalidArgument(`${part} is not stored any more; send it again`);
 }

@@ -17,7 +17,7 @@ import type {
   UploadPartOptions,
 } from "../options.js";
 import type { Uploads } from "../quorumfs.js";
-import { takeInventory } from "./chunk-inventory.js";
+import { fetchInventory } from "./chunk-inventory.js";
 import { ownerOf } from "./chunk-owner.js";
 import { batchesOf } from "./chunk-repair.js";
 import { completeUpload } from "./complete-upload.js";
@@ -30,25 +30,25 @@ import { storePart } from "./store-part.js";
 import { abortUpload, listUploads, type UploadsContext } from "./unfinished-uploads.js";
 
 /** Runs a transfer that ends with its signal or the client. */
-export type During = <Result>(
+export type RunTransfer = <Result>(
   title: string,
   signal: AbortSignal | undefined,
-  act: (lifetime: Lifetime) => Promise<Result>,
+  action: (lifetime: Lifetime) => Promise<Result>,
 ) => Promise<Result>;
 
 export class PartUploads implements Uploads {
   readonly #context: UploadsContext;
-  readonly #during: During;
+  readonly #runTransfer: RunTransfer;
 
-  constructor(context: UploadsContext, during: During) {
+  constructor(context: UploadsContext, runTransfer: RunTransfer) {
     this.#context = context;
-    this.#during = during;
+    this.#runTransfer = runTransfer;
   }
 
   async part(name: string, options: UploadPartOptions): Promise<UploadedPart> {
     const { number, content, size } = options;
     checkPartNumber(number);
-    return this.#within(name, options, async (scope) => {
+    return this.#withScope(name, options, async (scope) => {
       const reader = new ContentReader(`part ${number} of ${name}`, content, { size });
       try {
         return await storePart(this.#context, scope, { number, reader });
@@ -64,31 +64,31 @@ export class PartUploads implements Uploads {
     const attributes = typeof options.attributes === "function" ? options.attributes : attributesOf(options.attributes);
     // Do not set `mayHaveRun`: a vote detects an earlier one with the same id anyway, and with the flag, a failed
     // condition would make the id, and so the parts, unusable for good.
-    const terms = { ...options, requestId: uploadId, mayHaveRun: false };
-    const mutation = mutationOf(name, terms, this.#context.random);
+    const mutationOptions = { ...options, requestId: uploadId, mayHaveRun: false };
+    const mutation = mutationOf(name, mutationOptions, this.#context.random);
     const lock = lockOf(options.lock);
     try {
-      return await this.#within(name, options, (scope) => {
+      return await this.#withScope(name, options, (scope) => {
         const call = { mutation, attributes, lock, timeoutMs: scope.timeoutMs, ...(signal && { signal }) };
         return completeUpload(this.#context, scope, parts, call);
       });
     } catch (thrown) {
       const error = QuorumError.from(thrown);
-      throw mayHaveRun && error.retryable ? inDoubt(name, error) : error;
+      throw mayHaveRun && error.retryable ? unknownOutcomeError(name, error) : error;
     }
   }
 
   async renew(name: string, options: RenewUploadOptions): Promise<void> {
     const parts = options.parts && checkParts(name, options.parts);
-    await this.#within(name, options, async (scope) => {
+    await this.#withScope(name, options, async (scope) => {
       const { upload, owner, lifetime } = scope;
       const extents = parts ? await extentsOfParts(this.#context, scope, parts) : [];
       const batches = [...batchesOf(extents)].map((batch) => batch.map(({ range }) => range));
       // A node has one lease for all chunks of an upload, so naming any chunk renews the lease unless it has expired.
-      const any: readonly ChunkRange[] = [{ upload, first: 0, count: 1 }];
-      for (const ranges of batches.length > 0 ? batches : [any]) {
-        const { silent } = await lifetime.race(takeInventory(this.#context, owner, ranges, { renew: true }));
-        this.#requireEnough(name, silent);
+      const firstChunk: readonly ChunkRange[] = [{ upload, first: 0, count: 1 }];
+      for (const ranges of batches.length > 0 ? batches : [firstChunk]) {
+        const { unreachable } = await lifetime.race(fetchInventory(this.#context, owner, ranges, { renew: true }));
+        this.#checkRenewalQuorum(name, unreachable);
       }
     });
   }
@@ -102,33 +102,33 @@ export class PartUploads implements Uploads {
   }
 
   /** Each chunk is on W nodes, and at least one of them must have received the renewal. */
-  #requireEnough(name: string, silent: readonly NodeFailure[]): void {
+  #checkRenewalQuorum(name: string, unreachable: readonly NodeFailure[]): void {
     const { bucket } = parseFileName(name);
     const needed = this.#context.view().buckets.find((each) => each.name === bucket)?.writeQuorum ?? 1;
-    if (silent.length < needed) return;
+    if (unreachable.length < needed) return;
     throw new QuorumError({
       code: "unavailable",
-      message: `${silent.length} DataNodes did not answer, so parts of ${name} may not be kept for longer; try again`,
-      details: { nodes: silent },
+      message: `${unreachable.length} DataNodes did not answer, so the lease on the parts of ${name} may not have been renewed; try again`,
+      details: { nodes: unreachable },
     });
   }
 
-  async #within<Result>(
+  async #withScope<Result>(
     name: string,
     options: UploadOptions,
-    act: (scope: PartScope) => Promise<Result>,
+    action: (scope: PartScope) => Promise<Result>,
   ): Promise<Result> {
     const upload = fromHex(options.uploadId, { what: "uploadId", byteLength: 16 });
     const timeoutMs = checkTimeout(options.timeoutMs);
     parseFileName(name);
-    return this.#during(`upload ${name}`, options.signal, async (lifetime) => {
+    return this.#runTransfer(`upload ${name}`, options.signal, async (lifetime) => {
       const owner = await ownerOf(this.#context, name, lifetime);
-      return act({ name, upload, owner, timeoutMs, lifetime });
+      return action({ name, upload, owner, timeoutMs, lifetime });
     });
   }
 }
 
-function inDoubt(name: string, cause: QuorumError): QuorumError {
+function unknownOutcomeError(name: string, cause: QuorumError): QuorumError {
   return new QuorumError({
     code: "unknown_outcome",
     message: `cannot tell whether the upload of ${name} was completed before (${cause.message}); complete it again`,

@@ -22,7 +22,7 @@ export class Progress {
   #reportedAtMs = -Infinity;
   #reportedBytes = -1;
   /** Cancels the scheduled report; set while there is one. */
-  #cancelDue: (() => void) | undefined;
+  #cancelScheduledReport: (() => void) | undefined;
 
   constructor(clock: Clock, options: ProgressOptions) {
     this.#clock = clock;
@@ -31,19 +31,19 @@ export class Progress {
     options.lifetime.finally(() => this.#stop());
   }
 
-  add(bytes: number, how: { readonly resumed: boolean } = { resumed: false }): void {
+  add(bytes: number, options: { readonly resumed: boolean } = { resumed: false }): void {
     this.#bytes += bytes;
-    if (how.resumed) this.#resumedBytes += bytes;
-    if (!this.#options.onProgress || this.#cancelDue) return;
+    if (options.resumed) this.#resumedBytes += bytes;
+    if (!this.#options.onProgress || this.#cancelScheduledReport) return;
     const waitMs = this.#reportedAtMs + reportEveryMs - this.#clock.nowMs();
     if (waitMs <= 0) this.#report();
     // The last progress before a pause must be reported too.
-    else this.#cancelDue = this.#clock.after(waitMs, () => this.#report());
+    else this.#cancelScheduledReport = this.#clock.after(waitMs, () => this.#report());
   }
 
   #stop(): void {
-    this.#cancelDue?.();
-    this.#cancelDue = undefined;
+    this.#cancelScheduledReport?.();
+    this.#cancelScheduledReport = undefined;
   }
 
   /** Sends the final report, unless it would repeat the last one. */
@@ -53,7 +53,7 @@ export class Progress {
   }
 
   #report(): void {
-    this.#cancelDue = undefined;
+    this.#cancelScheduledReport = undefined;
     this.#reportedAtMs = this.#clock.nowMs();
     this.#reportedBytes = this.#bytes;
     // The pages of a very large manifest are sent too, but do not count as content.

@@ -9,7 +9,7 @@ import { blockBytes, bulkPieceBytesMax, chunkBytesMax } from "@quorumfs/core";
 export const downloadBytesMax = 3 * chunkBytesMax;
 export const readAheadBytesMax = 16 * chunkBytesMax;
 /** What a download may request when the budget is used up. At twice the budget, it gets only one block. */
-export const leastReadBytes = bulkPieceBytesMax;
+export const readBytesMin = bulkPieceBytesMax;
 
 export class ReadAhead {
   #used = 0;
@@ -19,18 +19,18 @@ export class ReadAhead {
   }
 
   /**
-   * @param wanted up to a chunk
-   * @param download.held bytes that the download has reserved already
-   * @param download.isIdle it has no request in flight
+   * @param wantedBytes up to a chunk
+   * @param download.reservedBytes bytes that the download has reserved already
+   * @param download.isIdle whether the download has no request in flight
    * @returns how many bytes it may request now, possibly 0; release them with {@link free}
    */
-  take(wanted: number, download: { readonly held: number; readonly isIdle: boolean }): number {
-    const room = readAheadBytesMax - this.#used;
-    const least = room > -readAheadBytesMax ? leastReadBytes : blockBytes;
-    const fits = wanted <= room && download.held + wanted <= downloadBytesMax;
-    const granted = fits ? wanted : download.isIdle ? Math.min(wanted, least) : 0;
-    this.#used += granted;
-    return granted;
+  take(wantedBytes: number, download: { readonly reservedBytes: number; readonly isIdle: boolean }): number {
+    const freeBytes = readAheadBytesMax - this.#used;
+    const fallbackBytes = freeBytes > -readAheadBytesMax ? readBytesMin : blockBytes;
+    const fits = wantedBytes <= freeBytes && download.reservedBytes + wantedBytes <= downloadBytesMax;
+    const grantedBytes = fits ? wantedBytes : download.isIdle ? Math.min(wantedBytes, fallbackBytes) : 0;
+    this.#used += grantedBytes;
+    return grantedBytes;
   }
 
   free(bytes: number): void {

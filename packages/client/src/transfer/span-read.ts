@@ -39,16 +39,16 @@ export class SpanRead {
   readonly #context: TransferContext;
   readonly #options: SpanReadOptions;
   /** Verified bytes that have not been delivered yet. */
-  readonly #views: Uint8Array[] = [];
+  readonly #readyPieces: Uint8Array[] = [];
   #position: number;
   readonly #streams = new Set<ChunkStream>();
   /** Replicas that were asked in this round. */
   #tried: number[] = [];
   #round = 1;
   readonly #failures = new Map<number, QuorumError>();
-  #progressedAtMs: number;
+  #lastProgressAtMs: number;
   #cancelTimer: CancelTimer | undefined;
-  #over = false;
+  #hasEnded = false;
   /** Whether a second replica was asked before the first one counted as stalled. */
   #hedgedEarly = false;
   error: QuorumError | undefined;
@@ -59,29 +59,29 @@ export class SpanRead {
     this.#context = context;
     this.#options = options;
     this.#position = span.offset;
-    this.#progressedAtMs = context.clock.nowMs();
+    this.#lastProgressAtMs = context.clock.nowMs();
   }
 
   /** To be called once, after construction. */
   start(): void {
-    this.#ask();
-    this.#watch();
+    this.#requestNext();
+    this.#checkForStall();
   }
 
   /** The next verified bytes; undefined if there are none now. */
   take(): Uint8Array | undefined {
-    return this.#views.shift();
+    return this.#readyPieces.shift();
   }
 
   /** Whether all bytes have been taken. */
   get done(): boolean {
-    return this.#over && this.error === undefined && this.#views.length === 0;
+    return this.#hasEnded && this.error === undefined && this.#readyPieces.length === 0;
   }
 
   /** Asks the best replica that was not asked in this round, or begins another round after a pause. */
-  #ask(): void {
+  #requestNext(): void {
     try {
-      const target = this.#pick();
+      const target = this.#pickTarget();
       if (target) this.#open(target);
       else if (this.#streams.size === 0) this.#nextRound();
     } catch (thrown) {
@@ -89,19 +89,19 @@ export class SpanRead {
     }
   }
 
-  #pick(): Target | undefined {
+  #pickTarget(): Target | undefined {
     const { piece, route } = this.#options;
     const { replicas, others } = this.#context.view().chunkReaders(piece.upload, piece.index);
     const stages = route ? [[route.direct, ...route.assembling, ...replicas]] : replicas.map((nodes) => [nodes]);
     for (const groups of [...stages, [others]]) {
-      const target = this.#best(groups);
+      const target = this.#bestTarget(groups);
       if (target) return target;
     }
     return undefined;
   }
 
   /** The nodes that are not expected to have any part of the chunk. */
-  get #others(): readonly number[] {
+  get #nonHolders(): readonly number[] {
     const { piece, route } = this.#options;
     const holders = route ? [route.direct, ...route.assembling].flat() : [];
     const { others } = this.#context.view().chunkReaders(piece.upload, piece.index);
@@ -109,22 +109,22 @@ export class SpanRead {
   }
 
   /** @param groups in order of preference, among nodes that are equally healthy */
-  #best(groups: readonly (readonly number[])[]): Target | undefined {
+  #bestTarget(groups: readonly (readonly number[])[]): Target | undefined {
     const { clock, dataNodes, random, hedging } = this.#context;
     const nowMs = clock.nowMs();
     const targets = groups.flat().flatMap((node) => (this.#tried.includes(node) ? [] : (dataNodes.target(node) ?? [])));
-    const quickestMs = Math.max(
+    const fastestMs = Math.max(
       this.#options.route ? assemblyMs : 0,
-      Math.min(...targets.map(({ bulk }) => bulk.firstBytes.expectedMs(nowMs))),
+      Math.min(...targets.map(({ bulk }) => bulk.firstByteLatency.expectedMs(nowMs))),
     );
     let best: { readonly target: Target; readonly rank: number } | undefined;
     for (const target of targets) {
       // Rank by health, then slowness, then group, then outstanding bytes; break ties at random.
-      const health = target.bulk.backoffLeftMs(nowMs) > 0 ? 3 : target.tier;
-      const slow = hedging.isSlow(target.bulk, quickestMs, nowMs) ? 1 : 0;
+      const health = target.bulk.backoffRemainingMs(nowMs) > 0 ? 3 : target.tier;
+      const slow = hedging.isSlow(target.bulk, fastestMs, nowMs) ? 1 : 0;
       const group = groups.findIndex((nodes) => nodes.includes(target.id));
       const rank =
-        ((2 * health + slow) * groups.length + group) * 2 ** 36 + target.bulk.readingBytes + random.fraction();
+        ((2 * health + slow) * groups.length + group) * 2 ** 36 + target.bulk.pendingReadBytes + random.fraction();
       if (!best || rank < best.rank) best = { target, rank };
     }
     return best?.target;
@@ -151,17 +151,17 @@ export class SpanRead {
     const nowMs = clock.nowMs();
     // The time that a node takes to assemble a range says little about how fast it serves its own shards.
     const isDirect = ({ peer }: ChunkStream): boolean => this.#options.route?.direct.includes(peer.id) ?? true;
-    if (!stream.hasBegun && isDirect(stream)) hedging.answered(stream.peer, nowMs - stream.askedAtMs, nowMs);
+    if (!stream.hasBegun && isDirect(stream)) hedging.recordAnswer(stream.peer, nowMs - stream.sentAtMs, nowMs);
     stream.hasBegun = true;
     for (const other of [...this.#streams]) {
       if (other === stream) continue;
-      if (!other.hasBegun && isDirect(other)) hedging.outrun(other.peer, nowMs - other.askedAtMs, nowMs);
+      if (!other.hasBegun && isDirect(other)) hedging.recordLostRace(other.peer, nowMs - other.sentAtMs, nowMs);
       this.#drop(other);
     }
-    stream.peer.worked();
-    this.#progressedAtMs = nowMs;
+    stream.peer.recordSuccess();
+    this.#lastProgressAtMs = nowMs;
     this.#position += bytes.length;
-    this.#views.push(bytes);
+    this.#readyPieces.push(bytes);
     this.#options.onChange();
   }
 
@@ -174,7 +174,7 @@ export class SpanRead {
   #onFailure({ peer }: ChunkStream, error: QuorumError): void {
     const { clock, log } = this.#context;
     const { name, piece } = this.#options;
-    if (!this.#others.includes(peer.id)) this.#failures.set(peer.id, error);
+    if (!this.#nonHolders.includes(peer.id)) this.#failures.set(peer.id, error);
     log.debug("chunk.read-failed", {
       file: name,
       chunk: piece.index,
@@ -183,46 +183,49 @@ export class SpanRead {
       error: error.message,
     });
     // A missing or damaged chunk does not count against the node, which can still serve other chunks.
-    if (error.code !== "not_found" && error.code !== "corrupt") peer.failed(clock.nowMs(), error.details.retryAfterMs);
-    if (this.#streams.size === 0) this.#ask();
+    if (error.code !== "not_found" && error.code !== "corrupt")
+      peer.recordFailure(clock.nowMs(), error.details.retryAfterMs);
+    if (this.#streams.size === 0) this.#requestNext();
   }
 
   #nextRound(): void {
     const { clock, random } = this.#context;
-    if (this.#round > missingRoundsMax && this.#isGone) return this.#fail(this.#exhausted());
+    if (this.#round > missingRoundsMax && this.#isMissingEverywhere) return this.#fail(this.#giveUpError());
     this.#tried = [];
     this.#cancelTimer?.();
     const pauseMs = Math.min(backoffMs(this.#round, random), this.#remainingMs);
     this.#round += 1;
     this.#cancelTimer = clock.after(pauseMs, () => {
-      if (this.#remainingMs <= 0) return this.#fail(this.#exhausted());
-      this.#ask();
-      if (this.#streams.size > 0) this.#watch();
+      if (this.#remainingMs <= 0) return this.#fail(this.#giveUpError());
+      this.#requestNext();
+      if (this.#streams.size > 0) this.#checkForStall();
     });
   }
 
   /** Watches the open streams for stalls. */
-  #watch(): void {
-    if (this.#over || this.#streams.size === 0) return;
+  #checkForStall(): void {
+    if (this.#hasEnded || this.#streams.size === 0) return;
     const { clock } = this.#context;
     const nowMs = clock.nowMs();
     // On a slow link, one piece can take longer than the timeout.
-    for (const stream of this.#streams) if (stream.countPartialProgress()) this.#progressedAtMs = nowMs;
-    if (this.#remainingMs <= 0) return this.#fail(this.#exhausted());
-    let lastMs = -Infinity;
-    for (const { progressedAtMs } of this.#streams) lastMs = Math.max(lastMs, progressedAtMs);
-    let silenceMs = this.#silenceMs;
-    if (nowMs - lastMs >= silenceMs) {
-      this.#hedge(silenceMs >= stallMs);
-      lastMs = nowMs;
-      silenceMs = this.#silenceMs;
+    for (const stream of this.#streams) if (stream.countPartialProgress()) this.#lastProgressAtMs = nowMs;
+    if (this.#remainingMs <= 0) return this.#fail(this.#giveUpError());
+    let lastActivityMs = -Infinity;
+    for (const { lastProgressAtMs } of this.#streams) lastActivityMs = Math.max(lastActivityMs, lastProgressAtMs);
+    let hedgeDelayMs = this.#hedgeDelayMs;
+    if (nowMs - lastActivityMs >= hedgeDelayMs) {
+      this.#hedge(hedgeDelayMs >= stallMs);
+      lastActivityMs = nowMs;
+      hedgeDelayMs = this.#hedgeDelayMs;
     }
     this.#cancelTimer?.();
-    this.#cancelTimer = clock.after(Math.min(lastMs + silenceMs - nowMs, this.#remainingMs), () => this.#watch());
+    this.#cancelTimer = clock.after(Math.min(lastActivityMs + hedgeDelayMs - nowMs, this.#remainingMs), () =>
+      this.#checkForStall(),
+    );
   }
 
   /** How long to wait without data before asking another replica. */
-  get #silenceMs(): number {
+  get #hedgeDelayMs(): number {
     const [first] = this.#streams;
     if (this.#streams.size > 1 || this.#hedgedEarly || first?.hasBegun !== false)
       return stallMs * 2 ** (this.#streams.size - 1);
@@ -238,38 +241,44 @@ export class SpanRead {
     const { clock, hedging } = this.#context;
     if (!isStalled) {
       this.#hedgedEarly = true;
-      hedging.hedged();
+      hedging.recordHedge();
     }
     for (const { peer } of isStalled ? this.#streams : []) {
       const { id, address } = peer;
       const message = `DataNode ${id} at ${address} is not sending any data`;
       this.#failures.set(id, new QuorumError({ code: "unavailable", message }));
-      peer.failed(clock.nowMs());
+      peer.recordFailure(clock.nowMs());
     }
     this.#tried = [...this.#streams].map(({ peer }) => peer.id);
-    const target = this.#pick();
+    const target = this.#pickTarget();
     if (target) this.#open(target);
   }
 
-  get #isGone(): boolean {
-    const others = this.#others;
-    const tried = this.#tried.filter((node) => !others.includes(node)).map((node) => this.#failures.get(node)?.code);
-    return tried.length > 0 && tried.every((code) => code === "not_found");
+  get #isMissingEverywhere(): boolean {
+    const nonHolders = this.#nonHolders;
+    const errorCodes = this.#tried
+      .filter((node) => !nonHolders.includes(node))
+      .map((node) => this.#failures.get(node)?.code);
+    return errorCodes.length > 0 && errorCodes.every((code) => code === "not_found");
   }
 
   get #remainingMs(): number {
-    return this.#progressedAtMs + this.#options.timeoutMs - this.#context.clock.nowMs();
+    return this.#lastProgressAtMs + this.#options.timeoutMs - this.#context.clock.nowMs();
   }
 
-  #exhausted(): QuorumError {
+  #giveUpError(): QuorumError {
     const { name, piece } = this.#options;
-    const waitedMs = this.#context.clock.nowMs() - this.#progressedAtMs;
+    const waitedMs = this.#context.clock.nowMs() - this.#lastProgressAtMs;
     const failures = [...this.#failures];
     // A node that has not answered yet may have the chunk, or reach shards that the others could not.
-    const others = this.#others;
-    const isAnswered = [...this.#streams].every(({ peer }) => this.#failures.has(peer.id) || others.includes(peer.id));
+    const nonHolders = this.#nonHolders;
+    const allHaveAnswered = [...this.#streams].every(
+      ({ peer }) => this.#failures.has(peer.id) || nonHolders.includes(peer.id),
+    );
     const isDamaged =
-      isAnswered && failures.length > 0 && failures.every(([, { code }]) => code === "corrupt" || code === "not_found");
+      allHaveAnswered &&
+      failures.length > 0 &&
+      failures.every(([, { code }]) => code === "corrupt" || code === "not_found");
     const nodes: NodeFailure[] = failures.map(([node, { message }]) => ({ node, reason: message }));
     const what = isDamaged ? "has an undamaged copy of" : "can deliver";
     return new QuorumError({
@@ -296,7 +305,7 @@ export class SpanRead {
 
   /** Cancels all requests. Idempotent. */
   cancel(): void {
-    this.#over = true;
+    this.#hasEnded = true;
     this.#cancelTimer?.();
     for (const stream of [...this.#streams]) this.#drop(stream);
   }

@@ -30,7 +30,7 @@ import type { TransferContext } from "./transfer-context.js";
 import type { UploadsContext } from "./unfinished-uploads.js";
 import { UploadBuffers } from "./upload-buffers.js";
 import type { NextPiece } from "./upload-content.js";
-import { interrupted } from "./upload.js";
+import { withRequestId } from "./upload.js";
 
 /** Larger reads should use a stream; few programs have the memory for them. */
 const bufferedBytesMax = 256 * 1024 * 1024;
@@ -82,8 +82,8 @@ export class Transfers {
       largeAppends,
       chunkCopies: new Semaphore({ unitsMax: chunkCopiesMax }),
     };
-    this.uploads = new PartUploads({ ...this.#context, files }, (title, signal, act) =>
-      this.#during(title, signal, act),
+    this.uploads = new PartUploads({ ...this.#context, files }, (title, signal, action) =>
+      this.#runTransfer(title, signal, action),
     );
   }
 
@@ -92,36 +92,36 @@ export class Transfers {
       const bytes = typeof content === "string" ? Buffer.from(content) : content;
       return await putBytes(this.#options.calls, name, bytes, options);
     }
-    return this.#putting(name, options, (lifetime) => putContent(this.#context, name, content, { options, lifetime }));
+    return this.#runPut(name, options, (lifetime) => putContent(this.#context, name, content, { options, lifetime }));
   }
 
   copy(source: FoundFile, name: string, options: CheckedPutOptions): Promise<PutResult> {
-    return this.#putting(name, options, (lifetime) => copyFile(this.#context, source, name, { options, lifetime }));
+    return this.#runPut(name, options, (lifetime) => copyFile(this.#context, source, name, { options, lifetime }));
   }
 
-  #putting(
+  #runPut(
     name: string,
     options: CheckedPutOptions,
     put: (lifetime: Lifetime) => Promise<PutResult>,
   ): Promise<PutResult> {
     const requestId = toHex(options.mutation.requestId);
-    return this.#during(`put ${name}`, options.signal, async (lifetime) => {
+    return this.#runTransfer(`put ${name}`, options.signal, async (lifetime) => {
       try {
         return await put(lifetime);
       } catch (thrown) {
-        throw interrupted(QuorumError.from(thrown), requestId);
+        throw withRequestId(QuorumError.from(thrown), requestId);
       }
     });
   }
 
   async append(name: string, content: FileContent, options: CheckedAppendOptions): Promise<PutResult> {
-    return this.#during(`append ${name}`, options.signal, (lifetime) =>
+    return this.#runTransfer(`append ${name}`, options.signal, (lifetime) =>
       this.#appendTurns.run(name, lifetime, () => appendContent(this.#context, name, content, { options, lifetime })),
     );
   }
 
   async setAttributes(name: string, change: Omit<AttributeChange, "name" | "lifetime">): Promise<PutResult> {
-    return this.#during(`set attributes of ${name}`, change.signal, (lifetime) =>
+    return this.#runTransfer(`set attributes of ${name}`, change.signal, (lifetime) =>
       changeAttributes(this.#context, { ...change, name, lifetime }),
     );
   }
@@ -132,16 +132,16 @@ export class Transfers {
       const { consistency = "linearizable" } = attempt === 1 ? options : {};
       const found = await this.#options.calls.get(name, { ...options, consistency });
       try {
-        return await this.#whole(found, options);
+        return await this.#readIntoBuffer(found, options);
       } catch (thrown) {
         const error = QuorumError.from(thrown);
-        const explained = await this.#explainFailure(found, error, options);
-        if (explained === error || attempt === versionsMax) throw explained;
+        const explainedError = await this.#explainFailure(found, error, options);
+        if (explainedError === error || attempt === versionsMax) throw explainedError;
       }
     }
   }
 
-  async #whole(found: FoundFile, options: GetCall): Promise<GetResult> {
+  async #readIntoBuffer(found: FoundFile, options: GetCall): Promise<GetResult> {
     const { file, acknowledged, replicas, durability } = found;
     const range = rangeOf(file, options);
     const { offset, length } = range;
@@ -157,7 +157,7 @@ export class Transfers {
     const { signal, onProgress, tracer } = options;
     const timeoutMs = checkTimeout(options.timeoutMs);
     const sinceMs = this.#context.clock.nowMs();
-    return this.#during(`get ${file.name}`, signal, async (lifetime) => {
+    return this.#runTransfer(`get ${file.name}`, signal, async (lifetime) => {
       const next = await readFile(this.#context, found, {
         range,
         timeoutMs,
@@ -172,7 +172,7 @@ export class Transfers {
         filled += piece.length;
         if (found.kind === "manifest") plainBuffers.giveBack(piece);
       }
-      if (found.kind === "manifest") tracer?.transferred(sinceMs, fetchedText(length));
+      if (found.kind === "manifest") tracer?.recordTransfer(sinceMs, fetchedText(length));
       return { file, content, offset, acknowledged, replicas, durability };
     });
   }
@@ -188,7 +188,7 @@ export class Transfers {
     const found = await calls.get(name, options);
     if (found.kind === "inline") return toFileChunks(found.file, [], view());
     const { file, manifest } = found;
-    const lifetime = this.#begin(`chunks ${name}`, options.signal);
+    const lifetime = this.#newLifetime(`chunks ${name}`, options.signal);
     try {
       const owner = await ownerOf(this.#context, name, lifetime);
       const extents = await extentsOf(
@@ -206,9 +206,9 @@ export class Transfers {
     const timeoutMs = checkTimeout(options.timeoutMs);
     const found = await this.#options.calls.get(name, options);
     // The signal applies only to the opening.
-    const lifetime = this.#begin(`open ${name}`, undefined);
+    const lifetime = this.#newLifetime(`open ${name}`, undefined);
     try {
-      return await this.#during(`open ${name}`, options.signal, (opening) =>
+      return await this.#runTransfer(`open ${name}`, options.signal, (opening) =>
         opening.race(openHandle(this.#context, found, { timeoutMs, lifetime })),
       );
     } catch (thrown) {
@@ -224,7 +224,7 @@ export class Transfers {
       const result = await this.#read(name, options);
       return tracer ? withLiveTrace(result, tracer) : result;
     } catch (thrown) {
-      throw tracer ? tracer.failed(QuorumError.from(thrown)) : thrown;
+      throw tracer ? tracer.endWithError(QuorumError.from(thrown)) : thrown;
     }
   }
 
@@ -235,36 +235,36 @@ export class Transfers {
     if (found.kind === "inline" && !onProgress && !tracer) return this.#readInline(found, options);
     const { file, acknowledged, replicas, durability } = found;
     const range = rangeOf(file, options);
-    const lifetime = this.#begin(`read ${name}`, signal);
+    const lifetime = this.#newLifetime(`read ${name}`, signal);
     // Also covers cancellation by the reader.
-    if (tracer) lifetime.onEnd((error) => tracer.ended(error));
+    if (tracer) lifetime.onEnd((error) => tracer.end(error));
     try {
       let body: ReadResult["body"] | undefined;
-      let isWritten = false;
+      let usesWriteTo = false;
       const next = await readFile(this.#context, found, {
         range,
         timeoutMs,
         lifetime,
-        checksHash: () => !isWritten,
+        checksHash: () => !usesWriteTo,
         ...(onProgress && { onProgress }),
       });
-      const failed = async (thrown: unknown): Promise<never> => {
+      const rethrowExplained = async (thrown: unknown): Promise<never> => {
         const error = await this.#explainFailure(found, QuorumError.from(thrown), options);
-        return Promise.reject(tracer ? tracer.failed(error) : error);
+        return Promise.reject(tracer ? tracer.endWithError(error) : error);
       };
-      const traced = tracer ? this.#traced(next, found, tracer) : next;
-      const nextPiece: NextPiece = () => traced().catch(failed);
+      const tracedNext = tracer ? this.#withTracing(next, found, tracer) : next;
+      const nextPiece: NextPiece = () => tracedNext().catch(rethrowExplained);
       return {
         file,
         offset: range.offset,
         length: range.length,
         get body() {
-          if (isWritten) throw alreadyRead(name);
+          if (usesWriteTo) throw alreadyReadError(name);
           return (body ??= streamOf(nextPiece, lifetime));
         },
         writeTo: async (sink) => {
-          if (isWritten || body) throw alreadyRead(name);
-          isWritten = true;
+          if (usesWriteTo || body) throw alreadyReadError(name);
+          usesWriteTo = true;
           await writeTo(sink, nextPiece, lifetime);
         },
         acknowledged,
@@ -283,7 +283,7 @@ export class Transfers {
     const { file, bytes, acknowledged, replicas, durability } = found;
     const { offset, length } = rangeOf(file, options);
     const content = length === file.size ? bytes : bytes.subarray(offset, offset + length);
-    const begin = (): Lifetime => this.#begin(`read ${file.name}`, options.signal);
+    const newLifetime = (): Lifetime => this.#newLifetime(`read ${file.name}`, options.signal);
     let body: ReadResult["body"] | undefined;
     return {
       file,
@@ -291,7 +291,7 @@ export class Transfers {
       length,
       content,
       get body() {
-        return (body ??= streamOfBytes(content, begin()));
+        return (body ??= streamOfBytes(content, newLifetime()));
       },
       writeTo: async (sink) => {
         if (length > 0) await sink(content);
@@ -303,27 +303,27 @@ export class Transfers {
   }
 
   /** Notifies the tracer when the last byte has been delivered. */
-  #traced(next: NextPiece, found: FoundFile, tracer: OperationTracer): NextPiece {
+  #withTracing(next: NextPiece, found: FoundFile, tracer: OperationTracer): NextPiece {
     const sinceMs = this.#context.clock.nowMs();
     let bytes = 0;
     return async () => {
       const piece = await next();
       bytes += piece?.length ?? 0;
       if (piece) return piece;
-      if (found.kind === "manifest") tracer.transferred(sinceMs, fetchedText(bytes));
-      tracer.ended(undefined);
+      if (found.kind === "manifest") tracer.recordTransfer(sinceMs, fetchedText(bytes));
+      tracer.end(undefined);
       return undefined;
     };
   }
 
-  async #during<Result>(
+  async #runTransfer<Result>(
     title: string,
     signal: AbortSignal | undefined,
-    act: (lifetime: Lifetime) => Promise<Result>,
+    action: (lifetime: Lifetime) => Promise<Result>,
   ): Promise<Result> {
-    const lifetime = this.#begin(title, signal);
+    const lifetime = this.#newLifetime(title, signal);
     try {
-      const result = await act(lifetime);
+      const result = await action(lifetime);
       lifetime.done();
       return result;
     } catch (thrown) {
@@ -333,7 +333,7 @@ export class Transfers {
     }
   }
 
-  #begin(title: string, signal: AbortSignal | undefined): Lifetime {
+  #newLifetime(title: string, signal: AbortSignal | undefined): Lifetime {
     const lifetime = new Lifetime();
     this.#lifetimes.add(lifetime);
     lifetime.finally(() => this.#lifetimes.delete(lifetime));
@@ -351,7 +351,7 @@ export class Transfers {
 
 type GetCall = GetOptions & { readonly tracer?: OperationTracer | undefined };
 
-function alreadyRead(name: string): QuorumError {
+function alreadyReadError(name: string): QuorumError {
   return invalidArgument(`the content of ${name} can be read only once, through body or through writeTo`);
 }
 

@@ -36,17 +36,17 @@ export async function listUploads(
   { prefix = "", ...options }: ListUploadsOptions,
 ): Promise<UnfinishedUploads> {
   const owner = { bucket: bucketIdOf(context, checkBucketName(bucket)), path: checkPrefix(prefix) };
-  const { answers, unreachable } = settled(await heldUploads(context, owner, options));
-  const found = new Map<string, UnfinishedUpload>();
+  const { answers, unreachable } = splitReplies(await listUploadsOnNodes(context, owner, options));
+  const uploadsByKey = new Map<string, UnfinishedUpload>();
   for (const { path, upload, storedBytes, activeAtMs } of answers.flat()) {
     const [name, uploadId] = [`${bucket}/${path}`, toHex(upload)];
-    const others = found.get(uploadId + name);
-    found.set(uploadId + name, {
+    const subtotal = uploadsByKey.get(uploadId + name);
+    uploadsByKey.set(uploadId + name, {
       name,
       uploadId,
       isS3: false,
-      storedBytes: storedBytes + (others?.storedBytes ?? 0),
-      activeAt: wallDate(Math.max(activeAtMs, others?.activeAt.getTime() ?? 0)),
+      storedBytes: storedBytes + (subtotal?.storedBytes ?? 0),
+      activeAt: wallDate(Math.max(activeAtMs, subtotal?.activeAt.getTime() ?? 0)),
     });
   }
   const recordsPrefix = s3UploadRecords.prefixOf({ bucketId: owner.bucket, key: prefix });
@@ -59,10 +59,17 @@ export async function listUploads(
       if (modifiedAt > activeAt) activeAt = modifiedAt;
     }
     const name = `${bucket}/${key}`;
-    const storedBytes = found.get(uploadId + name)?.storedBytes ?? 0;
-    found.set(uploadId + name, { name, uploadId, isS3: true, storedBytes, activeAt, startedAt: record.modifiedAt });
+    const storedBytes = uploadsByKey.get(uploadId + name)?.storedBytes ?? 0;
+    uploadsByKey.set(uploadId + name, {
+      name,
+      uploadId,
+      isS3: true,
+      storedBytes,
+      activeAt,
+      startedAt: record.modifiedAt,
+    });
   }
-  const uploads = [...found.values()].sort(
+  const uploads = [...uploadsByKey.values()].sort(
     (a, b) => comparePaths(a.name, b.name) || comparePaths(a.uploadId, b.uploadId),
   );
   return { uploads, unreachable };
@@ -76,7 +83,7 @@ export async function abortUpload(
   const upload = fromHex(uploadId, { what: "uploadId", byteLength: 16 });
   const { bucket, path } = parseFileName(name);
   const owner = { bucket: bucketIdOf(context, bucket), path };
-  const { answers, unreachable } = settled(await abortChunks(context, { owner, upload }, options));
+  const { answers, unreachable } = splitReplies(await abortChunks(context, { owner, upload }, options));
   return {
     freedBytes: answers.reduce((sum, { freedBytes }) => sum + freedBytes, 0),
     keptBytes: answers.reduce((sum, { keptBytes }) => sum + keptBytes, 0),
@@ -91,7 +98,7 @@ function bucketIdOf({ view }: UploadsContext, bucket: string): number {
   return id;
 }
 
-function heldUploads(
+function listUploadsOnNodes(
   context: UploadsContext,
   owner: ChunkOwner,
   options: OperationOptions,
@@ -109,19 +116,19 @@ function heldUploads(
 }
 
 /** @throws QuorumError the first node's error, if no node has answered or the caller is not allowed to ask */
-function settled<Answer>(replies: readonly NodeAnswer<Answer>[]): {
+function splitReplies<Answer>(replies: readonly NodeAnswer<Answer>[]): {
   readonly answers: readonly Answer[];
   readonly unreachable: readonly NodeFailure[];
 } {
   const answers = replies.flatMap((reply) => (reply.error ? [] : [reply.answer]));
-  const failed = replies.flatMap(({ node, error }) => (error ? [{ node, error }] : []));
-  const fatal = failed.find(({ error }) => answers.length === 0 || error.code === "permission_denied");
+  const failures = replies.flatMap(({ node, error }) => (error ? [{ node, error }] : []));
+  const fatal = failures.find(({ error }) => answers.length === 0 || error.code === "permission_denied");
   if (fatal) throw fatal.error;
-  return { answers, unreachable: failed.map(({ node, error }) => ({ node, reason: error.message })) };
+  return { answers, unreachable: failures.map(({ node, error }) => ({ node, reason: error.message })) };
 }
 
 /** Whether this client can see the gateways' bucket. It is created by the first S3 upload, and needs access rights. */
-function seesS3Records({ view }: UploadsContext): boolean {
+function canSeeS3Records({ view }: UploadsContext): boolean {
   return view().bucketId(s3UploadRecords.bucket) !== undefined;
 }
 
@@ -130,7 +137,7 @@ async function* s3Records(
   prefix: string,
   options: OperationOptions,
 ): AsyncGenerator<FileInfo> {
-  if (!seesS3Records(context)) return;
+  if (!canSeeS3Records(context)) return;
   for await (const entry of context.files.list(s3UploadRecords.bucket, { ...options, prefix })) {
     if (entry.kind === "file") yield entry;
   }
@@ -156,7 +163,7 @@ async function closeS3Upload(
     }
   };
   const record = s3UploadRecords.pathOf({ bucketId: bucket, key: path }, uploadId);
-  if (!seesS3Records(context) || !(await remove(record))) return false;
+  if (!canSeeS3Records(context) || !(await remove(record))) return false;
   const parts: string[] = [];
   for await (const part of s3Records(context, s3UploadRecords.partsOf(uploadId), options)) parts.push(part.path);
   while (parts.length > 0) await Promise.all(parts.splice(0, deletesMax).map(remove));

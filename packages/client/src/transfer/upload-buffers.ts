@@ -19,16 +19,16 @@ const straggleMs = 200;
 const idleMs = 2_000;
 const idleBytesMax = chunkBytesMax;
 
-/** A chunk that is already safe but is still being sent to slow replicas. */
+/** A chunk that is already durable on a quorum but is still being sent to slow replicas. */
 export interface Straggler {
   readonly buffer: ChunkBuffer;
   /** How long the other replicas took. */
   readonly storedWithinMs: number;
   /** Cancels the remaining sends and releases the buffer. */
-  cut(): void;
+  abandon(): void;
 }
 
-interface Waiting {
+interface Waiter {
   readonly capacity: number;
   readonly take: (buffer: ChunkBuffer) => void;
 }
@@ -37,10 +37,10 @@ export class UploadBuffers {
   readonly #clock: Clock;
   #free: ChunkBuffer[] = [];
   #takenBytes = 0;
-  readonly #waiting = new Set<Waiting>();
+  readonly #waiters = new Set<Waiter>();
   /** Each straggler with the time at which it became one, oldest first. */
   readonly #stragglers = new Map<Straggler, number>();
-  #cancelCut: CancelTimer | undefined;
+  #cancelAbandonTimer: CancelTimer | undefined;
   #cancelTrim: CancelTimer | undefined;
 
   constructor(clock: Clock) {
@@ -56,7 +56,7 @@ export class UploadBuffers {
    * Whether to stop sending chunks to a replica that is already straggling. One replica is always last, so a short
    * delay does not count: fetching skipped chunks later would cost more than the wait.
    */
-  get crowded(): boolean {
+  get isUnderPressure(): boolean {
     if (this.#stragglingBytes < stragglingBytesMax) return false;
     const nowMs = this.#clock.nowMs();
     return [...this.#stragglers].some(
@@ -73,46 +73,46 @@ export class UploadBuffers {
   /**
    * Waits for an empty buffer; callers are served in order.
    *
-   * @param wanted the expected content size, if known; the buffer holds at least that, up to a chunk
+   * @param expectedBytes the expected content size, if known; the buffer holds at least that, up to a chunk
    */
-  async take(lifetime: Lifetime, wanted: number = chunkBytesMax): Promise<ChunkBuffer> {
+  async take(lifetime: Lifetime, expectedBytes: number = chunkBytesMax): Promise<ChunkBuffer> {
     lifetime.check();
-    const capacity = capacities.find((each) => each >= wanted) ?? chunkBytesMax;
-    if (this.#waiting.size === 0 && this.#takenBytes + capacity <= uploadBytesMax) return this.#lend(capacity);
+    const capacity = capacities.find((each) => each >= expectedBytes) ?? chunkBytesMax;
+    if (this.#waiters.size === 0 && this.#takenBytes + capacity <= uploadBytesMax) return this.#lend(capacity);
     return new Promise((resolve, reject) => {
-      const waiting = {
+      const waiter = {
         capacity,
         take: (buffer: ChunkBuffer): void => {
-          forget();
+          unsubscribe();
           resolve(buffer);
         },
       };
-      const forget = lifetime.onEnd((error) => {
-        this.#waiting.delete(waiting);
+      const unsubscribe = lifetime.onEnd((error) => {
+        this.#waiters.delete(waiter);
         reject(error);
-        this.#serve();
+        this.#serveWaiters();
       });
-      this.#waiting.add(waiting);
-      this.#cutStragglers();
+      this.#waiters.add(waiter);
+      this.#abandonStragglers();
     });
   }
 
   #lend(capacity: number): ChunkBuffer {
     this.#takenBytes += capacity;
     const at = this.#free.findIndex((buffer) => buffer.capacity === capacity);
-    const [found] = at < 0 ? [] : this.#free.splice(at, 1);
+    const [freeBuffer] = at < 0 ? [] : this.#free.splice(at, 1);
     // Drop idle buffers to keep the total below the limit.
     let idleBytes = this.#free.reduce((sum, buffer) => sum + buffer.capacity, 0);
     while (this.#takenBytes + idleBytes > uploadBytesMax) idleBytes -= this.#free.shift()?.capacity ?? idleBytes;
-    return found ?? new ChunkBuffer(capacity);
+    return freeBuffer ?? new ChunkBuffer(capacity);
   }
 
-  give(buffer: ChunkBuffer): void {
+  giveBack(buffer: ChunkBuffer): void {
     assert(this.#takenBytes >= buffer.capacity, "a buffer was given back that was not taken");
     buffer.clear();
     this.#takenBytes -= buffer.capacity;
     this.#free.push(buffer);
-    this.#serve();
+    this.#serveWaiters();
     if (this.#takenBytes > 0) return;
     this.#cancelTrim?.();
     this.#cancelTrim = this.#clock.after(idleMs, () => this.#trim());
@@ -124,17 +124,17 @@ export class UploadBuffers {
     this.#free = this.#free.filter(({ capacity }) => (idleBytes += capacity) <= idleBytesMax);
   }
 
-  #serve(): void {
-    for (const waiting of this.#waiting) {
-      if (this.#takenBytes + waiting.capacity > uploadBytesMax) return;
-      this.#waiting.delete(waiting);
-      waiting.take(this.#lend(waiting.capacity));
+  #serveWaiters(): void {
+    for (const waiter of this.#waiters) {
+      if (this.#takenBytes + waiter.capacity > uploadBytesMax) return;
+      this.#waiters.delete(waiter);
+      waiter.take(this.#lend(waiter.capacity));
     }
   }
 
   addStraggler(straggler: Straggler): void {
     this.#stragglers.set(straggler, this.#clock.nowMs());
-    this.#cutStragglers();
+    this.#abandonStragglers();
   }
 
   removeStraggler(straggler: Straggler): void {
@@ -142,30 +142,30 @@ export class UploadBuffers {
   }
 
   /**
-   * Cuts off stragglers while they exceed their share and a caller is waiting. The newest go first, as they have made
+   * Abandons stragglers while they exceed their share and a caller is waiting. The newest go first, as they have made
    * the least progress.
    */
-  #cutStragglers(): void {
-    this.#cancelCut?.();
-    this.#cancelCut = undefined;
+  #abandonStragglers(): void {
+    this.#cancelAbandonTimer?.();
+    this.#cancelAbandonTimer = undefined;
     const nowMs = this.#clock.nowMs();
-    while (this.#waiting.size > 0 && this.#stragglingBytes > stragglingBytesMax) {
-      const late = [...this.#stragglers].filter(([, sinceMs]) => nowMs - sinceMs >= straggleMs).at(-1);
-      if (!late) {
+    while (this.#waiters.size > 0 && this.#stragglingBytes > stragglingBytesMax) {
+      const newestLate = [...this.#stragglers].filter(([, sinceMs]) => nowMs - sinceMs >= straggleMs).at(-1);
+      if (!newestLate) {
         const [sinceMs = nowMs] = this.#stragglers.values();
-        this.#cancelCut = this.#clock.after(sinceMs + straggleMs - nowMs, () => this.#cutStragglers());
+        this.#cancelAbandonTimer = this.#clock.after(sinceMs + straggleMs - nowMs, () => this.#abandonStragglers());
         return;
       }
-      this.#stragglers.delete(late[0]);
-      late[0].cut();
+      this.#stragglers.delete(newestLate[0]);
+      newestLate[0].abandon();
     }
   }
 
   /** Idempotent. */
   close(): void {
-    this.#cancelCut?.();
+    this.#cancelAbandonTimer?.();
     this.#cancelTrim?.();
-    for (const straggler of [...this.#stragglers.keys()]) straggler.cut();
+    for (const straggler of [...this.#stragglers.keys()]) straggler.abandon();
     this.#stragglers.clear();
     this.#free = [];
   }

@@ -7,7 +7,7 @@ import type { Upload } from "./upload.js";
 export type NextPiece = () => Promise<Uint8Array | undefined>;
 
 /** A hash that is updated incrementally. */
-export interface RunningHash {
+export interface IncrementalHash {
   update(bytes: Uint8Array): void;
 }
 
@@ -18,8 +18,8 @@ export interface UploadedContent {
 }
 
 /**
- * Splits content into chunks, numbered from `first`, and waits until all are safe. Reading and hashing overlap with
- * sending.
+ * Splits content into chunks, numbered from `first`, and waits until all are durable on a quorum. Reading and hashing
+ * overlap with sending.
  *
  * @param options.size the total length, if known
  * @throws QuorumError the error that ended the upload's lifetime, or what `next` throws
@@ -27,9 +27,9 @@ export interface UploadedContent {
 export async function uploadContent(
   upload: Upload,
   next: NextPiece,
-  options: { readonly first: number; readonly hash?: RunningHash; readonly size?: number | undefined },
+  options: { readonly first: number; readonly hash?: IncrementalHash; readonly size?: number | undefined },
 ): Promise<UploadedContent> {
-  const { first, hash, size: announced } = options;
+  const { first, hash, size: declaredSize } = options;
   const { lifetime } = upload.options;
   const checksums: number[] = [];
   let size = 0;
@@ -41,7 +41,7 @@ export async function uploadContent(
   try {
     for (let piece = await lifetime.race(next()); piece; piece = await lifetime.race(next())) {
       for (let from = 0; from < piece.length;) {
-        buffer ??= await upload.buffer(announced === undefined ? undefined : announced - size);
+        buffer ??= await upload.buffer(declaredSize === undefined ? undefined : declaredSize - size);
         const taken = buffer.append(piece.subarray(from));
         hash?.update(piece.subarray(from, from + taken));
         from += taken;
@@ -69,7 +69,7 @@ function extentOf(
 }
 
 /** An incremental SHA-256. */
-export function sha256Running(): RunningHash & { digest(): Uint8Array } {
+export function incrementalSha256(): IncrementalHash & { digest(): Uint8Array } {
   const hash = createHash("sha256");
   return {
     update: (bytes) => {

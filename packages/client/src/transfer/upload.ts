@@ -3,8 +3,8 @@
  * sent; the client's buffer pool limits how many are in flight.
  */
 import { noop, QuorumError } from "@quorumfs/core";
-import { type ChunkPlaces, isSafe } from "../cluster/chunk-places.js";
-import { inventoryChunksMax, type ChunkInventory, takeInventory } from "./chunk-inventory.js";
+import { type ChunkPlacement, hasQuorum } from "../cluster/chunk-placement.js";
+import { inventoryChunksMax, type ChunkInventory, fetchInventory } from "./chunk-inventory.js";
 import type { ChunkBuffer } from "./chunk-buffer.js";
 import { ChunkUpload } from "./chunk-upload.js";
 import type { Lifetime } from "./lifetime.js";
@@ -13,7 +13,7 @@ import type { ChunkOwner } from "./chunk-owner.js";
 import type { TransferContext } from "./transfer-context.js";
 
 // Grace time for replicas that are nearly done when W others are; otherwise they would have to fetch the chunk.
-const lastWaitMs = 50;
+const stragglerGraceMs = 50;
 
 export interface UploadOptions {
   /** `bucket/path`, for messages. */
@@ -37,7 +37,7 @@ export class Upload {
   /** Chunks that have not reached their write quorum. */
   readonly #pending = new Set<ChunkUpload>();
   /** Chunks whose buffers are still in use, with or without a quorum. */
-  readonly #open = new Set<ChunkUpload>();
+  readonly #unreleased = new Set<ChunkUpload>();
   #wake: () => void = noop;
   #inventory: { readonly first: number; readonly inventory: ChunkInventory } | undefined;
 
@@ -45,7 +45,7 @@ export class Upload {
     this.#context = context;
     this.#options = options;
     options.lifetime.onEnd((error) => {
-      for (const chunk of [...this.#open]) chunk.cancel(error);
+      for (const chunk of [...this.#unreleased]) chunk.cancel(error);
       this.#wake();
     });
   }
@@ -57,12 +57,12 @@ export class Upload {
   /**
    * Waits for an empty buffer.
    *
-   * @param wanted how much is still to come, if that is known
+   * @param remainingBytes how much is still to come, if that is known
    * @throws QuorumError if the upload has failed meanwhile
    */
-  async buffer(wanted?: number): Promise<ChunkBuffer> {
+  async buffer(remainingBytes?: number): Promise<ChunkBuffer> {
     const { lifetime } = this.#options;
-    const buffer = await this.#context.buffers.take(lifetime, wanted);
+    const buffer = await this.#context.buffers.take(lifetime, remainingBytes);
     // The failure that ended the upload may be what freed this buffer.
     if (lifetime.ended) this.giveBack(buffer);
     lifetime.check();
@@ -70,7 +70,7 @@ export class Upload {
   }
 
   giveBack(buffer: ChunkBuffer): void {
-    this.#context.buffers.give(buffer);
+    this.#context.buffers.giveBack(buffer);
   }
 
   /**
@@ -87,22 +87,22 @@ export class Upload {
       this.giveBack(buffer);
       progress.add(bytes, { resumed: true });
     } else {
-      this.#start(index, { checksum, buffer, onSafe: () => progress.add(bytes) });
+      this.#start(index, { checksum, buffer, onQuorum: () => progress.add(bytes) });
     }
     return checksum;
   }
 
   /** Like {@link send}, for a chunk that has lost its quorum. */
   sendAgain(index: number, buffer: ChunkBuffer): void {
-    this.#start(index, { checksum: buffer.checksum(), buffer, onSafe: noop });
+    this.#start(index, { checksum: buffer.checksum(), buffer, onQuorum: noop });
   }
 
   #start(
     index: number,
-    sending: { readonly checksum: number; readonly buffer: ChunkBuffer; readonly onSafe: () => void },
+    chunkData: { readonly checksum: number; readonly buffer: ChunkBuffer; readonly onQuorum: () => void },
   ): void {
     const { name, owner, upload, timeoutMs, lifetime } = this.#options;
-    const { checksum, buffer, onSafe } = sending;
+    const { checksum, buffer, onQuorum } = chunkData;
     if (lifetime.ended) this.giveBack(buffer);
     lifetime.check();
     const chunk: ChunkUpload = new ChunkUpload(this.#context, {
@@ -112,28 +112,28 @@ export class Upload {
       index,
       checksum,
       buffer,
-      places: () => this.places(index),
+      placement: () => this.placement(index),
       timeoutMs,
       onSettled: (error) => {
         this.#pending.delete(chunk);
         if (error) lifetime.end(error);
-        else onSafe();
+        else onQuorum();
         this.#wake();
       },
       onReleased: () => {
-        this.#open.delete(chunk);
+        this.#unreleased.delete(chunk);
         this.#wake();
       },
     });
     this.#pending.add(chunk);
-    this.#open.add(chunk);
+    this.#unreleased.add(chunk);
     chunk.start();
   }
 
   /** The chunk's current replicas and write quorum. */
-  places(index: number): ChunkPlaces {
+  placement(index: number): ChunkPlacement {
     const { bucket, upload } = this.#options;
-    return this.#context.view().chunkPlaces(bucket, upload, index);
+    return this.#context.view().chunkPlacement(bucket, upload, index);
   }
 
   async #isDurable(
@@ -142,44 +142,44 @@ export class Upload {
     buffer: ChunkBuffer,
   ): Promise<boolean> {
     try {
-      const holders = (await this.#inventoryAround(index)).holders(index, chunk);
-      return isSafe(this.places(index), (node) => holders.includes(node));
+      const holders = (await this.#inventoryCovering(index)).holders(index, chunk);
+      return hasQuorum(this.placement(index), (node) => holders.includes(node));
     } catch (thrown) {
       this.giveBack(buffer);
       throw thrown;
     }
   }
 
-  async #inventoryAround(index: number): Promise<ChunkInventory> {
+  async #inventoryCovering(index: number): Promise<ChunkInventory> {
     const { owner, upload, lifetime } = this.#options;
-    const known = this.#inventory;
-    if (known && index >= known.first && index < known.first + inventoryChunksMax) return known.inventory;
+    const cached = this.#inventory;
+    if (cached && index >= cached.first && index < cached.first + inventoryChunksMax) return cached.inventory;
     const range = { upload, first: index, count: inventoryChunksMax };
-    const inventory = await lifetime.race(takeInventory(this.#context, owner, [range], { renew: true }));
+    const inventory = await lifetime.race(fetchInventory(this.#context, owner, [range], { renew: true }));
     this.#inventory = { first: index, inventory };
     return inventory;
   }
 
-  /** Resolves when every chunk is safe. @throws QuorumError why the upload has failed */
+  /** Resolves when every chunk is durable on a quorum. @throws QuorumError why the upload has failed */
   async settle(): Promise<void> {
     const { lifetime } = this.#options;
-    while (this.#pending.size > 0 && !lifetime.ended) await this.#change();
+    while (this.#pending.size > 0 && !lifetime.ended) await this.#nextStateChange();
     lifetime.check();
-    await this.#waitForLast();
+    await this.#waitForStragglers();
     lifetime.check();
   }
 
-  async #waitForLast(): Promise<void> {
-    let isOver = false;
-    const cancel = this.#context.clock.after(lastWaitMs, () => {
-      isOver = true;
+  async #waitForStragglers(): Promise<void> {
+    let isGraceOver = false;
+    const cancel = this.#context.clock.after(stragglerGraceMs, () => {
+      isGraceOver = true;
       this.#wake();
     });
-    while (this.#open.size > 0 && !isOver && !this.#options.lifetime.ended) await this.#change();
+    while (this.#unreleased.size > 0 && !isGraceOver && !this.#options.lifetime.ended) await this.#nextStateChange();
     cancel();
   }
 
-  #change(): Promise<void> {
+  #nextStateChange(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = resolve;
     });
@@ -187,7 +187,7 @@ export class Upload {
 }
 
 /** Adds the request id to an error, so that the caller can resume the upload. */
-export function interrupted(error: QuorumError, requestId: string): QuorumError {
+export function withRequestId(error: QuorumError, requestId: string): QuorumError {
   const { code, message, details, cause } = error;
   if (details.requestId !== undefined) return error;
   return new QuorumError({ code, message, details: { ...details, requestId }, cause });

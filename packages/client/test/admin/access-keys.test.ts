@@ -110,7 +110,7 @@ it("create reports an unknown outcome, without retrying, if the connection is lo
   expect(calls).toBe(1);
 });
 
-it("watch resumes after the stream breaks, without repeating a set", async () => {
+it("watch resumes after the stream breaks, without yielding the same key set twice", async () => {
   const watches = [[told(1, keyOf("a"))], [told(1, keyOf("a")), told(2)], [told(3, keyOf("b"))]];
   const { cluster, fs } = await open({ watches });
   const sets: readonly AccessKeySet[] = await cluster.clock.settle(take(fs.keys.watch(), 3));

@@ -103,7 +103,7 @@ describe("detects tampering", () => {
     expect(check(now, { heads }).told).toEqual([finding]);
   });
 
-  test("files in the wrong order", () => {
+  test("reports files that are in the wrong order", () => {
     expect(check([second, first, third], { heads }).told.length).toBeGreaterThan(0);
   });
 });

@@ -85,7 +85,7 @@ describe("buckets", () => {
     expect(cluster.clock.nowMs()).toBeLessThan(7000);
   });
 
-  it("known returns the published buckets without calling the SuperNode", async () => {
+  it("known() returns the published buckets without calling the SuperNode", async () => {
     const { fs } = await open(() => {
       throw lost(false);
     });

@@ -79,7 +79,7 @@ describe("watchEvents", () => {
     expect(bench.askedFor.map(({ afterId }) => afterId)).toEqual([2, 4]);
   });
 
-  it("with after 0, yields all retained events oldest first, then new ones", async () => {
+  it("with `after: 0`, yields all retained events oldest first, then new ones", async () => {
     const { bench, fs } = await open(7, 8);
     bench.streams.push([told(9)]);
     expect(idsOf(await bench.settle(take(fs.watchEvents({ after: 0 }), 3)))).toEqual([7, 8, 9]);

@@ -12,10 +12,10 @@ describe("congestion window size", () => {
       return begun;
     };
     expect(enter()).toBe(1000);
-    for (let count = 0; count < 10; count += 1) window.narrow(0);
+    for (let count = 0; count < 10; count += 1) window.shrink(0);
     for (let count = 0; count < 1000; count += 1) window.leave();
     expect(enter() + 1).toBe(700);
-    for (let count = 0; count < 300; count += 1) window.widen();
+    for (let count = 0; count < 300; count += 1) window.grow();
     expect(enter() + 1).toBeGreaterThan(0);
   });
 });

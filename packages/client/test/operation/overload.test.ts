@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from "@jest/globals";
 import { ErrorCode } from "@quorumfs/proto";
 import type { QuorumFs } from "../../src/index.js";
-import { hintedMs } from "../../src/retry/backoff.js";
+import { jitteredHintMs } from "../../src/retry/backoff.js";
 import { errorResult, FakeCluster, resultOf } from "../fakes/fake-cluster.js";
 
 let client: QuorumFs | undefined;
@@ -53,7 +53,7 @@ describe("overload", () => {
   it("adds jitter to retry-after hints, so that refused clients do not all retry at once", () => {
     const fractions = [0, 0.5, 0.999];
     const waits = fractions.map((fraction) =>
-      hintedMs(100, { fraction: () => fraction, bytes: () => new Uint8Array() }),
+      jitteredHintMs(100, { fraction: () => fraction, bytes: () => new Uint8Array() }),
     );
     expect(waits.map(Math.round)).toEqual([100, 125, 150]);
   });

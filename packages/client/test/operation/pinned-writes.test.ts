@@ -57,7 +57,7 @@ test("reads go to the same node as the pinned puts", async () => {
     expect(nodesOf(await requestsOf((name) => client.get(name)))).toEqual(pinned);
 });
 
-test("a burst overflows to the other nodes", async () => {
+test("a burst of puts that exceeds the pinned node's limit overflows to the other nodes", async () => {
   await keepBusy();
   const burst = (name: string) =>
     Promise.all(Array.from({ length: 20 }, (_, index) => client.put(`${name}/${index}`, "x")));

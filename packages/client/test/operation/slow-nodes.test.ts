@@ -34,7 +34,7 @@ async function perform(cluster: FakeCluster, count: number, operation: (index: n
 const waited = (tookMs: readonly number[], delayMs: number): number => tookMs.filter((ms) => ms >= delayMs).length;
 
 describe("a node that is slow, not dead", () => {
-  it("reads: are hedged to a second node, and the first answer wins", async () => {
+  it("reads are hedged to a second node, and the first answer wins", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     slowNode(cluster, 0, 0);
@@ -45,7 +45,7 @@ describe("a node that is slow, not dead", () => {
     expect(Math.max(...tookMs)).toBeLessThan(100);
   });
 
-  it("reads: are hedged only once if all nodes are slow", async () => {
+  it("reads are hedged only once if all nodes are slow", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = (_node, request) => ({ afterMs: 400, result: resultOf(request) });
@@ -53,7 +53,7 @@ describe("a node that is slow, not dead", () => {
     expect(cluster.operations.length).toBeLessThanOrEqual(2);
   });
 
-  it("reads: the losing request is cancelled", async () => {
+  it("the losing request of a hedged read is cancelled", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     slowNode(cluster, 1, 500);
@@ -64,7 +64,7 @@ describe("a node that is slow, not dead", () => {
     expect(new Set(cancelled.map(({ node }) => node))).toEqual(new Set([1]));
   });
 
-  it("reads: try a third node in time if both requests are lost at responsive nodes", async () => {
+  it("reads try a third node in time if both requests are lost at responsive nodes", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     let lost = 0;
@@ -84,7 +84,7 @@ describe("a node that is slow, not dead", () => {
     expect(tookMs).toBeLessThan(10_000);
   });
 
-  it("writes: only the first few wait for the slow node", async () => {
+  it("only the first few writes wait for the slow node", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     slowNode(cluster, 0, 0);
@@ -94,7 +94,7 @@ describe("a node that is slow, not dead", () => {
     expect(waited(tookMs, 300)).toBeLessThanOrEqual(4);
   });
 
-  it("writes: return to the node once it has recovered", async () => {
+  it("writes return to the node once it has recovered", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     slowNode(cluster, 0, 0);
@@ -111,7 +111,7 @@ describe("a node that is slow, not dead", () => {
     expect(share).toBeGreaterThan(30);
   });
 
-  it("writes: do not follow a flapping node", async () => {
+  it("writes do not follow a flapping node", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     slowNode(cluster, 0, 0);

@@ -20,7 +20,7 @@ describe("retry budget", () => {
     expect(granted).toBeGreaterThan(1900);
   });
 
-  it("a quiet client gets another retry soon", () => {
+  it("refills over time, so that a mostly idle client can soon retry again", () => {
     const budget = new RetryBudget(0);
     while (budget.withdraw(0));
     expect(budget.withdraw(100)).toBe(true);

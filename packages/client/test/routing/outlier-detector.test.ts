@@ -4,7 +4,7 @@ import { isSlow, OutlierDetector } from "../../src/routing/outlier-detector.js";
 describe("outlier detector", () => {
   it("judges a node by its fastest answer, so that one slow file does not count", () => {
     const detector = new OutlierDetector();
-    for (let index = 0; index < 100; index += 1) detector.answered("write", index % 3 === 0 ? 2 : 200, index * 10);
+    for (let index = 0; index < 100; index += 1) detector.recordAnswer("write", index % 3 === 0 ? 2 : 200, index * 10);
     expect(detector.usualMs("write", 1000)).toBe(2);
     expect(isSlow(detector.usualMs("write", 1000) ?? 0, 1)).toBe(false);
   });

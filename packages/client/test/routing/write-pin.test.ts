@@ -27,7 +27,7 @@ function write({ seconds = 1, unpinnedMs = 10, pinnedMs = 8, everyMs = 1 }): num
     nowMs += everyMs;
     const isPinned = pin.nodeAt(nowMs) === node;
     if (isPinned) pinned += 1;
-    pin.answered({ askedAtMs: nowMs - (isPinned ? pinnedMs : unpinnedMs) }, nowMs);
+    pin.recordAnswer({ sentAtMs: nowMs - (isPinned ? pinnedMs : unpinnedMs) }, nowMs);
   }
   return pinned / writes;
 }

@@ -24,7 +24,7 @@ function startWrite(options: { isBulk: boolean; lastMebibyteMs: number; chunkKib
   };
   const network = { connect: () => ({ duplex: () => stream }) } as unknown as Network;
   const peer = new BulkPeer({ id: 1, address: "a:1", identity: new Map(), network });
-  peer.transferred(kib * kib, options.lastMebibyteMs);
+  peer.recordTransfer(kib * kib, options.lastMebibyteMs);
   const bytes = new Uint8Array(options.chunkKib * kib);
   const header = { owner: undefined, upload: new Uint8Array(16), index: 0, size: bytes.length, crc32c: 0 };
   new ChunkWrite({ peer, header, bytes, clock: systemClock(), onProgress: (at) => progress.push(at), onEnd: noop });

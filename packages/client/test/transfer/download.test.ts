@@ -4,7 +4,7 @@ import { blockBytes, QuorumError } from "@quorumfs/core";
 import { ErrorCode } from "@quorumfs/proto";
 import { decodeManifest, encodeManifest } from "@quorumfs/rpc";
 import type { TransferProgress } from "../../src/index.js";
-import { leastReadBytes, readAheadBytesMax, downloadBytesMax } from "../../src/transfer/read-ahead.js";
+import { readBytesMin, readAheadBytesMax, downloadBytesMax } from "../../src/transfer/read-ahead.js";
 import { errorResult } from "../fakes/fake-cluster.js";
 import type { FakeFile } from "../fakes/fake-files.js";
 import { type Bench, openBench } from "../fakes/open-client.js";
@@ -331,7 +331,7 @@ describe("download", () => {
     }
     const before = askedBytes();
     const { body } = await settle(fs.read("files/x"));
-    expect(askedBytes() - before).toBe(leastReadBytes);
+    expect(askedBytes() - before).toBe(readBytesMin);
     expect(isContent(await settle(collect(body)))).toBe(true);
     for (const reader of sleeping) await reader.cancel();
     const { body: next } = await settle(fs.read("files/x"));

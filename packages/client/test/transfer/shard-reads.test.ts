@@ -93,13 +93,16 @@ describe("a read of a coded chunk", () => {
     expect(await requestsFor()).toEqual(["2: 0-2048", "2: 2048-4096"]);
   });
 
-  it.each(["mute", "damage", "lie"] as const)("turns to a parity holder if the holder's answer is %s", async (kind) => {
-    await storeCoded("2+1");
-    bench.chunks(1).onRead = () => kind;
-    expect(await requestsFor()).toEqual(["1: 0-2048", "2: 2048-4096", "3: 0-2048"]);
-  });
+  it.each(["mute", "damage", "lie"] as const)(
+    "falls back to a parity holder if the data shard's holder fails (%s)",
+    async (kind) => {
+      await storeCoded("2+1");
+      bench.chunks(1).onRead = () => kind;
+      expect(await requestsFor()).toEqual(["1: 0-2048", "2: 2048-4096", "3: 0-2048"]);
+    },
+  );
 
-  it("succeeds if only one node can assemble it", async () => {
+  it("succeeds if only one node can assemble the chunk", async () => {
     await storeCoded("4+2");
     const error = new QuorumError({ code: "not_found", message: "no such chunk" });
     for (const id of nodes.slice(0, -1)) bench.chunks(id).onRead = () => error;
@@ -127,11 +130,14 @@ describe("a read of a whole chunk while the holder of a data shard is down", () 
     expect(await requestsFor()).toEqual(requests);
   });
 
-  it.each(["mute", "stall", "die", "lie"] as const)("lets a node assemble it if a shard's read is %s", async (kind) => {
-    await storeCoded("2+1");
-    await takeDown([1]);
-    bench.chunks(2).onRead = ({ shard }) => (shard ? kind : "serve");
-    expect(await requestsFor()).toEqual(["2: shard 1", "3: shard 2", "3: 0-4096"]);
-    expect(nodes.filter((id) => bench.chunks(id).open > 0)).toEqual([]);
-  });
+  it.each(["mute", "stall", "die", "lie"] as const)(
+    "lets a node assemble the chunk if reading a shard fails (%s)",
+    async (kind) => {
+      await storeCoded("2+1");
+      await takeDown([1]);
+      bench.chunks(2).onRead = ({ shard }) => (shard ? kind : "serve");
+      expect(await requestsFor()).toEqual(["2: shard 1", "3: shard 2", "3: 0-4096"]);
+      expect(nodes.filter((id) => bench.chunks(id).open > 0)).toEqual([]);
+    },
+  );
 });

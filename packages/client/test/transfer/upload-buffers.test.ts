@@ -8,12 +8,12 @@ import { VirtualClock } from "../fakes/virtual-clock.js";
 const ended = new QuorumError({ code: "cancelled", message: "ended" });
 
 describe("upload buffers", () => {
-  const straggler = (buffers: UploadBuffers, buffer: ChunkBuffer, cut: () => void): Straggler => ({
+  const straggler = (buffers: UploadBuffers, buffer: ChunkBuffer, abandon: () => void): Straggler => ({
     buffer,
     storedWithinMs: 50,
-    cut: () => {
-      cut();
-      buffers.give(buffer);
+    abandon: () => {
+      abandon();
+      buffers.giveBack(buffer);
     },
   });
 
@@ -27,10 +27,10 @@ describe("upload buffers", () => {
     const order: string[] = [];
     const first = buffers.take(lifetime).then((buffer) => order.push(`first ${buffer.capacity}`));
     const second = buffers.take(lifetime, 1).then((buffer) => order.push(`second ${buffer.capacity}`));
-    for (const buffer of taken.slice(5)) buffers.give(buffer);
+    for (const buffer of taken.slice(5)) buffers.giveBack(buffer);
     await first;
     expect(order).toEqual([`first ${chunkBytesMax}`]);
-    buffers.give(taken[0] ?? new ChunkBuffer(1));
+    buffers.giveBack(taken[0] ?? new ChunkBuffer(1));
     await second;
     expect(order[1]).toBe("second 262144");
     expect(buffers.takenBytes).toBeLessThanOrEqual(uploadBytesMax);
@@ -45,7 +45,7 @@ describe("upload buffers", () => {
     const next = buffers.take(lifetime, 1);
     other.end(ended);
     await expect(waiting).rejects.toBe(ended);
-    buffers.give(taken[0] ?? new ChunkBuffer(1));
+    buffers.giveBack(taken[0] ?? new ChunkBuffer(1));
     expect((await next).capacity).toBe(262_144);
   });
 
@@ -56,30 +56,30 @@ describe("upload buffers", () => {
       buffers.addStraggler(straggler(buffers, await buffers.take(new Lifetime()), () => undefined));
     }
     await clock.advance(49);
-    expect(buffers.crowded).toBe(false);
+    expect(buffers.isUnderPressure).toBe(false);
     await clock.advance(1);
-    expect(buffers.crowded).toBe(true);
+    expect(buffers.isUnderPressure).toBe(true);
   });
 
-  it("limits stragglers to half of the memory when a caller waits, cutting the newest first", async () => {
+  it("limits stragglers to half of the memory when a caller waits, abandoning the newest first", async () => {
     const clock = new VirtualClock();
     const buffers = new UploadBuffers(clock);
     const lifetime = new Lifetime();
-    const cut: number[] = [];
+    const abandon: number[] = [];
     for (let index = 0; index < 6; index += 1) {
       const buffer = await buffers.take(lifetime);
-      buffers.addStraggler(straggler(buffers, buffer, () => cut.push(index)));
+      buffers.addStraggler(straggler(buffers, buffer, () => abandon.push(index)));
     }
     await clock.advance(1000);
-    expect(cut).toEqual([]);
+    expect(abandon).toEqual([]);
     await clock.settle(buffers.take(lifetime));
-    expect(cut).toEqual([5]);
+    expect(abandon).toEqual([5]);
     await clock.settle(Promise.all([buffers.take(lifetime), buffers.take(lifetime)]));
-    expect(cut).toEqual([5, 4, 3]);
+    expect(abandon).toEqual([5, 4, 3]);
     const waiting = buffers.take(lifetime);
     waiting.catch(() => undefined);
     await clock.advance(10_000);
-    expect(cut).toEqual([5, 4, 3]);
+    expect(abandon).toEqual([5, 4, 3]);
     lifetime.end(ended);
   });
 });

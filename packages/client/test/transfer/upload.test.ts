@@ -153,7 +153,7 @@ describe("upload", () => {
     await fs.close();
   });
 
-  it("with too few replicas, says what was missing and how to resume", async () => {
+  it("with too few replicas, fails with an error that names what was missing and how to resume", async () => {
     const { fs, settle, cluster, files } = bench;
     cluster.killNode(2);
     cluster.killNode(3);

@@ -71,7 +71,7 @@ describe("an upload in parts", () => {
     expect(Buffer.compare(await content(), first)).toBe(0);
   });
 
-  it("a single part: the etag is the SHA-256 of the content", async () => {
+  it("has the SHA-256 of the content as its etag if there is a single part", async () => {
     const { file } = await complete([await store(7, first), await store(8, new Uint8Array(0))]);
     expect(file.etag).toBe(etagOf(first));
   });
@@ -92,7 +92,7 @@ describe("an upload in parts", () => {
     expect(file.size).toBe(0);
   });
 
-  it("attributes are decided when the etag is known", async () => {
+  it("computes the attributes once the etag is known", async () => {
     const parts = [await store(1, first), await store(2, second)];
     const { file } = await complete(parts, {
       attributes: ({ etag, size }: { etag: string; size: number }) => ({ etag, size: String(size) }),

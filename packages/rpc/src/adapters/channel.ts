@@ -81,7 +81,7 @@ export class GrpcChannel implements Channel {
     }
     return new Promise((resolve, reject) => {
       const codec = codecOf(method);
-      const call = this.#usableClient().makeUnaryRequest<Request, Response>(
+      const call = this.#currentClient().makeUnaryRequest<Request, Response>(
         method.path,
         codec.encodeRequest,
         codec.decodeResponse,
@@ -90,7 +90,7 @@ export class GrpcChannel implements Channel {
         deadlineOf(options),
         (error, response) => {
           watch.end();
-          if (error) reject(this.#translate(error, call, watch, options));
+          if (error) reject(this.#toQuorumError(error, call, watch, options));
           else if (response !== undefined) resolve(response);
         },
       );
@@ -104,7 +104,7 @@ export class GrpcChannel implements Channel {
     options: CallOptions,
   ): AsyncGenerator<Response, void, undefined> {
     const codec = codecOf(method);
-    const call = this.#usableClient().makeServerStreamRequest<Request, Response>(
+    const call = this.#currentClient().makeServerStreamRequest<Request, Response>(
       method.path,
       codec.encodeRequest,
       codec.decodeResponse,
@@ -119,7 +119,7 @@ export class GrpcChannel implements Channel {
       // Messages are decoded by `responseDeserialize`, but the stream is not typed accordingly.
       for await (const message of call as AsyncIterable<Response>) yield message;
     } catch (error) {
-      throw isServiceError(error) ? this.#translate(error, call, watch, options) : error;
+      throw isServiceError(error) ? this.#toQuorumError(error, call, watch, options) : error;
     } finally {
       watch.end();
       call.cancel();
@@ -180,7 +180,7 @@ export class GrpcChannel implements Channel {
   }
 
   /** grpc-js keeps the certificate that it started with, so the client is recreated after a renewal. */
-  #usableClient(): Client {
+  #currentClient(): Client {
     const context = this.#contexts?.context;
     if (context !== this.#context) {
       // Running calls continue.
@@ -193,22 +193,22 @@ export class GrpcChannel implements Channel {
 
   #metadata(): Metadata {
     const metadata = this.#identity.clone();
-    const made = this.#options.credentials?.();
-    if (made) for (const [key, value] of made) metadata.set(key, value);
+    const credentialEntries = this.#options.credentials?.();
+    if (credentialEntries) for (const [key, value] of credentialEntries) metadata.set(key, value);
     return metadata;
   }
 
-  #translate(error: ServiceError, call: ClientCall, watch: CancelWatch, options: CallOptions) {
+  #toQuorumError(error: ServiceError, call: ClientCall, watch: CancelWatch, options: CallOptions) {
     const detail = error.metadata.get(errorDetailKey)[0];
     const failure = { code: error.code, details: error.details, detail: Buffer.isBuffer(detail) ? detail : undefined };
-    const failed = {
+    const failedCall = {
       address: this.address,
       timeoutMs: options.timeoutMs,
       cancelled: watch.cancelled,
       // `getPeer` returns the target until the call gets a connection, and the peer's address afterwards.
       sent: call.getPeer() !== this.#target,
     };
-    return fromStatus(failure, failed, error);
+    return fromStatus(failure, failedCall, error);
   }
 }
 

@@ -11,9 +11,9 @@ import { provedBy } from "@quorumfs/platform";
 export function checkServer(expected: ExpectedServer, { raw }: PeerCertificate): Error | undefined {
   const { name } = provedBy(new X509Certificate(raw));
   const { role, clusterId, id } = expected;
-  const isRight =
+  const isExpected =
     name?.role === role && (clusterId ?? name.clusterId) === name.clusterId && (id ?? name.id) === name.id;
-  if (isRight) return undefined;
-  const found = name ? `the ${name.role} ${name.id} of cluster ${name.clusterId}` : "nobody of a cluster";
-  return new Error(`its certificate names ${found}, not the ${role} ${id ?? ""} that was expected`);
+  if (isExpected) return undefined;
+  const actualName = name ? `the ${name.role} ${name.id} of cluster ${name.clusterId}` : "no cluster member";
+  return new Error(`its certificate names ${actualName}, not the ${role} ${id ?? ""} that was expected`);
 }

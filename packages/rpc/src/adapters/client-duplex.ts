@@ -21,7 +21,7 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
   #closed = false;
   #hasReportedEnd = false;
   #onEnd: ((error: Error | undefined) => void) | undefined;
-  #endedWith: Error | undefined;
+  #endError: Error | undefined;
 
   constructor(
     stream: ClientHttp2Stream,
@@ -41,18 +41,18 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
       const status = Number(headers[":status"]);
       if (status !== 200) this.#abort(new Error(`answered with HTTP status ${status}`));
       // A call that ends before its first message has its status in the headers.
-      else if ((flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0) this.#takeStatus(headers);
+      else if ((flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0) this.#recordStatus(headers);
     });
-    stream.on("trailers", (trailers: IncomingHttpHeaders) => this.#takeStatus(trailers));
+    stream.on("trailers", (trailers: IncomingHttpHeaders) => this.#recordStatus(trailers));
     stream.on("error", (error) => {
       this.#error = error;
     });
     stream.on("end", () => {
-      if (this.#status === "ok") this.#messages.whenRead(() => this.#finish());
+      if (this.#status === "ok") this.#messages.whenDelivered(() => this.#finish());
     });
     stream.on("close", () => {
       clearTimeout(this.#timer);
-      if (this.#status === "ok") this.#messages.whenRead(() => this.#finish());
+      if (this.#status === "ok") this.#messages.whenDelivered(() => this.#finish());
       else this.#finish();
     });
     if (options.timeoutMs !== undefined) this.#timer = setTimeout(() => this.#expire(), options.timeoutMs);
@@ -93,15 +93,15 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
 
   onEnd(listener: (error: Error | undefined) => void): void {
     this.#onEnd = listener;
-    if (this.#hasReportedEnd) queueMicrotask(() => listener(this.#endedWith));
+    if (this.#hasReportedEnd) queueMicrotask(() => listener(this.#endError));
   }
 
-  #takeStatus(headers: IncomingHttpHeaders): void {
+  #recordStatus(headers: IncomingHttpHeaders): void {
     const failure = failureOf(headers);
     this.#status = failure ?? "ok";
     // Defer the failure, so that messages received before it are delivered first, unless the reader is paused.
     if (failure !== undefined) setImmediate(() => this.#finish());
-    else if (!this.#messages.isRead) this.#stream.resume();
+    else if (!this.#messages.hasListener) this.#stream.resume();
   }
 
   #expire(): void {
@@ -121,11 +121,11 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
     if (this.#hasReportedEnd) return;
     this.#hasReportedEnd = true;
     this.#closed = true;
-    this.#endedWith = this.#status === "ok" ? undefined : this.#failure(this.#status);
+    this.#endError = this.#status === "ok" ? undefined : this.#failure(this.#status);
     // The server has finished, so further writes are pointless. If both sides have finished, the stream closes itself.
     const { closed, writableFinished, readableEnded } = this.#stream;
     if (!closed && !(writableFinished && readableEnded)) this.#stream.close(constants.NGHTTP2_NO_ERROR);
-    this.#onEnd?.(this.#endedWith);
+    this.#onEnd?.(this.#endError);
   }
 
   #failure(status: FailureStatus | "pending"): QuorumError {

@@ -37,8 +37,8 @@ export class Connection {
   ): { readonly stream: ClientHttp2Stream; readonly session: ClientHttp2Session } | undefined {
     if (this.#closed) return undefined;
     // A session that is closing accepts no new streams.
-    const usable = this.#session?.closed === false && !this.#session.destroyed;
-    const session = usable && this.#session ? this.#session : this.#connect();
+    const isUsable = this.#session?.closed === false && !this.#session.destroyed;
+    const session = isUsable && this.#session ? this.#session : this.#connect();
     return { stream: session.request(headers), session };
   }
 
@@ -59,24 +59,24 @@ export class Connection {
         checkServerIdentity: (_host: string, certificate: PeerCertificate) => checkServer(server, certificate),
       }),
     });
-    const forget = (): void => {
+    const dropSession = (): void => {
       if (this.#session === session) this.#session = undefined;
     };
-    const giveUp = setTimeout(() => session.destroy(new Error("connection timed out")), connectTimeoutMs);
+    const connectTimer = setTimeout(() => session.destroy(new Error("connection timed out")), connectTimeoutMs);
     session.once("connect", () => {
       // The session may have been destroyed since the socket connected.
       if (!session.destroyed) session.setLocalWindowSize(connectionWindowBytes);
     });
-    session.once("remoteSettings", () => clearTimeout(giveUp));
+    session.once("remoteSettings", () => clearTimeout(connectTimer));
     // The server accepts no new streams on this session; open ones continue.
-    session.once("goaway", forget);
+    session.once("goaway", dropSession);
     // No need to report the error here, since each stream gets it too.
-    session.on("error", forget);
+    session.on("error", dropSession);
     const stopPinging = keepAlive(session, { timeoutMs: keepAliveTimeoutMsOf(this.#purpose) });
     session.once("close", () => {
-      clearTimeout(giveUp);
+      clearTimeout(connectTimer);
       stopPinging();
-      forget();
+      dropSession();
     });
     this.#session = session;
     return session;

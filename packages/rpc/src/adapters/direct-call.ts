@@ -30,14 +30,14 @@ export function callOnce<Request, Response>(
   signal: CancelSignal | undefined,
 ): Promise<Response> {
   return new Promise((resolve, reject) => {
-    const giveUp = () => reject(new QuorumError({ code: "cancelled", message: "the call was cancelled" }));
-    if (signal?.aborted) return giveUp();
-    signal?.addEventListener("abort", giveUp, { once: true });
+    const onAbort = () => reject(new QuorumError({ code: "cancelled", message: "the call was cancelled" }));
+    if (signal?.aborted) return onAbort();
+    signal?.addEventListener("abort", onAbort, { once: true });
     const stream = open();
     let response: Response | undefined;
     stream.onMessage((message) => (response = message));
     stream.onEnd((error) => {
-      signal?.removeEventListener("abort", giveUp);
+      signal?.removeEventListener("abort", onAbort);
       if (!error && response !== undefined) resolve(response);
       else
         reject(error ?? new QuorumError({ code: "internal", message: "the server ended the call without an answer" }));

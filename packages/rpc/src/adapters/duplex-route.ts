@@ -18,12 +18,12 @@ import { toStatus } from "./status.js";
 import { timeoutFromHeader } from "./timeout-header.js";
 
 /** One error object serves all streams: each of them closes sooner or later, and stack traces are expensive. */
-const disconnected = new QuorumError({ code: "cancelled", message: "the caller has disconnected" });
+const disconnectedError = new QuorumError({ code: "cancelled", message: "the caller has disconnected" });
 
 /** Serves the calls of a duplex route. Whatever its handler throws becomes a status; nothing ends the process. */
 export function duplexHandler(route: Extract<Route, { kind: "duplex" }>, log: Log): StreamHandler {
-  const where = { log, method: route.method.path };
-  const options = { codec: codecOf(route.method), toStatus: (thrown: unknown) => toStatus(thrown, where) };
+  const logContext = { log, method: route.method.path };
+  const options = { codec: codecOf(route.method), toStatus: (thrown: unknown) => toStatus(thrown, logContext) };
   return (http2Stream, headers) => {
     // The client cancelled the stream in the same packet that opened it.
     if (http2Stream.closed || http2Stream.destroyed) return;
@@ -75,7 +75,7 @@ class StreamCallContext implements CallContext {
   get signal(): CancelSignal {
     if (this.#signal) return this.#signal;
     const source = new CancelSource();
-    const abort = (): void => source.abort(disconnected);
+    const abort = (): void => source.abort(disconnectedError);
     if (this.#stream.destroyed) abort();
     else this.#stream.once("close", abort);
     this.#signal = source;

@@ -3,7 +3,7 @@ import { pageBytes, plainBuffers } from "@quorumfs/platform";
 import { messageBytesMax } from "./limits.js";
 
 // The header of a gRPC message: a one-byte compression flag and a four-byte length.
-export const frameHeadBytes = 5;
+export const frameHeaderBytes = 5;
 
 /**
  * Only messages about the size of a chunk piece use pooled buffers. The others are votes, whose buffers are never
@@ -19,13 +19,13 @@ const noBytes = Buffer.alloc(0);
  */
 export class FrameReader {
   /** Input that has not been parsed yet. */
-  #rest: Buffer = noBytes;
+  #unparsed: Buffer = noBytes;
   /** An incomplete message, and how many of its bytes have arrived. */
   #partial: Buffer | undefined;
   #filled = 0;
 
   push(chunk: Buffer): void {
-    this.#rest = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
+    this.#unparsed = this.#unparsed.length === 0 ? chunk : Buffer.concat([this.#unparsed, chunk]);
   }
 
   /**
@@ -36,9 +36,9 @@ export class FrameReader {
    */
   next(): Buffer | undefined {
     if (this.#partial !== undefined) return this.#fillPartial(this.#partial);
-    if (this.#rest.length < frameHeadBytes) return undefined;
-    const length = lengthOf(this.#rest);
-    const bytes = this.#take(frameHeadBytes, length);
+    if (this.#unparsed.length < frameHeaderBytes) return undefined;
+    const length = lengthOf(this.#unparsed);
+    const bytes = this.#take(frameHeaderBytes, length);
     if (bytes.length === length) return bytes;
     const partial = isPooled(length) ? plainBuffers.take(length) : Buffer.allocUnsafeSlow(length);
     partial.set(bytes);
@@ -59,8 +59,8 @@ export class FrameReader {
   /** Skips `skip` bytes of the input, then takes up to `length`. */
   #take(skip: number, length: number): Buffer {
     const end = skip + length;
-    const taken = this.#rest.subarray(skip, end);
-    this.#rest = this.#rest.length > end ? this.#rest.subarray(end) : noBytes;
+    const taken = this.#unparsed.subarray(skip, end);
+    this.#unparsed = this.#unparsed.length > end ? this.#unparsed.subarray(end) : noBytes;
     return taken;
   }
 }

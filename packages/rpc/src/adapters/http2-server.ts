@@ -74,18 +74,18 @@ export function adaptHttp2Server(
       session.setLocalWindowSize(connectionWindowBytes);
       sessions.add(session);
     });
-    takeStreams(http2Server, handlers, loadFor);
+    interceptStreams(http2Server, handlers, loadFor);
     return http2Server;
   };
   return sessions;
 }
 
-function takeStreams(
+function interceptStreams(
   http2Server: Http2Server,
   handlers: ReadonlyMap<string, StreamHandler>,
   loadFor: (path: string) => Promise<unknown> | undefined,
 ): void {
-  const others = http2Server.listeners("stream");
+  const grpcListeners = http2Server.listeners("stream");
   http2Server.removeAllListeners("stream");
   http2Server.on("stream", (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, flags: number) => {
     // The caller may reset the stream before a handler has it, even in the packet that opens it.
@@ -93,13 +93,13 @@ function takeStreams(
     const path = headers[":path"] ?? "";
     const handler = isGrpc(headers) ? handlers.get(path) : undefined;
     if (handler) return handler(stream, headers);
-    const passOn = (): void => {
-      for (const other of others) Reflect.apply(other, http2Server, [stream, headers, flags]);
+    const passToGrpc = (): void => {
+      for (const listener of grpcListeners) Reflect.apply(listener, http2Server, [stream, headers, flags]);
     };
     const loading = loadFor(path);
-    if (!loading) return passOn();
+    if (!loading) return passToGrpc();
     void loading.then(() => {
-      if (!stream.closed && !stream.destroyed) passOn();
+      if (!stream.closed && !stream.destroyed) passToGrpc();
     });
   });
 }

@@ -5,7 +5,7 @@ export interface PingedSession {
   readonly connecting: boolean;
   readonly destroyed: boolean;
   readonly socket: { readonly bytesRead: number };
-  ping(answered: () => void): boolean;
+  ping(onAnswer: () => void): boolean;
   destroy(error: Error): void;
 }
 
@@ -19,27 +19,27 @@ export function keepAlive(
   session: PingedSession,
   { timeoutMs, everyMs = keepAliveMs }: { readonly timeoutMs: number; readonly everyMs?: number },
 ): () => void {
-  let silence: NodeJS.Timeout | undefined;
-  const waitFor = (readBefore: number): void => {
-    silence = setTimeout(() => {
+  let pingTimer: NodeJS.Timeout | undefined;
+  const startPingTimer = (bytesReadBefore: number): void => {
+    pingTimer = setTimeout(() => {
       if (session.destroyed) return;
       const { bytesRead } = session.socket;
-      if (bytesRead === readBefore) session.destroy(new Error("no answer to a ping"));
-      else waitFor(bytesRead);
+      if (bytesRead === bytesReadBefore) session.destroy(new Error("no answer to a ping"));
+      else startPingTimer(bytesRead);
     }, timeoutMs);
   };
-  const stopWaiting = (): void => {
-    clearTimeout(silence);
-    silence = undefined;
+  const stopPingTimer = (): void => {
+    clearTimeout(pingTimer);
+    pingTimer = undefined;
   };
-  const ping = setInterval(() => {
-    if (session.connecting || session.destroyed || silence !== undefined) return;
-    waitFor(session.socket.bytesRead);
-    session.ping(stopWaiting);
+  const pingInterval = setInterval(() => {
+    if (session.connecting || session.destroyed || pingTimer !== undefined) return;
+    startPingTimer(session.socket.bytesRead);
+    session.ping(stopPingTimer);
   }, everyMs);
-  ping.unref();
+  pingInterval.unref();
   return () => {
-    clearInterval(ping);
-    stopWaiting();
+    clearInterval(pingInterval);
+    stopPingTimer();
   };
 }

@@ -58,7 +58,7 @@ export function keepAliveTimeoutMsOf(purpose: ConnectOptions["purpose"]): number
 /** Allows for a lost SYN and its first retransmission, even with a busy peer. */
 export const connectTimeoutMs = 3_000;
 
-const messages = {
+const messageOptions = {
   "grpc.max_receive_message_length": messageBytesMax,
   "grpc.max_send_message_length": messageBytesMax,
   // Channelz is bookkeeping for a debugging service that we do not offer.
@@ -66,7 +66,7 @@ const messages = {
 };
 
 const channelOptions: ChannelOptions = {
-  ...messages,
+  ...messageOptions,
   "grpc.keepalive_time_ms": keepAliveMs,
   "grpc.keepalive_permit_without_calls": 1,
   "grpc.initial_reconnect_backoff_ms": 100,
@@ -102,7 +102,7 @@ export function channelOptionsFor({ purpose, server }: Pick<ConnectOptions, "pur
 }
 
 export const serverOptions: ChannelOptions = {
-  ...messages,
+  ...messageOptions,
   "grpc.keepalive_time_ms": keepAliveMs,
   // A server cannot tell bulk connections from others, so it uses the long timeout for all. Vote connections get a
   // shorter one from the client's side.

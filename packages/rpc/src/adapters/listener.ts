@@ -22,10 +22,11 @@ export async function openListener(
   const server = new Server(serverOptions);
   const duplexHandlers = new Map<string, StreamHandler>();
   const services = [...new Set(options.routes.map(({ method }) => serviceOf(method.path)))];
-  const standard = new StandardServices({ server, services, log });
-  const sessions = adaptHttp2Server(server, duplexHandlers, standard.loadFor);
-  for (const given of options.routes) {
-    const route = given.kind === "unary" && isDirect(given.method) ? asDuplexRoute(given) : given;
+  const standardServices = new StandardServices({ server, services, log });
+  const sessions = adaptHttp2Server(server, duplexHandlers, standardServices.loadFor);
+  for (const declaredRoute of options.routes) {
+    const route =
+      declaredRoute.kind === "unary" && isDirect(declaredRoute.method) ? asDuplexRoute(declaredRoute) : declaredRoute;
     if (route.kind === "duplex") duplexHandlers.set(route.method.path, duplexHandler(route, log));
     else registerRoute(server, route, { log, sessions });
   }
@@ -42,7 +43,7 @@ export async function openListener(
     address,
     close: (graceMs) => {
       closing ??= (async () => {
-        standard.stopServing();
+        standardServices.stopServing();
         await acceptor.close(graceMs);
       })();
       return closing;
@@ -119,9 +120,9 @@ class Acceptor {
     const closed = new Promise<void>((resolve) => this.#net.close(() => resolve()));
     // Wait for the sessions, each of which closes after its last call. grpc-js does not wait on Node.js 24 and later,
     // where closing an HTTP/2 server also starts to close its sessions.
-    const calls = this.#sessions.ended();
+    const sessionsClosed = this.#sessions.ended();
     const shutdown = new Promise<void>((resolve) => this.#server.tryShutdown(() => resolve()));
-    await within(Promise.all([shutdown, calls, this.#bulk.drain()]), graceMs);
+    await waitAtMost(Promise.all([shutdown, sessionsClosed, this.#bulk.drain()]), graceMs);
     this.#server.forceShutdown();
     for (const socket of this.#sockets) socket.destroy();
     this.#tlsPort?.close();
@@ -129,7 +130,7 @@ class Acceptor {
   }
 }
 
-function within(work: Promise<unknown>, limitMs: number): Promise<void> {
+function waitAtMost(work: Promise<unknown>, limitMs: number): Promise<void> {
   return new Promise((resolve) => {
     const timer = setTimeout(resolve, limitMs);
     void work.then(() => {

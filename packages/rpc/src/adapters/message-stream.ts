@@ -1,5 +1,5 @@
 import type { Http2Stream } from "node:http2";
-import { frameHeadBytes, FrameReader } from "./frame-reader.js";
+import { frameHeaderBytes, FrameReader } from "./frame-reader.js";
 import { FrameWindow } from "./frame-window.js";
 
 // Up to this size, copying the payload is cheaper than a second write. Larger payloads are not copied.
@@ -12,7 +12,7 @@ export class MessageStream {
   readonly #window = new FrameWindow();
   readonly #onBroken: (error: unknown) => void;
   #listener: ((bytes: Buffer) => void) | undefined;
-  #onRead: (() => void) | undefined;
+  #onDelivered: (() => void) | undefined;
   #paused = false;
   #reading = false;
 
@@ -28,7 +28,7 @@ export class MessageStream {
    * @param onSent called once all of it has been written to the kernel; never if the stream breaks first
    */
   write(pieces: readonly Uint8Array[], onSent?: () => void): boolean {
-    const free = this.#window.enter();
+    const canWriteMore = this.#window.enter();
     const length = pieces.reduce((sum, { byteLength }) => sum + byteLength, 0);
     const { leave } = this.#window;
     const onWritten = onSent
@@ -39,14 +39,14 @@ export class MessageStream {
       : leave;
     if (length <= copyBytesMax) this.#stream.write(frameOf(pieces, length), onWritten);
     else this.#writePieces(pieces, length, onWritten);
-    return free;
+    return canWriteMore;
   }
 
   #writePieces(pieces: readonly Uint8Array[], length: number, onWritten: (error?: Error | null) => void): void {
-    const head = Buffer.allocUnsafe(frameHeadBytes);
-    writeHead(head, length);
+    const header = Buffer.allocUnsafe(frameHeaderBytes);
+    writeHeader(header, length);
     this.#stream.cork();
-    this.#stream.write(head);
+    this.#stream.write(header);
     for (const [index, piece] of pieces.entries()) {
       if (index < pieces.length - 1) this.#stream.write(piece);
       else this.#stream.write(piece, onWritten);
@@ -64,9 +64,9 @@ export class MessageStream {
   }
 
   onMessage(listener: (bytes: Buffer) => void): void {
-    const first = this.#listener === undefined;
+    const isFirstListener = this.#listener === undefined;
     this.#listener = listener;
-    if (!first) return;
+    if (!isFirstListener) return;
     this.#stream.on("data", (chunk: Buffer) => {
       this.#reader.push(chunk);
       this.#read();
@@ -85,17 +85,17 @@ export class MessageStream {
     this.#read();
     if (this.#isPaused()) return;
     this.#stream.resume();
-    this.#onRead?.();
+    this.#onDelivered?.();
   }
 
   /** Whether a message listener is set. */
-  get isRead(): boolean {
+  get hasListener(): boolean {
     return this.#listener !== undefined;
   }
 
   /** Calls `action` once all received messages have been delivered: now, or when the pause ends. */
-  whenRead(action: () => void): void {
-    if (this.#paused) this.#onRead = action;
+  whenDelivered(action: () => void): void {
+    if (this.#paused) this.#onDelivered = action;
     else action();
   }
 
@@ -123,9 +123,9 @@ export class MessageStream {
 }
 
 function frameOf(pieces: readonly Uint8Array[], length: number): Buffer {
-  const frame = Buffer.allocUnsafe(frameHeadBytes + length);
-  writeHead(frame, length);
-  let at = frameHeadBytes;
+  const frame = Buffer.allocUnsafe(frameHeaderBytes + length);
+  writeHeader(frame, length);
+  let at = frameHeaderBytes;
   for (const piece of pieces) {
     frame.set(piece, at);
     at += piece.byteLength;
@@ -133,7 +133,7 @@ function frameOf(pieces: readonly Uint8Array[], length: number): Buffer {
   return frame;
 }
 
-function writeHead(frame: Buffer, length: number): void {
+function writeHeader(frame: Buffer, length: number): void {
   frame[0] = 0;
   frame.writeUInt32BE(length, 1);
 }

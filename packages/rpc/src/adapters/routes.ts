@@ -26,29 +26,29 @@ export function registerRoute(server: Server, route: UnaryRoute | StreamRoute, d
   }
 }
 
-function decoded(request: unknown): unknown {
+function requireDecoded(request: unknown): unknown {
   if (request instanceof Undecodable) throw request.error;
   return request;
 }
 
 function unaryHandler(route: UnaryRoute, { log, sessions }: RouteDeps) {
-  const where = { log, method: route.method.path };
+  const logContext = { log, method: route.method.path };
   const answer = async (call: ServerUnaryCall<unknown, unknown>): Promise<unknown> =>
-    route.handle(decoded(call.request), new GrpcCallContext(call, sessions));
+    route.handle(requireDecoded(call.request), new GrpcCallContext(call, sessions));
   return (call: ServerUnaryCall<unknown, unknown>, reply: sendUnaryData<unknown>): void => {
     answer(call).then(
       (response) => reply(null, response),
-      (thrown: unknown) => reply(toServerError(toStatus(thrown, where))),
+      (thrown: unknown) => reply(toServerError(toStatus(thrown, logContext))),
     );
   };
 }
 
 function streamHandler(route: StreamRoute, { log, sessions }: RouteDeps) {
-  const where = { log, method: route.method.path };
+  const logContext = { log, method: route.method.path };
   return (call: StreamCall): void => {
     sendAll(route, call, sessions).then(
       () => call.end(),
-      (thrown: unknown) => call.emit("error", toServerError(toStatus(thrown, where))),
+      (thrown: unknown) => call.emit("error", toServerError(toStatus(thrown, logContext))),
     );
   };
 }
@@ -58,14 +58,14 @@ function streamHandler(route: StreamRoute, { log, sessions }: RouteDeps) {
  * that waits for events must watch its signal, since nothing else can interrupt it.
  */
 async function sendAll(route: StreamRoute, call: StreamCall, sessions: OpenSessions): Promise<void> {
-  const messages = route.handle(decoded(call.request), new GrpcCallContext(call, sessions));
+  const messages = route.handle(requireDecoded(call.request), new GrpcCallContext(call, sessions));
   for await (const message of messages) {
     if (call.cancelled) return;
-    if (!call.write(message)) await drainedOrGone(call);
+    if (!call.write(message)) await drainedOrCancelled(call);
   }
 }
 
-function drainedOrGone(call: StreamCall): Promise<void> {
+function drainedOrCancelled(call: StreamCall): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
       call.off("drain", done);

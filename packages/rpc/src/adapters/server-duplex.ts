@@ -24,7 +24,7 @@ export class ServerDuplex<Out, In> implements ServedDuplex<Out, In> {
   #closed = false;
   #hasReportedEnd = false;
   #onEnd: ((error: Error | undefined) => void) | undefined;
-  #endedWith: Error | undefined;
+  #endError: Error | undefined;
 
   constructor(
     stream: ServerHttp2Stream,
@@ -41,7 +41,7 @@ export class ServerDuplex<Out, In> implements ServedDuplex<Out, In> {
     });
     stream.on("close", () => this.#onClosed());
     // A client's disconnect looks like a half-close at first, so wait a moment to tell them apart.
-    stream.on("end", () => setImmediate(() => this.#messages.whenRead(() => this.#reportEnd(undefined))));
+    stream.on("end", () => setImmediate(() => this.#messages.whenDelivered(() => this.#reportEnd(undefined))));
     // Acknowledge the call at once.
     stream.respond(responseHeaders, { waitForTrailers: true });
   }
@@ -106,7 +106,7 @@ export class ServerDuplex<Out, In> implements ServedDuplex<Out, In> {
 
   onEnd(listener: (error: Error | undefined) => void): void {
     this.#onEnd = listener;
-    if (this.#hasReportedEnd) queueMicrotask(() => listener(this.#endedWith));
+    if (this.#hasReportedEnd) queueMicrotask(() => listener(this.#endError));
   }
 
   #resetAfter(delayMs: number): void {
@@ -123,7 +123,7 @@ export class ServerDuplex<Out, In> implements ServedDuplex<Out, In> {
   #reportEnd(error: Error | undefined): void {
     if (this.#hasReportedEnd) return;
     this.#hasReportedEnd = true;
-    this.#endedWith = error;
+    this.#endError = error;
     this.#onEnd?.(error);
   }
 }

@@ -2,13 +2,13 @@ import { Metadata, status as Status } from "@grpc/grpc-js";
 import { type ErrorCode, type Log, QuorumError } from "@quorumfs/core";
 import { ErrorDetail } from "@quorumfs/proto";
 import { errorFromDetail, errorToDetail } from "../wire/error-detail.js";
-import { inWords } from "./system-errors.js";
+import { describeSystemError } from "./system-errors.js";
 
 /** The trailing metadata in which an `ErrorDetail` travels with an ordinary call. */
 export const errorDetailKey = "quorumfs-error-bin";
 
 // The gRPC status for clients that do not understand our ErrorDetail.
-const statusOf: Readonly<Record<ErrorCode, Status>> = {
+const statusByCode: Readonly<Record<ErrorCode, Status>> = {
   invalid_argument: Status.INVALID_ARGUMENT,
   not_found: Status.NOT_FOUND,
   precondition_failed: Status.FAILED_PRECONDITION,
@@ -40,16 +40,17 @@ export interface FailureStatus {
  */
 export function toStatus(
   thrown: unknown,
-  where: { readonly log: Log; readonly method: string },
+  logContext: { readonly log: Log; readonly method: string },
 ): FailureStatus & { readonly detail: Buffer } {
   const error = QuorumError.from(thrown);
-  if (error.code === "internal") where.log.error("rpc.handler-failed", { method: where.method, error: thrown });
+  if (error.code === "internal")
+    logContext.log.error("rpc.handler-failed", { method: logContext.method, error: thrown });
   const reported =
     thrown instanceof QuorumError
       ? error
       : new QuorumError({ code: "internal", message: "internal server error; see the log of the server" });
   return {
-    code: statusOf[reported.code],
+    code: statusByCode[reported.code],
     details: reported.message.slice(0, messageCharsMax),
     detail: encodeDetail(reported),
   };
@@ -66,8 +67,8 @@ function encodeDetail(error: QuorumError): Buffer {
   const detail = errorToDetail(error);
   const bytes = ErrorDetail.encode(detail).finish();
   if (bytes.length <= detailBytesMax) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  const short = { ...detail, message: detail.message.slice(0, messageCharsMax), nodes: [] };
-  return Buffer.from(ErrorDetail.encode(short).finish());
+  const truncated = { ...detail, message: detail.message.slice(0, messageCharsMax), nodes: [] };
+  return Buffer.from(ErrorDetail.encode(truncated).finish());
 }
 
 /** What the caller knows about a call that failed. */
@@ -104,7 +105,7 @@ function interpretStatus(
   failure: FailureStatus,
   call: FailedCall,
 ): { readonly code: ErrorCode; readonly message: string } {
-  const from = `${call.address}: ${inWords(failure.details)}`;
+  const message = `${call.address}: ${describeSystemError(failure.details)}`;
   switch (failure.code) {
     case Status.CANCELLED:
       if (call.cancelled) return { code: "cancelled", message: `the call to ${call.address} was cancelled` };
@@ -118,26 +119,26 @@ function interpretStatus(
     case Status.ABORTED:
     // Our servers attach a detail to their own failures, so this must be a broken stream.
     case Status.INTERNAL:
-      return { code: "unavailable", message: from };
+      return { code: "unavailable", message };
     case Status.RESOURCE_EXHAUSTED:
-      return { code: "resource_exhausted", message: from };
+      return { code: "resource_exhausted", message };
     case Status.INVALID_ARGUMENT:
     case Status.OUT_OF_RANGE:
-      return { code: "invalid_argument", message: from };
+      return { code: "invalid_argument", message };
     case Status.NOT_FOUND:
-      return { code: "not_found", message: from };
+      return { code: "not_found", message };
     case Status.ALREADY_EXISTS:
     case Status.FAILED_PRECONDITION:
-      return { code: "precondition_failed", message: from };
+      return { code: "precondition_failed", message };
     case Status.PERMISSION_DENIED:
     case Status.UNAUTHENTICATED:
-      return { code: "permission_denied", message: from };
+      return { code: "permission_denied", message };
     case Status.DATA_LOSS:
-      return { code: "corrupt", message: from };
+      return { code: "corrupt", message };
     case Status.UNIMPLEMENTED:
-      return { code: "internal", message: `${from}; check that it is a QuorumFS server of this version` };
+      return { code: "internal", message: `${message}; check that it is a QuorumFS server of this version` };
     case Status.OK:
     case Status.UNKNOWN:
-      return { code: "internal", message: from };
+      return { code: "internal", message };
   }
 }

@@ -1,4 +1,4 @@
-const words = new Map([
+const descriptions = new Map([
   ["ECONNREFUSED", "connection refused"],
   ["ECONNRESET", "connection lost"],
   ["EPIPE", "connection lost"],
@@ -11,9 +11,9 @@ const words = new Map([
 /**
  * Extracts the OS error from a library's message and puts it in plain words. For display only; no logic depends on it.
  */
-export function inWords(details: string): string {
+export function describeSystemError(details: string): string {
   const name = /\bE[A-Z]{3,}\b/.exec(details)?.[0];
-  return (name === undefined ? undefined : words.get(name)) ?? details;
+  return (name === undefined ? undefined : descriptions.get(name)) ?? details;
 }
 
 /** The message of a thrown value, if it has one. */

@@ -17,17 +17,17 @@ export function trailersOf(status: FailureStatus): OutgoingHttpHeaders {
 
 /** Parses a call's failure; undefined if it succeeded. */
 export function failureOf(trailers: IncomingHttpHeaders): FailureStatus | undefined {
-  const code = Number(single(trailers["grpc-status"]) ?? Number.NaN);
+  const code = Number(firstValue(trailers["grpc-status"]) ?? Number.NaN);
   if (code === 0) return undefined;
-  const detail = single(trailers[errorDetailKey]);
+  const detail = firstValue(trailers[errorDetailKey]);
   return {
     code: isStatus(code) ? code : Status.UNKNOWN,
-    details: decode(single(trailers["grpc-message"]) ?? "no message"),
+    details: decode(firstValue(trailers["grpc-message"]) ?? "no message"),
     detail: detail === undefined ? undefined : Buffer.from(detail, "base64"),
   };
 }
 
-function single(value: string | readonly string[] | undefined): string | undefined {
+function firstValue(value: string | readonly string[] | undefined): string | undefined {
   return typeof value === "string" || value === undefined ? value : value[0];
 }
 

@@ -40,7 +40,7 @@ export interface LaneOptions<Request extends LaneMessage, Response extends LaneM
    * If the peer refuses the stream with `permission_denied`, calls fail with that code. By default they fail with
    * `unavailable`.
    */
-  readonly tellsDenials?: boolean;
+  readonly reportsDenials?: boolean;
   /** Called each time the peer refuses the stream with `permission_denied`. */
   readonly onDenied?: (error: QuorumError) => void;
   /** Called for each frame sent, with its number of requests. */
@@ -96,7 +96,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   #stream: Duplex<RequestFrame, ResponseFrame> | undefined;
   /** The stream has signalled backpressure. */
   #isBackPressured = false;
-  #flushing = false;
+  #isFlushScheduled = false;
   #cancelLinger: CancelTimer | undefined;
   #cancelRetry: CancelTimer | undefined;
   #retryAtMs = 0;
@@ -105,11 +105,11 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   #cancelSweep: CancelTimer | undefined;
   #sweepAtMs = Infinity;
   /** Cancels the watchdog timer, which runs while a reply is outstanding. */
-  #cancelWatch: CancelTimer | undefined;
+  #cancelWatchdog: CancelTimer | undefined;
   /** When the peer's silence began, while a reply is outstanding; undefined otherwise. */
   #silentSinceMs: number | undefined;
   readonly #flush = (): void => {
-    this.#flushing = false;
+    this.#isFlushScheduled = false;
     if (this.#shouldLinger) this.#cancelLinger ??= this.#options.clock.after(lingerMs, () => this.#send());
     else this.#send();
   };
@@ -150,12 +150,12 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
    * `close`. Any answer from the peer, even an error, is a response.
    */
   call(request: Request, options: { readonly timeoutMs: number }, done: CallDone<Response>): CancelCall {
-    const refusal = this.#refusal();
+    const refusal = this.#admissionError();
     if (refusal !== undefined) return this.#refuse(refusal, done);
     const deadlineMs = this.#options.clock.nowMs() + options.timeoutMs;
     const id = this.#calls.add(deadlineMs, done);
     request.id = id;
-    if (deadlineMs < this.#sweepAtMs) this.#sweepAt(deadlineMs);
+    if (deadlineMs < this.#sweepAtMs) this.#scheduleSweep(deadlineMs);
     this.#enqueue(request);
     return () => this.#cancel(id);
   }
@@ -165,7 +165,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
    * unreachable or the queue is full. True only means that it was queued.
    */
   post(request: Request): boolean {
-    if (this.#refusal() !== undefined) return false;
+    if (this.#admissionError() !== undefined) return false;
     request.id = 0;
     this.#enqueue(request);
     return true;
@@ -186,27 +186,27 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
     this.#cancelRetry?.();
     this.#cancelSweep?.();
     this.#cancelLinger?.();
-    this.#stopWatch();
+    this.#stopWatchdog();
     stream?.cancel();
     if (wasUp) this.#options.onChange?.(false);
     this.#failAll("cancelled", `the connection to ${this.#options.peer} was closed`);
   }
 
-  #refusal(): QuorumError | undefined {
+  #admissionError(): QuorumError | undefined {
     const { peer, clock } = this.#options;
     switch (this.#state) {
       case "closed":
-        return refusal("cancelled", `the connection to ${peer} was closed`);
+        return notSentError("cancelled", `the connection to ${peer} was closed`);
       case "down": {
         if (this.#denial) return this.#denial;
         const retryAfterMs = Math.max(1, Math.ceil(this.#retryAtMs - clock.nowMs()));
-        return refusal("unavailable", `${peer} cannot be reached`, retryAfterMs);
+        return notSentError("unavailable", `${peer} cannot be reached`, retryAfterMs);
       }
       case "idle":
       case "connecting":
       case "up":
         if (this.queued < this.#queuedMax) return undefined;
-        return refusal(
+        return notSentError(
           "resource_exhausted",
           `${this.#queuedMax} requests to ${peer} are already waiting`,
           backOffHintMs,
@@ -231,8 +231,8 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   }
 
   #flushLater(): void {
-    if (this.#flushing || this.#isBackPressured || this.#state !== "up") return;
-    this.#flushing = true;
+    if (this.#isFlushScheduled || this.#isBackPressured || this.#state !== "up") return;
+    this.#isFlushScheduled = true;
     this.#options.clock.endOfTurn(this.#flush);
   }
 
@@ -251,7 +251,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
       this.#options.onFrame?.(batch.length);
       this.#isBackPressured = !this.#stream.write(this.#options.pack(batch));
     }
-    if (this.#silentSinceMs === undefined && this.#calls.sentCount > 0) this.#watchSilence();
+    if (this.#silentSinceMs === undefined && this.#calls.sentCount > 0) this.#startWatchdog();
     if (this.#head === this.#queue.length) {
       this.#queue = [];
       this.#head = 0;
@@ -301,11 +301,11 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
       this.#flushLater();
     });
     stream.onEnd((error) => {
-      if (isCurrent()) this.#lost(error);
+      if (isCurrent()) this.#onStreamLost(error);
     });
     stream.write(pack([]));
     this.#cancelRetry = clock.after(openTimeoutMs, () => {
-      if (isCurrent() && this.#state !== "up") this.#giveUp(`no answer within ${openTimeoutMs} ms`);
+      if (isCurrent() && this.#state !== "up") this.#abandonStream(`no answer within ${openTimeoutMs} ms`);
     });
   }
 
@@ -324,64 +324,64 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
     this.#options.onChange?.(true);
   }
 
-  #watchSilence(): void {
+  #startWatchdog(): void {
     const { clock, pack } = this.#options;
     this.#silentSinceMs = clock.nowMs();
     // The watchdog keeps running even if the calls time out, since the peer has still not replied.
     const checkSilence = (): void => {
-      this.#cancelWatch = undefined;
+      this.#cancelWatchdog = undefined;
       if (this.#silentSinceMs === undefined) return;
       const silentMs = clock.nowMs() - this.#silentSinceMs;
-      if (silentMs >= silenceMaxMs) return this.#giveUp(`it sent nothing for ${silenceMaxMs} ms`);
+      if (silentMs >= silenceMaxMs) return this.#abandonStream(`it sent nothing for ${silenceMaxMs} ms`);
       if (silentMs >= probeAfterMs) this.#stream?.write(pack([]));
-      this.#cancelWatch = clock.after(probeAfterMs, checkSilence);
+      this.#cancelWatchdog = clock.after(probeAfterMs, checkSilence);
     };
-    this.#cancelWatch ??= clock.after(probeAfterMs, checkSilence);
+    this.#cancelWatchdog ??= clock.after(probeAfterMs, checkSilence);
   }
 
-  #stopWatch(): void {
-    this.#cancelWatch?.();
-    this.#cancelWatch = undefined;
+  #stopWatchdog(): void {
+    this.#cancelWatchdog?.();
+    this.#cancelWatchdog = undefined;
     this.#silentSinceMs = undefined;
   }
 
   /** Abandons an unresponsive stream. */
-  #giveUp(reason: string): void {
+  #abandonStream(reason: string): void {
     const stream = this.#stream;
-    this.#lost(new Error(reason));
+    this.#onStreamLost(new Error(reason));
     stream?.cancel();
   }
 
-  #lost(cause: Error | undefined): void {
+  #onStreamLost(cause: Error | undefined): void {
     const { peer, clock, onChange } = this.#options;
     const wasUp = this.#state === "up";
     this.#state = "down";
     this.#stream = undefined;
     this.#cancelRetry?.();
-    this.#stopWatch();
+    this.#stopWatchdog();
     const delayMs = this.#backOff.nextMs();
     this.#retryAtMs = clock.nowMs() + delayMs;
     this.#cancelRetry = clock.after(delayMs, () => this.#connect("down"));
     if (wasUp) onChange?.(false);
     if (cause instanceof QuorumError && cause.code === "permission_denied") this.#options.onDenied?.(cause);
-    this.#denial = this.#options.tellsDenials === true ? denialIn(cause) : undefined;
+    this.#denial = this.#options.reportsDenials === true ? denialIn(cause) : undefined;
     const reason = cause === undefined ? "it closed the stream" : cause.message;
-    const what = wasUp ? `lost the connection to ${peer}` : `${peer} cannot be reached`;
-    this.#failAll("unavailable", `${what}: ${reason}`, cause);
+    const summary = wasUp ? `lost the connection to ${peer}` : `${peer} cannot be reached`;
+    this.#failAll("unavailable", `${summary}: ${reason}`, cause);
   }
 
   #failAll(code: "unavailable" | "cancelled", message: string, cause?: Error): void {
-    const sent = new QuorumError({ code, message, details: { mayHaveRun: true }, cause });
-    const unsent = this.#denial ?? new QuorumError({ code, message, details: { mayHaveRun: false }, cause });
+    const sentError = new QuorumError({ code, message, details: { mayHaveRun: true }, cause });
+    const unsentError = this.#denial ?? new QuorumError({ code, message, details: { mayHaveRun: false }, cause });
     this.#queue = [];
     this.#head = 0;
     for (const id of this.#calls.allIds()) {
-      const error = this.#calls.isSent(id) ? sent : unsent;
+      const error = this.#calls.isSent(id) ? sentError : unsentError;
       this.#calls.take(id)?.(error, undefined);
     }
   }
 
-  #sweepAt(atMs: number): void {
+  #scheduleSweep(atMs: number): void {
     const { clock } = this.#options;
     this.#cancelSweep?.();
     const nowMs = clock.nowMs();
@@ -392,7 +392,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   #sweep(): void {
     this.#sweepAtMs = Infinity;
     const { ids, nextMs } = this.#calls.expired(this.#options.clock.nowMs());
-    if (nextMs !== Infinity) this.#sweepAt(nextMs);
+    if (nextMs !== Infinity) this.#scheduleSweep(nextMs);
     for (const id of ids) this.#expire(id);
     this.#flushLater();
   }
@@ -414,7 +414,7 @@ const reconnectBounds = { firstMs: 50, longestMs: 1000 };
 // The retry delay suggested when the queue is full. It drains in one or two of the peer's event loop turns.
 const backOffHintMs = 50;
 
-function refusal(
+function notSentError(
   code: "cancelled" | "unavailable" | "resource_exhausted",
   message: string,
   retryAfterMs?: number,

@@ -101,17 +101,17 @@ class LaneServer<Request extends LaneMessage, Response extends LaneMessage, Requ
   #running = 0;
   #isBackPressured = false;
   #paused = false;
-  #flushing = false;
+  #isFlushScheduled = false;
   #draining = false;
-  #probed = false;
+  #owesProbeReply = false;
   #ended = false;
-  #cancelStall: CancelTimer | undefined;
-  readonly #drained: (() => void)[] = [];
+  #cancelStallTimer: CancelTimer | undefined;
+  readonly #drainWaiters: (() => void)[] = [];
   readonly #reply = (response: Response): void => {
     this.#queueReply(response);
   };
   readonly #flush = (): void => {
-    this.#flushing = false;
+    this.#isFlushScheduled = false;
     this.#send();
   };
 
@@ -136,15 +136,15 @@ class LaneServer<Request extends LaneMessage, Response extends LaneMessage, Requ
   }
 
   signalOf(request: LaneMessage): CancelSignal {
-    const known = this.#signals.get(request.id);
-    if (known) return known;
+    const existing = this.#signals.get(request.id);
+    if (existing) return existing;
     return this.#gone.aborted ? this.#gone : this.#signals.add(request.id);
   }
 
   drain(): Promise<void> {
     if (this.#ended) return Promise.resolve();
     this.#draining = true;
-    const drained = new Promise<void>((resolve) => this.#drained.push(resolve));
+    const drained = new Promise<void>((resolve) => this.#drainWaiters.push(resolve));
     this.#endIfDone();
     return drained;
   }
@@ -164,16 +164,16 @@ class LaneServer<Request extends LaneMessage, Response extends LaneMessage, Requ
 
   // An empty frame is a liveness probe. One answer covers all probes that arrive while the peer is not reading.
   #answerProbe(): void {
-    this.#probed = true;
-    if (!this.#isBackPressured && !this.#flushing) this.#send();
+    this.#owesProbeReply = true;
+    if (!this.#isBackPressured && !this.#isFlushScheduled) this.#send();
   }
 
   #dispatch(request: Request): void {
     const { cancelledId, dispatch, refuse, log } = this.#options;
-    const cancelled = cancelledId?.(request);
-    if (cancelled !== undefined) {
+    const idToCancel = cancelledId?.(request);
+    if (idToCancel !== undefined) {
       this.#signals
-        .get(cancelled)
+        .get(idToCancel)
         ?.abort(new QuorumError({ code: "cancelled", message: "the caller cancelled the call" }));
       return;
     }
@@ -195,15 +195,15 @@ class LaneServer<Request extends LaneMessage, Response extends LaneMessage, Requ
     this.#replies.push(response);
     this.#replyBytes += this.#options.bytesOf(response);
     if (this.#isBackPressured) this.#pauseIfFull();
-    if (this.#flushing || this.#isBackPressured) return;
-    this.#flushing = true;
+    if (this.#isFlushScheduled || this.#isBackPressured) return;
+    this.#isFlushScheduled = true;
     this.#options.clock.endOfTurn(this.#flush);
   }
 
   #send(): void {
     if (this.#ended) return;
-    if (this.#probed && !this.#isBackPressured) {
-      this.#probed = false;
+    if (this.#owesProbeReply && !this.#isBackPressured) {
+      this.#owesProbeReply = false;
       this.#isBackPressured = !this.#stream.write(this.#options.pack([]));
     }
     while (!this.#isBackPressured && this.#head < this.#replies.length) {
@@ -237,9 +237,9 @@ class LaneServer<Request extends LaneMessage, Response extends LaneMessage, Requ
 
   #onDrain(): void {
     this.#isBackPressured = false;
-    this.#cancelStall?.();
-    this.#cancelStall = undefined;
-    if (!this.#flushing) this.#send();
+    this.#cancelStallTimer?.();
+    this.#cancelStallTimer = undefined;
+    if (!this.#isFlushScheduled) this.#send();
   }
 
   get #outstanding(): number {
@@ -261,10 +261,10 @@ class LaneServer<Request extends LaneMessage, Response extends LaneMessage, Requ
   }
 
   #watchStall(): void {
-    if (!this.#isBackPressured || this.#cancelStall !== undefined) return;
+    if (!this.#isBackPressured || this.#cancelStallTimer !== undefined) return;
     const { clock, log, stallTimeoutMs = stallTimeoutMsDefault } = this.#options;
-    this.#cancelStall = clock.after(stallTimeoutMs, () => {
-      this.#cancelStall = undefined;
+    this.#cancelStallTimer = clock.after(stallTimeoutMs, () => {
+      this.#cancelStallTimer = undefined;
       if (!this.#isBackPressured || this.#ended) return;
       log.warn("lane.stalled", { waitingReplies: this.#replies.length - this.#head });
       this.#stream.cancel();
@@ -280,12 +280,12 @@ class LaneServer<Request extends LaneMessage, Response extends LaneMessage, Requ
   #end(error: Error | undefined): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#cancelStall?.();
+    this.#cancelStallTimer?.();
     this.#replies = [];
     this.#head = 0;
     const reason = error ?? new QuorumError({ code: "cancelled", message: "the caller has disconnected" });
     this.#gone.abort(reason);
     this.#signals.abortAll(reason);
-    for (const resolve of this.#drained) resolve();
+    for (const resolve of this.#drainWaiters) resolve();
   }
 }

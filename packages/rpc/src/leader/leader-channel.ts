@@ -24,7 +24,7 @@ import { type FoundLeader, searchLeader } from "./leader-search.js";
 const checkEveryMs = 600;
 /** A few redirects are enough, since each one means that the leader changed during the call. */
 const redirectsMax = 5;
-const learnedMax = 20;
+const learnedAddressesMax = 20;
 
 export interface LeaderChannelOptions {
   /** `host:port` of at least one SuperNode. These are never forgotten. */
@@ -38,7 +38,7 @@ export interface LeaderChannelOptions {
 interface OpenCall {
   readonly options: CallOptions;
   /** Converts a cancellation that was caused by a change of leader into `unavailable`. */
-  explain(thrown: unknown): QuorumError;
+  translateError(thrown: unknown): QuorumError;
   end(): void;
 }
 
@@ -47,7 +47,7 @@ export class LeaderChannel implements Channel {
   readonly #channels = new Map<string, Channel>();
   readonly #calls = new Set<AbortController>();
   readonly #closed = new AbortController();
-  #learned: readonly string[] = [];
+  #learnedAddresses: readonly string[] = [];
   #clusterId = "";
   #generation = 0;
   #leader: FoundLeader;
@@ -66,12 +66,12 @@ export class LeaderChannel implements Channel {
 
   /** The addresses of all known SuperNodes. */
   get addresses(): readonly string[] {
-    return [...new Set([...this.#options.addresses, ...this.#learned])];
+    return [...new Set([...this.#options.addresses, ...this.#learnedAddresses])];
   }
 
   /** Whether the cluster has, or has had, several SuperNodes. */
   get isGroup(): boolean {
-    return this.#learned.length > 0;
+    return this.#learnedAddresses.length > 0;
   }
 
   /**
@@ -82,8 +82,8 @@ export class LeaderChannel implements Channel {
     this.#clusterId = clusterId;
     if (!superNodes || superNodes.generation < this.#generation) return;
     if (clusterId !== "") this.#generation = superNodes.generation;
-    this.#learned = superNodes.addresses;
-    this.#armCheck();
+    this.#learnedAddresses = superNodes.addresses;
+    this.#scheduleLeaderCheck();
   }
 
   async unary<Request, Response>(
@@ -93,11 +93,13 @@ export class LeaderChannel implements Channel {
   ): Promise<Response> {
     const startedAtMs = this.#options.clock.nowMs();
     for (let redirects = 0; ; redirects += 1) {
-      const call = this.#open(this.#mustSearch(redirects) ? await this.#awaitLeader(options, startedAtMs) : options);
+      const call = this.#trackCall(
+        this.#mustSearch(redirects) ? await this.#awaitLeader(options, startedAtMs) : options,
+      );
       try {
         return await this.#channelTo(this.address).unary(method, request, call.options);
       } catch (thrown) {
-        const error = call.explain(thrown);
+        const error = call.translateError(thrown);
         if (!error.details.notLeader || redirects === redirectsMax) throw error;
       } finally {
         call.end();
@@ -113,7 +115,9 @@ export class LeaderChannel implements Channel {
     const startedAtMs = this.#options.clock.nowMs();
     let hasBegun = false;
     for (let redirects = 0; ; redirects += 1) {
-      const call = this.#open(this.#mustSearch(redirects) ? await this.#awaitLeader(options, startedAtMs) : options);
+      const call = this.#trackCall(
+        this.#mustSearch(redirects) ? await this.#awaitLeader(options, startedAtMs) : options,
+      );
       try {
         for await (const message of this.#channelTo(this.address).serverStream(method, request, call.options)) {
           hasBegun = true;
@@ -121,7 +125,7 @@ export class LeaderChannel implements Channel {
         }
         return;
       } catch (thrown) {
-        const error = call.explain(thrown);
+        const error = call.translateError(thrown);
         if (hasBegun || !error.details.notLeader || redirects === redirectsMax) throw error;
       } finally {
         call.end();
@@ -132,7 +136,7 @@ export class LeaderChannel implements Channel {
   /** Opens the stream to the last known leader, without a new search. */
   duplex<Request, Response>(method: Method<Request, Response>, options: CallOptions): Duplex<Request, Response> {
     const channel = this.#channelTo(this.address);
-    const call = this.#open(options);
+    const call = this.#trackCall(options);
     const stream = channel.duplex(method, call.options);
     return {
       write: (message) => stream.write(message),
@@ -145,7 +149,7 @@ export class LeaderChannel implements Channel {
       onEnd: (listener) =>
         stream.onEnd((error) => {
           call.end();
-          listener(error && call.explain(error));
+          listener(error && call.translateError(error));
         }),
     };
   }
@@ -164,16 +168,17 @@ export class LeaderChannel implements Channel {
   async #awaitLeader(options: CallOptions, startedAtMs: number): Promise<CallOptions> {
     const { clock } = this.#options;
     const { timeoutMs, signal } = options;
-    const leftMs = () => Math.max(1, Math.ceil(startedAtMs + (timeoutMs ?? 2 ** 30) - clock.nowMs()));
+    const remainingMs = () => Math.max(1, Math.ceil(startedAtMs + (timeoutMs ?? 2 ** 30) - clock.nowMs()));
     const wait = new AbortController();
     const endWait = (): void => wait.abort();
     signal?.addEventListener("abort", endWait, { once: true });
     if (signal?.aborted) endWait();
     try {
-      const isFound = await Promise.race([this.#search().then(() => true), pause(clock, leftMs(), wait.signal)]);
-      if (signal?.aborted) throw unsent("cancelled", "the call was cancelled");
-      if (!isFound) throw unsent("unavailable", `found no leading SuperNode within ${Math.round(timeoutMs ?? 0)} ms`);
-      return timeoutMs === undefined ? options : { ...options, timeoutMs: leftMs() };
+      const isFound = await Promise.race([this.#search().then(() => true), pause(clock, remainingMs(), wait.signal)]);
+      if (signal?.aborted) throw notSentError("cancelled", "the call was cancelled");
+      if (!isFound)
+        throw notSentError("unavailable", `found no leading SuperNode within ${Math.round(timeoutMs ?? 0)} ms`);
+      return timeoutMs === undefined ? options : { ...options, timeoutMs: remainingMs() };
     } finally {
       endWait();
       signal?.removeEventListener("abort", endWait);
@@ -182,9 +187,9 @@ export class LeaderChannel implements Channel {
 
   #search(): Promise<void> {
     return (this.#searching ??= searchLeader({
-      likely: this.address,
+      likelyLeader: this.address,
       addresses: () => this.addresses,
-      ask: (address, signal) => this.#ask(address, signal),
+      query: (address, signal) => this.#query(address, signal),
       signal: this.#closed.signal,
       clock: this.#options.clock,
     })
@@ -192,21 +197,22 @@ export class LeaderChannel implements Channel {
       .finally(() => (this.#searching = undefined)));
   }
 
-  async #ask(address: string, signal: AbortSignal): Promise<FindLeaderResponse> {
+  async #query(address: string, signal: AbortSignal): Promise<FindLeaderResponse> {
     const answer = await this.#channelTo(address).unary(ControlServiceService.findLeader, {}, { signal });
     const { generation = 0, addresses = [] } = answer.superNodes ?? {};
     if (this.#clusterId !== "" && answer.clusterId !== this.#clusterId) {
-      throw unsent("unavailable", `the SuperNode at ${address} does not belong to cluster ${this.#clusterId}`);
+      throw notSentError("unavailable", `the SuperNode at ${address} does not belong to cluster ${this.#clusterId}`);
     }
-    if (generation < this.#generation) throw unsent("unavailable", `the SuperNode at ${address} has been superseded`);
-    this.#learned = [...new Set([...addresses, ...this.#learned])].slice(0, learnedMax);
+    if (generation < this.#generation)
+      throw notSentError("unavailable", `the SuperNode at ${address} has been superseded`);
+    this.#learnedAddresses = [...new Set([...addresses, ...this.#learnedAddresses])].slice(0, learnedAddressesMax);
     return answer;
   }
 
   #switchTo(leader: FoundLeader): void {
-    const isNew = leader.address !== this.address && leader.term !== this.#leader.term;
+    const isNewLeader = leader.address !== this.address && leader.term !== this.#leader.term;
     this.#leader = leader;
-    if (!isNew) return;
+    if (!isNewLeader) return;
     for (const call of [...this.#calls]) call.abort();
     for (const [address, channel] of this.#channels) {
       if (address === leader.address) continue;
@@ -217,7 +223,7 @@ export class LeaderChannel implements Channel {
     }
   }
 
-  #open(options: CallOptions): OpenCall {
+  #trackCall(options: CallOptions): OpenCall {
     const { signal } = options;
     const { address } = this;
     const call = new AbortController();
@@ -225,10 +231,10 @@ export class LeaderChannel implements Channel {
     signal?.addEventListener("abort", cancel, { once: true });
     if (signal?.aborted) cancel();
     this.#calls.add(call);
-    this.#armCheck();
+    this.#scheduleLeaderCheck();
     return {
       options: { ...options, signal: call.signal },
-      explain: (thrown) => {
+      translateError: (thrown) => {
         const cause = QuorumError.from(thrown);
         if (cause.code !== "cancelled" || !call.signal.aborted || signal?.aborted) return cause;
         const message = `the SuperNode at ${address} is no longer the leader`;
@@ -241,24 +247,24 @@ export class LeaderChannel implements Channel {
     };
   }
 
-  #armCheck(): void {
+  #scheduleLeaderCheck(): void {
     if (this.#cancelCheck || this.#calls.size === 0 || !this.#mustSearch() || this.#closed.signal.aborted) return;
-    const again = (): void => {
+    const reschedule = (): void => {
       this.#cancelCheck = undefined;
-      this.#armCheck();
+      this.#scheduleLeaderCheck();
     };
-    this.#cancelCheck = this.#options.clock.after(checkEveryMs, () => void this.#search().then(again, again));
+    this.#cancelCheck = this.#options.clock.after(checkEveryMs, () => void this.#search().then(reschedule, reschedule));
   }
 
   #channelTo(address: string): Channel {
     const { network, connection } = this.#options;
-    if (this.#closed.signal.aborted) throw unsent("cancelled", "the channel to the SuperNodes was closed");
+    if (this.#closed.signal.aborted) throw notSentError("cancelled", "the channel to the SuperNodes was closed");
     const channel = this.#channels.get(address) ?? network.connect({ ...connection, address });
     this.#channels.set(address, channel);
     return channel;
   }
 }
 
-function unsent(code: "cancelled" | "unavailable", message: string): QuorumError {
+function notSentError(code: "cancelled" | "unavailable", message: string): QuorumError {
   return new QuorumError({ code, message, details: { mayHaveRun: false } });
 }

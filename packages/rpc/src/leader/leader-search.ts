@@ -4,7 +4,7 @@ import type { FindLeaderResponse } from "@quorumfs/proto";
 
 /** How long only the likely leader is asked. If it hangs, it delays the search by no more than this. */
 const headStartMs = 100;
-const askEveryMs = 100;
+const pollEveryMs = 100;
 /** Several times as long as a leader failover. */
 const searchTimeoutMs = 4000;
 
@@ -15,10 +15,10 @@ export interface FoundLeader {
 }
 
 export interface LeaderSearchOptions {
-  readonly likely: string;
+  readonly likelyLeader: string;
   /** The addresses to poll. The list may grow with each answer. */
   readonly addresses: () => readonly string[];
-  readonly ask: (address: string, signal: AbortSignal) => Promise<FindLeaderResponse>;
+  readonly query: (address: string, signal: AbortSignal) => Promise<FindLeaderResponse>;
   readonly signal: AbortSignal;
   readonly clock: Clock;
 }
@@ -29,42 +29,42 @@ export interface LeaderSearchOptions {
  * @throws QuorumError `unavailable` at once if none can be reached, and after some seconds if none leads; `permission_denied`
  */
 export async function searchLeader(options: LeaderSearchOptions): Promise<FoundLeader> {
-  const { likely, addresses, ask, clock } = options;
+  const { likelyLeader, addresses, query, clock } = options;
   const search = new AbortController();
   const { signal } = search;
   setMaxListeners(0, signal);
-  const outcomes = new Map<string, QuorumError | "silent" | "follows">();
+  const outcomes = new Map<string, QuorumError | "pending" | "follower">();
   const end = (): void => search.abort();
   let leader: FoundLeader | undefined;
 
-  const askOthers = (): void => {
-    for (const address of addresses()) if (!outcomes.has(address)) void keepAsking(address);
+  const pollOthers = (): void => {
+    for (const address of addresses()) if (!outcomes.has(address)) void poll(address);
   };
-  const keepAsking = async (address: string): Promise<void> => {
-    outcomes.set(address, "silent");
+  const poll = async (address: string): Promise<void> => {
+    outcomes.set(address, "pending");
     while (!signal.aborted) {
-      const answer = await ask(address, signal).catch((thrown: unknown) => QuorumError.from(thrown));
+      const answer = await query(address, signal).catch((thrown: unknown) => QuorumError.from(thrown));
       if (signal.aborted) return;
       leader = leaderIn(answer, address);
       if (leader) return end();
-      outcomes.set(address, answer instanceof QuorumError ? answer : "follows");
-      askOthers();
+      outcomes.set(address, answer instanceof QuorumError ? answer : "follower");
+      pollOthers();
       if ([...outcomes.values()].every((outcome) => outcome instanceof QuorumError)) return end();
-      await pause(clock, askEveryMs, signal);
+      await pause(clock, pollEveryMs, signal);
     }
   };
 
   options.signal.addEventListener("abort", end);
-  const cancelHeadStart = clock.after(headStartMs, askOthers);
-  void keepAsking(likely);
+  const cancelHeadStart = clock.after(headStartMs, pollOthers);
+  void poll(likelyLeader);
   await pause(clock, searchTimeoutMs, signal);
   end();
   cancelHeadStart();
   options.signal.removeEventListener("abort", end);
   if (leader) return leader;
   const errors = [...outcomes.values()].filter((outcome) => outcome instanceof QuorumError);
-  const followers = [...outcomes.keys()].filter((address) => outcomes.get(address) === "follows");
-  throw errors.find(({ code }) => code === "permission_denied") ?? noLeader(followers, errors[0]);
+  const followers = [...outcomes.keys()].filter((address) => outcomes.get(address) === "follower");
+  throw errors.find(({ code }) => code === "permission_denied") ?? noLeaderError(followers, errors[0]);
 }
 
 function leaderIn(answer: FindLeaderResponse | QuorumError, address: string): FoundLeader | undefined {
@@ -73,7 +73,7 @@ function leaderIn(answer: FindLeaderResponse | QuorumError, address: string): Fo
   return answer.leads ? { address, term: `${answer.superNodes?.generation}.${answer.term}` } : undefined;
 }
 
-function noLeader(followers: readonly string[], cause: QuorumError | undefined): QuorumError {
+function noLeaderError(followers: readonly string[], cause: QuorumError | undefined): QuorumError {
   if (followers.length === 0) {
     const message = cause?.message ?? "no SuperNode has answered in time";
     return new QuorumError({ code: "unavailable", message, details: { mayHaveRun: false }, cause });

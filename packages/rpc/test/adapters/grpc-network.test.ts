@@ -94,7 +94,7 @@ describe("unary", () => {
     expect(error.message).toContain("connection refused");
   });
 
-  test("a timeout is unavailable, marked as possibly executed, and aborts the handler", async () => {
+  test("a timeout fails with unavailable, marked as possibly executed, and aborts the handler", async () => {
     const { promise: aborted, resolve: abort } = deferred<void>();
     const listener = await listen(
       unaryRoute(echo, (_, context) => {

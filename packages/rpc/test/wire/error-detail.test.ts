@@ -8,12 +8,12 @@ function roundTrip(error: QuorumError): QuorumError {
 }
 
 describe("error detail", () => {
-  test.each(errorCodes)("%s survives the wire", (code: ErrorCode) => {
+  test.each(errorCodes)("%s survives encoding and decoding", (code: ErrorCode) => {
     const back = roundTrip(new QuorumError({ code, message: `this is ${code}` }));
     expect(back).toMatchObject({ code, message: `this is ${code}`, details: {} });
   });
 
-  test("all details meant for the caller survive the wire", () => {
+  test("all details meant for the caller survive encoding and decoding", () => {
     const details = {
       needed: 2,
       got: 0,

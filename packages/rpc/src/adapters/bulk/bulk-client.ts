@@ -25,7 +25,7 @@ const fallbackMs = 10_000;
 export class BulkClient {
   readonly #options: ConnectOptions;
   readonly #contexts: TlsContexts | undefined;
-  readonly #all = new Set<BulkConnection>();
+  readonly #connections = new Set<BulkConnection>();
   /** The idle connections, with the most recently used one last. */
   readonly #idle: BulkConnection[] = [];
   #isOffered = false;
@@ -48,7 +48,7 @@ export class BulkClient {
     signal: CancelSignal | undefined,
   ): Duplex<Request, Response> | undefined {
     if (!this.#isOffered || this.#isClosed || !bulkPaths.has(method.path)) return undefined;
-    if (this.#idle.length === 0 && this.#all.size >= bulkConnectionsMax) return undefined;
+    if (this.#idle.length === 0 && this.#connections.size >= bulkConnectionsMax) return undefined;
     const { identity, credentials } = this.#options;
     const metadata = new Map(credentials ? [...identity, ...credentials()] : identity);
     return (this.#idle.pop() ?? this.#connect()).call(method, metadata, signal);
@@ -57,7 +57,7 @@ export class BulkClient {
   /** Ends all connections and their calls. Idempotent. */
   close(): void {
     this.#isClosed = true;
-    for (const connection of this.#all) connection.close();
+    for (const connection of this.#connections) connection.close();
   }
 
   #connect(): BulkConnection {
@@ -67,7 +67,7 @@ export class BulkClient {
       readyEvent: this.#options.server ? "secureConnect" : "connect",
       onIdle: () => this.#idle.push(connection),
       onClose: (wasRefused) => {
-        this.#all.delete(connection);
+        this.#connections.delete(connection);
         if (this.#idle.includes(connection)) this.#idle.splice(this.#idle.indexOf(connection), 1);
         if (!wasRefused) return;
         // The server may have been downgraded, or be behind a proxy that speaks only HTTP/2.
@@ -75,7 +75,7 @@ export class BulkClient {
         this.#fallbackUntilMs = performance.now() + fallbackMs;
       },
     });
-    this.#all.add(connection);
+    this.#connections.add(connection);
     return connection;
   }
 
@@ -144,9 +144,8 @@ class BulkConnection implements FrameHandler {
     this.#frames.close();
   }
 
-  wants(kind: FrameKind): boolean {
-    if (kind === frameKinds.call || !this.#call)
-      throw invalidArgument("the server sent a frame that was not asked for");
+  acceptsFrame(kind: FrameKind): boolean {
+    if (kind === frameKinds.call || !this.#call) throw invalidArgument("the server sent an unexpected frame");
     this.#wasAnswered = true;
     return true;
   }

@@ -30,8 +30,8 @@ const idleMs = 6 * bulkIdleMs;
 const unsentAnswersMax = 1;
 
 // One error object serves all calls, because a stack trace for each would be expensive.
-const disconnected = new QuorumError({ code: "unavailable", message: "the caller has disconnected" });
-const callEnded = new QuorumError({ code: "cancelled", message: "the call has ended" });
+const disconnectedError = new QuorumError({ code: "unavailable", message: "the caller has disconnected" });
+const callEndedError = new QuorumError({ code: "cancelled", message: "the call has ended" });
 
 interface BulkRoute {
   readonly handle: Extract<Route, { kind: "duplex" }>["handle"];
@@ -95,7 +95,7 @@ class ServedConnection implements FrameHandler {
     return this.closed;
   }
 
-  wants(kind: FrameKind): boolean {
+  acceptsFrame(kind: FrameKind): boolean {
     const isInOrder = kind === frameKinds.call ? !this.#isReceiving && !this.#call?.isOpen : this.#isReceiving;
     if (!isInOrder) throw invalidArgument("a bulk connection carries one call at a time");
     return kind !== frameKinds.message || this.#call?.isOpen === true;
@@ -130,7 +130,7 @@ class ServedConnection implements FrameHandler {
       },
     });
     const { peer, proved } = this.#caller;
-    this.#call?.signal.abort(callEnded);
+    this.#call?.signal.abort(callEndedError);
     this.#call = call;
     try {
       route.handle(call, { peer, proved, identity: metadata, signal: call.signal });
@@ -175,7 +175,7 @@ class ServedCall extends BulkStream<unknown, unknown> implements ServedDuplex<un
   }
 
   fail(error: unknown): void {
-    if (this.isOpen) this.#finish([this.#route.detailOf(error)], callEnded);
+    if (this.isOpen) this.#finish([this.#route.detailOf(error)], callEndedError);
   }
 
   reuse(bytes: Uint8Array): void {
@@ -199,8 +199,8 @@ class ServedCall extends BulkStream<unknown, unknown> implements ServedDuplex<un
 
   onDisconnect(): void {
     this.socket = undefined;
-    this.settle(disconnected);
-    this.signal.abort(disconnected);
+    this.settle(disconnectedError);
+    this.signal.abort(disconnectedError);
   }
 
   #finish(status: readonly Uint8Array[], outcome: Error | undefined): void {
@@ -208,12 +208,12 @@ class ServedCall extends BulkStream<unknown, unknown> implements ServedDuplex<un
     if (!socket) return;
     this.socket = undefined;
     socket.send(frameKinds.end, status, () => {
-      this.signal.abort(callEnded);
+      this.signal.abort(callEndedError);
       this.#events.onSent();
     });
     this.#events.onEnded();
     this.settle(outcome);
-    if (outcome) this.signal.abort(callEnded);
+    if (outcome) this.signal.abort(callEndedError);
     // Discard whatever the client still sends.
     socket.resume();
   }

@@ -13,8 +13,8 @@ import { readInto, type Reader } from "./read-into.js";
 export const frameKinds = { call: 0x51, message: 0x52, end: 0x53 } as const;
 export type FrameKind = (typeof frameKinds)[keyof typeof frameKinds];
 
-const at = { kind: 0, length: 1, contentOffset: 5 } as const;
-const headBytes = 7;
+const headerOffsets = { kind: 0, length: 1, contentOffset: 5 } as const;
+const headerBytes = 7;
 
 /**
  * Frame headers and small frames are read into this buffer and are copied out at once, so all connections can share it.
@@ -26,7 +26,7 @@ const copyBytesMax = 4096;
 
 export interface FrameHandler {
   /** Whether the incoming frame is needed; if not, it is skipped. @throws to close the connection */
-  wants(kind: FrameKind): boolean;
+  acceptsFrame(kind: FrameKind): boolean;
   /** @throws to close the connection */
   onFrame(kind: FrameKind, body: Buffer): void;
   /** Called once. */
@@ -40,14 +40,14 @@ export class FramedSocket implements Reader {
   #isStarted = false;
   #cause: unknown;
 
-  readonly #head = Buffer.alloc(headBytes);
-  #headFilled = 0;
+  readonly #header = Buffer.alloc(headerBytes);
+  #headerFilled = 0;
   /** The frame whose header has arrived. It has no body if it is being skipped. */
-  #frame: { readonly kind: FrameKind; readonly body: Buffer | undefined; missing: number } | undefined;
+  #frame: { readonly kind: FrameKind; readonly body: Buffer | undefined; missingBytes: number } | undefined;
   #target: Buffer = staging;
   #isPaused = false;
   /** Bytes that arrived during a pause. */
-  readonly #held: Buffer[] = [];
+  readonly #pausedInput: Buffer[] = [];
   #isParsing = false;
 
   #unsent: Uint8Array[] = [];
@@ -67,7 +67,7 @@ export class FramedSocket implements Reader {
   start(): void {
     this.#isStarted = true;
     readInto(this.#socket, this);
-    if (this.#held.length > 0) this.#socket.pause();
+    if (this.#pausedInput.length > 0) this.#socket.pause();
     else this.#socket.resume();
     this.#flush();
   }
@@ -80,7 +80,7 @@ export class FramedSocket implements Reader {
   /** How much of the next frame's body has arrived. */
   get partialBytes(): number {
     const frame = this.#frame;
-    return frame?.body ? frame.body.length - frame.missing : 0;
+    return frame?.body ? frame.body.length - frame.missingBytes : 0;
   }
 
   /**
@@ -90,32 +90,33 @@ export class FramedSocket implements Reader {
    */
   send(kind: FrameKind, pieces: readonly Uint8Array[], onSent?: () => void): void {
     if (this.#unsent.length === 0) process.nextTick(this.#flush);
-    const head = Buffer.allocUnsafe(headBytes);
+    const header = Buffer.allocUnsafe(headerBytes);
     let length = 0;
     let contentOffset: number | undefined;
     for (const piece of pieces) {
       if (piece.length > copyBytesMax) contentOffset ??= length;
       length += piece.length;
     }
-    head[at.kind] = kind;
-    head.writeUInt32BE(length, at.length);
-    head.writeUInt16BE((contentOffset ?? 0) % pageBytes, at.contentOffset);
-    this.#unsent.push(head, ...pieces);
+    header[headerOffsets.kind] = kind;
+    header.writeUInt32BE(length, headerOffsets.length);
+    header.writeUInt16BE((contentOffset ?? 0) % pageBytes, headerOffsets.contentOffset);
+    this.#unsent.push(header, ...pieces);
     if (onSent) this.#onSent.push(onSent);
   }
 
   readonly #flush = (): void => {
     const socket = this.#socket;
     if (!this.#isStarted || this.#unsent.length === 0 || socket.destroyed) return;
-    const pieces = joinSmall(this.#unsent);
+    const pieces = joinSmallPieces(this.#unsent);
     const onSent = this.#onSent;
     this.#unsent = [];
     this.#onSent = [];
-    const sent = (error?: Error | null): void => {
+    const onWritten = (error?: Error | null): void => {
       if (!error) for (const callback of onSent) callback();
     };
     socket.cork();
-    for (const [index, piece] of pieces.entries()) socket.write(piece, index === pieces.length - 1 ? sent : undefined);
+    for (const [index, piece] of pieces.entries())
+      socket.write(piece, index === pieces.length - 1 ? onWritten : undefined);
     socket.uncork();
   };
 
@@ -128,10 +129,10 @@ export class FramedSocket implements Reader {
     if (!this.#isPaused) return;
     this.#isPaused = false;
     if (this.#isParsing) return;
-    const held = this.#held.splice(0);
+    const pausedInput = this.#pausedInput.splice(0);
     this.#parse(staging, 0);
-    for (const bytes of held) this.#parse(bytes, bytes.length);
-    if (held.length > 0 && this.#held.length === 0) this.#socket.resume();
+    for (const bytes of pausedInput) this.#parse(bytes, bytes.length);
+    if (pausedInput.length > 0 && this.#pausedInput.length === 0) this.#socket.resume();
   }
 
   close(cause?: unknown): void {
@@ -141,14 +142,14 @@ export class FramedSocket implements Reader {
 
   target(): Uint8Array {
     const frame = this.#frame;
-    const isDirect = frame?.body !== undefined && frame.missing > 0 && this.#held.length === 0;
-    this.#target = isDirect ? frame.body.subarray(frame.body.length - frame.missing) : staging;
+    const isDirect = frame?.body !== undefined && frame.missingBytes > 0 && this.#pausedInput.length === 0;
+    this.#target = isDirect ? frame.body.subarray(frame.body.length - frame.missingBytes) : staging;
     return this.#target;
   }
 
   filled(bytes: number): void {
     const isDirect = this.#target !== staging;
-    if (isDirect && this.#frame) this.#frame.missing -= bytes;
+    if (isDirect && this.#frame) this.#frame.missingBytes -= bytes;
     this.#parse(staging, isDirect ? 0 : bytes);
   }
 
@@ -158,25 +159,25 @@ export class FramedSocket implements Reader {
     try {
       while (!this.#isPaused && !this.#socket.destroyed) {
         const frame = this.#frame;
-        if (frame?.missing === 0) {
+        if (frame?.missingBytes === 0) {
           this.#frame = undefined;
           if (frame.body) this.#handler.onFrame(frame.kind, frame.body);
         } else if (start === length) {
           return;
         } else if (frame) {
-          const end = Math.min(length, start + frame.missing);
-          if (frame.body) bytes.copy(frame.body, frame.body.length - frame.missing, start, end);
-          frame.missing -= end - start;
+          const end = Math.min(length, start + frame.missingBytes);
+          if (frame.body) bytes.copy(frame.body, frame.body.length - frame.missingBytes, start, end);
+          frame.missingBytes -= end - start;
           start = end;
         } else {
-          const copied = bytes.copy(this.#head, this.#headFilled, start, length);
+          const copied = bytes.copy(this.#header, this.#headerFilled, start, length);
           start += copied;
-          this.#headFilled += copied;
-          if (this.#headFilled === headBytes) this.#beginFrame();
+          this.#headerFilled += copied;
+          if (this.#headerFilled === headerBytes) this.#beginFrame();
         }
       }
       if (start === length) return;
-      this.#held.push(Buffer.from(bytes.subarray(start, length)));
+      this.#pausedInput.push(Buffer.from(bytes.subarray(start, length)));
       this.#socket.pause();
     } catch (thrown) {
       this.close(thrown);
@@ -186,17 +187,19 @@ export class FramedSocket implements Reader {
   }
 
   #beginFrame(): void {
-    const head = this.#head;
-    const kind = head[at.kind];
-    const length = head.readUInt32BE(at.length);
-    this.#headFilled = 0;
+    const header = this.#header;
+    const kind = header[headerOffsets.kind];
+    const length = header.readUInt32BE(headerOffsets.length);
+    this.#headerFilled = 0;
     if (kind !== frameKinds.call && kind !== frameKinds.message && kind !== frameKinds.end) {
       throw invalidArgument("the peer does not speak the bulk protocol");
     }
     const lengthMax = kind === frameKinds.message ? bulkMessageBytesMax : headerBytesMax;
     if (length > lengthMax) throw invalidArgument(`a frame of ${length} bytes exceeds the limit of ${lengthMax}`);
-    const body = this.#handler.wants(kind) ? this.#allocate(length, head.readUInt16BE(at.contentOffset)) : undefined;
-    this.#frame = { kind, body, missing: length };
+    const body = this.#handler.acceptsFrame(kind)
+      ? this.#allocate(length, header.readUInt16BE(headerOffsets.contentOffset))
+      : undefined;
+    this.#frame = { kind, body, missingBytes: length };
   }
 
   #allocate(length: number, contentOffset: number): Buffer {
@@ -206,7 +209,7 @@ export class FramedSocket implements Reader {
   }
 }
 
-function joinSmall(pieces: readonly Uint8Array[]): readonly Uint8Array[] {
+function joinSmallPieces(pieces: readonly Uint8Array[]): readonly Uint8Array[] {
   const joined: Uint8Array[] = [];
   let small: Uint8Array[] = [];
   for (const piece of pieces) {

@@ -21,8 +21,8 @@ export function readInto(socket: Socket, reader: Reader): boolean {
   );
   const handle: unknown = Reflect.get(socket, "_handle");
   // Pass on any bytes that Node.js has already buffered.
-  const early: unknown = socket.readableLength > 0 ? socket.read() : undefined;
-  if (early instanceof Uint8Array) copy(early, reader);
+  const bufferedBytes: unknown = socket.readableLength > 0 ? socket.read() : undefined;
+  if (bufferedBytes instanceof Uint8Array) copy(bufferedBytes, reader);
   if (socket.destroyed || !buffer || !callback || !generator || !supportsUserBuffer(handle)) {
     socket.on("data", (bytes: Buffer) => copy(bytes, reader));
     return false;

@@ -1,8 +1,14 @@
 import { describe, expect, test } from "@jest/globals";
-import { type ChunkPlaces, isPrevented, isSafe, isWanted, worstOf } from "../../src/cluster/chunk-places.js";
+import {
+  type ChunkPlacement,
+  isQuorumImpossible,
+  hasQuorum,
+  wouldHelpQuorum,
+  weakestGroup,
+} from "../../src/cluster/chunk-placement.js";
 
-const one: ChunkPlaces = { groups: [{ nodes: [1, 2, 3], needed: 2 }], nodes: [1, 2, 3] };
-const moving: ChunkPlaces = {
+const one: ChunkPlacement = { groups: [{ nodes: [1, 2, 3], needed: 2 }], nodes: [1, 2, 3] };
+const moving: ChunkPlacement = {
   groups: [
     { nodes: [1, 2, 3], needed: 2 },
     { nodes: [3, 4, 5], needed: 2 },
@@ -15,7 +21,7 @@ const among =
     nodes.includes(node);
 
 describe("the write quorum of a chunk", () => {
-  const rows: readonly (readonly [string, ChunkPlaces, readonly number[], boolean])[] = [
+  const rows: readonly (readonly [string, ChunkPlacement, readonly number[], boolean])[] = [
     ["W of one group", one, [1, 3], true],
     ["less than W", one, [1], false],
     ["W of the old group of a partition that moves, and not of the new one", moving, [1, 2, 3], false],
@@ -24,21 +30,21 @@ describe("the write quorum of a chunk", () => {
     ["nobody knows where it belongs", { groups: [], nodes: [] }, [1, 2, 3], false],
   ];
   test.each(rows)("%s", (_name, places, holders, safe) => {
-    expect(isSafe(places, among(...holders))).toBe(safe);
+    expect(hasQuorum(places, among(...holders))).toBe(safe);
   });
 
-  test("wants a copy only on a node that lacks one, in a group that is short of its quorum", () => {
-    const wanted = (node: number) => isWanted(moving, node, among(1, 2));
+  test("is helped only by a copy on a node that lacks one, in a group that is short of its quorum", () => {
+    const wanted = (node: number) => wouldHelpQuorum(moving, node, among(1, 2));
     expect([1, 2, 3, 4, 5].filter(wanted)).toEqual([3, 4, 5]);
   });
 
   test("reports the group that is furthest from its quorum", () => {
-    expect(worstOf(moving, among(1, 2))).toEqual({ needed: 2, got: 0 });
-    expect(worstOf(moving, among(3, 4))).toEqual({ needed: 2, got: 1 });
+    expect(weakestGroup(moving, among(1, 2))).toEqual({ needed: 2, got: 0 });
+    expect(weakestGroup(moving, among(3, 4))).toEqual({ needed: 2, got: 1 });
   });
 
   test("cannot be reached if too many nodes of any group have refused", () => {
-    expect(isPrevented(moving, among(1))).toBe(false);
-    expect(isPrevented(moving, among(4, 5))).toBe(true);
+    expect(isQuorumImpossible(moving, among(1))).toBe(false);
+    expect(isQuorumImpossible(moving, among(4, 5))).toBe(true);
   });
 });
