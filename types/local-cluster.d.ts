@@ -286,7 +286,7 @@ interface DelayOptions extends Direction {
 }
 /** A handle to an injected fault. */
 interface Fault {
-  /** How many messages it has affected so far. */
+  /** How many messages the fault has affected so far. */
   readonly hits: number;
   /** Removes the fault. Idempotent; `heal()` removes all faults. */
   end(): void;

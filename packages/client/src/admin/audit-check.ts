@@ -219,7 +219,7 @@ export class AuditChecker {
   #checkOtherLogs(expired: readonly ExpiredAudit[]): void {
     const { node, heads, hasLeft = false, accepted = [] } = this.#evidence;
     if (hasLeft && ![...heads, ...accepted].some((record) => record.node === node)) {
-      const message = "the node left the cluster before it reported on its log; any entries that it had are missing";
+      const message = "the node has left the cluster without reporting on its log; any entries that it had are missing";
       this.#report("removed", { entries: [0, 0], ms: [0, 0] }, message);
     }
     for (const { node: reportingNode, log, entries, atMs } of newestHeads(heads)) {

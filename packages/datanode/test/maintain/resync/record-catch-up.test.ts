@@ -12,7 +12,7 @@ import {
 } from "@quorumfs/core";
 import type { SettleResult } from "../../../src/vote/coordinator/operations.js";
 import type { OnAnswer } from "../../../src/vote/coordinator/vote-links.js";
-import type { LackingRecord } from "../../../src/maintain/resync/lacking-records.js";
+import type { MissingRecord } from "../../../src/maintain/resync/missing-records.js";
 import { type CatchUpResult, RecordCatchUp } from "../../../src/maintain/resync/record-catch-up.js";
 import { TransferPace } from "../../../src/maintain/resync/transfer-pace.js";
 import { clusterOf } from "../../serve/large-files/fixture.js";
@@ -87,12 +87,12 @@ class Subject {
   }
 
   /** Gives the source node a record. */
-  has(path: string, accepted: Ballot, value: Value): LackingRecord {
+  has(path: string, accepted: Ballot, value: Value): MissingRecord {
     this.answers.set(path, { kind: "state", accepted, value, committed: zeroBallot, floor: 0 });
     return lacking(path, accepted, { size: value.size, isTombstone: value.kind === "tombstone" });
   }
 
-  async fetch(...records: readonly LackingRecord[]): Promise<CatchUpResult & { readonly done: readonly string[] }> {
+  async fetch(...records: readonly MissingRecord[]): Promise<CatchUpResult & { readonly done: readonly string[] }> {
     const done: string[] = [];
     const { signal } = this.stop;
     const fetching = this.#catchUp.fetch(source, records, { signal, onDone: ({ path }) => void done.push(path) });
@@ -103,7 +103,7 @@ class Subject {
   }
 }
 
-function lacking(path: string, accepted: Ballot, more: Partial<LackingRecord> = {}): LackingRecord {
+function lacking(path: string, accepted: Ballot, more: Partial<MissingRecord> = {}): MissingRecord {
   const partition = partitionOf(files, path);
   return { bucket: files, path, partition, layout: 1, accepted, size: 9, isTombstone: false, ...more };
 }
