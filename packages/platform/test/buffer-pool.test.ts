@@ -6,7 +6,7 @@ const newPool = () => new BufferPool((length) => new ArrayBuffer(length));
 
 afterEach(() => void jest.useRealTimers());
 
-test("a buffer returned through any of its views is reused, but only once", () => {
+test("a buffer can be returned through any view, and is not lent twice if it is returned twice", () => {
   const pool = newPool();
   const first = pool.take(bytes);
   pool.giveBack(first.subarray(9, 99));

@@ -20,7 +20,10 @@ export interface Identity {
   readonly fault: RememberedFault | undefined;
 }
 
-/** `given_up` means that the cluster has recovered without this node, so the store must not be set aside either. */
+/**
+ * `given_up` means that the cluster has recovered without this node. Such a store is refused too, but it is never set
+ * aside and replaced by an empty one, because it may hold files that the cluster has lost.
+ */
 type RememberedFault = FinalFault | "given_up";
 
 /** The faults that make a store permanently unusable. */
@@ -53,7 +56,7 @@ const keys = {
  *
  * A permanently refused store is left unchanged: each run would make it look newer, until the cluster accepted it.
  *
- * @throws QuorumError `corruptError` if the stored identity is invalid
+ * @throws QuorumError `corrupt` if the stored identity is invalid
  */
 export async function openIdentity(options: {
   readonly disk: Disk;

@@ -72,6 +72,7 @@ export class Maintenance {
       conditions,
       events,
       onScrubbed: () => {
+        // After each scrub, check that every chunk is still needed by its file and is coded as its bucket requires.
         large.ownerChecks.checkAll();
         coding.rescan();
       },
@@ -97,6 +98,7 @@ export class Maintenance {
       refresh,
       hasPiecesToHandOver: () => coding.hasPiecesToHandOver,
       onSynced: () => {
+        // Report the progress in a heartbeat now, and check that the fetched chunks are still needed by their files.
         cluster.hurry();
         large.ownerChecks.checkHere();
       },

@@ -41,6 +41,7 @@ export class TlsContexts {
 export function provedBy(certificate: X509Certificate): ProvedCaller {
   const uris = (certificate.subjectAltName ?? "").split(", ").flatMap((name) => /^URI:(.*)$/.exec(name)?.[1] ?? []);
   const [name] = uris.flatMap((uri) => parseCertificateName(uri) ?? []);
+  // Certificates are backdated by the leeway, so add it to get the real time of issue.
   return { name, issuedAtMs: Date.parse(certificate.validFrom) + certificateLeewayMs };
 }
 

@@ -53,7 +53,7 @@ export interface Tables {
   apply(writes: readonly LmdbWrite[]): Promise<void>;
   /** Synchronous version of `apply`. */
   applySync(writes: readonly LmdbWrite[]): void;
-  /** Missing in a store that is not encrypted. */
+  /** Re-encrypts a batch of rows with the current data key; undefined when none are left. Only in encrypted stores. */
   rewriteSome?(): Promise<RewriteStep | undefined>;
   close(): Promise<void>;
 }

@@ -97,9 +97,11 @@ export class OrderedTree {
   }
 
   /**
-   * Applies changes in memory. The caller must persist the returned rows and {@link state} atomically, then call {@link markDurable}.
+   * Applies changes in memory. The caller must persist the returned rows and {@link state} atomically, then call
+   * {@link markDurable}.
    *
    * @param changes sorted by key, without duplicates
+   * @param onCount called for each key that is added (1) or removed (-1)
    * @returns the rows to write; an undefined value means delete
    * @throws QuorumError `corrupt`, in which case nothing has changed
    */

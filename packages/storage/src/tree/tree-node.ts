@@ -1,7 +1,8 @@
 /**
  * Nodes of an ordered tree, as they are in memory and as bytes. Part of the storage format; numbers are little-endian.
  *
- *     0  u8  1: leaf, 2: branch        1  u32  entries        5  u32  CRC-32 of this and of the entries' keys
+ *     0  u8  1: leaf, 2: branch        1  u32  number of entries
+ *     5  u32  CRC-32 of bytes 0 to 4, and of everything from byte 9 up to the values
  *     9  for each entry: u16 length of the key, u32 length of the value, the key;
  *        if the value's length is 0xffffffff (always, in a branch): u48 number of the row with the value or child
  *        the values, one after the other

@@ -62,6 +62,7 @@ export async function findMissingRecords(options: {
   let bytes = 0;
   let damaged = 0;
   let isPartial = false;
+  // Called when the peer has sent its recent changes, or pauses. Stopping there makes the result partial.
   const shouldStopEarly = () => (isPartial = recentOnly);
   const floors = await replica.floorsOf(layouts.keys());
 
@@ -71,6 +72,7 @@ export async function findMissingRecords(options: {
     const layout = layouts.get(partition);
     // Skip buckets that are deleted or being deleted.
     if (record.kind === "corrupt" || layout === undefined || store.view.buckets.get(bucket)?.deleting !== false) return;
+    // Undefined if the local record is damaged; zero if there is none.
     const localBallot = replica.acceptedOf(bucket, path);
     if (!localBallot) damaged += 1;
     if (!localBallot || compareBallots(record.accepted, localBallot) <= 0) return;

@@ -34,6 +34,7 @@ export interface AuditLogOptions extends AuditRetention {
 
 /** The durable position of the log. */
 export interface AuditPosition extends AuditPoint {
+  /** The log's random name. */
   readonly log: string;
 }
 
@@ -100,7 +101,7 @@ export class AuditLog {
     this.append(JSON.stringify({ at: this.#options.clock.wallMs(), op: "note", ...fields, note: text }));
   }
 
-  /** How many entries have expired. They may be deleted once the SuperNode knows; see {@link removeExpired}. */
+  /** How many entries have expired. Report this number to the SuperNode before calling {@link removeExpired}. */
   get expired(): number {
     return expiredEntries(this.#segments, { ...this.#options, nowMs: this.#options.clock.wallMs() });
   }
@@ -115,7 +116,10 @@ export class AuditLog {
     }
   }
 
-  /** The raw files, up to their last seal (the line that ends a block with its hash). */
+  /**
+   * The raw files in pieces, up to their last seal (the line that ends a block with its hash). Only the first piece of
+   * a file carries its name.
+   */
   async *read(): AsyncGenerator<{ readonly file: string; readonly content: Uint8Array }, void, undefined> {
     for (const segment of this.#segments.map(({ name, bytes }) => ({ name, bytes }))) {
       let file = segment.name;
@@ -142,6 +146,7 @@ export class AuditLog {
     }
   }
 
+  /** Drops the file's header line (`log`), and replaces each encrypted line (`box`) with the entries in it. */
   #decryptLines(text: string): readonly string[] {
     const lines = text.split("\n").filter((line) => line !== "" && !line.startsWith('{"log":'));
     return lines.flatMap((line) => {

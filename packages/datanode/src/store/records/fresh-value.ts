@@ -21,11 +21,14 @@ export interface AcceptContext {
  */
 export function refusalOfFresh(request: ReplicaRequest, context: AcceptContext): ReplicaReply | undefined {
   const { isFull, wallMs, manifestAgeMaxMs } = context;
+  // An ACCEPT without `next` (a ballot promised along with the vote) moves an existing value to a new replica group.
   if (request.kind !== "accept" || !request.next || request.value.kind !== "live") return undefined;
   const { value, ballot } = request;
   if (!isFull && value.content.kind !== "manifest") return undefined;
+  // A value whose version is not this ballot was proposed earlier, and is only being voted for again.
   if (!sameBallot(value.version, ballot)) return undefined;
-  // Allow an existing version to be copied, amended or made current again, or a full disk could never be freed.
+  // In a versioned bucket, `id` is the counter of the ballot that created the version. Allow an existing version to be
+  // copied, amended or made current again; otherwise a full disk could never be freed.
   if (blockOf(value).id !== ballot.counter) return undefined;
   if (isFull) return { kind: "refused", code: "resource_exhausted", reason: "its disk is nearly full" };
   const ageMs = wallMs - value.modifiedAtMs;

@@ -38,11 +38,14 @@ export interface ReplicaStateOptions {
 /** A replica's tables, caches and pending commits, which its votes, scans and repairs share. */
 export class ReplicaState {
   readonly files: FileTable;
+  /** By partition: an upper bound on the ballot counters of the tombstones that were collected. */
   readonly floors: Floors;
+  /** An upper bound on every ballot counter that this node has promised. */
   readonly ceiling: Ceiling;
   readonly batches: VoteBatches;
   /** By file name: the highest ballot that is known to be chosen. */
   readonly committed = new GenerationCache<string, Ballot>({ entriesMax: committedHintsMax });
+  /** The files whose tombstones were recently removed by an ERASE. Unrelated to erasure coding. */
   readonly erasures = new Erasures();
   readonly #options: ReplicaStateOptions;
   #damageCount = 0;
@@ -61,6 +64,7 @@ export class ReplicaState {
       onFailure: (error) => this.#onDiskFailure(error),
     });
     this.#repairBounds();
+    // The names of files erased before this start are unknown, so assume that any file in the partition may be one.
     for (const [partition, floor] of this.floors.all) this.erasures.noteAny(partition, floor);
   }
 

@@ -211,7 +211,7 @@ describe("repairs", () => {
     expect(reported).toContain("repaired record: #1/a/ü");
   });
 
-  test("pending repairs and their names survive a restart", async () => {
+  test("pending repairs survive a restart with their chunk keys and file paths intact", async () => {
     outcome = "failed";
     chunks.report(chunkKey);
     integrity.onRecordDamage({ bucket: bucketId(1), path: "a/ü" });

@@ -38,6 +38,7 @@ const pagePauseMs = 10;
 export interface OwnerWalksOptions {
   readonly chunks: Pick<ChunkStore, "keep" | "release" | "lapsedUploads" | "owners" | "wasNamed">;
   readonly replica: Pick<LocalReplica, "scans">;
+  /** Finds the chunks that a file needs now: `read` by a quorum read, `settle` by an identity round. */
   readonly current: Pick<NeededChunks, "read" | "settle">;
   readonly notices: Pick<KeepNotices, "notify" | "notifyAll">;
   readonly store: Pick<ClusterStore, "view">;
@@ -86,6 +87,7 @@ export class OwnerWalks {
     return this.#walk(files ?? chunks.owners(), signal, async (owner, file) => {
       if (!file) return chunks.release(owner);
       if (this.#isAtRisk(file)) {
+        // With `adds`, these chunks are kept and no others are retired.
         const survivingChunks = await current.read(file, signal);
         return (
           survivingChunks && chunks.keep(owner, survivingChunks.value.version, survivingChunks.ranges, { adds: true })
@@ -108,6 +110,7 @@ export class OwnerWalks {
   /** If a deleted file's tombstone was collected, writes a new one. A file that never existed is left alone. */
   async #renewTombstone(file: FileRequest, signal: AbortSignal): Promise<FileChunks | undefined> {
     const { chunks, current } = this.#options;
+    // `wasNamed`: this node has heard of a chosen version, so the file did exist.
     if (!chunks.wasNamed({ bucket: file.bucket.id, path: file.path })) return undefined;
     return current.settle({ ...file, orTombstone: true }, signal);
   }

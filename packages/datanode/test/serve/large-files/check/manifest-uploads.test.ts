@@ -14,14 +14,14 @@ function check(extents: readonly Extent[], condition: Condition, pages?: Extent)
 const page = extent(1, { first: firstPageIndex });
 
 describe("uploads that a mutation may reference", () => {
-  test("allows its own upload under any condition", () => {
+  test("a mutation may reference its own upload, whatever its precondition", () => {
     for (const condition of [onVersion, { kind: "none" } as const, { kind: "absent" } as const]) {
       expect(() => check([extent(1)], condition)).not.toThrow();
       expect(() => check([], condition, page)).not.toThrow();
     }
   });
 
-  test("allows other uploads if it is conditional on a version", () => {
+  test("a mutation may reference other uploads if it is conditional on a version", () => {
     expect(() => check([extent(2), extent(1)], onVersion)).not.toThrow();
   });
 
