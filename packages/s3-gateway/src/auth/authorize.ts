@@ -72,6 +72,7 @@ export function isAllowedByKey(request: S3Request): boolean {
   const { permission } = request.operation;
   const { bucket } = request.address;
   const { rules } = request.identity;
+  // `own`: the operation checks permissions itself. `visible`: any rule for the bucket is enough.
   if (permission === "own" || bucket === undefined) return true;
   if (permission === "visible") return isBucketVisible(rules, bucket);
   return isAllowed(rules, { right: permission, bucket, path: pathOf(request) });
@@ -155,6 +156,10 @@ export class Authorizer {
     throw accessDenied();
   }
 
+  /**
+   * Whether the bucket's policy or ACL allows it. The cached settings are enough to refuse. A grant is checked again
+   * with settings that the DataNodes have just confirmed, in case it has been revoked.
+   */
   async #isGranted({ identity, action, bucket: name, path }: AccessAttempt): Promise<boolean> {
     const { buckets, settings } = this.#context;
     const bucket = buckets.find(name);

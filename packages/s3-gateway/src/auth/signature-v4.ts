@@ -149,6 +149,8 @@ function verify(
     isSameText(signature, createHmac("sha256", key).update(text).digest("hex"));
   const defaultStringToSign = stringToSign();
   if (!isValid(defaultStringToSign)) {
+    // Try the other forms that a client may have signed: with the host name from before a proxy rewrote it, and with
+    // the values of a repeated query parameter left unsorted, as MinIO's clients do.
     const isValidFor = (host?: string): boolean => isValid(stringToSign(host)) || isValid(stringToSign(host, true));
     if (![undefined, ...forwardedHosts(head)].some(isValidFor)) throw wrongSignature(accessKey, defaultStringToSign);
   }

@@ -43,14 +43,18 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
   // The appended bytes use the object's storage class. Only buckets that define classes need the lookup.
   const hasClasses = Object.keys((await call.bucketInfo()).store?.classes ?? {}).length > 0;
   const object = (hasClasses && offset > 0 ? await currentFile(fs, name) : undefined) ?? { attributes };
+  // The request id also identifies the uploaded content, and has the storage class encoded in it.
   const mutation = { requestId: uploadIdFor(object, requestId), mayHaveRun };
   let isRetry = false;
+  // This put writes nothing, because its condition never holds. It succeeds only if an earlier attempt with the same
+  // request id has taken effect, and then returns that attempt's result.
   const findEarlierAttempt = (): Promise<PutResult> => {
     isRetry = true;
     return fs.put(name, "", { ...mutation, ...onlyIfAlreadyApplied });
   };
   const run = async (writeOptions: WriteOptions, base: FileInfo | undefined): Promise<PutResult> => {
     if (writeOptions.ifAbsent) {
+      // There is no object yet, so create it. Its S3 ETag and checksum (the "facts") are stored in an attribute.
       const withFacts = ({ etag }: { etag: string }) => ({
         ...attributes,
         ...attributeOfFacts(etag, factsOfBody(body.check())),

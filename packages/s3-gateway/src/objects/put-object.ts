@@ -9,6 +9,7 @@ export async function putObject(call: Call): Promise<Answer> {
   const { key, identity, headers } = call;
   const offset = headers["x-amz-write-offset-bytes"];
   if (offset !== undefined) return appendObject(call, offset);
+  // `isSha256Given`: the SDK computes the SHA-256 while it stores the content, so the body need not compute it too.
   const openBody = () => call.openBody({ isSha256Given: true, isRequired: true, checksum: requestedChecksum(headers) });
   const { etag, checksum, ...stored } = await storeObject(call, { key, identity, headers, openBody });
   return {

@@ -160,6 +160,8 @@ export class RequestHandler {
     if (authentication.identity.accessKey !== undefined) attempt.key = authentication.identity.name;
     if (attempt.key) reports.keyUsed(attempt.key);
     const accessRequest = { operation, identity: authentication.identity, address, head };
+    // If the key does not allow the request, `admit` tries the bucket's policy and the ACLs, and throws if none does.
+    // If only the object's ACL allows it, the operation must check the ACL again on the version that it reads.
     const needsAcl =
       !isAllowedByKey(accessRequest) && (await context.authorizer.admit(accessRequest, requestId)) === "object";
     if (head.query.length > 0) checkParameters(operation, head, authentication.isPresigned);

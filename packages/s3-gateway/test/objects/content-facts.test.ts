@@ -14,7 +14,7 @@ const facts = {
   upload: "b".repeat(32),
 } as const;
 
-describe("S3 content facts", () => {
+describe("an object's stored ETag, checksum and part sizes", () => {
   test("are returned for the content that they were stored with", () => {
     expect(factsOf({ etag, attributes: attributeOfFacts(etag, facts) })).toEqual(facts);
   });

@@ -45,7 +45,7 @@ describe("metadata", () => {
     },
   );
 
-  test("a standard header is decoded too, unless the result is not a valid header value", () => {
+  test("decodes RFC 2047 words in a standard header, unless the result is not a valid header value", () => {
     const headers = { "content-disposition": "=?UTF-8?Q?inline;_filename=3D=C3=A9?=", expires: "=?UTF-8?Q?a=0Ab?=" };
     expect(attributesOfHeaders(headers)).toEqual({ ...headers, "content-disposition": "inline; filename=é" });
   });
