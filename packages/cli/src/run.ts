@@ -20,8 +20,11 @@ export interface CommandRun extends CommandLine {
   readonly filesMax?: number | undefined;
   /** Connects to a cluster; tests pass their own. */
   readonly connectTo?: typeof connect;
+  /** Aborted by Ctrl-C: start no new work. */
   readonly stopping: AbortSignal;
+  /** Aborted shortly after `stopping`: abandon work in progress. */
   readonly signal: AbortSignal;
+  /** Once this is called, the first Ctrl-C does not end the process: the command ends by itself. */
   readonly delayExit?: () => void;
 }
 
@@ -121,6 +124,7 @@ async function withCluster(
   } finally {
     const client = await cluster?.catch(() => undefined);
     if (client) {
+      // Adds any SuperNodes that have joined the cluster to the stored login.
       await followSuperNodes(client, config, environment).catch((error: unknown) =>
         printer.detail(`the stored login was not updated: ${QuorumError.from(error).message}`),
       );

@@ -1,4 +1,8 @@
-/** A bucket's field `store`: a scheme alone, or a map of `scheme`, `after` and `classes`. */
+/**
+ * A bucket's erasure coding, as declared by its `store` field in a file for `quorumfs apply`. The field is either a
+ * scheme such as `4+2`, or a map of `scheme`, `after` (the delay before new files are coded) and `classes` (a scheme
+ * for each storage class).
+ */
 import { isDeepStrictEqual } from "node:util";
 import type { BucketStoreChange, BucketStoreInfo } from "@quorumfs/client";
 import { parseDuration, parseScheme, schemeName } from "@quorumfs/core";

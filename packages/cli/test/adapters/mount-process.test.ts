@@ -8,7 +8,7 @@ test("the options of an fstab line become flags, except those that mount(8) hand
   );
 });
 
-test("a user's mount keeps noexec, and mount -f only checks the flags", () => {
+test("the mount helper passes noexec on, drops user=NAME, and turns mount -f into --dry-run", () => {
   expect(mountHelperArguments(["files", "/mnt", "-f", "-v", "-o", "rw,noexec,relatime,user=ann"]).join(" ")).toBe(
     "mount --daemon files /mnt --dry-run --noexec",
   );

@@ -76,7 +76,7 @@ describe("key login", () => {
     expect(viewers.map(({ isClosed }) => isClosed)).toEqual([true, false]);
   });
 
-  test("rejects a wrong secret for a logged-in key, and closes that attempt's viewer", async () => {
+  test("rejects a wrong secret for a logged-in key, and closes the connection opened for that attempt", async () => {
     const right = await logIn("secret-1");
     await expect(logIn("wrong-secret")).rejects.toMatchObject({ status: 403, code: "permission_denied" });
     expect(viewers.map(({ isClosed }) => isClosed)).toEqual([false, true]);

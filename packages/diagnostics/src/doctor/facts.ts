@@ -129,6 +129,7 @@ async function layoutOf(cluster: QuorumFs, call: GatherOptions["call"]): Promise
     return await cluster.layout.show(call);
   } catch (thrown) {
     const failure = QuorumError.from(thrown);
+    // The SuperNode answers `unavailable` if there is no layout yet. If `mayHaveRun` is set, it did not answer at all.
     if (failure.code !== "unavailable" || failure.details.mayHaveRun !== undefined) throw failure;
     return { number: undefined, shares: [], unevenness: 0, change: undefined };
   }

@@ -77,13 +77,13 @@ export class Supervisor<Child extends Supervised> {
   async startAny(spawners: readonly (() => Child)[]): Promise<string> {
     const serving = new Promise<string>((resolve) => (this.#onServing = resolve));
     const attempts = Promise.allSettled(spawners.map((spawner) => this.keepRunning(spawner).ready));
-    const address = await Promise.race([serving, attempts]);
-    if (typeof address === "string") {
+    const addressOrFailures = await Promise.race([serving, attempts]);
+    if (typeof addressOrFailures === "string") {
       await Promise.race([attempts, pause(this.#options.clock, othersWaitMs, this.#closing.signal)]);
-      return address;
+      return addressOrFailures;
     }
     await this.close();
-    const errors = address.flatMap((attempt) =>
+    const errors = addressOrFailures.flatMap((attempt) =>
       attempt.status === "rejected" ? [QuorumError.from(attempt.reason)] : [],
     );
     // Prefer a temporary error, so that a service manager retries if that could help any of the processes.

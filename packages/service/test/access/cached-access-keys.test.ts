@@ -152,7 +152,7 @@ test("reconnects at once on hurry(), however long the SuperNode was down", async
   await until("the keys are there", () => keys.find("A") !== undefined);
 });
 
-test("reports how long changes may have been missed", async () => {
+test("reports for how long the SuperNode has not confirmed the cached keys", async () => {
   await cacheFromEarlierRun(setOf(1, ["A"]));
   const source = new Source();
   const keys = await open(source);

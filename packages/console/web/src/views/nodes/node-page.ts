@@ -31,6 +31,7 @@ import { changeRole } from "./plan.js";
 import { cpuOf, errorsOf, operationsOf, p50Of, p99Of, type Reading, stallOf } from "./readings.js";
 import { replicationLine } from "./table.js";
 
+/** @param seconds the time span that the charts show */
 export function nodePage(id: string, seconds: Signal<number>): HTMLElement {
   const matchingMachines = () => cluster()?.machines.filter(({ members }) => members.includes(Number(id))) ?? [];
   const isUnknown = computed(() => cluster()?.connected === true && matchingMachines().length === 0);
@@ -91,6 +92,7 @@ function panels(machine: Computed<MachineView>, seconds: Signal<number>): HTMLEl
       () => disksOf(machine()).length > 0,
       (hasDisks) => (hasDisks ? diskPanel(machine) : undefined),
     ),
+    // If the access key may not see these, a note replaces the charts, and the events are left out.
     unlessHidden("activity", () => charts(machine, seconds)),
     onlyIfAllowed("events", () => newestEvents(() => machine().members)),
   );
