@@ -19,6 +19,7 @@ export async function logIn(
   const address = parseEndpoint(endpoint);
   const networkFor = (tls: NonNullable<Parameters<typeof grpcNetwork>[0]["tls"]>) =>
     grpcNetwork({ log: silentLog, tls });
+  // `holdProcess()` keeps the process alive from now on, and returns the function that releases it.
   const verifiedAuthority = await proveAuthority({ address, pair: key, wallMs: clock.wallMs(), networkFor }).finally(
     holdProcess(),
   );

@@ -165,6 +165,7 @@ export class FileSystem {
       this.inodes.refresh(inode, this.inodes.epoch);
       return this.files.attach(inode, openMode);
     }
+    // A file that is appended to stores no `mtime`, so that it shows the time of its latest version.
     const creating = this.#storeNew(
       path,
       "file",
@@ -174,6 +175,7 @@ export class FileSystem {
     );
     const created = await (openMode.isExclusive ? creating : creating.catch(ignore("precondition_failed")));
     if (created) return this.files.attach(created, openMode);
+    // Another machine has created the file first. Without O_EXCL, open that one instead.
     const other = await this.#find(path, caller);
     // The kernel checks the permissions of a file only if it has looked the file up. ESTALE makes it do so.
     if (other?.kind !== "file" || other.stat.uid !== caller.uid) throw new SystemError("ESTALE");
@@ -338,6 +340,7 @@ export class FileSystem {
     const status = await this.#options.cluster.status({ signal, timeoutMs: spaceTimeoutMs }).catch(() => undefined);
     const loads = status?.nodes.flatMap(({ load }) => load ?? []) ?? [];
     if (status && loads.length > 0) {
+      // Disk bytes per byte of content, given the bucket's replicas or erasure coding.
       const cost = costOf(status.buckets.find(({ name }) => name === this.#options.bucket) ?? status);
       const freeBytes = loads.reduce((sum, load) => sum + load.diskFreeBytes, 0) / cost;
       const usedBytes = loads.reduce((sum, load) => sum + load.diskUsedBytes, 0) / cost;

@@ -37,7 +37,8 @@ export interface Listed {
 export type Content = () => Uint8Array | AsyncIterable<Uint8Array>;
 
 const backOff = { firstMs: 50, longestMs: 1000 } as const;
-// An append cannot be repeated, so one attempt has to outlast an outage.
+// An append is retried only after failures that had no effect. One that times out with an unknown outcome is not, since
+// it could append twice, so an attempt has to outlast an outage.
 const appendTimeoutMs = 60 * 60_000;
 // Give up after this many unknown outcomes that were not timeouts: the cluster is answering, and still cannot tell.
 const quickUnknownsMax = 3;
@@ -111,6 +112,7 @@ export class Remote {
       }
       return;
     }
+    // Each path's versions come newest first. The first one from `asOf` or earlier decides, and the rest are skipped.
     let resolvedPath = range.after;
     for await (const entry of this.#cluster.versions(bucket, range)) {
       const { path } = entry;

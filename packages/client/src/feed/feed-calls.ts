@@ -29,7 +29,8 @@ const backOff = { firstMs: 20, longestMs: 1000 } as const;
 export class FeedCalls {
   readonly #context: FeedContext;
   readonly #options: FeedCallOptions;
-  #node: number | undefined;
+  /** The DataNode that was asked last. */
+  #lastNode: number | undefined;
 
   constructor(context: FeedContext, options: FeedCallOptions) {
     this.#context = context;
@@ -92,9 +93,10 @@ export class FeedCalls {
     if (!request.cursor && view().buckets.find(({ name }) => name === bucket)?.feedKeepMs === undefined) {
       await control.ask(FeedServiceService.startFeed, { bucket, prefix }, call);
     }
-    const target = dataNodes.pickWriter([], tried, clock.nowMs(), this.#node);
+    // Any DataNode can serve the feed. Given no replicas, `pickWriter` keeps the last node, or picks among the untried.
+    const target = dataNodes.pickWriter([], tried, clock.nowMs(), this.#lastNode);
     if (!target) throw new QuorumError({ code: "unavailable", message: "no DataNode can be reached" });
-    this.#node = target.id;
+    this.#lastNode = target.id;
     tried.push(target.id);
     return target.bulk.channel.unary(FeedServiceService.readChanges, { bucket, prefix, ...request }, call);
   }

@@ -26,7 +26,7 @@ export interface TicketOwner {
 
 /**
  * Tracks an operation through the client's two queues. A mutation first waits for a turn on its file (`FileTurns`);
- * then every operation waits for a slot in the `CongestionWindow`.
+ * a few mutations of one file can have a turn at once. Then every operation waits for a slot in the `CongestionWindow`.
  */
 export class QueueTicket {
   readonly #owner: TicketOwner;
@@ -78,7 +78,10 @@ export class QueueTicket {
     return true;
   };
 
-  /** The mutation's outcome is in doubt: holds back later mutations of the file until {@link leave}. Idempotent. */
+  /**
+   * Called when the mutation's outcome is in doubt. No further mutation of the file gets a turn until {@link leave},
+   * since later ones could push this one out of the file's short history, where a retry looks for it. Idempotent.
+   */
   blockFile(): void {
     if (!this.#hasFileTurn || this.#blocksFile) return;
     this.#blocksFile = true;

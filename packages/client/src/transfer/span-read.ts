@@ -17,8 +17,8 @@ const missingRoundsMax = 3;
 // cancelled for stalling, since our own link may be slow; for the same reason the delay doubles for each further
 // replica.
 export const stallMs = 2_000;
-// Rebuilding a range from other shards costs several reads, so a shard's holder is skipped only if it is much slower
-// than this.
+// Roughly how long a node takes to assemble a range from other nodes' shards. The node that holds the range is passed
+// over as slow only if it takes much longer than this.
 const assemblyMs = 25;
 
 export interface SpanReadOptions {
@@ -27,7 +27,10 @@ export interface SpanReadOptions {
   readonly owner: ChunkOwner;
   readonly piece: ChunkPiece;
   readonly span: ChunkSpan;
-  /** Undefined means that the chunk is probably stored as N copies. */
+  /**
+   * For a chunk stored as shards: which nodes hold the span (`direct`), and which would have to rebuild it
+   * (`assembling`). Undefined means that the chunk is probably stored as N copies.
+   */
   readonly route: ShardRoute | undefined;
   /** The longest time without a byte. */
   readonly timeoutMs: number;
@@ -92,6 +95,8 @@ export class SpanRead {
   #pickTarget(): Target | undefined {
     const { piece, route } = this.#options;
     const { replicas, others } = this.#context.view().chunkReaders(piece.upload, piece.index);
+    // `replicas` has two groups: the current replicas, and the nodes taking over from them. `others` is the rest of the
+    // cluster. A stage is a list of groups that are ranked together; the next stage is used only when it is exhausted.
     const stages = route ? [[route.direct, ...route.assembling, ...replicas]] : replicas.map((nodes) => [nodes]);
     for (const groups of [...stages, [others]]) {
       const target = this.#bestTarget(groups);
@@ -120,6 +125,7 @@ export class SpanRead {
     let best: { readonly target: Target; readonly rank: number } | undefined;
     for (const target of targets) {
       // Rank by health, then slowness, then group, then outstanding bytes; break ties at random.
+      // Lower is better. `tier` runs from 0 (up) to 2 (down); a node from which we are backing off comes after those.
       const health = target.bulk.backoffRemainingMs(nowMs) > 0 ? 3 : target.tier;
       const slow = hedging.isSlow(target.bulk, fastestMs, nowMs) ? 1 : 0;
       const group = groups.findIndex((nodes) => nodes.includes(target.id));

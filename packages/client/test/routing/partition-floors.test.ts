@@ -16,7 +16,7 @@ function mutations(): readonly { readonly mayHaveRun: boolean; readonly seenVers
 }
 
 describe("partition floors", () => {
-  it("the very first attempt carries the floor that its DataNode reported", async () => {
+  it("even a first attempt carries the lower bound on new versions that its DataNode reported", async () => {
     const { fs, cluster, settle } = bench;
     cluster.floors = Array.from({ length: 1024 }, () => 40);
     await settle(fs.put("files/x", "x"));

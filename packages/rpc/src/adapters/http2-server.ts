@@ -51,7 +51,8 @@ export class OpenSessions {
  *   the streams of `handlers` are served straight from the HTTP/2 stream. Everything else stays with grpc-js.
  *
  * @param handlers by path, `/package.Service/Method`
- * @param loadFor awaited before grpc-js gets a call; never rejects
+ * @param loadFor loads the service for a path if that is done on first use (health, reflection). Its promise, if any,
+ *   is awaited before grpc-js gets the call, and never rejects.
  * @throws AssertionError if the internals of this grpc-js differ from those of the pinned version
  */
 export function adaptHttp2Server(

@@ -156,6 +156,7 @@ class BulkConnection implements FrameHandler {
     this.#call = undefined;
     // The next call must not wait behind content that the server no longer wants.
     if (!this.#frames.isFlushed) this.close();
+    // The body of an `end` frame is empty on success, and otherwise the server's encoded error.
     const error = body.length === 0 ? undefined : this.#errorOf("its answer could not be read", body, undefined);
     call?.finish(error, () => {
       if (this.#isClosed) return;
@@ -177,6 +178,10 @@ class BulkConnection implements FrameHandler {
     this.#options.onClose(wasRefused);
   }
 
+  /**
+   * @param details the message to use if `detail` is missing or cannot be decoded
+   * @param detail the server's error, as an encoded `ErrorDetail`
+   */
   #errorOf(details: string, detail: Buffer | undefined, cause: unknown): QuorumError {
     const cancelled = this.#isClosed && detail === undefined;
     const call = { address: this.#options.address, timeoutMs: undefined, cancelled, sent: this.#isConnected };

@@ -13,6 +13,7 @@ import { readInto, type Reader } from "./read-into.js";
 export const frameKinds = { call: 0x51, message: 0x52, end: 0x53 } as const;
 export type FrameKind = (typeof frameKinds)[keyof typeof frameKinds];
 
+// `contentOffset` is where the first large piece begins in the body, modulo the page size. The receiver aligns by it.
 const headerOffsets = { kind: 0, length: 1, contentOffset: 5 } as const;
 const headerBytes = 7;
 
@@ -130,6 +131,7 @@ export class FramedSocket implements Reader {
     this.#isPaused = false;
     if (this.#isParsing) return;
     const pausedInput = this.#pausedInput.splice(0);
+    // With no new input, this only delivers a frame that was completed before or during the pause.
     this.#parse(staging, 0);
     for (const bytes of pausedInput) this.#parse(bytes, bytes.length);
     if (pausedInput.length > 0 && this.#pausedInput.length === 0) this.#socket.resume();
@@ -140,6 +142,7 @@ export class FramedSocket implements Reader {
     this.#socket.destroy();
   }
 
+  /** Where the socket's next read goes: straight into the body of the current frame if possible, else to `staging`. */
   target(): Uint8Array {
     const frame = this.#frame;
     const isDirect = frame?.body !== undefined && frame.missingBytes > 0 && this.#pausedInput.length === 0;
@@ -147,6 +150,7 @@ export class FramedSocket implements Reader {
     return this.#target;
   }
 
+  /** Called after each read from the socket. Bytes that went straight into a body need only be counted. */
   filled(bytes: number): void {
     const isDirect = this.#target !== staging;
     if (isDirect && this.#frame) this.#frame.missingBytes -= bytes;
