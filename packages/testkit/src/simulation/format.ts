@@ -26,6 +26,7 @@ export function formatRequest(request: ReplicaRequest): string {
   }
 }
 
+/** A replica that has no record of the file refuses ballots whose counter is at or below its `floor`. */
 export function formatReply(reply: ReplicaReply): string {
   switch (reply.kind) {
     case "state": {
@@ -45,6 +46,7 @@ export function formatReply(reply: ReplicaReply): string {
   }
 }
 
+/** The value's `ring` lists its latest mutations, each as a mark: the request id, and the version that it made. */
 export function formatValue(value: Value | undefined): string {
   if (!value) return "nothing";
   const marks = value.ring.map((mark) => `${formatId(mark.requestId)}@${isRefusal(mark) ? "refused" : mark.counter}`);

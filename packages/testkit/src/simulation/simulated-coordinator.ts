@@ -28,8 +28,9 @@ import type { VoteLedger } from "./vote-ledger.js";
 
 /** The rules that the coordinator applies around the state machines. A mutation test disables one. */
 export interface CoordinatorRules {
+  /** Each restart raises the node's incarnation, which is part of its ballots, so that it never reuses one. */
   readonly countsIncarnations: boolean;
-  /** Kept promises are dropped when the layout changes. */
+  /** A promise that was kept from the last write, to skip the next PREPARE, is dropped when the layout changes. */
   readonly dropsPromisesOnLayoutChange: boolean;
   /** An unknown outcome under an older layout stays unknown, even if a later attempt under a newer one fails. */
   readonly staysInDoubtAcrossLayouts: boolean;
@@ -86,6 +87,7 @@ interface Attempt<Outcome> {
 // As in the real coordinator, an operation fails after this many attempts under stale layouts.
 const attemptsMax = 3;
 
+/** One state machine in progress. Each attempt at an operation has its own. */
 interface Run {
   readonly layout: number;
   readonly deadlineMs: number;
@@ -123,7 +125,7 @@ export class SimulatedCoordinator {
     });
   }
 
-  /** The partition's floor, as reported to clients. */
+  /** The partition's floor, as reported to clients: a file without a record must use a higher ballot counter. */
   get floor(): number {
     return this.#options.replicas[this.index]?.floor ?? 0;
   }
@@ -233,6 +235,7 @@ export class SimulatedCoordinator {
     });
   }
 
+  /** Tries to garbage-collect the file's tombstone. */
   collect(deadlineMs: number): void {
     if (!this.#up) return;
     this.#whenRunning(this.#crashes, () => {
@@ -255,7 +258,10 @@ export class SimulatedCoordinator {
     });
   }
 
-  /** Runs an identity round. Calls `end` unless the coordinator crashes first. */
+  /**
+   * Runs an identity round, which rewrites the current value unchanged under a new ballot. Calls `end` unless the
+   * coordinator crashes first.
+   */
   settle(options: SettleOptions, end: (outcome: MutationOutcome) => void): void {
     const { what, deadlineMs, orTombstone = false } = options;
     this.#whenRunning(this.#crashes, () => {
@@ -284,8 +290,8 @@ export class SimulatedCoordinator {
   }
 
   /**
-   * Runs a transfer round under this joint layout. Calls `end` unless the layout has changed or the coordinator
-   * crashes.
+   * Runs a transfer round under this joint layout: an identity round that moves the value to the new replicas. Calls
+   * `end` unless the layout has changed or the coordinator crashes.
    */
   transfer(layout: number, deadlineMs: number, end: (outcome: MutationOutcome) => void): void {
     this.#whenRunning(this.#crashes, () => {
@@ -412,6 +418,7 @@ export class SimulatedCoordinator {
         if (run.ended) throw new Violation("a state machine continued after it had finished");
         switch (effect.kind) {
           case "send":
+            // Round 0 marks a message that expects no reply.
             if (effect.round !== 0) run.phases.add(effect.request.kind);
             this.#trackCounter(effect.request);
             for (const node of effect.to) {
@@ -449,6 +456,7 @@ export class SimulatedCoordinator {
     perform(machine.start());
   }
 
+  /** "patience" is the wait for stragglers once a quorum has replied; "backoff" is the pause before a retry. */
   #delayOf(purpose: "patience" | "backoff", attempt: number): number {
     const { plan, prng } = this.#options;
     if (purpose === "patience") return plan.patienceMs;

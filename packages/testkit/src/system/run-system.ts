@@ -173,6 +173,7 @@ class SystemRun {
       files: names,
       published: () => this.#layouts.cluster,
       versionChunks: inventory?.chunks,
+      // Without short leases, the check moves the clocks forward by whole days, so that leases expire.
       skipsDays: !this.#plan.hasShortLeases,
       withinMs: healTimeoutMs + (this.#plan.hasShortLeases ? 0 : unreferencedChunkLifetimeMs),
     });

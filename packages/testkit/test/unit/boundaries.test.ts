@@ -156,7 +156,7 @@ test.each(Object.keys(allowed))("%s has the same version as the published packag
 });
 
 describe.each(Object.entries(parts))("boundaries within %s", (name, partsOfPackage) => {
-  test("every folder is listed in the table", () => {
+  test("every folder is listed in the table of allowed imports", () => {
     expect([...foldersIn(`${name}/src`)].sort()).toEqual(Object.keys(partsOfPackage).sort());
   });
 

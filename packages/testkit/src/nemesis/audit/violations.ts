@@ -11,9 +11,11 @@ export const violationKinds = [
   "corrupt",
   "double-winner",
   "resurrected",
+  // A versioned bucket shows a version twice, out of order, or without a request that made it.
   "doubled",
   "not-linearizable",
   "not-recovered",
+  // Chunks remain that no file needs.
   "leaked",
   "crashed",
 ] as const;
@@ -33,6 +35,7 @@ const perFileMax = 3;
 
 /** A state that the file is known to have had at some instant between two times. */
 interface KnownState {
+  /** When the request that revealed this state started. */
   readonly fromMs: number;
   /** When the response that revealed this state arrived. */
   readonly atMs: number;

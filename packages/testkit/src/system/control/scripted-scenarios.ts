@@ -1,4 +1,9 @@
-/** Scenarios that each force one rare situation, in which a single protocol rule protects the cluster. */
+/**
+ * Scenarios that each force one rare situation, in which a single protocol rule protects the cluster.
+ *
+ * After `server.kill()`, a server restarts by itself. After `bed.kill(server)`, it stays down until `server.start()` or
+ * `server.release()`. `bed.cut` separates two groups, or isolates one group from everyone else.
+ */
 import { assert } from "@quorumfs/core";
 import { AdminServiceService, ControlServiceService, type ControlVoteRequest } from "@quorumfs/proto";
 import { superNodeAddress } from "../cluster/simulated-cluster.js";
@@ -139,7 +144,8 @@ export async function founder(bed: ControlBed): Promise<void> {
 }
 
 /**
- * An operator reseeds too early, then correctly, and leaves the flags set. Then the old majority turns out to be alive.
+ * An operator rebuilds a SuperNode from the DataNodes (`--reseed-from`): first while the group still works, which must
+ * fail, and then while its majority is unreachable. The flags stay set, and the old majority later comes back.
  */
 export async function recovery(bed: ControlBed): Promise<void> {
   const { cluster, world } = bed;

@@ -15,7 +15,7 @@ export interface ChannelOptions extends ConnectOptions {
   readonly process: SimulatedProcess;
   /** Opens a connection to the address. */
   readonly dial: () => Connection;
-  /** Announces a call to the server; its frames follow. */
+  /** Announces a call to the server; its frames follow. A `CallEnd` is one endpoint of a call, here the client's. */
   readonly announce: (
     connection: Connection,
     end: AnyCallEnd,
@@ -135,6 +135,7 @@ export class SimulatedChannel implements Channel {
       const cancelTimer = process.clock.after(timeoutMs, () =>
         call.giveUp(new QuorumError({ code: "unavailable", message, details: details() })),
       );
+      // `onGone` fires once the server's endpoint is gone, however the call ended.
       call.onGone(cancelTimer);
     }
     if (signal) cancelOnAbort(signal, call);

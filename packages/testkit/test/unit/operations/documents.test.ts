@@ -41,7 +41,7 @@ describe("documents", () => {
     expect(new Set(names).size).toBe(names.length);
   });
 
-  test("every kind of event is in the table", () => {
+  test("the events table of EVENTS.md lists every kind of event", () => {
     for (const kind of Object.keys(eventKinds)) expect(eventsTable()).toContain(`\`${kind}\``);
   });
 
