@@ -10,8 +10,12 @@ export class Demands {
   readonly #neededValueOf: Int32Array;
   /** For each value, the number of remaining steps that need it. */
   readonly #demandCounts: Int32Array;
+  /** For each step, the highest version that the register may have just before it. */
   readonly #versionLimitOf: Float64Array;
-  /** A linked list of the steps that need a version, sorted by that version. The head is the last element. */
+  /**
+   * A circular linked list of the remaining steps that have a version limit, lowest limit first. It is indexed by step;
+   * `#head` is a sentinel, at the index after the last step.
+   */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #head: number;
@@ -37,6 +41,7 @@ export class Demands {
     this.#previous[this.#head] = last;
   }
 
+  /** Removes the needs of a step that the search has just linearized. */
   take(step: number): void {
     this.#adjustDemand(step, -1);
     if (this.#versionLimitOf[step] === Infinity) return;

@@ -7,7 +7,8 @@
  * - The needs of the remaining steps rule out most choices (demands.ts). With versions or unique values there is rarely
  *   more than one left, and the search does not backtrack.
  * - Unobserved changes of unknown outcome are interchangeable within their kind: only the number used matters, fewer is
- *   better, and the earliest is best. Plain writes are interchangeable too; there, the one that ends first is best.
+ *   better, and the earliest is best. Plain writes (unconditional, with a value and version that nobody observed) are
+ *   interchangeable too; there, the one that ends first is best.
  * - Only dead ends are cached, keyed by the steps that were skipped rather than those taken. That is a few numbers,
  *   however long the history is.
  */
@@ -32,7 +33,7 @@ interface Frame {
   readonly choices: readonly Choice[];
   /** The number of choices tried so far. */
   tried: number;
-  /** The state to restore when backtracking. */
+  /** The length of `#takenSteps` and the value of `#lastStep` before this frame, to restore when backtracking. */
   readonly takenBefore: number;
   readonly lastBefore: number;
   readonly uncertainGroup: number | undefined;
@@ -127,6 +128,7 @@ class Search {
   #choices(state: RegisterState, takenAtUncertainChange: number | undefined): readonly Choice[] {
     const choices: Choice[] = [];
     const changes: number[] = [];
+    // The earliest end time of the remaining steps. Nothing that starts after it can come next.
     const firstEnd = this.#events.eachEligible((index) => {
       const step = this.#step(index);
       if (step.kind === "change") {
