@@ -29,7 +29,9 @@ const pageFilesMean = 2048;
 // A page also ends at these limits, which bound its memory and the work that an interruption loses.
 const pageTextMax = 8 * 1024 * 1024;
 const pageCopyBytesMax = 256 * 1024 * 1024;
+// Estimates of the text that a page needs for one entry, apart from its path and attributes, and for each extent.
 const entryTextBytes = 400;
+const extentTextBytes = 100;
 const checkpointEveryMs = 5000;
 
 export interface CreateOptions {
@@ -116,6 +118,7 @@ async function refuseOwnBucket(
   { names, lock }: { readonly names: readonly string[]; readonly lock: Lock },
 ): Promise<void> {
   const bucket = names.find((name) => place.s3Prefix?.startsWith(`${name}/`));
+  // Another store may have a bucket of the same name. It is this cluster only if our lock file shows up in it.
   if (bucket === undefined || !(await unlessMissing(cluster.stat(`${place.s3Prefix}${lock.name}`, call)))) return;
   throw invalidArgument(`${place.url} is in bucket ${bucket} of this same cluster; name the other buckets`);
 }
@@ -194,7 +197,7 @@ class Copier {
         const stored = file.isDeleteMarker ? noContent : byEtag.get(file.etag);
         batch.push({ file, stored });
         const extents = Math.ceil(file.size / packBytesMax);
-        textBytes += entryTextBytes + path.length + JSON.stringify(file.attributes).length + 100 * extents;
+        textBytes += entryTextBytes + path.length + JSON.stringify(file.attributes).length + extentTextBytes * extents;
         copyBytes += stored ? 0 : file.size;
       }
       const isBoundary = crc32(Buffer.from(path)) % pageFilesMean === 0;

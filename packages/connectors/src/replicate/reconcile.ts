@@ -41,8 +41,8 @@ async function findCopy({ source, target }: Sides, path: string): Promise<Target
   try {
     return await target.stat(path);
   } catch (thrown) {
-    // S3 reports an expired token and a bad name with the same error. A listing tells them apart: it fails only for the
-    // token.
+    // S3 reports an expired token and a bad name with the same error. The listing in `hasFiles` tells them apart: it
+    // throws only for the token. Any other error is ignored only if neither side has the file.
     if (QuorumError.from(thrown).code === "invalid_argument") await hasFiles(target);
     else if ((await source.stat(path)) || (await target.isListed(path))) throw thrown;
     return undefined;

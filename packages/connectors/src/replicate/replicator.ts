@@ -34,6 +34,7 @@ export interface ReplicationStatus {
 }
 
 export interface ReplicatorOptions extends Sides {
+  /** Catch up and then end, instead of following the feed forever. */
   readonly once: boolean;
   /** Time between routine passes; Infinity for none. */
   readonly passEveryMs: number;
@@ -52,6 +53,7 @@ export class Replicator {
   readonly #totals = { copied: 0, deleted: 0, unchanged: 0, bytes: 0 };
   /** The replication counts as caught up with the feed until this time. */
   #feedIdleUntilMs = -Infinity;
+  /** Paths that were given up on. They stay in the backlog, so the replication fails once they would fill it. */
   #abandonedCount = 0;
 
   constructor(options: ReplicatorOptions, { pending, ...position }: Checkpoint) {
@@ -183,6 +185,7 @@ export class Replicator {
     this.#backlog.add(task);
   }
 
+  /** @returns undefined on success, otherwise the delay until the next attempt, or Infinity to give up on the path */
   async #attempt(entry: BacklogEntry): Promise<number | undefined> {
     const { source, once, reporter, retries, clock, stop } = this.#options;
     const name = source.nameOf(entry.path);
