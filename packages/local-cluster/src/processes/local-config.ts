@@ -56,6 +56,7 @@ export const defaultDataDir = "data";
 export function checkLocalSettings(settings: LocalSettings): LocalConfig {
   const { nodes, supernodes: superNodes = 1, host, port, dataDir, ephemeral, logLevel } = settings;
   requireInteger({ flag: "--nodes", value: nodes, min: 1, max: nodesMax });
+  // Leave room above --port for the other members. Extra SuperNodes listen between the DataNodes and the console.
   requireInteger({ flag: "--port", value: port, min: 1, max: portMax - (superNodes > 1 ? consolePortOffset : nodes) });
   const replicas = settings.replicas ?? Math.min(3, nodes);
   checkQuorum(completeQuorum({ replicas }));

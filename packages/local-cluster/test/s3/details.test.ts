@@ -291,7 +291,7 @@ describeProgram("mc")("mc", () => {
 });
 
 describeProgram("chromium")("Chromium", () => {
-  test("a script can fetch an object that the page loaded earlier without an Origin", async () => {
+  test("a script can fetch an object cross-origin after the page has loaded it without an Origin header", async () => {
     await put("style.css", "/* from the gateway */", { ContentType: "text/css", CacheControl: "max-age=600" });
     const page = `<link rel="stylesheet" href="${urlOf("style.css")}"><body><script>
       onload = () => fetch("${urlOf("style.css")}").then((answer) => answer.text(), String)
