@@ -24,6 +24,7 @@ export async function prepareLaunch(role: Role, options: LaunchOptions, signal: 
   const { secretFile } = directory;
   const args = commandLine(role, config, { isFounding: false, secretFile });
   if (role !== "supernode") return { args, join: await joinWithToken(role, options, signal) };
+  // The SuperNode joins nobody if it founds the cluster, rebuilds its store, or has a store (`control`) to reopen.
   if (!directory.isSuperNodeJoining && (directory.isFounding || config.reseeds || directory.has(role, "control"))) {
     // A crash may have interrupted the founding. The founding is complete once the authority is stored.
     const isFounding = !config.reseeds && !directory.has(role, "authority", "cluster-id");

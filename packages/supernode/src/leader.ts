@@ -153,6 +153,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const knownKeys = new KnownKeys({ keys, clusterId, clock });
   const gateways = new GatewayKeys(keys);
   const hasTls = authority !== undefined;
+  // What is needed to refuse a new feature until every process of the cluster runs a release that supports it.
   const upgradeGate = { state, roster, gateways, network, hasTls };
   const buckets = new Buckets({ ...upgradeGate, changes, requests, initialNodes, notice, clock, log });
   const quotas = { state, changes, queries, stopping: stopping.signal, notice, clock, log };

@@ -13,12 +13,16 @@ export const s3TagsAttribute = "s3:tags";
  */
 export const s3FactsBoundDigits = 16;
 
-/** Parses {@link s3FactsAttribute}. Only `etag` is validated, and it is always present. */
+/**
+ * Parses {@link s3FactsAttribute}. Only `etag` is validated, and it is always present: if the attribute is missing or
+ * belongs to other content, the ETag is derived from the file's content hash.
+ */
 export function s3FactsOf(file: { readonly etag: string; readonly attributes: Readonly<Record<string, string>> }): {
   readonly etag: string;
   readonly [field: string]: unknown;
 } {
   const stored = fieldsOf(file.attributes[s3FactsAttribute]);
+  // `of` holds the last digits of the hash of the content that the attribute was written for.
   const { of, etag } = stored;
   if (of === file.etag.slice(-s3FactsBoundDigits) && isS3Token(etag)) return stored as { readonly etag: string };
   // The dash tells S3 clients that the ETag is not an MD5 of the content.

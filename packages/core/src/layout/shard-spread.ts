@@ -21,7 +21,7 @@ export interface Domain extends Bounds {
 
 export interface ShardSpread {
   readonly root: Domain;
-  /** See `ShardTable.crowded`. */
+  /** True if the shards would not survive the loss of one machine, although N copies would. */
   readonly crowded: boolean;
   /** Whether a node may have to hold several shards of a chunk. */
   readonly sharesNodes: boolean;
@@ -44,6 +44,7 @@ export function shardSpread(nodes: readonly PlacementNode[], scheme: Scheme, rep
   const isCrowded = (perNode: number): boolean =>
     replicas > 1 && hosts.length > 1 && divide(width, hostCapacities(perNode)).some(({ max }) => max > scheme.parity);
   let perNode = Math.ceil(width / nodes.length);
+  // Allow more shards per node until the loss of a host is survivable, unless even the highest limit would not help.
   if (!isCrowded(width)) while (isCrowded(perNode)) perNode += 1;
 
   const hostBounds = divide(width, hostCapacities(perNode));
@@ -57,7 +58,7 @@ export function shardSpread(nodes: readonly PlacementNode[], scheme: Scheme, rep
   return { root: { min: width, max: width, children }, crowded: isCrowded(perNode), sharesNodes: perNode > 1 };
 }
 
-/** Each node's share of all slots, in shards per partition. Shares follow weight, within the bounds. */
+/** How many shards of a partition each node should hold on average. Shares follow weight, within the bounds. */
 export function shardShares(root: Domain): ReadonlyMap<NodeId, number> {
   const shares = new Map<NodeId, number>();
   const total = (domains: readonly Domain[], scale: number): number =>

@@ -10,7 +10,10 @@ export interface Finding {
   readonly accepted: Ballot;
   /** The value accepted at that ballot, with its content if any reply included it. */
   readonly value: Value | undefined;
-  /** The highest floor among the replies. */
+  /**
+   * The highest floor among the replies. A replica raises a partition's floor when it erases a tombstone; a file
+   * without a record may use only ballot counters above it.
+   */
   readonly floor: number;
   /** An upper bound on the counters of this file's versions that the replying replicas may have erased. */
   readonly erased: number;

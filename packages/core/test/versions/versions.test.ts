@@ -98,7 +98,7 @@ test("the version block is dropped with the last version, once that version's en
   expect(hasBlock(clearPending(emptied).make(at(7)))).toBe(false);
 });
 
-test("a purge that is missing from a full request ring may have run, even if the file's version is unchanged", () => {
+test("a purge missing from a full list of recent requests may have run, even if the version is unchanged", () => {
   const ring = Array.from({ length: 8 }, (_, index) => ({ requestId: new Uint8Array(16), counter: 20 + index }));
   expect(mayBeForgotten({ value: { ...live({ id: 5, revision: 27 }), ring }, erased: 0, lowest: 10 })).toBe(true);
 });

@@ -61,7 +61,7 @@ type NodeKind = Extract<Principal["kind"], "datanode" | "supernode" | "gateway">
  * What a route requires of its caller:
  *
  * - `anyone`: no credentials are needed.
- * - `known`: a caller with a key, or a node.
+ * - `known`: a caller with a key, or a node; also an anonymous caller, if anonymous callers have any rights.
  * - `each request`: the handler checks permissions itself, as for streams and calls that name a bucket by its id.
  * - `nodes`: only these kinds of nodes. A DataNode must be a member, unless `joins` is set.
  * - `cluster`: this right on the cluster.

@@ -31,6 +31,7 @@ export function spawnRole(role: Role, prepare: (signal: AbortSignal) => Promise<
     exited: spawned.then(
       async (runningChild) => {
         const exit = await runningChild.exited;
+        // `hasEnded`: the child chose to stop, as when it has left the cluster, and must not be restarted.
         return runningChild.hasEnded ? "left" : errorOfExit(exit);
       },
       (thrown: unknown) => QuorumError.from(thrown),

@@ -47,6 +47,7 @@ export function consoleSettings(flags: ConsoleFlags): ConsoleSettings | undefine
   const tokenText = flags.token ?? flags.tokenFile?.trim();
   const names = flags.names.map((name) => name.toLowerCase());
   const config = { host: flags.host, port: Number(flags.port), token: tokenText, names };
+  // `needsKey` assumes a login by access key, which skips the check for a missing token for now.
   const { host, port, token } = checkConsoleConfig(config, { needsKey: true });
   const certificate = certificateSettings(flags);
   return { host, port, token: token === undefined ? undefined : new Secret(token), names, certificate };

@@ -78,12 +78,12 @@ export class ClusterState {
   readonly #buckets = new Map<string, Bucket>();
   /** The revision that published each layout. Covers only layouts published by this leader that are still in use. */
   readonly #layoutRevisions = new Map<number, number>();
-  /** Members whose commit count has grown since it was last stored. */
+  /** Members whose commit count has grown since it was last stored. The count reveals a rolled-back DataNode store. */
   readonly #membersWithNewCommits = new Set<NodeId>();
   readonly #firstRevision: number;
   #targets: Targets | undefined;
   #shardTables: ShardTables | undefined;
-  /** The revision that last published the shard tables or the store of a bucket. */
+  /** The revision that last published the shard tables, or a bucket's `store` (its erasure-coding scheme). */
   #shardsRevision: number;
   #layout: Layout | undefined;
   #layoutMessage: Cluster["layout"];
@@ -163,7 +163,7 @@ export class ClusterState {
     return this.#targets;
   }
 
-  /** Undefined until a bucket has a store. */
+  /** Undefined until a bucket has an erasure-coding scheme. */
   get shardTables(): ShardTables | undefined {
     return this.#shardTables;
   }
@@ -222,7 +222,7 @@ export class ClusterState {
     return this.confirmedRevisionOf(id) >= (this.#layoutRevisions.get(layout) ?? this.#firstRevision);
   }
 
-  /** Whether the node follows the newest shard tables, and the stores that were published with them. */
+  /** Whether the node follows the newest shard tables, and the buckets' schemes that were published with them. */
   hasLearnedShards(id: NodeId): boolean {
     return !this.#shardTables || this.confirmedRevisionOf(id) >= this.#shardsRevision;
   }

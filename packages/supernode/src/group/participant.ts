@@ -46,8 +46,10 @@ export class Participant {
   async run(address: string): Promise<void> {
     const { voter, clock, random, log, rejoin } = this.#options;
     const { signal } = this.#stop;
+    // `retired` is the reason why this store must not be used again; it is empty while the store is usable.
     while ((await this.#watch.awaitTurn(signal)) && voter.state.retired === "") {
       try {
+        // A SuperNode that has accepted nothing has no copy of the state, so it cannot lead.
         if (isZeroBallot(voter.state.accepted)) await rejoin();
         else await this.#tryToLead(address);
       } catch (thrown) {
@@ -60,6 +62,7 @@ export class Participant {
   /** Answers another SuperNode. */
   async vote(request: ControlVoteRequest): Promise<ControlVoteResponse> {
     const { voter } = this.#options;
+    // A dry run only asks whether the promise would be given. It is refused while there is a live leader.
     const isDryRun = request.step?.$case === "prepare" && request.step.value.dryRun;
     const isGranted = await voter.vote(request);
     if (isGranted && !isDryRun) {
@@ -93,6 +96,7 @@ export class Participant {
       if (group.removed.includes(id)) await voter.retire(removedReason);
       else await serve(term);
     } finally {
+      // Does nothing if the term has already ended, as it has when `serve` resolves.
       term.end("it could not take over");
     }
   }

@@ -106,6 +106,7 @@ export class Roster {
     this.start();
   }
 
+  /** Takes the steps that need no operator: completes a change of voters, and gives new members a vote. */
   async #applyAutomaticChanges(): Promise<void> {
     const { term } = this.#options;
     for (let next = nextGroup(this.#group, term.isUp); next; next = nextGroup(this.#group, term.isUp)) {

@@ -1,4 +1,8 @@
-/** Keeps the shard tables in step with the buckets and the layout. Pure. */
+/**
+ * Keeps the shard tables in step with the buckets and the layout. Pure.
+ *
+ * Each erasure-coding scheme has one table, which assigns a node to each slot: one shard number of one partition.
+ */
 import {
   assignmentsOf,
   destinations,
@@ -49,6 +53,7 @@ export function currentTableOptions(state: ClusterState, layout: Layout): TableO
     nodes: members.map(placementNode),
     replicas: layout.replicas,
     partitions: assignmentsOf(layout).length,
+    // These nodes get no new slots unless too few others are left.
     noMore: new Set(members.filter(isDownOrFull).map(({ id }) => id)),
   };
 }

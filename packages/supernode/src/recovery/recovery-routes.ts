@@ -37,7 +37,10 @@ export interface RecoveryRoutesOptions extends UpgradeGateOptions {
   readonly notice: Notice;
 }
 
-/** The SuperNode's routes of RecoveryService. */
+/**
+ * The SuperNode's routes of RecoveryService, with which a cluster continues after losing more DataNodes than its
+ * quorums allow (PROTOCOL.md, "Recovery").
+ */
 export function recoveryRoutes(options: RecoveryRoutesOptions): readonly Route[] {
   const service = new RecoveryService(options);
   return [
@@ -75,6 +78,7 @@ class RecoveryService {
     };
   }
 
+  /** Declares the nodes lost, and hands each partition that has lost its quorum to its surviving nodes. */
   async start({ lostNodes, baseLayout }: StartRecoveryRequest, call: CallContext): Promise<StartRecoveryResponse> {
     const { state, layoutChanges, driver, changes, notice } = this.#options;
     checkCallersCluster(call, state.clusterId);
@@ -97,6 +101,7 @@ class RecoveryService {
     return { change: driver.describe(startedChange) };
   }
 
+  /** Ends the recovery by forgetting which partitions may have lost writes. Idempotent. */
   async finish(call: CallContext): Promise<object> {
     const { state, layoutChanges, changes } = this.#options;
     checkCallersCluster(call, state.clusterId);

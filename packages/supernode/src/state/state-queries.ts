@@ -61,6 +61,7 @@ interface QueryRun {
   olderTotals: Totals | undefined;
   readonly size: WindowSize;
   readonly unreachable: Set<NodeId>;
+  /** The query's sequence number, so that equivalent DataNodes take turns in serving queries. */
   readonly turn: number;
   /** Whether all files of the current bucket have been sent. */
   isAtEnd: boolean;

@@ -103,7 +103,7 @@ describe("a DataNode is dead", () => {
     expect(await fixture.shares()).toBe("1:1024 2:0 3:1024 4:1024 5:0");
   });
 
-  test("it is never replaced if the timeout is 0", async () => {
+  test("it is never replaced automatically if --dead-after is 0", async () => {
     await begin(4, { deadAfterMs: 0 });
     await fixture.node(2).kill();
     await fixture.clock.advance(3 * deadAfterMs);
