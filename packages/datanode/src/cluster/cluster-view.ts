@@ -274,6 +274,7 @@ function nodeView(node: Node): NodeView {
 
 /** Whether the node runs an earlier release. Permanently lost nodes do not count, since they hold no data. */
 function runsEarlierRelease({ fileRules, role }: Node): boolean {
+  // Release 0.1.0 does not report its file rules, so the field is 0.
   return fileRules === 0 && role !== NodeRole.NODE_ROLE_LOST;
 }
 

@@ -145,7 +145,12 @@ export class Cluster {
     }
   }
 
-  /** Reports the head of the audit log to the SuperNode. @throws QuorumError `unavailable` */
+  /**
+   * Reports the head of the audit log to the SuperNode.
+   *
+   * @param isLast the report at shutdown, which works even after {@link stop}
+   * @throws QuorumError `unavailable`
+   */
   readonly recordAuditHead = (request: RecordAuditHeadRequest, isLast: boolean): Promise<void> =>
     isLast ? this.#superNode.recordLastAuditHead(request) : this.#superNode.recordAuditHead(request);
 

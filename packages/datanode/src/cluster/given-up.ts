@@ -9,6 +9,7 @@
 import { type CallContext, QuorumError, type Recovery, type Route, type ServedDuplex } from "@quorumfs/core";
 import type { ClusterView } from "./cluster-view.js";
 
+/** Whether the cluster has declared this node lost, and recovered without it. */
 export function wasGivenUp(
   layout: { readonly recovery?: Recovery | undefined } | undefined,
   node: number | undefined,

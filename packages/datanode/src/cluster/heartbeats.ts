@@ -76,6 +76,7 @@ export class Heartbeats {
       this.#isOpen = true;
       stream.onMessage(({ eventsThrough }) => {
         onAnswered();
+        // Drop the events that the SuperNode has stored. If more are waiting, send them at once.
         if (events.delivered(eventsThrough)) this.sendNow();
       });
       stream.onDrain(() => (isWritable = true));

@@ -188,6 +188,7 @@ export class LocalPartitions implements ViewCompanion {
       } else if (role === "joins" && !previous) {
         changes.set(partition, { state: "held", joined: layout, synced: 0 });
       } else if (previous?.state === "held" && (role === "none" || previous.joined !== layout)) {
+        // The node no longer has the partition, or is joining it under a newer layout and must start empty again.
         changes.set(partition, { ...previous, state: "dropping" });
       }
     }

@@ -45,10 +45,13 @@ export interface MembershipOptions
   readonly address: string;
   readonly zone: string;
   readonly machine?: string;
+  /** Whether `machine` was generated, rather than given by the operator. */
   readonly machineGenerated?: boolean;
+  /** How many DataNodes were started together, this one included. The first layout waits for all of them. */
   readonly processes?: number;
   readonly diskPath?: string | undefined;
   readonly capacityBytes: number;
+  /** Whether this node encrypts what it stores. */
   readonly encrypts?: boolean | undefined;
   readonly disk: Disk;
   readonly clock: Clock;
@@ -118,6 +121,7 @@ export class Membership {
           continue;
         }
         if (storeFault === "foreign") throw foreignClusterError(error, this.#options.address);
+        // If a member's id is taken, the SuperNode has lost track of its owner, so the member goes on.
         if (isFinalRefusal(error) && !(isNumberTaken && self.member)) throw error;
         log.warn("membership.join-failed", { reason: error.message });
         // A copy of a running node's store must not vote alongside the original.

@@ -84,6 +84,7 @@ export class Peer {
       onFrame: lanes.onFrame("votes"),
       onChange: (up) => log.info(up ? "peer.up" : "peer.lost", { peer: id, address }),
       onDenied: ({ details }) => {
+        // `refuseGivenUp` answers with this fault.
         if (details.storeFault === "retired") onGivenUp?.();
       },
     });

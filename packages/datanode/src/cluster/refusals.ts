@@ -164,6 +164,7 @@ export function isDispensable(cluster: Cluster, node: number): boolean {
   const isOtherUp = (id: number): boolean => id !== node && upNodes.has(id);
   const unreadableGroups = tablesInUse(cluster).flatMap((table) => groupsLackingShards(table, isOtherUp));
   if (unreadableGroups.some((group) => group.includes(node))) return false;
+  // A chunk with `spare` below 0 cannot be read.
   const codingReports = nodes.flatMap(({ id, load }) => (isOtherUp(id) ? (load?.coding ?? []) : []));
   if (codingReports.some(({ scanning, degraded }) => scanning || degraded.some(({ spare }) => spare < 0))) return false;
   const quorums = buckets.map((bucket) => firstQuorumsOf(bucket, cluster.replicas));
@@ -171,6 +172,7 @@ export function isDispensable(cluster: Cluster, node: number): boolean {
     Math.max(Math.floor(size / 2) + 1, ...quorums.map((first) => quorumsFor(first, size).read));
   const keepsQuorum = (group: readonly number[]): boolean =>
     !group.includes(node) || group.filter(isOtherUp).length >= readQuorumOf(group.length);
+  // After a recovery, a quorum of `survivors` needs all of them, so none of them is dispensable.
   return assignmentsOf(layout).every(
     ({ nodes: holders, joining, survivors }) =>
       (survivors ? !holders.includes(node) : keepsQuorum(holders)) && keepsQuorum(joining),

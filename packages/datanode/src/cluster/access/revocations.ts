@@ -47,6 +47,7 @@ export class Revocations {
         throw notAllowed(principal, "to revoke access keys");
       }
       const wallMs = this.#options.clock.wallMs();
+      // 0 means now. A node that forwards a revocation sends its original time.
       await this.#accept(name, revokedAtMs === 0 ? wallMs : Math.min(revokedAtMs, wallMs));
       return {};
     });

@@ -30,7 +30,7 @@ export interface Slot {
   readonly disk?: { readonly path: string; readonly onVolume?: number; readonly joinToken?: string | undefined };
 }
 
-/** A message from child to parent. A string is either the node's address or `left`. */
+/** A message from child to parent. A string is the node's address, or `left` once it has left the cluster. */
 type Message =
   | string
   | { readonly kind: "inspected"; readonly facts: DiskFacts }
@@ -60,6 +60,7 @@ export function spawnNodeProcess(
   admit?: (facts: DiskFacts) => Promise<Siblings>,
 ): NodeProcess {
   const slot = [number, count, machine, ...(disk ? [disk.path] : [])].join("/");
+  // QUORUMFS_EXIT_WITH_PARENT is cleared: it makes a process stop when its stdin ends, and this child has no stdin.
   const child = fork(commandScript("quorumfs-datanode"), process.argv.slice(2), {
     stdio: ["ignore", "ignore", "inherit", "ipc"],
     env: { ...process.env, QUORUMFS_EXIT_WITH_PARENT: "", [slotVariable]: slot },

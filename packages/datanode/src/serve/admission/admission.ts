@@ -61,7 +61,7 @@ export class Admission {
   #operations = 0;
   #contentBytes = 0;
   #finished = 0;
-  /** Refusals with the same reason share one error object: there are many, so they must be cheap. */
+  /** Refusals with the same retry delay share one error object: there are many, so they must be cheap. */
   #refusal: QuorumError | undefined;
 
   constructor(limits: AdmissionLimits, clock: Clock) {

@@ -40,6 +40,7 @@ async function* listEntries(
   await audit.flush();
   const isWanted = auditMatcher(filter);
   const segments = audit.segmentsBetween(filter?.sinceMs ?? 0, filter?.untilMs || Infinity);
+  // 0 asks for all matching entries.
   if (newest === 0) {
     for (const segment of segments) {
       for await (const lines of audit.lines(segment)) yield* messagesOf(lines.filter(isWanted));

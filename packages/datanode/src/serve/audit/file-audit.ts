@@ -67,6 +67,8 @@ export class FileAudit {
     const { audit, clock } = this.#options;
     const { operation, bucket } = refused;
     if (!this.#isAudited(bucket)) return;
+    // The limit may shorten the path. Undefined means that this key has had too many refusals, so this one is only
+    // counted.
     const path = this.#refusalLimit.admit({ ...refused, key: caller.key });
     if (path === undefined) return;
     const operationFields = `"op":${JSON.stringify(operation)},"bucket":${JSON.stringify(bucket)},"path":${JSON.stringify(path)}`;

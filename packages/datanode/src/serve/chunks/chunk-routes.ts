@@ -112,6 +112,7 @@ export function chunkRoutes(options: ChunkRoutesOptions): ChunkRoutes {
     unaryRoute(ChunkServiceService.listUploads, async (request, call) => service.listUploads(request, call)),
     unaryRoute(ChunkServiceService.abortUpload, (request, call) => service.abortUpload(request, call)),
     duplexRoute(ChunkServiceService.exchangeCalls, (stream, call) => {
+      // Throws unless the caller is a DataNode of this cluster.
       votingCaller(call, context);
       exchange.serve(stream, call);
     }),
@@ -181,6 +182,7 @@ class ChunkService {
     const { store, assembler, context } = this.#options;
     const key = chunkKeyFromWire(request);
     this.#requireRights(call, key.owner, ["read"]);
+    // `stored` asks for a piece as this node stores it. Nothing is assembled from other nodes.
     if (request.stored) requireNode(call, context);
     const mayAssemble = !request.stored && !key.shard && context.bucket(key.owner.bucket)?.store !== undefined;
     return {

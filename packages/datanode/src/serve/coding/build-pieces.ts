@@ -37,6 +37,7 @@ function shardsOf(
     data.set(number, bytes.subarray(offset, end));
   }
   const parityNumbers = shardIds.flatMap((shard) => (shard && shard.number >= scheme.data ? [shard.number] : []));
+  // With one data shard, every shard is a full copy of the chunk.
   if (scheme.data === 1) return new Map([0, ...parityNumbers].map((number) => [number, bytes]));
   const parity = new Map(
     parityNumbers.map((number) => [number, Buffer.allocUnsafeSlow(shardBytes(scheme, bytes.length))]),

@@ -153,6 +153,7 @@ export class ChunkAssembler {
       const key = { ...chunk, shard };
       const whole = isLocal(node) ? chunks.pieces.readable(key)?.whole : undefined;
       if (!shard || !whole) continue;
+      // With one data shard, every shard is a full copy. Other parity shards get a span beyond the chunk's end.
       const span = dataShardSpan(shard.data === 1 ? { ...shard, number: 0 } : shard, whole.size);
       const { start, end } = blocksOf(range, whole.size);
       if (span.offset % blockBytes !== 0 || start < span.offset || end > span.end) continue;

@@ -200,7 +200,7 @@ class RangeFiller {
   }
 }
 
-/** Reports nothing for a damaged piece. */
+/** Reports nothing for a damaged piece. @param chunk the chunk's position in the request */
 export function reportOf({ key, content, isKept }: LocalPiece, chunk: number, withBlocks = false): FoundPiece[] {
   if (!content) return [];
   const { whole } = content;

@@ -95,6 +95,7 @@ export class Explainer {
     const { voters, partition } = place;
     const testimonies = new Map([...inspected].map(([node, { testimony }]) => [node, testimony]));
     const judgement = judge(voters, testimonies);
+    // A damaged copy that still reports a ballot has an intact record: only its content is damaged.
     const contentDamaged = [...inspected].flatMap(([node, { copy }]) =>
       copy?.accepted && copy.state === CopyState.COPY_STATE_DAMAGED ? [node] : [],
     );

@@ -28,6 +28,7 @@ export interface InspectedReplica {
   readonly failure: string;
   readonly latencyMs: number;
   readonly testimony: Testimony;
+  /** The replica refused because it has a newer layout than the request. */
   readonly isOutdated: boolean;
 }
 

@@ -34,6 +34,7 @@ export class ClusterLogs {
     const pages = new Map<NodeId, ReadChangeLogResponse>();
     const failures: NodeFailure[] = [];
     const reads = [...view.nodes.values()].map(async ({ id: node, state }) => {
+      // A log without a position is read from its start (0), or from its end (undefined) if the reader has skipped it.
       const after = cursor.positions.get(node) ?? (cursor.gaps.includes(node) ? undefined : 0);
       const request = { bucket: cursor.bucket, epoch: cursor.epoch, prefix, after };
       try {

@@ -30,6 +30,7 @@ export async function currentChange(
   );
 }
 
+/** Whether the node that logged this vote still holds it, and the read found neither it nor anything newer. */
 function isUndecided({ held, deleted, version }: ChangeLogEntry, value: Value | undefined): boolean {
   return held && (value ? version > value.version.counter : !deleted);
 }

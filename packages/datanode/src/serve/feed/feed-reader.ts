@@ -87,6 +87,7 @@ export class FeedReader {
       throw new QuorumError({ code: "precondition_failed", message });
     }
     const { view } = this.#options.store;
+    // With a gap and no position for every node, each log is read from its end.
     const emptyCursor: FeedCursor = {
       clusterId: view.clusterId,
       bucket: bucket.id,
@@ -169,6 +170,7 @@ function mismatchOf(cursor: FeedCursor, view: ClusterView, bucket: BucketView): 
 }
 
 function withoutFormerNodes(cursor: FeedCursor, view: ClusterView): FeedCursor {
+  // Keep ids that this view has never seen: the cursor may come from a node with a newer view.
   const isKept = (node: number): boolean => view.hasNode(node) || !view.hasHadNode(node);
   const positions = new Map([...cursor.positions].filter(([node]) => isKept(node)));
   return { ...cursor, positions, gaps: cursor.gaps.filter(isKept) };

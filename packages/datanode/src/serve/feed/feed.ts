@@ -53,6 +53,7 @@ export class Feed {
         return response;
       }),
       unaryRoute(FeedServiceService.readChangeLog, async (request, call) => {
+        // Throws unless the caller is a node of this cluster.
         callerOf(call, context);
         return localLog.read(request);
       }),

@@ -56,6 +56,7 @@ export function advanceCursor(
   return { cursor: { ...cursor, positions, gaps: [...gaps], layout, formerNodes }, caughtUp };
 }
 
+/** Whether the reader has missed entries of this node's log. */
 function hasGap(cursor: FeedCursor, pages: LogPages, node: NodeId): boolean {
   return cursor.gaps.includes(node) || pages.get(node)?.gap === true;
 }

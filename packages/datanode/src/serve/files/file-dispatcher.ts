@@ -257,6 +257,7 @@ export function hasOtherWriter(
   const file = bucket && replica.cachedState(bucket.id, write.path);
   if (!file) return false;
   const { record, promise } = file;
+  // `promise` is a ballot, or else "none" or "unread".
   if (typeof promise === "object" && !isLocal(nodeId(promise.node))) return true;
   return record !== undefined && record.versionCounter > (write.mutation?.seenVersion ?? 0);
 }

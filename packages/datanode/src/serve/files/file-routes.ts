@@ -94,6 +94,7 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
       const sessionDeps = { dispatcher, audit, tracer, clock, caller: new Caller() };
       const auditedCaller = new AuditedCaller(call);
       const floorUpdates = new FloorUpdates(floors, clock);
+      // A request without an operation is a client's probe. It is refused, but the answer tells it `lastWriteAgoMs`.
       const session = serveLane<FileRequest, FileResponse, SessionRequest, SessionResponse>(stream, {
         unpack: (frame) => frame.requests,
         pack: (responses) => ({ responses, floors: floorUpdates.next(), takesPinned: true }),

@@ -32,8 +32,11 @@ import { etagOf, hasEtag } from "../../store/records/content-etag.js";
 export interface MutationParams {
   readonly condition: Condition;
   readonly requestId: Uint8Array;
+  /** An earlier attempt may have taken effect. */
   readonly mayHaveRun: boolean;
+  /** The caller may send the request again while this attempt is still under way. */
   readonly mayBeRepeated: boolean;
+  /** Every attempt creates a version above this one; 0 if the client knows of none. */
   readonly seenVersion: number;
 }
 
@@ -108,6 +111,7 @@ function manifestOf(bytes: Uint8Array, size: number): Manifest {
 export function parseDelete(request: DeleteRequest, random: Random, bucket?: BucketView): MutationParams {
   const params = parseMutation(request.mutation, random);
   if (params.condition.kind === "absent") throw invalidArgument("if_absent cannot be used with a delete");
+  // Deleting a missing file fails, unless the caller wants a delete marker for it.
   if (request.evenIfAbsent === true && bucket?.versioning) return params;
   return params.condition.kind === "none" ? { ...params, condition: { kind: "exists" } } : params;
 }

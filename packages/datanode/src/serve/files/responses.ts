@@ -21,6 +21,7 @@ export function fileInfo(path: string, value: Value, bucket?: BucketView): FileI
     attributes: mutableCopy(withoutBlock(attributes)),
   };
   if (!bucket?.versioning && !hasBlock({ attributes })) return file;
+  // The version block is a hidden attribute with the version's id and lock. Id 0 means that there is no version.
   const block = blockOf(value);
   return block.id === 0
     ? file

@@ -138,6 +138,7 @@ class RangeRound {
       this.#finishIfDecided();
     });
     const initialNodes = this.#initialNodes();
+    // If this node reads the range too, the others may leave out the values of the partitions that it holds.
     const takesSharedVotes = initialNodes.some(isLocal);
     for (const node of initialNodes) this.#ask(node, takesSharedVotes);
   }
@@ -193,6 +194,7 @@ class RangeRound {
     if (isLocal(node)) {
       await checkRangeLayout(context, view.layoutNumber);
       const page = await replica.scans.rangeRead({ bucket: bucket.id, prefix, after, delimiter, limit });
+      // Check again, because the layout may have changed during the read.
       await checkRangeLayout(context, view.layoutNumber);
       this.#resolveLocalRows(page.rows);
       return page;
@@ -230,6 +232,7 @@ class RangeRound {
   #finishIfDecided(): void {
     if (this.#ended) return;
     const allAnswered = this.#pages.size + this.#failures.length === this.#askedNodes.size;
+    // Until the hedge timer fires, wait for more than a read quorum: W equal votes save a read of the entry.
     if (!allAnswered && !this.#hasHedged) return;
     const hasPage = (node: NodeId) => this.#pages.has(node);
     const votersWithoutQuorum = this.#electorates.find((voters) => !hasQuorum(voters, "read", hasPage));

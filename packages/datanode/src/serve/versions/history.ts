@@ -37,6 +37,7 @@ export interface ReadOptions {
   readonly signal: CancelSignal;
 }
 
+/** `isEntry`: it is an older version, read from the twin. */
 export type FoundVersion = ReadResult & { readonly isEntry: boolean };
 
 const noPage: ListPage = { files: [], commonPrefixes: [], nextAfter: "" };
@@ -133,6 +134,7 @@ export class VersionHistory {
     ]);
     const head = resumedFile?.value;
     const resumedHeads: ListedFile[] = head ? [{ path, value: head }] : [];
+    // If `afterVersion` stands for no version (0), the highest id is used, so that all versions of the file follow.
     const id = isWithinFile ? versionIdOf(afterVersion, blockOf(head)) || Number.MAX_SAFE_INTEGER : 0;
     // No entry has the id 0, so its path comes after all of a file's entries.
     const after = path === "" || commonPrefixOf(path, query) === path ? path : entryPath(path, id);

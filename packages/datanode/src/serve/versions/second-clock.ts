@@ -35,6 +35,7 @@ export async function secondClockMs(
     const answers = peersToAsk.map(({ bulk }) =>
       bulk.unary(MaintenanceServiceService.describeProcess, {}, { timeoutMs, signal }),
     );
+    // An answer without a time counts as 0, by which no retention has ended.
     return (await Promise.any(answers)).process?.wallMs ?? 0;
   } catch (cause) {
     const message = "no other machine could confirm that the retention has ended; try again";

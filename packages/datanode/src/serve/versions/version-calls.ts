@@ -157,6 +157,7 @@ export class VersionCalls {
       { bucket, query, deadlineMs: call.deadlineMs },
       signal,
     );
+    // The page does not depend on completing these changes, so they may delay it only briefly.
     const deadlineMs = Math.min(call.deadlineMs, clock.nowMs() + timeoutMsDefault / 10);
     await Promise.all(
       unfinished
@@ -230,6 +231,7 @@ function amendmentOf({ attributes, retention, legalHold }: AmendVersion, bucket:
   if (retention || legalHold !== undefined) checkLockable(bucket, undefined);
   else if (!attributes) throw invalidArgument("an amendment needs attributes, a retention or a legal hold");
   if (attributes) checkAttributes(attributes.attributes);
+  // A retention without a mode asks to remove the present one.
   const isRemoved = retention?.mode === RetentionMode.RETENTION_MODE_UNSPECIFIED;
   return {
     attributes: attributes?.attributes,

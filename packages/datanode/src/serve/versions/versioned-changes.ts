@@ -132,6 +132,7 @@ export class VersionedChanges {
       return await this.#queues.run(nameOf(run.bucket.id, run.path), () => this.#change(run));
     } catch (thrown) {
       const error = QuorumError.from(thrown);
+      // If a vote of this call may have taken effect, a later error must not look like a definite failure.
       const isInDoubt = run.mayHaveRun && !request.mayHaveRun && !isFinal(error);
       if (!isInDoubt) throw error;
       throw errorOfOutcome({ kind: "unknown", reason: error.message }, displayName(run));
@@ -223,6 +224,7 @@ export class VersionedChanges {
     return undefined;
   }
 
+  /** Completes the head's pending change to an entry, then clears it from the head. */
   async #finish(file: FileRequest, head: Value, signal: CancelSignal): Promise<void> {
     if (!blockOf(head).pending || head.content.kind === "omitted") return;
     if (await this.#completePending(file, head, signal)) await this.#update(file, clearPending(head), { signal });
@@ -313,6 +315,7 @@ function refusalError(
 ): QuorumError {
   const { change, condition } = run;
   const file = displayName(run);
+  // `before`: an earlier attempt already failed, so `current` may not be the value that it found.
   if (!refusal || (!before && !conditionHolds(condition, current))) {
     const liveVersion = current?.kind === "live" ? current.version.counter : 0;
     const intent = change.kind === "delete" ? "delete" : "put";

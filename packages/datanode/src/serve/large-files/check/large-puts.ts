@@ -75,6 +75,7 @@ export class LargePuts {
       case "durable":
         return { ...(await this.#mutate({ ...request, modifiedAtMs }, signal)), ranges: verdict.ranges };
       case "superseded":
+        // The vote cannot apply this put any more. It finds an earlier attempt, or else reports the failed condition.
         return { ...(await this.#mutate(request, signal)), ranges: undefined };
       case "base_missing":
         return await this.#outcomeOfOtherAttempt(request, missingBaseError(request, verdict.currentVersion), signal);
@@ -114,6 +115,7 @@ export class LargePuts {
     const { requestId, condition, bucket, path, seenVersion } = request;
     const settled = await asPromise<SettleResult>((done) => this.#options.coordinator.settle(request, done), signal);
     const { value } = settled;
+    // A mark is a request's entry in the ring: the version that it created, or that its condition failed.
     const mark = findMark(value, requestId);
     if (mark && isRefusal(mark)) {
       const file = `${bucket.name}/${path}`;

@@ -117,6 +117,7 @@ class NoticeQueue {
       this.#options.onDropped(notice, "the versions of the file have too many uploads for one message");
       return;
     }
+    // Notices with `adds` do not supersede each other, so each version gets a place of its own in the queue.
     const name = `${notice.adds ? notice.version.counter : ""}/${notice.owner.bucket}/${notice.owner.path}`;
     const queuedNotice = this.#waiting.get(name);
     if (queuedNotice && compareBallots(queuedNotice.version, notice.version) > 0) return;

@@ -45,6 +45,7 @@ export class NeededChunks {
    */
   async read(file: FileRequest, signal: CancelSignal): Promise<FileChunks | undefined> {
     const head = (await this.#options.history.read(file, { withContent: true, signal }))?.value;
+    // A tombstone with a version block, such as a delete marker, may have older versions that need chunks.
     return head?.kind === "live" || (head && hasBlock(head)) ? await this.#chunksOf(file, head, signal) : undefined;
   }
 
