@@ -9,8 +9,11 @@ const lastRank = 3;
 
 /** One chunk's contribution to this node's coding status. */
 export interface Tally {
+  /** Bytes that stay as copies for now. */
   readonly waitingBytes?: number;
+  /** Bytes that are fully protected, and are being coded, converted or moved. */
   readonly convertingBytes?: number;
+  /** Bytes that this node will drop once other nodes have confirmed their pieces. */
   readonly leavingBytes?: number;
   readonly degraded?: { readonly spare: number; readonly bytes: number } | undefined;
 }
@@ -20,7 +23,7 @@ export interface Task {
   readonly chunk: ChunkKey;
   /** When the task is due, by the monotonic clock. */
   readonly dueAtMs: number;
-  /** How many more pieces the chunk can lose, if it has lost any. */
+  /** How many more pieces the chunk can lose, if it has lost any; -1 if it is unreadable already. */
   readonly spare?: number | undefined;
   /** The number of consecutive checks that left the chunk unfinished. */
   readonly attempts?: number;
@@ -31,6 +34,7 @@ export interface Task {
   readonly isRequested?: boolean;
   /** The chunk is only waiting to become old enough for coding. */
   readonly isYoung?: boolean;
+  /** Why the last check could not finish the chunk; shown to the user. */
   readonly obstacle?: string | undefined;
   readonly tally?: Tally;
 }
@@ -153,6 +157,7 @@ class TotalsBuilder {
   }
 }
 
+/** An unreadable chunk gets the last rank, because there is nothing to rebuild it from. */
 function rankOf({ spare }: Task): number {
   return spare === undefined || spare < 0 ? lastRank : Math.min(spare, lastRank - 1);
 }

@@ -1,6 +1,7 @@
 /**
  * Moves chunks one step toward their target placement (PROTOCOL.md, "Erasure coding"), and schedules each one's next
- * check.
+ * check. The "driver" is the one holder that computes a chunk's missing pieces and reports its state. A KEEP notice
+ * tells a holder that a version references the chunk.
  */
 import { type Clock, includesPiece, type NodeId } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
@@ -41,6 +42,7 @@ export class ChunkReview {
     const findings = await survey.queryHolders(await survey.inspectLocal(tasks), { withBlocks: false, signal });
     return findings.flatMap((finding) => {
       const task = this.#taskFor(finding);
+      // A `spare` of -1 means that the chunk is unreadable; `advance` then checks whether its file still needs it.
       const canAct = finding.step.send.length > 0 || finding.step.mayDrop || finding.step.spare === -1;
       return task ? [canAct ? { ...task, dueAtMs: clock.nowMs() } : task] : [];
     });

@@ -54,6 +54,7 @@ export class CodingLoop {
   readonly #unsubscribe: () => void;
   readonly #changedChunks: ChunkKey[] = [];
   #isAdmitting = false;
+  /** Empty while no bucket uses erasure coding. */
   #viewFingerprint = "";
   #isScanDue = false;
   #isScanning = false;

@@ -76,6 +76,7 @@ export class PieceDelivery {
     const file = await readFile();
     const referencedChunks = new ChunkSet(file?.ranges ?? []);
     const neededFindings = findings.filter(({ task }) => referencedChunks.has(task.chunk.upload, task.chunk.index));
+    // Retire the local chunks that the file no longer references.
     if (neededFindings.length < findings.length) await large.ownerWalks.owners(signal, [owner]);
     const receivers = new Set<NodeId>();
     await Promise.all(
@@ -96,6 +97,7 @@ export class PieceDelivery {
     // The notice of a newer version may have reached the receivers before the pieces did.
     const currentFile = await readFile();
     if (currentFile && compareBallots(currentFile.value.version, file.value.version) === 0) return;
+    // Tell all nodes again which chunks the file needs now.
     await large.ownerWalks.sweep([owner], signal);
   }
 
@@ -127,6 +129,7 @@ export class PieceDelivery {
     const { self, chunks, large } = this.#options;
     const isLocalShard = (shard: ShardId | undefined) =>
       shard && reported.some((piece) => piece.node === self.id && sameShard(piece.shard, shard));
+    // Shards that only have to move are read as they are. Anything else is computed from the whole chunk.
     if (!shards.every(isLocalShard)) {
       return buildPieces(
         await large.assembler.whole(task.chunk, { expected: content, known: reported, signal }),

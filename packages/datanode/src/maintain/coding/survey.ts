@@ -28,7 +28,7 @@ export interface SurveyOptions {
   readonly clock: Clock;
 }
 
-/** A chunk of which this node has an intact piece that a version references. */
+/** A chunk of which this node has an intact piece (a copy or a shard) that a version references, or "keeps". */
 export interface HeldChunk {
   readonly task: Task;
   readonly view: ClusterView;
@@ -170,6 +170,7 @@ class ChunkCensus {
   get otherNodes(): readonly NodeId[] {
     const { step } = this.finding();
     const canDeliverMissing = step.missing.some(({ node }) => this.#hasAnswered(node));
+    // A `spare` of -1 means that the pieces found so far are too few to read the chunk.
     const isWorthAsking =
       (canDeliverMissing || step.spare === -1) && !this.pieces.some(({ shard, kept }) => !shard && kept);
     return isWorthAsking ? this.#notYetQueried([...this.held.view.nodes.keys()]) : [];

@@ -94,7 +94,10 @@ export class TombstoneCollector {
     this.onTombstone(this.#options.clock.wallMs());
   }
 
-  /** Reports a locally stored tombstone, with the wall-clock time of its delete. */
+  /**
+   * Reports a locally stored tombstone, with the wall-clock time of its delete. A pass is due one grace period after
+   * that time, so this class also calls it to schedule retries.
+   */
   onTombstone(modifiedAtMs: number): void {
     const dueMs = modifiedAtMs + this.#options.graceMs;
     if (dueMs >= this.#dueMs) return;
@@ -164,6 +167,7 @@ export class TombstoneCollector {
     for await (const records of replica.scans.survey({ filter: () => true })) {
       scanMs += clock.nowMs() - scanSinceMs;
       for (const record of records) {
+        // A versioned tombstone, such as a delete marker, belongs to the file's history and must stay.
         if (record.kind !== "record" || !record.isTombstone || record.isVersioned || !this.#isDue(record)) continue;
         const release = await inFlight.acquire();
         await this.#pace.spend(0, signal);

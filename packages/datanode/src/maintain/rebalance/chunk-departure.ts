@@ -123,6 +123,7 @@ export class ChunkDeparture {
       if (heldChunks?.has(chunk)) continue;
       const peer = peers.find(node);
       if (!peer) throw new QuorumError({ code: "unavailable", message: `the address of DataNode ${node} is unknown` });
+      // A length of 0 reads the whole chunk.
       const pieces = () => chunks.read(key, { offset: 0, length: 0 });
       await pushChunk({ channel: peer.bulk, key, content, pieces, clock, signal });
       await pace.spend(content.size, signal);

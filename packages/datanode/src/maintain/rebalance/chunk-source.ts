@@ -45,6 +45,7 @@ export class ChunkSource {
 
   get route(): Route {
     return serverStreamRoute(SyncServiceService.pullChunks, (request, call) => {
+      // Throws unless the caller is a DataNode of this cluster.
       votingCaller(call, this.#options.context);
       return this.pull(request, call.signal);
     });

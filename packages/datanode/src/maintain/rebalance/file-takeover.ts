@@ -154,6 +154,7 @@ export class FileTakeover {
     });
   }
 
+  /** Has the new group vote for the file's current value at a new ballot. Used where a plain copy is not possible. */
   async #transfer(file: FileToTake): Promise<TakeoverResult> {
     for (let round = 1; ; round += 1) {
       try {

@@ -82,6 +82,7 @@ export class PartitionCleanup {
       if (layout === undefined) departed.add(partition);
       else rejoined.push({ partition, layout });
     }
+    // Their old records are gone, so this node may hold these partitions again.
     await localPartitions.begin(rejoined);
     for (const partition of this.#withForeignData) {
       if (localPartitions.holds(partition)) this.#withForeignData.delete(partition);

@@ -44,7 +44,10 @@ export interface RecordWindow {
   readonly failures: ReadonlyMap<NodeId, QuorumError>;
   /** The last file of this window, after which the next one begins; undefined if this is the last window. */
   readonly endsAt: FileName | undefined;
-  /** In the last window, each partition's highest floor among the nodes that answered. */
+  /**
+   * In the last window, each partition's highest floor among the nodes that answered. A floor is an upper bound on the
+   * ballot counters of the tombstones that were collected.
+   */
   readonly floors: ReadonlyMap<PartitionId, number>;
 }
 

@@ -93,6 +93,7 @@ export class LossReport {
       );
       yield losses.filter((loss) => loss !== undefined);
       if (!next) return;
+      // An id of 0 means that the page ended after all versions of that path.
       query = { ...query, after: next.path, afterVersion: next.id === 0 ? undefined : next.id };
     }
   }
@@ -106,6 +107,7 @@ export class LossReport {
       const versionId = isLatest ? undefined : versionIdText(block);
       return { ...lossOf(LossKind.LOSS_KIND_UNREADABLE, { bucket, path, value }), versionId, lostBytes };
     }
+    // A version's id is a ballot counter, and all counters since the recovery are above `counterBase`.
     const predatesRecovery = block.id <= (view.layout?.recovery?.counterBase ?? 0);
     if (!isLatest || !predatesRecovery || !view.isAtRisk(bucket, path)) return undefined;
     return lossOf(LossKind.LOSS_KIND_POSSIBLY_OLD, { bucket, path, value });
@@ -121,6 +123,7 @@ export class LossReport {
     const owner = { bucket: bucket.id, path };
     const { size } = stored.value;
     const manifest = decodeManifest(stored.value.content.bytes);
+    // A long list of extents is itself stored in chunks (`pages`). Without it, the whole file is unreadable.
     if (manifest.pages && (await this.#lostBytesOfExtents(owner, [manifest.pages], signal)) > 0) return size;
     return this.#lostBytesOfExtents(owner, await large.pages.extentsOf(owner, { manifest, size }, signal), signal);
   }
@@ -137,6 +140,7 @@ export class LossReport {
   async #isReadable(owner: FileOwner, chunk: ChunkPiece, signal: CancelSignal): Promise<boolean> {
     const { store, large, clock } = this.#options;
     const { view } = store;
+    // A bucket without a `store` has never used erasure coding.
     if (!view.buckets.get(owner.bucket)?.store) return this.#hasCopy(owner, chunk, signal);
     const key = { owner, upload: chunk.upload, index: chunk.index };
     try {

@@ -21,7 +21,7 @@ export interface ReinstateOptions {
   readonly clock: Clock;
 }
 
-/** The entries of one file, newest first. */
+/** The entries of one file, newest first: the copies of its versions in the bucket's hidden twin. */
 interface FileEntries {
   readonly path: string;
   readonly blocks: [VersionBlock, ...VersionBlock[]];
@@ -53,6 +53,7 @@ async function reinstate(
   if (blocks.every(({ revision }) => revision <= head.revision)) return;
   const entry = await history.entry(file, blocks[0].id, { withContent: true, signal });
   if (!entry) return;
+  // As in S3, a "null version" is one that was written while versioning was off or suspended.
   const nullId = blocks.find(({ isNull }) => isNull)?.id;
   const isHeadCopied = blocks.some(({ id }) => id === head.id);
   const change = { kind: "reinstate", entry: entry.value, nullId, isHeadCopied } as const;

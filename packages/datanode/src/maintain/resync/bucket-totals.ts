@@ -11,6 +11,7 @@ const tallyBytes = 28;
 interface Totals {
   readonly files: Uint32Array;
   readonly bytes: Float64Array;
+  /** The two halves of the 64-bit digest. */
   readonly low: Uint32Array;
   readonly high: Uint32Array;
 }
@@ -58,6 +59,7 @@ export class BucketTotals {
   talliesOf(request: WindowRequest): Buffer | undefined {
     const { bucket, prefix, after, until, parts, sizeMin, sizeMax } = request;
     if (prefix !== "" || after !== "" || until !== "" || sizeMin > 0 || sizeMax !== Infinity) return undefined;
+    // `parts` says for each partition what to report. The values above COUNT ask for individual records.
     if (parts.some((part) => part > ScanPart.SCAN_PART_COUNT)) return undefined;
     const totals = this.#buckets.get(bucket);
     const tallies: Buffer[] = [];

@@ -43,6 +43,7 @@ export interface CatchUpStatus {
   readonly remainingMs: number;
   /** When this node was last in sync; 0 if not since it started. */
   readonly inSyncAtMs: number;
+  /** Explains to the user why something could not be fetched; empty if nothing is blocked. */
   readonly obstacle: string;
 }
 
@@ -184,7 +185,8 @@ export class CatchUp {
       return;
     }
     // A new layout needs no immediate comparison, since moved partitions were copied from all their holders. A
-    // comparison under an older layout fails and is repeated.
+    // comparison under an older layout fails and is repeated. This node's first layout, after number 0, counts as a
+    // start.
     if (view.layoutNumber !== before.layoutNumber) this.#updatePeers({ skipConfirmation: before.layoutNumber === 0 });
     for (const replica of this.#replicas.values()) if (hasReturned(replica.node)) this.#onReturned(replica);
     this.#schedule();

@@ -245,6 +245,7 @@ export class Digests implements RecordChanges {
     this.#rebuild = undefined;
     this.#digests = rebuild.digests;
     this.#totals = rebuild.totals;
+    // If damage was found during the scan, these digests may be wrong, so they are used but not stored.
     const corrected = this.#needsRebuild ? 0 : this.#digestLog.persist(rebuild.digests);
     log.debug("digests.counted", { records, corrected, elapsedMs: Math.round(clock.nowMs() - startedAtMs) });
     for (const listener of this.#listeners) listener();

@@ -41,7 +41,10 @@ export type PulledRecord =
 
 export type PulledPage =
   | { readonly kind: "records"; readonly records: readonly PulledRecord[] }
-  /** The final page: the floors of all requested partitions, read after the last record. */
+  /**
+   * The final page: the floors of all requested partitions, read after the last record. A floor is an upper bound on
+   * the ballot counters of the tombstones that were collected.
+   */
   | { readonly kind: "floors"; readonly floors: ReadonlyMap<number, number> };
 
 /**

@@ -97,6 +97,7 @@ export class ReplicaComparison {
     if (confirmed.length > 0) {
       const outcome = await this.#pull(replica, confirmed, signal);
       replica.skipConfirmation = false;
+      // Compare again at once, since more may be missing.
       if (outcome === "fetched") return 0;
       if (outcome === "inconclusive") {
         // A difference that persists is not a write in flight, so the next pull scans all records.
@@ -145,6 +146,7 @@ export class ReplicaComparison {
     if (!channel)
       throw new QuorumError({ code: "unavailable", message: `DataNode ${node} is no longer in the cluster` });
     const startedAtMs = clock.nowMs();
+    // That flag is set only until the first successful pull after this node has started or returned.
     const recentOnly = replica.skipConfirmation;
     const missing = await findMissingRecords({ ...this.#options, differences, channel, store, recentOnly, signal });
     if (missing.count === 0 && missing.damaged === 0) {

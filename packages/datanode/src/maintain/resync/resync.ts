@@ -127,7 +127,7 @@ export class Resync {
   }
 }
 
-/** SyncService: CompareDigests, PullRecords. */
+/** SyncService: CompareDigests, PullRecords. `votingCaller` throws unless the caller is a DataNode of this cluster. */
 export function resyncRoutes({ context, gate, digests, records }: ResyncRoutesOptions): readonly Route[] {
   return [
     unaryRoute(SyncServiceService.compareDigests, (request, call) => {

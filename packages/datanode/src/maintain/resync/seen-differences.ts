@@ -19,6 +19,7 @@ export class SeenDifferences {
    * write in flight. It is skipped if an earlier pull found nothing and its digests have not changed since.
    *
    * @param options.skipConfirmation treats every difference as seen before
+   * @returns `pending` is set if a difference is new, and needs another comparison to confirm it
    */
   confirm(
     differences: readonly DigestDifference[],
@@ -52,7 +53,7 @@ export class SeenDifferences {
     }
   }
 
-  /** Call this when the layout changes or the peer restarts. */
+  /** Call this when the peer has restarted or is up again. */
   forget(): void {
     this.#lastDifferences.clear();
     this.#fruitlessPulls.clear();

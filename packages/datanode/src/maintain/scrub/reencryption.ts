@@ -74,6 +74,7 @@ export class Reencryption {
     const { signal } = this.#closing;
     const { clock, log, meter } = this.#options;
     while (!signal.aborted) {
+      // Undefined once nothing is left; otherwise `share` is the fraction of the store that is done.
       const step = await this.#options[what].rewriteSome();
       if (signal.aborted) return false;
       meter.encrypted = { records: 0, chunks: 0, ...meter.encrypted, [what]: step?.share ?? 1 };

@@ -115,7 +115,8 @@ export class Scrub {
   /**
    * Starts or resumes a pass; a running one continues. The returned state is durable.
    *
-   * @param order.bytesPerSecond 0 spreads a pass over the period
+   * @param request.bytesPerSecond 0 spreads a pass over the period
+   * @param by who requested it, for the event log
    * @throws QuorumError `invalid_argument`: a rate out of bounds
    */
   start(request: { readonly bytesPerSecond: number; readonly restart: boolean }, by?: string): Promise<ScrubReport> {

@@ -100,6 +100,8 @@ export class Coordinator {
   /**
    * Guesses a file's state from local data: the value of this coordinator's last write, or no value for a new file. The
    * guess may be outdated, so use it only to plan an update.
+   *
+   * @returns undefined if there is no basis for a guess
    */
   guess({ bucket, path }: FileRequest): { readonly value: Value | undefined } | undefined {
     const { replica } = this.#options;

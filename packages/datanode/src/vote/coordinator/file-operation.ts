@@ -24,7 +24,7 @@ export interface OperationContext {
   readonly hedges: Hedges;
   readonly clock: Clock;
   readonly votes: VoteMeter;
-  /** Asks the SuperNode for the newest view. */
+  /** Fetches a newer layout from the SuperNode or another DataNode. Throws if none has one. */
   readonly refresh: () => Promise<void>;
 }
 
@@ -43,6 +43,7 @@ export interface FileOperationOptions<Outcome> {
   readonly tracer?: OperationTracer | undefined;
   /** Whether an attempt before this operation may have taken effect. */
   readonly mayHaveRun: boolean;
+  /** Creates the core state machine for one attempt. */
   readonly machineFor: (place: FilePlace, mayHaveRun: boolean) => RegisterOperation<Outcome>;
   /** Called once. */
   readonly onEnd: (end: OperationEnd<Outcome>) => void;

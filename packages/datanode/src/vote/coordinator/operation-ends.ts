@@ -36,7 +36,9 @@ export function reportMutationEnd(
       });
       break;
     case "condition_failed": {
+      // 0 means that the file does not exist.
       const liveVersion = outcome.current?.kind === "live" ? outcome.current.version.counter : 0;
+      // `before`: an earlier attempt failed the condition. The file may have changed since, so report no version.
       const currentVersion = outcome.before ? undefined : liveVersion;
       done(conditionError({ intent: intent.kind, condition, file, currentVersion }), undefined);
       break;
@@ -82,6 +84,7 @@ export function reportIdentityEnd(
       done(undefined, { value: outcome.value, ballot: outcome.ballot, acknowledged: outcome.acknowledged, place });
       break;
     case "condition_failed":
+      // An identity round has no condition. This outcome means that it found no value to vote for.
       done(undefined, { value: undefined, ballot: undefined, acknowledged: [], place });
       break;
     case "quorum_unavailable":

@@ -99,6 +99,7 @@ export class OperationRun<Outcome> {
       }
     }
     this.#depth -= 1;
+    // Only in the outermost call: a nested one, caused by the local replica's answer, may precede the other requests.
     if (this.#depth === 0 && !this.#ended && this.#wave?.isExhausted) this.#wave.askDeferred();
   }
 
@@ -149,6 +150,7 @@ export class OperationRun<Outcome> {
   #sendCommitHint(to: readonly NodeId[], vote: Vote): void {
     const { voters, hedges, pauses } = this.#options;
     const post = () => this.#post(to, vote);
+    // With R < W, a read quorum is too small to show the W equal votes that prove a value chosen.
     const readersNeedHint = !voters.groups.every((group) => group.read >= group.write);
     if (readersNeedHint) {
       post();

@@ -33,8 +33,11 @@ export interface MutateRequest extends FileRequest {
   readonly intent: Extract<Intent, { kind: "put" | "delete" }>;
   readonly condition: Condition;
   readonly requestId: Uint8Array;
+  /** An earlier attempt with this request id may have taken effect. */
   readonly mayHaveRun: boolean;
+  /** The client may resend the request while this attempt is still running. */
   readonly mayBeRepeated: boolean;
+  /** Every attempt creates a version above this counter, so older history is irrelevant; 0 if there is no bound. */
   readonly seenVersion: number;
   /** The new version's wall-clock time. Default: when the mutation begins. */
   readonly modifiedAtMs?: number;
@@ -73,6 +76,7 @@ export interface ReadRequest extends FileRequest {
 
 export interface ReadResult {
   readonly value: Value;
+  /** The replicas that are known to have this version. */
   readonly holders: readonly NodeId[];
   readonly place: FilePlace;
 }

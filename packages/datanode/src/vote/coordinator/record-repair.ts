@@ -55,7 +55,8 @@ export class RecordRepair {
     const condition = await replica.check(file);
     if (condition !== "damaged") return condition === "sound" || isRescued ? "repaired" : "gone";
     const bucket = store.view.buckets.get(file.bucket);
-    // Files of a deleted bucket, or of one that is being deleted, take no votes.
+    // Files of a deleted bucket, or of one that is being deleted, take no votes. A node without a layout cannot tell
+    // yet which buckets exist.
     if (!bucket || bucket.deleting) return store.view.layout ? "gone" : "failed";
     const place = store.view.place(bucket, file.path);
     if (place && !place.voters.members.includes(self.id)) return "gone";

@@ -38,6 +38,7 @@ export class RelaxedReading implements RegisterOperation<ReadingOutcome> {
   onFailure(round: number, from: NodeId, reason: string): Effects<ReadingOutcome> {
     this.#failures.push({ node: from, reason });
     if (this.#failures.length === this.#nodes.length) return this.#giveUp();
+    // If an earlier round fails, its timer has already caused the next replica to be asked.
     return round === this.#askedCount ? this.#askNext() : [];
   }
 

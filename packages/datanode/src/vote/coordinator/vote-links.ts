@@ -113,6 +113,7 @@ export class VoteLinks {
   #call(peer: Peer, vote: Vote, contentBytes: number, onAnswer: OnAnswer): void {
     const { clock, voteTimeoutMs } = this.#options;
     const message = messageOf(vote, peer);
+    // Undefined if this vote is not one of those whose latency is measured.
     const sampleStartMs = peer.latency.begin(clock);
     peer.contentBytes += contentBytes;
     peer.votes.call(message, { timeoutMs: voteTimeoutMs }, (error, response) => {

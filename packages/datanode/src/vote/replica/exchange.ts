@@ -29,6 +29,7 @@ export function dispatchVote(options: {
 }): void {
   const { replica, from, operations, tracer, clock, log, message, reply } = options;
   const { id, target, request, requestId } = requestFromWire(message);
+  // The ballot of a value that the caller has already, so that the reply can omit it.
   const callerBallot = message.vote?.$case === "read" ? message.vote.value.have : undefined;
   checkOwnBallots(request, from);
   if (request.kind === "accept") checkContentIntact(request.value);
@@ -46,6 +47,7 @@ export function dispatchVote(options: {
     const tookMs = sinceMs === undefined ? 0 : clock.nowMs() - sinceMs;
     if (tookMs > slowVoteMs) operations.slowVote({ vote: request.kind, from, path: target.path, requestId }, tookMs);
     if (span) endVote(span, answer);
+    // An id of 0 marks a one-way message.
     if (id !== 0) reply(replyToWire(id, answer, callerBallot));
   };
   replica.handle(target, request, finish, span);

@@ -7,6 +7,8 @@
  * could undo is ever exposed. This includes reads, which wait for a record that is being committed.
  *
  * The exception is a bucket that is configured with `memory` durability: its answers do not wait.
+ *
+ * A file is `forgotten` if its stored state is damaged. The replica then abstains until a vote replaces that state.
  */
 import {
   answer,
@@ -122,6 +124,7 @@ export class LocalReplica {
     this.#perform(file, step);
     const logEntry = target.isMove ? undefined : this.#options.changeLog?.append(file, previousRecord);
     if (logEntry) this.#state.write(file, [logEntry]);
+    // Remember the file's earlier requests, so that their retries can be recognized.
     if (step.store && request.kind === "accept" && request.followsChosen) this.#recentMarks.note(name, request.value);
     if (file.lastBatch === undefined || this.#answersBeforeCommit(file)) return reply(step.reply);
     const commitSpan = span?.child("disk commit");
@@ -309,10 +312,12 @@ export class LocalReplica {
     return { kind: "readable", state: reply, promised: register?.promised ?? zeroBallot, isContentDamaged };
   }
 
+  /** Ballot counters since the last recovery are above this value; 0 if there was none. */
   get #counterBase(): number {
     return this.#options.context.layout()?.recovery?.counterBase ?? 0;
   }
 
+  /** The partition's floor, raised by this file's own pending erasure. Undefined if the floor is damaged. */
   #floorOf(file: FileState): number | undefined {
     const floor = this.#state.floors.of(file.partition);
     if (floor === undefined || file.unsyncedFloor === undefined) return floor;

@@ -46,7 +46,11 @@ export function rangePageToWire({ entries, lastPath, truncated, floor }: RangePa
   return { entries: entries.map(rangeEntryToWire), lastPath, truncated, floor };
 }
 
-/** @param caller the partitions that the caller holds itself, for which it needs no values */
+/**
+ * Encodes a page with "shared votes": records that the caller has too are sent as just a path and a ballot.
+ *
+ * @param caller the partitions that the caller holds itself, for which it needs no values
+ */
 export function sharedPageToWire(
   { rows, lastPath, truncated, floor }: StoredPage,
   caller: { readonly partitions: number; readonly holds: (partition: PartitionId) => boolean },

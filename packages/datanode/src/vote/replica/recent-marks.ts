@@ -30,6 +30,7 @@ export class RecentMarks {
   /** Call when this node has voted for a value that directly follows a chosen one. */
   note(file: string, value: Value): void {
     const ringSize = ringSizeOf(value);
+    // The newest mark is not known to be chosen yet, so only those before it are kept.
     if (ringSize <= 1) return;
     // A ring that is not full still holds the whole history, so record the start now, before it fills up.
     const fromStart = ringSize < ringSizeMax;

@@ -28,6 +28,7 @@ export function withRecord({ bucket, path }: File, request: ReplicaRequest, enco
   if (request.kind !== "accept") return request;
   const { ballot, value, next, followsChosen = false, creates = false } = request;
   if (encoded) return { kind: "accept", ballot, value: encoded, next, followsChosen, creates };
+  // The record includes the promise for the next ballot, so an ACCEPT without one is sent as separate fields.
   if (!next || value.content.kind !== "inline" || value.size > contentInRecordBytesMax) return request;
   const { record } = encodeRecord(recordKey(bucket, path), { promised: next, accepted: ballot, value });
   return { kind: "accept", ballot, value: new RecordedValue(record, value.content), next, followsChosen, creates };

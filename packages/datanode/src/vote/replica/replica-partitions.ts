@@ -46,6 +46,7 @@ export class ReplicaPartitions {
    * @throws QuorumError `unavailable`: the disk failed
    */
   async raiseFloors(floors: ReadonlyMap<number, number>): Promise<void> {
+    // A damaged local floor is undefined, and is left alone.
     const raisedFloors = [...floors].filter(
       ([partition, floor]) => floor > (this.#state.floors.of(partition) ?? floor),
     );

@@ -36,6 +36,7 @@ export class ReplicaRepair {
     const { files, batches } = state;
     await batches.settled();
     const { bucket, path } = file;
+    // `unsynced` counts the pending commits that write to the file. With any, its rows on disk are about to change.
     if ((files.find(nameOf(bucket, path))?.unsynced ?? 0) > 0) return false;
     if (!state.holds(bucket, path)) return false;
     const rows = files.misplaced(file).filter(({ home }) => state.holds(home.bucket, home.path));

@@ -79,6 +79,7 @@ export class ReplicaScans {
     // Include writes that a memory bucket has acknowledged but not stored yet.
     if (this.#state.isMemoryBucket(request.bucket)) await this.#state.batches.settled();
     const { context } = this.#options;
+    // `parts` says for each partition what to report; 0 means nothing.
     const parts = request.parts.map((part, partition) => (context.holds(partition) ? part : 0));
     const tallies = this.#options.talliesOf?.({ ...request, parts });
     if (!tallies) return await this.#windows.read({ ...request, parts });

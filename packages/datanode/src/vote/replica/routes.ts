@@ -85,6 +85,7 @@ class ReplicaService {
     const { replica, context, operations, tracer, clock } = this.#options;
     const from = votingCaller(call, context);
     const log = this.#options.log.child({ from });
+    // The `takes...` flags tell the peer that this node understands requests that older releases do not.
     const lane = serveLane(stream, {
       unpack: (frame: ExchangeRequest) => frame.requests,
       pack: (responses): ExchangeResponse => ({ responses, takesRecords: true, takesCreates: true, takesRanges: true }),
@@ -133,6 +134,7 @@ class ReplicaService {
 
   async scanWindow(message: ScanWindowRequest, call: CallContext): Promise<ScanWindowResponse> {
     const { replica, context } = this.#options;
+    // Throws unless the caller is a DataNode or the SuperNode of this cluster.
     callerOf(call, context);
     return windowToWire(await replica.scans.window(windowRequestFromWire(message)));
   }

@@ -69,6 +69,7 @@ export class VoteAdmission {
     return undefined;
   }
 
+  /** Refuses new content if the disk is full, and a new manifest if it is too old. */
   #refusalOfNewValue(request: ReplicaRequest): ReplicaReply | undefined {
     if (request.kind !== "accept") return undefined;
     const { clock, isFull, manifestAgeMaxMs = manifestAgeMaxMsDefault } = this.#options;
