@@ -61,10 +61,12 @@ function openLog({ logDirectory, logLevel, logFormat }: BinaryConfig, id: string
 
 async function startNode(config: BinaryConfig, { number }: Slot): Promise<Running> {
   const { port } = config.node;
+  // The log is named after the port. Processes that pick any free port are told apart by their number.
   const log = openLog(config, port === 0 && number > 1 ? `0-${number}` : port);
   const tracing = await openTracing({ environment: process.env, serviceName: "quorumfs-datanode", version, log });
   const { tracer } = tracing;
   const keyRing = await openEncryption(config.encryption, { dataDirectory: config.dataDirectory, store, log });
+  // Where the certificate is renewed: at the configured SuperNodes, and once the node runs, at those that it knows.
   let superNodes = (): readonly string[] => [config.node.supernode];
   const certificate = config.insecure ? undefined : await certificateFor(config, () => superNodes(), log);
   const page = await openMetricsPage(config.metrics, { certificate, version, log });

@@ -385,6 +385,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
   };
 }
 
+/** The address in `--join` is used only if `--supernode` has its default value. */
 function superNodeAddress({ supernode, join }: { readonly supernode: string; readonly join: string }): string {
   return join === "" || supernode !== superNodeDefault ? supernode : parseJoin(join).address;
 }
@@ -392,6 +393,7 @@ function superNodeAddress({ supernode, join }: { readonly supernode: string; rea
 /** The processes of a machine take consecutive ports and node ids. */
 export function configFor({ number, count, machine, disk }: Slot, config: BinaryConfig): BinaryConfig {
   const { node, metrics } = config;
+  // A port or node id of 0 means "any free one", for every process.
   const forThisProcess = (first: number) => (first === 0 ? 0 : first + number - 1);
   return {
     ...config,

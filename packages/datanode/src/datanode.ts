@@ -52,6 +52,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const { config, network, clock, random, log, version, tracer = noTracer } = options;
   const ports = { clock, random, log };
   const onFatal = once(options.onFatal);
+  // The parts depend on each other, so these callbacks refer to parts that are created further down.
   const isFull = () => store.chunks.isFull;
   const isBusy = () => serve.isBusy();
   const sync = () => maintain.resync.status;
@@ -178,6 +179,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const close = () => (closing ??= closeAll());
 
   try {
+    // `guard` rejects calls until `cluster.start()`; `protect` rejects callers that are not authorized.
     const gatedRoutes = cluster.guard([...serve.routes, ...feed.routes, ...vote.routes, ...maintain.routes]);
     const openRoutes = [...cluster.routes, ...checkupRoutes(options.checkup, clock)];
     listener = await network.listen({

@@ -6,6 +6,7 @@ import type { MetricsSettings } from "./metrics-settings.js";
 
 /** The metrics endpoint of the process. It outlives restarts of the node. */
 export interface MetricsPage {
+  /** Undefined if metrics are off. */
   readonly serving: HttpServing | undefined;
   status: "starting" | "serving" | "closing";
   /** Metrics of the current run. Counters reset with each run. */

@@ -23,6 +23,7 @@ export interface DirectWriterOptions {
  */
 export class DirectWriter implements OpenFile {
   readonly #options: DirectWriterOptions;
+  /** The file as opened for direct I/O, on first use. Resolves to undefined if it cannot be opened that way. */
   #directFileBytes: Promise<OpenFile | undefined> | undefined;
   #written = 0;
   #buffer: Uint8Array | undefined;

@@ -65,6 +65,7 @@ export class Publisher {
     try {
       await this.#trust.sync(() => file.sync());
     } finally {
+      // The slot passes straight to the next file, so the count drops only if none is waiting.
       const next = this.#waitingToSync.shift();
       if (next) next();
       else this.#activeSyncs -= 1;

@@ -91,6 +91,7 @@ export class Rewriter implements Rewritable {
     }
   }
 
+  /** @returns the bytes copied; 0 if the file is up to date, gone or unreadable */
   async #rewrite(path: string): Promise<number> {
     const { fileSystem, draft, onReplaced } = this.#options;
     if (this.#removing.has(path)) return 0;

@@ -93,6 +93,7 @@ export class RowCipher {
 
   /** Tries to correct a single flipped bit. @param text the decrypted text, including any damage */
   #correctSingleBit(id: Uint8Array, row: Buffer, text: Buffer | undefined): Buffer | undefined {
+    // A wrong bit in the header gives a wrong key or nonce, which the CRC-32 cannot locate, so try each bit.
     for (let bit = 0; bit < offsets.text * 8; bit += 1) {
       const candidate = Buffer.from(row);
       flip(candidate, bit);

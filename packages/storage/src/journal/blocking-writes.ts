@@ -29,6 +29,7 @@ export class BlockingWrites {
     const tookMs = untilMs - fromMs;
     this.#meanMs += (tookMs - this.#meanMs) * (tookMs < quickMs ? quickGain : gain);
     if (this.#meanMs <= meanMaxMs) return;
+    // The length of a single stall that would raise the average this far.
     const blockedMs = this.#meanMs / gain;
     this.#pausedUntilMs = untilMs + Math.min(pauseMaxMs, blockedMs * pauseFactor);
     this.#meanMs = 0;

@@ -238,6 +238,7 @@ export class TreePage {
           : compare(this.key(index - 1), this.key(index));
       if (order >= 0) throw new TreeDamage("keys out of order");
     }
+    // A leaf's first key may equal the lower bound (`< 0`); a branch's first real key must be above it (`< 1`).
     if (bounds.low && compare(this.key(first), bounds.low) < first) {
       throw new TreeDamage("a key below the range of its page");
     }

@@ -226,6 +226,7 @@ export class TreeReader {
     const expected = { page: number, isLeaf, txn: commit.txn, bounds, compare: compareBytes };
     const page = new TreePage(this.#fromReadAhead(number) ?? file.read(number, 1), expected);
     page.checkOrder(expected);
+    // The free list may be from an earlier commit. A page written since then may rightly reuse a free one.
     if (page.txn <= free.txn && free.pages[number] === 1) throw new TreeDamage(`page ${number} is free and in use`);
     if (!isLeaf) this.#cachedBranches += 1;
     return { page, bounds, parent, index, level, children: isLeaf ? undefined : new Map(), belongsToTable: false };

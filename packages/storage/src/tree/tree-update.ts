@@ -28,6 +28,7 @@ export class TreeUpdate {
   #nextRow: number;
 
   constructor(options: {
+    /** Returns a node as it was before this update. */
     readonly stored: (id: number) => TreeNode;
     readonly nextRow: number;
     readonly onCount: LeafChanges["onCount"];

@@ -13,6 +13,7 @@ interface Entry {
 /** Builds a predicate for a filter. The log's own notes match whenever their time and bucket do. */
 export function auditMatcher(filter: AuditFilter | undefined): (line: string) => boolean {
   if (!filter) return () => true;
+  // An empty string, or an `untilMs` of 0, does not restrict. The outcome "failed" means anything but "ok".
   const { bucket, prefix, key, sinceMs, untilMs, outcome } = filter;
   // Most lines can be rejected without parsing.
   const requiredSubstrings = [

@@ -12,6 +12,7 @@ const reportEveryMs = 10_000;
 export interface AuditHeadsOptions {
   readonly audit: AuditLog;
   readonly node: () => number;
+  /** Sends a head to the SuperNode. `isLast` is set at shutdown, when the usual connection is already closed. */
   readonly record: (request: RecordAuditHeadRequest, isLast: boolean) => Promise<void>;
   readonly clock: Clock;
   readonly log: Log;
@@ -42,6 +43,7 @@ export class AuditHeads {
     const summary = `${position.hash} ${expired}`;
     if (summary === this.#lastReported) return;
     const { entries } = position;
+    // The SuperNode fills in `atMs` by its own clock.
     const head = {
       node: node(),
       log: Buffer.from(position.log, "hex"),

@@ -177,6 +177,7 @@ export class AuditLog {
     await this.flush();
     this.#isClosed = true;
     this.#cancelTimer?.();
+    // If entries could not be written, leave the log unclosed, so that the next start notes the gap.
     if (this.#segments.length === 0 || !this.#blocks.isEmpty) return;
     await this.#store({ text: new Uint8Array(0), entries: 0 }, true).catch(noop);
   }
@@ -240,6 +241,7 @@ export class AuditLog {
     const before = this.#durableEnd;
     const atMs = clock.wallMs();
     const last = this.#segments.at(-1);
+    // A file is named after the entries before it, so the next one can begin only once this one has an entry.
     const isNew = !last || (isSegmentFull(last, atMs) && last.entries < before.entries);
     const segment = isNew ? { name: segmentName(before.entries), entries: before.entries, atMs, bytes: 0 } : last;
     const start = isNew ? auditFileStart({ log: this.#name, ...before, atMs }) : "";

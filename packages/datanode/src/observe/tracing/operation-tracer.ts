@@ -31,6 +31,7 @@ export class OperationTracer {
   readonly #span: Span | undefined;
   readonly #arrivedAtMs: number;
   #queuedAtMs: number | undefined;
+  /** The current round of the vote; 0 before the first. */
   #round = 0;
   #roundSpan: Span | undefined;
   /** When each node was asked, by round and node. */

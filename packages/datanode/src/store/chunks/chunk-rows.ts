@@ -8,7 +8,7 @@
  *     chunk-retired   time (48 bits, high byte first), chunk → nothing: the chunks that are retired, oldest first
  *     chunk-leases    upload  → u32 CRC, f64 leased until (wall ms), f64 bytes of its chunks that are not retired,
  *                               and one more byte while the upload can be aborted (see `ChunkIndex.newUploads`)
- *     chunk-kept      upload  → u32 CRC; in a bucket with a store, also f64 kept since (wall ms)
+ *     chunk-kept      upload  → u32 CRC; in a bucket that may have shards, also f64 kept since (wall ms)
  *     chunk-owners    owner   → u32 CRC, ballot of the newest chosen version that this node knows
  *
  * An upload has a row in `chunk-leases` until a version references it, and in `chunk-kept` from then on. Few uploads

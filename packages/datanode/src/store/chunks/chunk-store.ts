@@ -315,6 +315,7 @@ export class ChunkStore {
       const lease = openLeaseRow(key, value);
       const nowMs = this.#options.clock.wallMs();
       // An upload with no bytes left was already retired after the previous round.
+      // A damaged lease counts as expired.
       const hasExpired = lease
         ? lease.bytes > 0 && isLeaseOver({ kind: "leased", untilMs: lease.untilMs }, nowMs)
         : true;

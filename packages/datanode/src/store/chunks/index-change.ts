@@ -143,6 +143,7 @@ export class IndexChange {
       this.#put(kept, uploadKey, encodeKeptRow(uploadKey, this.#options.keptTimestampOf(uploadKey)));
       this.#ensureOwnerRow(uploadKey);
     } else if (standing.abortable && (wasNew || !before)) {
+      // For now, only `newUploads` says that it is abortable, so that protecting it needs no commit.
       newUploads.add(name);
       this.#putLease(uploadKey, { untilMs: standing.untilMs, bytes });
     } else {
@@ -308,6 +309,7 @@ export class IndexChange {
     return true;
   }
 
+  /** A new owner row holds the zero ballot, which means that no chosen version is known yet. */
   #ensureOwnerRow(uploadKey: Buffer): void {
     const ownerKey = ownerPartOf(uploadKey);
     if (!this.#get(this.#tables.owners, ownerKey)) this.setOwner(ownerKey, zeroBallot);

@@ -10,6 +10,7 @@ import { prefixRange } from "./row-range.js";
 export interface LocalPiecesOptions {
   readonly index: ChunkIndex;
   readonly damage: ChunkDamage;
+  /** Whether the bucket may have shards. */
   readonly hasStore: (bucket: BucketId) => boolean;
   /** Deletes the pieces that `select` returns. `select` is called within a change of the index. */
   readonly drop: (select: () => readonly ChunkKey[]) => Promise<void>;

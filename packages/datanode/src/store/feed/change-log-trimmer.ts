@@ -72,6 +72,7 @@ export class ChangeLogTrimmer {
       for (const { key, value } of this.#options.changeLog.table.range({ start })) {
         const row = decodeChange(key, value);
         feed = feedOfKey(key);
+        // A log that begins with a marker (empty path) sorts last, and one that begins with a damaged row first.
         logs.push({ feed, firstPosition: row?.path === "" ? Number.MAX_SAFE_INTEGER : (row?.position ?? 0) });
         break;
       }

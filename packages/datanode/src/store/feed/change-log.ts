@@ -108,6 +108,7 @@ export class ChangeLog {
       if (entries.length === pageEntriesMax || rowsScanned === pageRowsMax)
         return { entries, through, gap, more: true };
       rowsScanned += 1;
+      // The reader has missed entries if the chain of predecessors is broken, or at the marker that trimming leaves.
       gap ||= row.previous !== through || row.path === "";
       through = row.position;
       if (row.path !== "" && row.path.startsWith(prefix))

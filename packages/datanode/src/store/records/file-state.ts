@@ -5,6 +5,7 @@ import type { VoteBatch } from "./vote-batches.js";
 
 /** The in-memory state of one file, which may be newer than what is on disk. */
 export interface FileState {
+  /** The key in the in-memory maps; see `nameOf`. */
   readonly name: string;
   readonly bucket: BucketId;
   readonly path: string;

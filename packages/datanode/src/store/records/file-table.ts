@@ -356,7 +356,7 @@ function isLarge(file: FileState): boolean {
 
 /**
  * Most files are written only once, and most deleted files stay deleted. Caching them would evict files in use, and
- * keep the garbage collector busy.
+ * keep the garbage collector busy. A ring with one request means that the file was written once.
  */
 function isUnlikelyToBeReused({ record, promise }: FileState): boolean {
   return record !== undefined && (record.ringSize === 1 || record.isTombstone) && promise === "none";

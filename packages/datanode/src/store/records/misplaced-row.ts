@@ -52,6 +52,7 @@ function findHomeKey(key: Buffer, row: Buffer, matches: MatchesKey): MisplacedRo
     const mask = 1 << (bit & 7);
     bytes[byte] = (bytes[byte] ?? 0) ^ mask;
     const candidate = { bytes, seed: keySeed(bytes) };
+    // No bucket has the id 0.
     if (matches(candidate, row) && bytes.readUInt32BE(0) !== 0) {
       return { ...candidate, bucket: bucketId(bytes.readUInt32BE(0)), path: pathOfKey(bytes) };
     }

@@ -17,6 +17,7 @@ export interface PartitionDropOptions {
   readonly files: FileTable;
   /** How many partitions there are. */
   readonly partitionCount: number | undefined;
+  /** The partitions to remove. */
   readonly partitions: ReadonlySet<number>;
   readonly signal: AbortSignal;
   /** Called after each commit. */

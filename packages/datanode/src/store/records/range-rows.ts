@@ -24,6 +24,7 @@ import { StoredRecord } from "./record.js";
 
 const lengthBytes = 2;
 const damagedFlag = 1;
+/** Set on the first live file of a common prefix: the later paths with that prefix are not in the page. */
 const restSkippedFlag = 2;
 /**
  * Room for about fifty rows. A page that needs more usually fills up, so the buffer then grows straight to full size.

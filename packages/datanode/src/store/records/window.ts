@@ -14,6 +14,7 @@ export interface WindowRequest {
   readonly limit: number;
   /** What to return for each partition: one `ScanPart` each. */
   readonly parts: Uint8Array;
+  /** Only files within these sizes (inclusive) are counted or returned as rows; digests cover all sizes. */
   readonly sizeMin: number;
   readonly sizeMax: number;
 }
@@ -24,5 +25,6 @@ export interface Window {
   /** In the format of `ScanWindowResponse.tallies`. */
   readonly tallies: Buffer;
   readonly rows: FileColumns;
+  /** All records, even deleted and damaged ones, of the partitions for which `SCAN_PART_COPIES` was requested. */
   readonly copies: readonly RangeEntry[];
 }

@@ -216,6 +216,7 @@ export class ChunkKeeper {
         }
       }
     }
+    // Write no row for a file that has no chunks here and needs none.
     if (!isRelevant && !knownVersion && !change.hasAny(this.#options.index.tables.leases, ownerKey)) return;
     if (!isNews(knownVersion, version)) return;
     // Skip the write if the version is already known, as it usually is in the periodic checks.
@@ -224,7 +225,7 @@ export class ChunkKeeper {
     if (!job.adds) yield* this.#retireOthers(change, job);
   }
 
-  /** The newest version that this node has heard of; undefined if there is none. */
+  /** The newest version that this node has heard of; undefined if none, "unknown" if its row is damaged or lost. */
   #knownVersion(change: IndexChange, job: Job): Ballot | "unknown" | undefined {
     const knownVersion = change.owner(job.ownerKey);
     if (knownVersion !== undefined && knownVersion !== "damaged") return knownVersion;

@@ -80,6 +80,7 @@ export class LeftoverScan {
       const orphans: string[] = [];
       for (const { place, key } of suspects) {
         if (this.#isIndexed(place)) continue;
+        // If the chunk named in the footer still uses this file, only its row in `places` was damaged or lost.
         if (key && this.#isFileOf(key, place)) change.addPlace(place, key);
         else {
           change.dropPlace(place);

@@ -130,6 +130,7 @@ export class ChunkFileWrite implements ChunkWrite {
   async #handleFailure(thrown: unknown): Promise<QuorumError> {
     const error = QuorumError.from(thrown);
     await this.#options.draft.discard();
+    // The content files report a failed disk as `internal`; a full one, for example, is no reason to stop.
     if (error.code !== "internal") return error;
     this.#options.onDiskError(error);
     // Report `unavailable`: the request is valid, and another replica may accept the chunk.
