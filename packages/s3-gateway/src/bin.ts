@@ -42,6 +42,7 @@ await runBinary({
 async function serveWithWorkers(config: BinaryConfig, log: ProcessLog): Promise<Running> {
   // Do this before starting the workers, or each would request its own certificate.
   const tls = await openGatewayTls(config, log);
+  // The metrics page opens first, and reports `starting` until the workers are there.
   const started: { workers?: WorkerProcesses } = {};
   const page = await openMetricsPage(config, log, {
     tls: tls.forMetrics,

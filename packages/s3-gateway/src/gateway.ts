@@ -53,6 +53,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const settings = new SettingsCache({ fs, honorsAcls, file: options.settingsFile, clock, log });
   const parts = { fs, buckets, settings, uploads, clock, random, log };
   const context = { ...parts, authorizer: new Authorizer(parts) };
+  // Replaced below, once the server that they come from is listening.
   let readings: () => GatewayReadings | undefined = () => undefined;
   const instruments = gatewayMetrics(metrics, () => readings());
   const refusals = new RefusalAudit(context);

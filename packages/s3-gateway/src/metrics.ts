@@ -45,6 +45,7 @@ export interface GatewayReadings {
 /** A small read takes half a millisecond, and a part over a slow link takes minutes. */
 const secondsBounds = exponentialBounds({ from: 0.0005, factor: 2, count: 20 });
 const noOperation = "none";
+/** Indexed by the first digit of the status. At 0 is `gone`: the client left before the response ended. */
 const outcomes = ["gone", "1xx", "2xx", "3xx", "4xx", "5xx"] as const;
 /** Codes used in alerts. Their series must exist in advance, or the first increase would go unnoticed. */
 const alertCodes: readonly S3ErrorCode[] = ["InternalError", "ServiceUnavailable", "SlowDown"];

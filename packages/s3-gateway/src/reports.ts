@@ -39,6 +39,7 @@ export class Reports {
 
   async #repeat(identity: Identity): Promise<void> {
     const { signal } = this.#closing;
+    // Closing cuts the pause short, and one last report tells the SuperNode that this gateway is stopping.
     for (let stopping = false; !stopping;) {
       await pause(this.#options.clock, reportEveryMs, signal);
       stopping = signal.aborted;

@@ -48,6 +48,8 @@ export async function openGatewayTls(
   const clock = systemClock();
   const domains = gateway.domains.flatMap((domain) => [domain, `*.${domain}`]);
   let superNodes = () => endpoints;
+  // Undefined if the gateway has neither a certificate nor a join token. `place` identifies this gateway: when it
+  // joins, the cluster disables the key of an earlier gateway in the same place.
   const clusterCertificate = await nodeCertificate({
     files: certificateFiles(join(dataDirectory, "tls")),
     join: tls.join?.reveal(),

@@ -52,6 +52,7 @@ export interface RefusalAuditOptions {
 export class RefusalAudit {
   readonly #options: RefusalAuditOptions;
   readonly #limit: RefusalLimit;
+  /** `refused` has single requests. `omitted` only counts those beyond the rate limit, by bucket and access key. */
   readonly #waiting: Refusals = { refused: [], omitted: [] };
   readonly #closing = new AbortController();
   #sending: Promise<void> | undefined;
@@ -64,6 +65,7 @@ export class RefusalAudit {
   /** Does nothing unless the bucket is audited. */
   record(refused: RefusedRequest): void {
     if (!this.#options.buckets.isAudited(refused.bucket)) return;
+    // The path to log, which may be shortened; undefined if the refusal is beyond the rate limit.
     const path = this.#limit.admit(refused);
     if (path !== undefined) this.#enqueue(this.#waiting.refused, { ...refused, path });
   }

@@ -26,6 +26,7 @@ const linePattern = /^([0-9a-f]{1,14})(?:;(.*))?$/i;
 const signaturePattern = /(?:^|;)\s*chunk-signature=([0-9a-f]{64})(?:;|$)/;
 const trailerSignature = "x-amz-trailer-signature";
 
+/** What comes next. `line` is a chunk's header, and `content-end` is the line break after its content. */
 type State = "line" | "content" | "content-end" | "trailer";
 
 export interface ChunkedDecoderOptions {

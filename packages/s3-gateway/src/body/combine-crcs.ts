@@ -56,6 +56,7 @@ class Shifts {
   of(size: number): Polynomial {
     const cached = this.#bySize.get(size);
     if (cached) return cached;
+    // Start with the polynomial 1.
     let shift: Polynomial = { high: 0x80000000 | 0, low: 0 };
     for (let rest = size, index = 0; rest > 0; rest = Math.floor(rest / 2), index += 1) {
       if (rest % 2 === 1) shift = multiply(this.#power(index), shift, this.#algorithm);

@@ -68,6 +68,7 @@ export async function readForm(
   try {
     const { stream, filename } = await file;
     const key = fields.get("key");
+    // The replacement is a function, so that a `$` in the file name is taken literally.
     if (key !== undefined)
       fields.set(
         "key",

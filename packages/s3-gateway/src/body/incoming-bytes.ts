@@ -18,6 +18,7 @@ export class IncomingBytes {
   #queuedBytes = 0;
   #outcome: "open" | "ended" | S3Error = "open";
   #isClosed = false;
+  /** Set only while `next` is waiting for the client. */
   #wake: (() => void) | undefined;
   #waitingSinceMs = 0;
   #cancelTimer: CancelTimer | undefined;

@@ -93,6 +93,7 @@ function sizeOf(
 ): number | undefined {
   const size = headers[kind === "chunked" ? "x-amz-decoded-content-length" : "content-length"];
   if (size !== undefined && /^\d{1,15}$/.test(size)) return Number(size);
+  // HTTP's own chunked encoding, unlike S3's chunks, does not declare the size in advance.
   if (kind !== "chunked" && headers["transfer-encoding"] !== undefined) return undefined;
   if (kind !== "chunked" && !isRequired) return 0;
   throw new S3Error("MissingContentLength", "You must provide the Content-Length HTTP header.");

@@ -71,6 +71,7 @@ async function requestedAcl(call: Call): Promise<PublicAcl | undefined> {
     },
   );
   const normalized = (grantList: readonly AclGrant[]) => JSON.stringify([...new Set(grantList.map(String))].sort());
+  // Find the canned ACL with exactly these grants. A request with both a canned ACL and grants is refused.
   for (const acl of cannedAcl === undefined ? [undefined, ...publicAcls] : []) {
     if (normalized(grantsOf(acl)) === normalized(grants)) return acl;
   }

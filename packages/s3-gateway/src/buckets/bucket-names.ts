@@ -104,6 +104,7 @@ export class BucketNames {
     await this.#until(() => this.find(name) === undefined);
   }
 
+  /** Gives up after `propagationMsMax`, without an error. */
   async #until(condition: () => boolean): Promise<void> {
     const deadlineMs = this.#clock.nowMs() + propagationMsMax;
     while (!condition() && this.#clock.nowMs() < deadlineMs) {

@@ -25,6 +25,7 @@ export async function listBuckets(call: Call): Promise<Answer> {
   const prefix = call.parameter("prefix") ?? "";
   const after = call.parameter("continuation-token") ?? "";
   const bucketsMax = Math.max(1, Math.min(bucketsPerPageMax, wholeNumber(call, "max-buckets", bucketsPerPageMax)));
+  // All buckets are in the one region, so a filter for any other matches none.
   const allBuckets = (call.parameter("bucket-region") || region) === region ? await call.context.buckets.list() : [];
   const matchingBuckets = allBuckets.filter(
     ({ name }) => name.startsWith(prefix) && name > after && isBucketVisible(call.identity.rules, name),
@@ -66,6 +67,7 @@ export async function createBucket(call: Call): Promise<Answer> {
 /** A client that has asked for Object Lock must not get a bucket without it. */
 async function requireObjectLock({ fs, bucket }: Call, refusal: unknown): Promise<void> {
   const existing = await fs.buckets.info(bucket).catch(noop);
+  // If there is no such bucket, the cluster refused to create it for another reason. Pass that on.
   if (!existing) throw new S3Error("InvalidRequest", messageAsSentence(refusal));
   if (!existing.objectLock) throw new S3Error("BucketAlreadyOwnedByYou", "The bucket exists, without Object Lock.");
 }
@@ -100,6 +102,7 @@ export async function deleteBucket(call: Call): Promise<Answer> {
   } catch (thrown) {
     const error = QuorumError.from(thrown);
     if (error.code !== "precondition_failed") throw thrown;
+    // The error code does not say why the cluster refused, so check whether the bucket has any file or version.
     for await (const _file of call.fs[versioning ? "versions" : "list"](call.bucket, { pageSize: 1 })) {
       throw new S3Error("BucketNotEmpty", "The bucket you tried to delete is not empty", { cause: thrown });
     }

@@ -89,6 +89,7 @@ function actionsOf(rule: XmlElement) {
 function filterOf(rule: XmlElement) {
   const [legacyPrefix, filter] = [singleChild(rule, "Prefix"), singleChild(rule, "Filter")];
   if (legacyPrefix?.value && filter) throw malformed();
+  // `s3Form` records how the client wrote the filter, so that it reads back the same.
   if (!filter) return { prefix: legacyPrefix?.value ?? "", s3Form: "prefix" as const };
   const and = singleChild(requireOnlyChildren(filter, [...filterElements, "And"]), "And");
   const groups = and ? [filter, requireOnlyChildren(and, filterElements)] : [filter];

@@ -15,6 +15,7 @@ import { changeSettings, documentBytesMax, settingsOf, requireOnlyChildren, xmlA
 export async function getBucketNotification(call: Call): Promise<Answer> {
   const { identity, bucket } = call;
   const { notifications = [] } = await settingsOf(call);
+  // The rules reveal prefixes of paths, so it is not enough that the caller can see the bucket.
   const mayRead = identity.accessKey !== undefined && mayReadSettings(identity.rules, bucket);
   if (notifications.length > 0 && !mayRead) throw accessDenied();
   return xmlAnswer("NotificationConfiguration", notifications.map(ruleXml));

@@ -107,6 +107,7 @@ export class SettingsCache {
       confirmation.bucket.catch(() => this.#confirmations.delete(cacheKeyOf(bucket)));
     }
     const confirmed = await confirmation.bucket;
+    // Use the DataNodes' answer, unless this gateway already knows a newer revision of the same bucket.
     return this.of(confirmed.id === bucket.id && revisionOf(confirmed) < revisionOf(bucket) ? bucket : confirmed);
   }
 

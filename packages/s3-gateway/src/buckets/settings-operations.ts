@@ -30,7 +30,9 @@ interface Translation<Document> {
   readonly answer: (document: Document, bucket: string) => Answer;
   /** The error for a document that the cluster does not accept. */
   readonly invalid: S3ErrorCode;
+  /** The error for a GET if the bucket does not have this setting. */
   readonly missing: readonly [code: S3ErrorCode, message: string];
+  /** The status of a successful PUT, which is 200 for some settings and 204 for others. */
   readonly putStatus: number;
 }
 
@@ -44,6 +46,7 @@ export function operationsFor<Kind extends keyof BucketSettings>(
       const { identity, bucket } = call;
       const document = (await settingsOf(call))[kind];
       if (document === undefined) throw new S3Error(...missing, { elements: { BucketName: bucket } });
+      // Settings reveal key names and prefixes, so it is not enough that the caller can see the bucket.
       if (identity.accessKey === undefined || !mayReadSettings(identity.rules, bucket)) throw accessDenied();
       return answerWith(document, bucket);
     },

@@ -14,6 +14,7 @@ export interface Answer {
   readonly body?: string | Uint8Array | AsyncIterable<Uint8Array> | Download;
 }
 
+/** An object's content, which the SDK pushes to the response. That is cheaper than iterating over it. */
 type Download = Pick<ReadResult, "writeTo">;
 
 export const noContent: Answer = { status: 204 };

@@ -14,6 +14,7 @@ export function clientOriginOf({ headers }: RequestHead, isEncrypted: boolean): 
   const scheme = protocol === "http" || protocol === "https" ? protocol : isEncrypted ? "https" : "http";
   const received = headers["host"] ?? "";
   const host = forwarded("host");
+  // If the Host header is the forwarded name plus a port, it is the more complete of the two.
   if (host === undefined || received.startsWith(`${host}:`)) return `${scheme}://${received}`;
   const port = first("x-forwarded-port");
   const needsPort = port !== undefined && port !== (scheme === "https" ? "443" : "80") && !/:\d+$/.test(host);

@@ -48,6 +48,7 @@ export function bucketCorsHeaders(head: RequestHead, rules: readonly CorsRule[])
   };
 }
 
+/** Case-insensitive. A `*` in a pattern stands for any text. */
 function matches(patterns: readonly string[], given: string): boolean {
   const text = given.toLowerCase();
   return patterns.some((pattern) => {

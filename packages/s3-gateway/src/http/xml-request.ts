@@ -79,6 +79,7 @@ export function parseXml(body: Uint8Array, root: string): XmlElement {
       const name = /^[^\s/]+/.exec(tag)?.[0];
       elements += 1;
       if (name === undefined || elements > elementsMax || open.length > depthMax) throw malformed();
+      // Drop the namespace prefix, if there is one.
       const element = current.element.add(name.slice(name.indexOf(":") + 1));
       if (!tag.endsWith("/")) open.push({ tag: name, element });
     }

@@ -128,6 +128,7 @@ function withoutDuplicates(listedParts: readonly XmlElement[]): readonly (readon
   return numbered.filter(([number], index) => numbered[index + 1]?.[0] !== number);
 }
 
+/** The ETag must match. A listed checksum is compared only if the part was stored with the same algorithm. */
 function matchesListedPart({ md5, checksum }: StoredPart, element: XmlElement): boolean {
   const sums = checksumAlgorithms.flatMap((algorithm) => {
     const value = element.text(`Checksum${algorithm}`);
@@ -192,6 +193,7 @@ async function checkClaimedChecksum(
       const message = `The ${algorithm} of an upload can be checked only if CreateMultipartUpload names that algorithm.`;
       throw new S3Error("NotImplemented", message);
     }
+    // If the upload was created without a checksum algorithm, the type has to be inferred from the request.
     const isComposite = claimedType === "COMPOSITE" || /-\d+$/.test(claimed) || !algorithm.startsWith("CRC");
     const { value } =
       checksum ?? (await checksumOfParts({ algorithm, type: isComposite ? "COMPOSITE" : "FULL_OBJECT" }, parts));

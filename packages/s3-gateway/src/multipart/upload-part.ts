@@ -38,6 +38,7 @@ export async function uploadPart(call: Call): Promise<Answer> {
     ...(size !== undefined && { size }),
     signal,
   });
+  // The cluster's ETag of a part is its SHA-256.
   const { md5, checksum } = body.check(content.etag);
   if (uploadChecksum && checksum && checksum.algorithm !== uploadChecksum.algorithm) {
     throw new S3Error(

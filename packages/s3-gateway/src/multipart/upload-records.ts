@@ -103,6 +103,7 @@ export class UploadRecords {
       prefix: s3UploadRecords.prefixOf({ bucketId, key: prefix }),
       ...(after && { after: pathOf({ bucketId, key: after.key }, after.uploadId) }),
     };
+    // A record's path holds only the start of a long key, so a long prefix must be checked against the whole key.
     for await (const upload of this.#uploads(options)) if (upload.key.startsWith(prefix)) yield upload;
   }
 
@@ -164,6 +165,7 @@ export class UploadRecords {
     try {
       await this.#fs.buckets.create(uploadsBucket);
     } catch (thrown) {
+      // Another gateway may have just created it.
       if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
     }
   }

@@ -38,6 +38,7 @@ export interface ContentFacts {
 /** @param etag the cluster's ETag, 64 hex digits */
 export function attributeOfFacts(etag: string, facts: ContentFacts): Record<string, string> {
   const { checksum, parts, partSums, upload } = facts;
+  // `of` is the end of the content hash, which says what content these facts belong to.
   const stored = {
     of: etag.slice(-s3FactsBoundDigits),
     etag: facts.etag,

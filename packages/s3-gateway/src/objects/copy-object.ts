@@ -53,6 +53,7 @@ export async function copyObject(call: Call): Promise<Answer> {
     ...tagsAttribute(replacesTags ? tagsOfHeader(call.header("x-amz-tagging")) : tagsOf(file)),
     ...options,
   });
+  // Set by the callback below, for the response header that names the version that was copied.
   let sourceFile: Pick<FileInfo, "versionId"> = {};
   const checkSourceAndGetAttributes = (file: FileInfo): Record<string, string> => {
     checkReadConditions(file, call.headers, sourceConditions);
@@ -195,6 +196,7 @@ function isReplaceDirective(call: Call, name: string): boolean {
   throw new S3Error("InvalidArgument", `Unknown ${name}: use COPY or REPLACE`);
 }
 
+/** Drops all of the gateway's own attributes: ETag, checksum, part sizes, tags, ACL, storage class and encryption. */
 function withoutFacts({ attributes }: FileInfo): Record<string, string> {
   return Object.fromEntries(Object.entries(attributes).filter(([name]) => !name.startsWith("s3:")));
 }

@@ -47,6 +47,7 @@ export async function removeObject(call: Call, removal: Removal): Promise<Remova
   });
   if (versionId !== undefined) return purgeVersion(call, { name, versionId }, removal);
   const run = async (writeOptions: WriteOptions): Promise<RemovalResult> => {
+    // `runConditional` has found no object, so there is nothing to delete.
     if (writeOptions.ifAbsent) return {};
     try {
       return await call.fs.delete(name, { ...writeOptions, evenIfAbsent: true });
@@ -86,6 +87,7 @@ async function purgeVersion(
   } catch (thrown) {
     const { code } = S3Error.from(thrown);
     if (code === "NoSuchKey" || code === "NoSuchVersion") return { versionId };
+    // `MethodNotAllowed` means that the version is a delete marker.
     throw code === "MethodNotAllowed" ? preconditionFailed("If-Match") : thrown;
   }
 }

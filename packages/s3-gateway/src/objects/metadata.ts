@@ -71,6 +71,7 @@ function withoutChunked(encoding: string): string {
 
 export function headersOfAttributes({ attributes }: Pick<FileInfo, "attributes">): AnswerHeaders {
   const headers: AnswerHeaders = { "Content-Type": contentTypeDefault };
+  // The number of attributes that cannot be sent as a header.
   let missing = 0;
   for (const attribute in attributes) {
     if (attribute.startsWith(reservedPrefix)) continue;
@@ -92,9 +93,11 @@ function textOf(value: string): string {
   if (!/[\u0080-\u00ff]/.test(value)) return value;
   const bytes = Buffer.from(value, "latin1");
   const decoded = bytes.toString("utf8");
+  // A value that is not valid UTF-8 is taken as Latin-1.
   return decoded.includes("\u{fffd}") ? value : decoded;
 }
 
+/** The reverse of {@link textOf}: one character for each byte of the UTF-8. */
 function bytesOf(text: string): string {
   return /^[\u0000-\u007f]*$/.test(text) ? text : Buffer.from(text).toString("latin1");
 }

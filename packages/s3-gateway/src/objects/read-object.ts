@@ -66,11 +66,13 @@ async function readRangeFromOffset(
   try {
     download = await read(call, version, { offset, ...(length !== undefined && { length }) });
   } catch (thrown) {
+    // The SDK refuses an offset past the end. The 416 needs the object's size, and a failed condition takes precedence.
     if (QuorumError.from(thrown).code !== "invalid_argument") throw thrown;
     const file = await statVersion(call, version);
     checkConditions(call, file);
     throw unsatisfiableRange(file);
   }
+  // An offset exactly at the end is an empty read for the SDK, but an error in HTTP.
   if (download.length > 0) return rangeAnswer(call, download);
   await cancel(download);
   throw unsatisfiableRange(download.file);
@@ -114,6 +116,7 @@ function checkConditions(call: Call, file: FileInfo): void {
 }
 
 async function cancel(download: ReadResult): Promise<void> {
+  // A small object arrives whole, in `content`, and leaves nothing to cancel.
   if (!download.content) await download.body.cancel();
 }
 

@@ -59,6 +59,7 @@ export async function runConditional<Result>(call: Call, write: ConditionalWrite
   // fail forever on an object whose history has been forgotten.
   const writeOptions = { requestId: mutation.requestId, mayHaveRun: false };
   if ((ifMatch ?? ifNoneMatch ?? ifSize ?? ifModifiedSecond ?? ifEndsAt) === undefined) return run(writeOptions);
+  // The cluster can check "only if absent" by itself, so a first attempt needs no stat.
   if ((ifMatch ?? ifEndsAt) === undefined && ifNoneMatch === "*" && !mutation.mayHaveRun) {
     return run({ ...writeOptions, ifAbsent: true }).catch((thrown: unknown) => {
       throw isConditionFailure(thrown) ? preconditionFailed("If-None-Match") : thrown;
@@ -67,6 +68,7 @@ export async function runConditional<Result>(call: Call, write: ConditionalWrite
   for (let round = 1; ; round += 1) {
     const file = await currentFile(call.fs, name);
     const refusal = refusalOf(file, write);
+    // On a client's retry, the condition may fail only because the first attempt took effect. That is checked below.
     if (refusal && !mutation.mayHaveRun) throw refusal;
     try {
       // A write that is reported as refused must not have taken effect.

@@ -34,6 +34,7 @@ export class Health {
   #hasQuorum(): Promise<boolean> {
     const { clock } = this.#context;
     if (this.#probe && clock.nowMs() < this.#staleAtMs) return this.#probe;
+    // All requests share this probe for as long as it runs.
     this.#staleAtMs = Infinity;
     return (this.#probe = this.#canList().finally(() => (this.#staleAtMs = clock.nowMs() + probeEveryMs)));
   }
@@ -43,6 +44,7 @@ export class Health {
     const { fs } = this.#context;
     try {
       const buckets = fs.buckets.known();
+      // Prefer a bucket without an audit log, which could record every probe.
       const bucket = buckets.find(({ audit }) => audit === "off") ?? buckets[0];
       if (!bucket) return true;
       const options = { prefix: ".health-check/", pageSize: 1, timeoutMs: probeTimeoutMs };

@@ -130,6 +130,7 @@ export class RequestHandler {
       state.operation = "Health";
       return health;
     }
+    // The path is left empty, so that the exception for `/healthz` does not apply: here, that would name a bucket.
     if (this.#options.needsTls && !isEncrypted(request) && !allowsPlaintextDefault({ peer: remoteAddress, path: "" })) {
       throw new S3Error("AccessDenied", "This gateway accepts only HTTPS; change the endpoint to https://.");
     }

@@ -16,7 +16,7 @@ import { S3Error } from "../s3-error.js";
 
 type Headers = RequestHead["headers"];
 
-/** @returns why the header cannot be honored, if so */
+/** @returns undefined to accept the header; otherwise an error, or words to append to "The header is not supported" */
 type Rule = (value: string, operation: string) => S3Error | string | undefined;
 
 const acceptAny: Rule = () => undefined;

@@ -24,6 +24,7 @@ const readParameters: ReadonlySet<string> = new Set([
 /** Presigned URL parameters, hoisted headers, and the names that S3 leaves to applications. */
 const linkParameters = /^(x-|content-|response-|AWSAccessKeyId$|Signature$|Expires$)/i;
 const versionChangingOperations = /^(DeleteObject|DeleteObjectTagging|PutObject(Tagging|Acl|Retention|LegalHold))$/;
+/** Names that look like those with which S3 selects an operation, such as `acl` or `legal-hold`. */
 const subresourcePattern = /^[a-z][A-Za-z-]*$/;
 
 export interface ChosenOperation {
@@ -36,6 +37,7 @@ export interface ChosenOperation {
 export function checkParameters(operation: ChosenOperation, head: RequestHead, isPresigned: boolean): void {
   const { method, query, headers } = head;
   const isRead = method === "GET" || method === "HEAD";
+  // A presigned URL, or a public one: the request has no Authorization header, and no sign of an SDK.
   const isLink = isPresigned || (headers["authorization"] ?? headers["amz-sdk-invocation-id"]) === undefined;
   const isAccepted = (name: string, value: string): boolean => {
     if (name === operation.parameter) return true;

@@ -16,7 +16,7 @@ describe("the address of a request", () => {
     ["/photos//a", "photos", "/a"],
     ["/photos/a/../b%2Fc+d", "photos", "a/../b/c+d"],
     ["/photos/%2e%2e/x", "photos", "../x"],
-  ])("%s", (path, bucket, key) => {
+  ])("the path %s names the bucket %s and the key %s", (path, bucket, key) => {
     expect(of(path)).toEqual([bucket, key]);
   });
 

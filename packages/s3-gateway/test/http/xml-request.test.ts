@@ -11,7 +11,7 @@ describe("references in the XML of a request", () => {
     ["&#x110000; &copy;", "&#x110000; &copy;"],
     ["<![CDATA[a&amp;b]]>", "a&amp;b"],
     [" kept ", " kept "],
-  ])("%s", (written, read) => {
+  ])("%j is read as %j", (written, read) => {
     expect(keyIn(written).first("Object")?.text("Key")).toBe(read);
   });
 

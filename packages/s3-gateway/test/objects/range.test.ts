@@ -12,6 +12,6 @@ test.each([
   ["bytes=0-1,3-4", undefined],
   ["lines=1-2", undefined],
   [undefined, undefined],
-])("%s", (header, range) => {
+])("the Range header %s gives %j", (header, range) => {
   expect(rangeOfHeader(header)).toEqual(range);
 });
