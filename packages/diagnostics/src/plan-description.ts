@@ -16,6 +16,7 @@ export function describePlan(plan: LayoutPlan, nodes: readonly NodeInfo[]): Plan
   const { moves, transfers, unevennessBefore, unevennessAfter, estimatedMs, warnings, shardMoves = 0 } = plan;
   if (moves.length + shardMoves === 0) return { summary: ["nothing has to move"], columns, rows: [], warnings };
   const bytes = transfers.reduce((sum, { bytesIn }) => sum + bytesIn, 0);
+  // A shard slot is the place of one erasure-coded shard of a partition. It moves when it gets another DataNode.
   const shards = shardMoves === 0 ? "" : ` and ${countText(shardMoves, "shard slot")}`;
   const summary = [
     `${countText(moves.length, "partition")}${shards} to move, about ${formatBytes(bytes)} in about ${durationText(estimatedMs / 1000)}`,

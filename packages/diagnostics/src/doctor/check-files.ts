@@ -29,6 +29,7 @@ function quorumFaults(bucket: BucketInfo, zones: number): readonly CheckResult[]
   const quorums = `bucket ${name} (R = ${readQuorum}, W = ${writeQuorum}, N = ${replicas})`;
   const recreateAdvice = (quorum: string): string =>
     `use quorumfs sync to copy its files to a new bucket with ${quorum}; quorums cannot be changed`;
+  // With fewer copies, no choice of quorums avoids these warnings. `checkReplicas` reports that case.
   if (replicas < 3) return [];
   const majority = Math.floor(replicas / 2) + 1;
   const faults: CheckResult[] = [];
@@ -93,6 +94,7 @@ export function checkMachines(facts: Facts): readonly CheckResult[] {
       ),
     );
   }
+  // A partition that is moving is judged by the nodes that it moves to (`joining`).
   const holdersByPartition = partitions.map(({ nodes: holders, joining }) => (joining.length > 0 ? joining : holders));
   const crowdedCount = crowdedPartitions(holdersByPartition, nodes);
   if (crowdedCount > 0) {
@@ -145,7 +147,9 @@ export function checkZones(facts: Facts): readonly CheckResult[] {
 }
 
 const usedFractionWarn = 0.85;
+// The largest acceptable gap between the used fractions of the fullest and the emptiest disk.
 const usedSpreadMax = 0.3;
+// How far a node's number of partitions may differ from its ideal share, as a fraction of that share.
 const unevennessMax = 0.1;
 
 export function checkSpace(facts: Facts): readonly CheckResult[] {
@@ -207,6 +211,7 @@ function rebuildFaults(facts: Facts): readonly CheckResult[] {
     partitions.filter(({ nodes: holders }) => group.some(({ id }) => holders.includes(id))).length;
   return hostsOf(nodes).flatMap((host) => {
     const onHost = nodes.filter((node) => hostOf(node) === host && partitionsHeldBy([node]) > 0);
+    // Only DataNodes started with `--disks` have a `disk`.
     const down = onHost.filter(({ state, disk }) => state === "down" && disk !== undefined);
     const up = onHost.filter(({ state }) => state !== "down");
     if (down.length === 0 || up.length === 0) return [];

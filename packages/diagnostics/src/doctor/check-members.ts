@@ -45,6 +45,9 @@ export function checkNodes({ status, nowMs }: Facts): readonly CheckResult[] {
   return faultsOrOk(faults, `${countText(status.nodes.length, "DataNode")}, all up`);
 }
 
+/**
+ * If the node has a `disk` (it runs with `--disks`) and others on its machine are up, the advice is about that disk.
+ */
 function downAdvice({ id, machine, disk }: NodeInfo, nodes: readonly NodeInfo[]): string {
   const lostAdvice = `if it will never come back: quorumfs node remove ${id} --lost`;
   const siblings = nodes.filter((node) => node.machine === machine && node.state === "up");

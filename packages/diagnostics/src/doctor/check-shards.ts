@@ -6,6 +6,7 @@ import { error, type CheckResult, faultsOrOk, warning } from "./finding.js";
 /** Checks the health of erasure-coded chunks. Returns no findings if no bucket uses erasure coding. */
 export function checkShards({ status: { coding, protection = [] } }: Facts): readonly CheckResult[] {
   if (!coding) return [];
+  // `spare` is how many more shards the chunks can lose. It is negative if they cannot be read now.
   const faults = coding.degraded.map((group) =>
     group.spare < 0
       ? error(degradedText(group), "start the DataNodes that are down; do not empty a disk or declare a node lost")

@@ -39,6 +39,7 @@ function isOnThisMachine(address: string): boolean {
   return isLoopback(address.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1"));
 }
 
+/** @param node the caller's DataNode id, or 0 for a client */
 function callerText(address: string, node: number): string {
   return node === 0 ? `a client at ${address}` : `node ${node} at ${address}`;
 }

@@ -17,6 +17,7 @@ const trimEveryMs = 5000;
  */
 export class BufferPool {
   readonly #allocate: (bytes: number) => ArrayBufferLike;
+  /** `idleSinceTrim` is the number of buffers that have stayed idle since the last trim. The next trim drops them. */
   readonly #sizeClasses = capacities.map((capacity) => ({ capacity, idle: [] as ArrayBufferLike[], idleSinceTrim: 0 }));
   readonly #lent = new WeakSet<ArrayBufferLike>();
   #idleBytes = 0;

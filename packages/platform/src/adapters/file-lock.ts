@@ -103,6 +103,7 @@ function parseField(text: string | undefined): string | undefined {
   return text === "-" ? undefined : text;
 }
 
+/** @returns false if `to` already exists */
 function tryLink(from: string, to: string): boolean {
   return tryMake(() => {
     try {

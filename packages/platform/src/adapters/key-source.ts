@@ -38,6 +38,7 @@ export async function readKey(source: string, options: { readonly timeoutMs?: nu
   return parseKey(output, `the output of ${program}`);
 }
 
+/** A path that cannot be opened for any reason but its absence counts as existing. */
 async function exists(path: string): Promise<boolean> {
   try {
     await (await open(path, "r")).close();

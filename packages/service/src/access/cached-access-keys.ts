@@ -67,12 +67,12 @@ export class CachedAccessKeys {
     return this.#keys.find(accessKey, this.#options.clock.wallMs());
   }
 
-  /** See `AccessKeys.named`. */
+  /** The credential for a client certificate of this key that was issued at this time; undefined if it is invalid. */
   named(name: string, issuedAtMs: number): AccessCredential | undefined {
     return this.#keys.named(name, issuedAtMs, this.#options.clock.wallMs());
   }
 
-  /** See `AccessKeys.revoke`. */
+  /** Revokes a key's secrets and certificates up to `atMs` for good. @returns whether the revocation is new */
   revoke(name: string, atMs: number): boolean {
     return this.#keys.revoke(name, atMs);
   }

@@ -15,6 +15,7 @@ export function mergeMetricsTexts(pages: ReadonlyMap<string, string>, label: str
         continue;
       }
       const [, kind, name = ""] = line.split(" ", 3);
+      // HELP starts a metric. If an earlier page had it, its comments are kept, and the new series join its list.
       if (kind === "HELP") {
         comments = [];
         const family = families.get(name);

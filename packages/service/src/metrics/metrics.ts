@@ -78,6 +78,7 @@ export class Metrics {
   counter<Name extends string = never>(options: CountedOptions<Name>): CounterFamily<Name> {
     const family = new Family<Name, Counter>(options, () => new Counter());
     const read = () => Array.from(family.entries(), ({ labels, child }) => ({ labels, value: child.value }));
+    // A prom-client metric adds itself to the registry when it is constructed.
     new CollectedCounter(this.#declare("counter", options), read);
     return family;
   }

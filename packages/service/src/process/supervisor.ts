@@ -38,9 +38,12 @@ const permanentCodes: readonly ErrorCode[] = [
 
 export class Supervisor<Child extends Supervised> {
   readonly #options: SupervisorOptions<Child>;
+  /** The latest process of each spawner. */
   readonly #children = new Map<() => Child, Child>();
+  /** One for each spawner. It resolves when restarts end, with the error if a permanent failure ended them. */
   readonly #watches: Promise<QuorumError | undefined>[] = [];
   readonly #closing = new AbortController();
+  /** Tells {@link startAny} that a process serves, whether at its first attempt or after a restart. */
   #onServing: (address: string) => void = noop;
 
   constructor(options: SupervisorOptions<Child>) {

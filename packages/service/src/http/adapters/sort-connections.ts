@@ -10,7 +10,7 @@ export interface SortedConnections {
   close(): void;
 }
 
-/** Lets an HTTP server also serve TLS on the port that it listens on. */
+/** Lets an HTTP server also serve TLS on its port, by sorting connections into TLS and plaintext as they arrive. */
 export function sortConnections(server: Server, source: TlsSource, log: Log): SortedConnections {
   // Hand TLS connections to this same server. A second one, which would not be listening, would ignore its timeouts and
   // `closeAllConnections`.

@@ -48,7 +48,11 @@ export function createLog(options: ProcessLogOptions): ProcessLog {
   };
 }
 
-/** Drops what is below the level before winston spends anything on it. */
+/**
+ * Drops what is below the level before winston spends anything on it.
+ *
+ * @param levelIndex the level's position in `logLevels`, from 0 for `error` to 3 for `debug`
+ */
 function wrap(logger: winston.Logger, levelIndex: number): Log {
   return {
     error: (event, fields) => void logger.error(event, fields),

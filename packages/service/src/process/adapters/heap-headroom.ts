@@ -19,6 +19,7 @@ export function keepHeapHeadroom(): void {
   setInterval(() => {
     const old = getHeapSpaceStatistics().find((space) => space.space_name === "old_space");
     const isSmall = old !== undefined && old.space_used_size < smallHeapBytes;
+    // 0 restores V8's default.
     if (isSmall !== wasSmall) setFlagsFromString(`--heap-growing-percent=${isSmall ? growthPercent : 0}`);
     wasSmall = isSmall;
   }, checkEveryMs).unref();

@@ -30,6 +30,7 @@ export async function parseSettings<S extends Settings>(
   environment: Readonly<Record<string, string | undefined>>,
 ): Promise<Parsed<S>> {
   const { settings } = options;
+  // The first pass finds `--help`, `--version` and the name of the file. The second adds the file and the environment.
   const { text, values } = await parse(parserFor(options, environment), settings, args);
   if (text !== "") return { kind: "text", text };
   const fromFile = typeof values.config === "string" ? readConfigFile(values.config, settings) : {};

@@ -103,6 +103,7 @@ class OtlpSpan implements Span {
   }
 
   child(name: string, options: SpanOptions = {}): Span {
+    // A span that is not sampled, or has ended, stands in for its children, so that they cost nothing.
     return this.#span.isRecording() ? begin(this.#tracer, this.#context, { name, ...options }) : this;
   }
 
