@@ -35,6 +35,7 @@ export function timeText(wallMs: number): string {
 export async function startDaemon(stateDirectory: string, terminal: Terminal): Promise<boolean> {
   if (process.env[daemonVariable]) return false;
   const log = openLog(stateDirectory);
+  // If the daemon fails, what it has appended to the log from this offset on is its error message.
   const { size } = fstatSync(log);
   const [, script = "", ...args] = process.argv;
   const child = spawn(process.execPath, [...process.execArgv, realpathSync(script), ...commandArguments(args)], {

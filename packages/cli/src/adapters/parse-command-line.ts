@@ -21,6 +21,7 @@ export type Parsed =
   /** Help or version text: print it and exit. */
   | { readonly kind: "text"; readonly text: string }
   | { readonly kind: "run"; readonly run: Run; readonly config: CommonConfig }
+  /** `--print-config`: print the settings and exit. */
   | { readonly kind: "config"; readonly config: CommonConfig };
 
 export interface CommandLine {
@@ -73,6 +74,7 @@ async function parseCompletion(line: CommandLine, request: CompletionRequest): P
   const flags = Object.entries({ endpoint, context, config }).flatMap(([flag, value]) =>
     value ? [`--${flag}=${value}`] : [],
   );
+  // `--print-config` resolves the settings, and with them the cluster, without needing a command.
   const parsed = await parseCommandLine({ ...line, commands: [], args: ["--print-config", ...flags] }).catch(
     () => undefined,
   );
@@ -99,6 +101,7 @@ function withKnownCommand({ commands, args }: Pick<CommandLine, "commands" | "ar
     isAmbiguous,
     pendingFlag,
   } = locate(commands, args);
+  // Leave the line to yargs if its command is complete, if `word` may be the value of a flag, or if it asks for help.
   if (!choices || isAmbiguous || word === "help") return args;
   const parentCommand = ["quorumfs", ...path.map(({ names }) => names[0])].join(" ");
   if (word !== undefined) {

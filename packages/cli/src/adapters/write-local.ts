@@ -29,7 +29,7 @@ export interface LocalState {
 }
 
 export interface WriteOptions {
-  /** Replace the file only if it is in this state. Undefined means replace unconditionally. */
+  /** Replace the file only if it is in this state; with `"nothing"`, it must not exist. Default: always replace it. */
   readonly replacing?: LocalState | "nothing";
   /** Default: the mode of the file that is replaced, and the current time. */
   readonly metadata?: FileMetadata;

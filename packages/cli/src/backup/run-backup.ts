@@ -49,6 +49,7 @@ export async function create(
   }
   const buckets = values.buckets.map((name) => checkBucketName(name.replace(/\/$/, "")));
   const hasKeys = values.keys ?? buckets.length === 0;
+  // `"omitted"` saves the access keys without their secrets; undefined saves no keys at all.
   const secrets = isPlain ? "plain" : ((await secretsKeyOf(values)) ?? (hasKeys ? "omitted" : undefined));
   const result = await withRun(context, values, async (run) =>
     createSnapshot(run, await context.cluster(), { buckets, secrets, full }),
@@ -66,6 +67,7 @@ export async function list(context: Context, values: Arguments): Promise<void> {
   const { printer } = context;
   const errors: QuorumError[] = [];
   const snapshots = await withRun(context, values, ({ place }) => listSnapshots(place, (error) => errors.push(error)));
+  // The table is laid out as a whole, so that its columns align. Each row that is printed then takes its next line.
   const [header = "", ...lines] = tableText(
     ["ID", "STARTED", "CLUSTER", "BUCKETS", "FILES", "SIZE", "SECRETS"],
     snapshots.map(({ id, startedAt, clusterId, selection, buckets, files, unreadable, bytes, secrets }) => [
@@ -184,6 +186,7 @@ async function withRun<Result>(
     : directoryPlace(url);
   const progress: BackupRun["progress"] = { files: 0, bytes: 0, skippedBytes: 0 };
   const meter = new TransferMeter(clock);
+  // The connector reports only running totals, so the whole run is metered as one file of unknown size.
   meter.expect(undefined);
   meter.closeTotal();
   const fileMeter = meter.begin(undefined);

@@ -76,6 +76,7 @@ export const set = command({
       if (settings.acl) change.acl = null;
     }
     if (block !== undefined) change.publicAccessBlock = block === "on" ? publicAccessBlock(true) : null;
+    // Single files may have public ACLs, so `--public none` also makes the bucket ignore those.
     if (acls !== undefined || access === "none") {
       const base = (block === undefined ? settings : change).publicAccessBlock ?? publicAccessBlock(false);
       const honors = acls === "honor";

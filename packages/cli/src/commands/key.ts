@@ -232,6 +232,7 @@ const rotate = command({
     const cluster = await context.cluster();
     const key = await cluster.keys.rotate(name, { ...operationOptions(context), graceMs });
     await printNew(context, key);
+    // The newest pair comes first.
     const [, oldPair] = key.pairs;
     if (oldPair?.expiresAt) context.printer.note(`The old secret works until ${timeText(oldPair.expiresAt)}.`);
   },

@@ -82,6 +82,7 @@ const apply = command({
     const cluster = await context.cluster();
     const changes = changesOf(values, await cluster.nodes(operationOptions(context)));
     const { change } = await cluster.layout.show(operationOptions(context));
+    // Without flags, a change that is already moving is followed instead of starting another.
     const isNew = changes.length > 0 || replicas !== undefined;
     if (isNew || change?.state !== "moving") return applyChange(context, { changes, replicas, yes, detach });
     context.printer.note("quorumfs: this change is already in progress");

@@ -57,6 +57,7 @@ export const restore = command({
       for await (const { latest, match } of findHistories(context, selection, matches)) {
         const source = match?.isDeleteMarker ? undefined : match;
         if (source) existedCount += 1;
+        // Skip a file that is already in the wanted state: the same content and attributes, or deleted.
         if (source ? isSame(source, latest) : latest.isDeleteMarker) continue;
         if (source || values.delete) yield { latest, source };
         else newerCount += 1;

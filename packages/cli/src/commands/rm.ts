@@ -69,6 +69,7 @@ export const rm = command({
     if (bypassGovernance && chosenId === undefined && !allVersions) {
       throw invalidArgument("--bypass-governance needs --version-id or --all-versions");
     }
+    // The operands that name a whole bucket. They are confirmed here, so `confirmMany` does not ask again.
     const buckets = recursive ? operands.filter((operand) => !operand.includes("/") || mayLackPath(operand)) : [];
     const isFiltered = (values.include ?? values.exclude ?? values["ignore-file"]) !== undefined;
     if (!isConfirmed) await confirmBuckets(context, buckets, { isFiltered });

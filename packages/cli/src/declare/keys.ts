@@ -89,6 +89,7 @@ export async function planKey(
     const run: Step["run"] = async () => {
       const { accessKey, secretKey } = await fs.keys.create(name, keyOptions);
       await toggle();
+      // Only a generated secret is shown. The key `anonymous` has none.
       return pair || secretKey === "" ? undefined : { accessKey, secretKey };
     };
     return [{ action: "create", kind: "key", name, entry, run }];

@@ -54,6 +54,7 @@ export async function applyChange(context: Context, request: ChangeRequest): Pro
   const options = { ...operationOptions(context), replicas };
   const plan = await cluster.layout.plan(changes, options);
   if (isTableOutput) await printer.one({}, planText(plan, await cluster.nodes(operationOptions(context))));
+  // Nothing was requested and nothing would move. A new role or N is applied even if it moves nothing.
   if (plan.moves.length === 0 && !plan.shardMoves && changes.length === 0 && replicas === undefined)
     return isTableOutput ? undefined : printer.one({ plan }, "");
   if (caution !== undefined) printer.note(caution);

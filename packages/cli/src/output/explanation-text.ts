@@ -117,6 +117,7 @@ export function ballotText(ballot: BallotInfo | undefined): string {
   return ballot ? `${ballot.counter}.${ballot.node}.${ballot.incarnation}` : "-";
 }
 
+/** A latency of 0 marks the coordinator's own replica. */
 function latencyText(latencyMs: number): string {
   return latencyMs === 0 ? "own" : `${latencyMs.toFixed(1)} ms`;
 }

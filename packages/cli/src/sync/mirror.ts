@@ -136,6 +136,7 @@ class Extras {
     for await (const pair of pairs) {
       if (pair.kind === "special") this.#options.onSpecial(pair.problem);
       else if (pair.kind !== "extra") {
+        // A source that has only directory markers still counts as empty.
         if (pair.kind !== "pair" || !isDirectoryMarker(pair.source.relative)) this.#isSourceEmpty = false;
         yield pair;
       } else if (await this.#options.shouldKeep(pair.target)) continue;

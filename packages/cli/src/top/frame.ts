@@ -56,10 +56,12 @@ export function frameOf(latest: TopData, viewState: ViewState, options: FrameOpt
     paint,
   });
   const summary = summaryLines(data, { width, paint, nowMs, isPaused: viewState.snapshot !== undefined });
+  // Two rows go to the blank line below the summary and to the footer.
   const bodyRows = Math.max(0, rows - summary.length - 2);
   const helpLines = viewState.isHelp ? help : undefined;
   const eventCount =
     viewState.view === "nodes" ? Math.min(eventsMax, data.events.length, Math.max(0, bodyRows - table.rows - 3)) : 0;
+  // The table's header takes one row. The events also need a blank line and a heading.
   const page = Math.max(0, bodyRows - 1 - (eventCount > 0 ? eventCount + 2 : 0));
   const scroll = Math.max(0, Math.min(viewState.scroll, table.rows - page));
   const content = helpLines ?? [

@@ -81,6 +81,7 @@ async function move(context: Context, copy: RemoteCopy): Promise<PutResult> {
     await cluster.delete(from, { ...operationOptions(context), ifVersion: file.version });
   } catch (cause) {
     const { code, message, details } = QuorumError.from(cause);
+    // The source is already gone (version 0 means no file), so the move is complete.
     if (code === "not_found" || details.currentVersion === 0) return result;
     const outcome = code === "unknown_outcome" ? "may not have been deleted" : "was not deleted";
     throw new QuorumError({ code, message: `${from} was copied to ${to}, but ${outcome}: ${message}`, details, cause });

@@ -99,6 +99,7 @@ export async function downloadResumably(
         return infoOf(file, vote);
       }
       await part.discard();
+      // The part from the earlier run may have been damaged, so download the whole file before calling it corrupt.
       if (resumedBytes > 0) continue;
       throw new QuorumError({ code: "corrupt", message: `the download of ${name} does not match its SHA-256` });
     } catch (thrown) {

@@ -45,6 +45,7 @@ export async function upload(
   try {
     const { size } = reader;
     const cluster = await context.cluster();
+    // With `--repeat`, the user supplies the request id that a checkpoint would otherwise keep.
     const hasUserRequestId = options.requestId !== undefined;
     const checkpoint =
       size === undefined || size < checkpointBytesMin || hasUserRequestId

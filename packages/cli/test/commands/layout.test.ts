@@ -256,7 +256,7 @@ describe("node", () => {
     [["remove", "3", "--lost"], [{ node: 3, role: "lost" }]],
     [["replace", "3", "2"], [{ node: 3, role: "leaving", replacedBy: 2 }]],
     [["replace", "3", "2", "--lost"], [{ node: 3, role: "lost", replacedBy: 2 }]],
-  ])("%j", async (args, changes) => {
+  ])("%j applies the matching change of roles", async (args, changes) => {
     const { code, out } = await cli.run(["node", ...args, "--yes"]);
     expect(code).toBe(0);
     expect(out).toContain("done: 2 of 2");
