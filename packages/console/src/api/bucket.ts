@@ -86,6 +86,7 @@ export interface LifecycleCounts {
   readonly markers: number;
   readonly uploads: number;
   readonly bytes: number;
+  /** Due for removal, but protected by Object Lock. */
   readonly locked: number;
 }
 

@@ -26,6 +26,7 @@ export function availabilityOf(status: ClusterStatus, partitions: readonly Parti
   const outages = buckets.flatMap(({ name, readQuorum: read, writeQuorum: write, durability }) => {
     const { writesTolerate } = quorumMeaning({ replicas, read, write }, durability);
     const unreadable = shareWithoutQuorum(read);
+    // A write needs enough running replicas for its vote, and W of them with room for its content.
     const unwritable = Math.max(shareWithoutQuorum(replicas - writesTolerate), shareWithoutRoom(write));
     return unwritable === 0 ? [] : [{ bucket: name, unreadable, unwritable, text: outageText(unreadable, unwritable) }];
   });

@@ -53,6 +53,7 @@ function secretOf({ name, accessKey, secretKey }: NewAccessKey): KeySecret {
 
 async function readKeyRequest(context: RequestContext) {
   const fields = await readFields(context, ["name", "rules", "validMs"]);
+  // 0 means that the key never expires. It is read separately, because `whole` accepts only numbers from 1.
   const validMs = fields.number("validMs") === 0 ? 0 : fields.whole("validMs", Number.MAX_SAFE_INTEGER);
   const expiresAt = validMs ? wallDate(context.clock.wallMs() + validMs) : ("never" as const);
   return {

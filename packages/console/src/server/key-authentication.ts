@@ -40,7 +40,9 @@ interface ActiveKey {
 export class KeyAuthentication implements Authentication {
   readonly needs = "key";
   readonly #options: KeyAuthenticationOptions;
+  /** By {@link idOf}. */
   readonly #keys = new Map<string, ActiveKey>();
+  /** By the value of their cookie. */
   readonly #sessions = new Map<string, KeySession>();
 
   constructor(options: KeyAuthenticationOptions) {

@@ -25,6 +25,7 @@ export function quorumChoices(replicas: number): readonly QuorumChoice[] {
       }
     }
   }
+  // The default comes first, and `fsync` before `memory`. The rest is sorted by the larger of R and W, then by R.
   const sortKey = ({ isDefault, readQuorum, writeQuorum, durability }: QuorumChoice): number =>
     (isDefault ? -1e6 : 0) + (durability === "memory" ? 1e3 : 0) + Math.max(readQuorum, writeQuorum) * 10 + readQuorum;
   return choices.sort((a, b) => sortKey(a) - sortKey(b));

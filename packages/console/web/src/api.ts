@@ -58,6 +58,7 @@ const consoleHeader = { "X-QuorumFS-Console": "1" };
 
 /** A request failed; the message is for people. */
 export class RequestError extends Error {
+  /** The HTTP status; 0 if the server did not answer. */
   readonly status: number;
   readonly error: ApiError | undefined;
 

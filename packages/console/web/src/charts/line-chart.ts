@@ -104,6 +104,7 @@ export function lineChart(options: ChartOptions): HTMLElement {
     });
   });
   effect(() => {
+    // Reading the signal makes this effect run again when the theme changes.
     themeChanges();
     plot.redraw(false);
   });

@@ -55,6 +55,7 @@ export function partitionMap(options: {
   });
   const draw = (): void => {
     if (!isVisible()) return;
+    // Reading the signal makes the map redraw when the theme changes.
     themeChanges();
     const partitions = layout()?.partitions ?? [];
     const selectedIndex = selected();
@@ -95,6 +96,7 @@ function cellAfterKey(key: string, cell: number, count: number): number | undefi
   };
   const step = steps[key];
   if (step === undefined) return undefined;
+  // Home and End go to the first and the last cell. An arrow key that would leave the map does nothing.
   const next = Math.abs(step) === count ? Math.max(0, Math.min(count - 1, cell + step)) : cell + step;
   return next >= 0 && next < count ? next : cell;
 }

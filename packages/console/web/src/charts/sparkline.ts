@@ -25,6 +25,7 @@ export function sparkline(options: {
     const endMs = samples.at(-1)?.atMs ?? 0;
     const spanMs = options.seconds() * 1000;
     const max = options.max();
+    // Reading the signal makes the chart redraw when the theme changes.
     themeChanges();
     const context = prepareCanvas(canvas);
     if (!context) return;

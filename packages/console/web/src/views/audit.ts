@@ -72,6 +72,7 @@ function logPanel(buckets: readonly BucketView[]): HTMLElement {
     return api.audit({ ...filter(), since, limit: limit() }, abort);
   });
   effect(() => {
+    // Reading these signals makes the effect start over from the first page whenever one of them changes.
     filter();
     periodMs();
     limit(entriesPerPage);

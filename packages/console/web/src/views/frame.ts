@@ -37,6 +37,7 @@ const builders: Readonly<Record<ViewName, () => HTMLElement>> = {
 
 export function appFrame(): HTMLElement {
   const view = computed(() => route().view);
+  // Sets `data-stale` below, which greys out every element with the class `live`.
   const isDisconnected = computed(() => connection() === "lost" || cluster()?.connected === false);
   const main = h("main", { class: "main", id: "main", tabindex: -1 });
   main.append(keyed(view, (name) => builders[name]()));

@@ -47,6 +47,7 @@ export function settingsDialog(
       await api.changeSettings(bucket.name, { ...request(), revision });
     } catch (error) {
       const isRefused = error instanceof RequestError && error.status === 412;
+      // A 412 can have other causes, so blame another user only if the revision has really changed.
       if (!isRefused || (await api.bucket(bucket.name)).revision === revision) throw error;
       throw new Error("Somebody else has changed these settings. Cancel to see them, and try again.", { cause: error });
     }

@@ -30,6 +30,7 @@ function delayText(afterMs: number): string {
 
 export function changeRedundancy(bucket: EditedBucket): Promise<void> {
   const { store, replicas } = bucket.details().bucket;
+  // A scheme is `2x` (copies) or `4+2` (data and parity shards), so only a coded one has a second number.
   const [, first, second] = /^(\d+)(?:x|\+(\d+))$/.exec(store?.scheme ?? "") ?? [];
   const kind = signal(second ? "coded" : "copies");
   const copies = signal((!second && first) || String(replicas));
@@ -59,6 +60,7 @@ export function changeRedundancy(bucket: EditedBucket): Promise<void> {
     isWide: true,
     build: () => {
       const plan = loadable((abort) => api.planStore(bucket.name, request(), abort));
+      // Loading reads the fields, so the effect fetches a new plan whenever one of them changes.
       effect(plan.load);
       return [
         segmented({

@@ -23,6 +23,7 @@ export function rulePanel<RuleKind extends Kind>(options: {
   title: string;
   /** What buttons and titles call a rule, such as `lifecycle rule`. */
   noun: string;
+  /** The rights that a key needs in order to change these rules. */
   needs: readonly Right[];
   empty: Child;
   footer?: Child;
@@ -35,6 +36,7 @@ export function rulePanel<RuleKind extends Kind>(options: {
   const rules = (): readonly RuleOf<RuleKind>[] => bucket.details().settings[kind] ?? [];
   const isReadOnly = (): boolean => !may(options.needs, { bucket: bucket.name });
   const requestFor = (list: readonly RuleOf<RuleKind>[]) => ({ change: { [kind]: list.length > 0 ? list : null } });
+  /** An index past the last rule adds a new one. */
   const edit = (index: number): Promise<void> => {
     const list = rules();
     const { build, rule } = options.form(list[index], unusedId(list));

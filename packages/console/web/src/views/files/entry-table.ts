@@ -134,6 +134,7 @@ function entryRow(
         ),
     ),
   );
+  // If the row that has the focus is removed, the focus passes to the row that takes its place.
   onCleanup(() => {
     const hadFocus =
       row.contains(document.activeElement) || (untracked(isTabStop) && document.activeElement === document.body);

@@ -16,8 +16,10 @@ export function folderState(folder: Folder, saved: ViewState | undefined) {
   const filter = signal(saved?.filter ?? "");
   const order = signal<Order>(saved?.order ?? { by: "name", isDescending: false });
   const rows = signal(saved?.rows ?? rowsPerPage);
+  /** The path of the row that last had the focus. */
   const current = signal(saved?.current);
   const selectedPaths = signal<ReadonlySet<string>>(new Set());
+  /** True while "select all" waits for the rest of the folder to load. */
   const isSelectingAll = signal(false);
   let rangeAnchor: string | undefined;
 

@@ -41,6 +41,7 @@ export function folderListing(folder: Folder, neededEntries: () => number): List
   const abort = new AbortController();
   const failure = retryingFailure(refresh);
   let isFetching = false;
+  /** A refresh was requested: fetch again from the first page. */
   let isStale = false;
 
   const needsMore = ({ entries, nextAfter }: Pages): boolean =>

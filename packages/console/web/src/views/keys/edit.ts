@@ -13,6 +13,7 @@ import { toast } from "../../ui/toast.js";
 import { ruleEditor } from "./rules.js";
 import { showSecret } from "./secret.js";
 
+/** The choice that leaves a key's expiry as it is. The other choices are durations in ms, with 0 for never. */
 const keepExpiry = -1;
 const lifetimes = [
   [0, "never"],

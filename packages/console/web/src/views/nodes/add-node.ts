@@ -23,6 +23,7 @@ export async function addNode(): Promise<void> {
 function steps(): Child {
   const join = loadable(api.join);
   join.load();
+  // A machine counts as new while it is active and running, but holds no partitions.
   const joinedNames = computed(() =>
     formatList(
       (cluster()?.machines ?? [])

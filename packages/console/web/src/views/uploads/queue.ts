@@ -17,6 +17,7 @@ const publishEveryMs = 200;
 const precheckBytes = 1024 * 1024;
 const busyRetry = { attemptsMax: 5, pauseMs: 1_000 };
 
+/** `exists`: the name is taken, and the upload waits for the user's decision. */
 export type UploadState = "waiting" | "sending" | "exists" | "stored" | "skipped" | "failed" | "cancelled";
 type Decision = "replace" | "skip";
 

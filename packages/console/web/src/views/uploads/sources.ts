@@ -44,6 +44,7 @@ export function uploadButtons(folder: Folder): Child {
 
 /** The whole window accepts drops, because a near miss would make the browser navigate to the file. */
 export function dropTarget(folder: Folder): HTMLElement {
+  // A count, because dragenter and dragleave fire for each element that the pointer crosses.
   const dragDepth = signal(0);
   const hasFiles = ({ dataTransfer }: DragEvent): boolean => dataTransfer?.types.includes("Files") === true;
   listen("dragenter", (event) => dragDepth(untracked(dragDepth) + Number(hasFiles(event))));

@@ -140,6 +140,7 @@ function replaceQuestion(): DocumentFragment {
 function uploadRow(upload: Upload): HTMLElement {
   const { file, content, state, message } = upload;
   const name = displayName(file.path);
+  // An upload is a plain object, so this reads `uploads` in order to run again when there is progress.
   const sentBytes = (): number => {
     uploads();
     return upload.sentBytes;
