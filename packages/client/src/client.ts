@@ -197,6 +197,7 @@ export class Client implements QuorumFs {
     this.lifecycle = lifecycleOf({ fs: this, control: this.#control, clock });
     this.notificationTargets = notificationTargetsOf(this.#control);
     this.scrub = scrubOf(() => {
+      // Throws while the cluster is forming, and after close.
       view();
       return nodes();
     });
@@ -259,6 +260,7 @@ export class Client implements QuorumFs {
   }
 
   async share(name: string, options: ShareOptions = {}): Promise<ShareLink> {
+    // Fail now if the bucket or the file does not exist, rather than when the link is used.
     if (options.upload) await this.buckets.info(parseFileName(name).bucket, options);
     else await this.stat(name, options);
     return createLink(this.#control, name, options);

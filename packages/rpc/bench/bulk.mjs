@@ -47,6 +47,7 @@ function ownFigures() {
   const status = readFileSync("/proc/self/status", "utf8");
   const kib = (field) => Number(new RegExp(`^${field}:\\s+(\\d+) kB`, "m").exec(status)[1]);
   const own = { cpu: user + system, rss: kib("VmRSS"), peak: kib("VmHWM") };
+  // Resets the kernel's record of the peak (VmHWM).
   writeFileSync("/proc/self/clear_refs", "5");
   return own;
 }
@@ -127,6 +128,7 @@ function down(channel, bytes) {
     stream.onEnd((error) => (error ? reject(error) : got === bytes ? resolve() : reject(new Error(`got ${got}`))));
     const owner = { bucket: 1, path: "file" };
     const count = bytes / chunkBytes;
+    // The server above sends `index + 1` chunks of this length.
     stream.write({ owner, upload: Buffer.alloc(16), index: count - 1, offset: 0, length: chunkBytes });
     stream.end();
   });
@@ -136,6 +138,7 @@ async function measure(name, control, channel, total, streams, run) {
   const theirs = () => control.unary(figures, {}, { timeoutMs: 10_000 });
   const each = Math.ceil(total / streams / chunkBytes) * chunkBytes;
   const bytes = each * streams;
+  // Warm up.
   await run(channel, 64 * chunkBytes);
   const [server0, client0, start] = [await theirs(), ownFigures(), performance.now()];
   await Promise.all(Array.from({ length: streams }, () => run(channel, each)));

@@ -120,6 +120,7 @@ async function measure(name, control, seconds, unit, run) {
     return user + system;
   };
   const ownCpu = () => process.cpuUsage().user + process.cpuUsage().system;
+  // Warm up.
   await run(0.5);
   const [server0, client0, start] = [await serverCpu(), ownCpu(), performance.now()];
   const done = await run(seconds);

@@ -83,6 +83,7 @@ export class DiskChunkCache implements ChunkCache {
   }
 
   async #write(key: string, offset: number, bytes: Uint8Array): Promise<void> {
+    // Allows for the page of checksums, and for rounding the content up to whole pages.
     const diskBytes = bytes.length + 2 * pageBytes;
     if (this.#bytesUntilEviction < diskBytes) await this.#evict();
     this.#bytesUntilEviction -= diskBytes;

@@ -226,6 +226,7 @@ async function revoke(
   ]);
   const answers = [{ node: 0, error: superNodeError }, ...dataNodes];
   const failures = answers.flatMap(({ node, error }) => (error ? [{ node, error }] : []));
+  // An error without `mayHaveRun` is a node's own answer, not a failure of the connection.
   // Such a refusal applies to all nodes: the key does not exist, or the caller lacks permission.
   const refusal = failures.find(({ error }) => error.details.mayHaveRun === undefined && error.code !== "unavailable");
   if (refusal) throw refusal.error;

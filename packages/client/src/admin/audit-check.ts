@@ -50,6 +50,7 @@ export class AuditChecker {
   #pendingHeads: AuditHead[] = [];
   /** Every hash that the log has had at its current entry count. */
   #hashes = new Set<string>();
+  /** The time and entry count of the last head that matched the log; 0 until one has. */
   #provedUntilMs = 0;
   #provedEntries = 0;
   /** From the last matching head to the last mismatching one; the time span ends at the first mismatch. */
@@ -170,6 +171,7 @@ export class AuditChecker {
 
   #checkBlock({ seal, isWhole }: SealedBlock): void {
     const { entries, atMs } = this.#end;
+    // A block is whole if its text matches the hash in its seal.
     if (!isWhole) {
       this.#report(
         "edited",

@@ -223,6 +223,7 @@ async function requireStoreFormat(
 /** Never returns a deleted bucket: a deletion completes only after every DataNode knows that it has begun. */
 async function infoFromDataNodes(deps: BucketsDeps, name: string, options: OperationOptions): Promise<BucketInfo> {
   const { view, nodes, clock, random } = deps;
+  // A random order, with the nodes that are up first.
   const rankOf = (id: number) => random.fraction() + (view()?.nodes.get(id)?.state === NodeState.NODE_STATE_UP ? 0 : 1);
   const rankedNodes = [...nodes()]
     .filter(([id]) => view()?.nodes.get(id)?.role !== NodeRole.NODE_ROLE_LOST)

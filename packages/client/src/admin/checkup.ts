@@ -46,6 +46,7 @@ export function checkupOf({ control, clock, nodes }: CheckupOptions): Checkup {
       );
     },
     disks: async (options = {}) => {
+      // On the wire, 0 means the default number of files.
       const { files = 0 } = options;
       if (!Number.isInteger(files) || files < 0 || files > filesMax) {
         throw invalidArgument(`files must be from 1 to ${filesMax}, got ${files}`);

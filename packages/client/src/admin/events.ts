@@ -66,6 +66,7 @@ async function* follow(options: FollowOptions): AsyncGenerator<WatchEventsRespon
   onStartPosition(after);
   // On the wire, 0 means "from now on". A SuperNode whose store was recreated restarts its event ids.
   if (options.after === 0 || after > newestId) {
+    // In both cases, list the retained events first, and watch from the newest.
     const { events } = await list(limitMax, filter);
     after = newestId;
     yield { events: events.toReversed() };

@@ -27,6 +27,7 @@ export function layoutOf(options: LayoutOptions): Layout {
     },
     plan: async (changes = [], call = {}) => {
       const { replicas } = call;
+      // Called only because it throws for an invalid N.
       if (replicas !== undefined) completeQuorum({ replicas });
       const request = { changes: changes.map(checkNodeChange), replicas };
       const { plan } = await control.ask(AdminServiceService.planLayout, request, toCallOptions(call));

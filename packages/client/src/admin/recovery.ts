@@ -83,6 +83,7 @@ export class ClusterRecovery implements Recovery {
     const layout = cluster.layout?.number ?? 0;
     const call = toCallOptions({ ...options, timeoutMs: scanTimeoutMs });
     const channels = this.#survivorChannels(cluster);
+    // Files of which a survivor holds chunks of a lost version. Such a finding replaces a mere `possibly_old` below.
     const lostVersions = new Map<string, FileLoss>();
     for (const channel of channels) {
       for await (const { files } of channel.serverStream(RecoveryServiceService.listLostVersions, { layout }, call)) {
@@ -114,6 +115,7 @@ export class ClusterRecovery implements Recovery {
     );
   }
 
+  /** In versioned buckets, makes each file's newest surviving version current again. Idempotent. */
   async #reinstateVersions(cluster: Cluster, options: OperationOptions): Promise<void> {
     if (!isRecovering(cluster.layout)) return;
     const layout = cluster.layout?.number ?? 0;

@@ -21,6 +21,7 @@ export function scrubOf(nodes: NodeChannels): Scrub {
   };
   return {
     start: async (options: StartScrubOptions = {}) => {
+      // On the wire, 0 means the default rate.
       const { bytesPerSecond = 0, restart = false } = options;
       if (!Number.isSafeInteger(bytesPerSecond) || bytesPerSecond < 0) {
         throw invalidArgument(`bytesPerSecond must be a whole number of bytes, got ${bytesPerSecond}`);

@@ -55,6 +55,7 @@ export function securityOf(options: {
   readonly nodes: NodeChannels;
   readonly clock: Clock;
 }): Security {
+  // On the wire, a `validMs` of 0 means the default.
   const { control, endpoints, clusterId, nodes } = options;
   return {
     async createJoinToken(call = {}) {

@@ -87,6 +87,7 @@ class RunningQuery implements StateQuery {
         return;
       } catch (thrown) {
         const error = QuorumError.from(thrown);
+        // The query was sent and then broke off, and another SuperNode may take over.
         const wasInterrupted =
           isUnanswered(error) && error.details.mayHaveRun !== false && this.#control.channel.isGroup;
         if (!wasInterrupted || this.#lastFile || attempt === attemptsMax) throw error;

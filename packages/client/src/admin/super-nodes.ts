@@ -57,6 +57,7 @@ export function superNodesOf(control: ControlPlane): SuperNodes {
     replace: async ({ old, by }, options) => change({ add: parseEndpoint(by), remove: parseEndpoint(old) }, options),
     remove: async (address, options) => change({ add: "", remove: parseEndpoint(address) }, options),
     async createJoinToken(options = {}) {
+      // On the wire, 0 means the default.
       const request = { validMs: options.validMs ?? 0, superNode: true };
       const answer = await control.ask(TrustServiceService.createJoinToken, request, toCallOptions(options));
       return { token: answer.joinToken, expiresAt: wallDate(answer.expiresAtMs) };

@@ -72,6 +72,7 @@ export class ClusterView {
     const initialQuorums = bucketConfig && firstQuorumsOf(bucketConfig, this.replicas);
     const writeQuorumOf = ({ length }: readonly number[]): number =>
       initialQuorums ? quorumsFor(initialQuorums, length).write : length;
+    // `survivors`: `nodes` are what a recovery has left of a group that lost its quorum. All of them are needed.
     const { nodes, joining, survivors } = this.#chunkPartition(upload, index);
     const groups = [nodes, joining].filter((members) => members.length > 0);
     return {
@@ -107,6 +108,7 @@ export class ClusterView {
     const store = this.#stores.get(file.bucket);
     const scheme = store && file.ageMs >= store.afterMs ? schemeOfChunk(store, piece) : undefined;
     const table = scheme && tableOf(this.#shardTables, scheme);
+    // `crowded`: the cluster is too small for the scheme, so new chunks remain copies.
     if (!table || table.crowded) return undefined;
     return shardRoute(scheme, shardHolders(table, piece), { chunkBytes: piece.bytes, offset });
   }

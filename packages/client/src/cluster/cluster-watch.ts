@@ -57,6 +57,7 @@ export class ClusterWatch {
    */
   async start(timeoutMs: number): Promise<ClusterView> {
     this.#cachedCluster = await this.#options.cache?.load();
+    // Only the addresses, not the cluster id: a SuperNode that answers overrides the cache, even from another cluster.
     this.#options.control.channel.learn({ superNodes: this.#cachedCluster?.superNodes });
     this.#running ??= this.#run();
     const waitMs = this.#cachedCluster ? Math.min(timeoutMs, cacheFallbackMs) : timeoutMs;
@@ -98,6 +99,7 @@ export class ClusterWatch {
     this.#abort.signal.addEventListener("abort", abort, { once: true });
     let cancelSilenceTimer = clock.after(silenceMaxMs, abort);
     try {
+      // Revision 0 means that we have none. A cached view counts as none until a SuperNode has confirmed it.
       const updates = control.channel.serverStream(
         ClusterServiceService.watchLayout,
         { revision: this.#isViewFromCache ? 0 : (this.#view?.revision ?? 0) },

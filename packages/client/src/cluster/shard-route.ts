@@ -30,6 +30,7 @@ export function shardRoute(
   holders: readonly number[],
   { chunkBytes, offset }: { readonly chunkBytes: number; readonly offset: number },
 ): ShardRoute {
+  // With one data shard, every shard is a full copy of the chunk.
   if (scheme.data === 1) return { scheme, holders, end: chunkBytes, direct: holders, assembling: [] };
   const bytes = shardBytes(scheme, chunkBytes);
   // Blocks are verified whole. One that spans several shards goes to the holder of its first byte.

@@ -65,6 +65,7 @@ function duplicateFilter(): (change: WireChange) => boolean {
     const { path, version } = required(file, "file");
     // Versions are compared only between consecutive puts or consecutive deletes. A switch from one to the other is
     // never dropped.
+    // The type takes the place of the bucket id, since `SeenVersions` starts over for a file when that changes.
     const changeType = Number(deleted);
     if (version <= seen.get(path, changeType)) return false;
     seen.record(path, changeType, version);

@@ -213,6 +213,7 @@ export class FileCalls {
   }
 
   listVersions(value: ListVersionsRequest, call: Pick<PutCall, "timeoutMs" | "signal">): Promise<ListVersionsResponse> {
+    // Throws while the cluster is forming, and after close.
     this.#options.view();
     return this.#run({
       verb: "list the versions of",

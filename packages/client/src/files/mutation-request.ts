@@ -26,6 +26,8 @@ export function mutationOf(name: string, options: MutationRequestOptions, random
     const option = resume ? "resume" : "mayHaveRun";
     throw invalidArgument(`${option} needs the requestId of the earlier attempt to write ${name}`);
   }
+  // `mayBeRepeated` tells the DataNode that the client may retry while this attempt is still under way.
+  // `seenVersion` is filled in just before the first attempt.
   return {
     requestId: requestId === undefined ? random.bytes(16) : fromHex(requestId, { what: "requestId", byteLength: 16 }),
     mayHaveRun,

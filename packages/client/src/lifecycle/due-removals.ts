@@ -50,6 +50,7 @@ function dueRule({ nowMs, onExamined }: Scan, expiry: Expiry | undefined): Lifec
 async function* dueFiles(scan: Scan, prefix: string): AsyncGenerator<Removal> {
   const { fs, bucket, call, policy } = scan;
   for await (const file of fs.list(bucket, { ...call, prefix })) {
+    // Stop if all rules have been withdrawn during the pass.
     if (file.kind !== "file" || policy().rules.length === 0) return;
     const { name, size, version: ifVersion } = file;
     const rule = dueRule(scan, policy().current(file, file.modifiedAt.getTime()));

@@ -70,6 +70,7 @@ export function lifecycleOf(deps: LifecycleDeps): Lifecycle {
   };
 }
 
+/** @param request.toRun the caller will apply the rules, so the call fails unless it may also report the pass */
 async function fetchRules(
   { control }: LifecycleDeps,
   request: { readonly name: string; readonly toRun: boolean },
@@ -79,6 +80,7 @@ async function fetchRules(
   const response = await control
     .ask(AdminServiceService.getLifecycle, request, toCallOptions(options))
     .catch(async (thrown: unknown) => {
+      // A SuperNode that is too old for this call answers `internal`; if that is the cause, say so.
       if (QuorumError.from(thrown).code === "internal") await requireSettingsSupport(control, options);
       throw thrown;
     });
@@ -104,6 +106,7 @@ async function run(deps: LifecycleDeps, name: string, options: RunLifecycleOptio
   let policy = new LifecyclePolicy(selectedRules ?? rules, dayMs);
   const apply = async (batch: readonly Removal[]): Promise<void> => {
     if (!dryRun) {
+      // Drop the rules that have been changed or removed since; all of them if the bucket has been recreated.
       const latest = await fetchRules(deps, request, call);
       const isStored = (rule: LifecycleRule) => latest.rules.some((other) => isDeepStrictEqual(rule, other));
       policy = new LifecyclePolicy(latest.bucketId === bucketId ? policy.rules.filter(isStored) : [], dayMs);

@@ -68,6 +68,7 @@ const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 /** The files of a page, one by one. */
 export function* filesOf({ bucket, files, placements, placementOf }: FilePage): Generator<FileState> {
   if (!files || files.count === 0) return;
+  // A page has one packed column per field. `placementOf` indexes `placements`; if empty, all files use the first.
   const versions = viewOf(files.versions);
   const sizes = viewOf(files.sizes);
   const modified = viewOf(files.modifiedAtMs);

@@ -65,6 +65,7 @@ export class CongestionWindow {
   enter(begin: Turn): boolean {
     if (this.#hasFreeSlot) {
       this.#running += 1;
+      // `begin` returns false if the operation does not use its slot, for instance because it was cancelled.
       if (!begin()) this.leave();
       return true;
     }

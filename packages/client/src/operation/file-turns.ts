@@ -82,6 +82,7 @@ export class FileTurns {
   reserve(name: string): boolean {
     const window = this.#files.get(name)?.window;
     if (window?.running !== 1 || window.waiting > 0) return false;
+    // As in a switch of coordinators, new mutations wait for the running one, and then pick a node afresh.
     this.leaveCoordinator(name);
     return true;
   }

@@ -91,6 +91,7 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
   }
 
   onQueued(): void {
+    // While the operation is queued, a pause of the whole timeout enforces its deadline. `onAdmitted` ends it.
     if (!this.#isDone && !this.#cancelPause) this.#pause(this.spec.timeoutMs, () => this.#failAtDeadline());
   }
 

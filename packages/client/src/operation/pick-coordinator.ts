@@ -35,6 +35,7 @@ function pickWriter(
   const currentCoordinator = turns.coordinatorOf(name);
   const sharedTarget =
     currentCoordinator !== undefined && turns.isShared(name) ? dataNodes.target(currentCoordinator) : undefined;
+  // Other mutations of the file are running there. Stay with them while the node is up (tier 0), even if it is slow.
   if (sharedTarget?.tier === 0 && !tried.includes(sharedTarget.id)) {
     if (sharedTarget.isSlow(nowMs)) turns.leaveCoordinator(name);
     return sharedTarget;
@@ -56,6 +57,7 @@ export function pickPinnedCoordinator(
   nowMs: number,
 ): Target | undefined {
   const target = mayBePinned(request) ? dataNodes.pickPinned(replicas, nowMs) : undefined;
+  // The first replica is the usual coordinator anyway, so a write to it need not be pinned.
   return target && target.id !== replicas[0] && turns.reserve(name) ? target : undefined;
 }
 

@@ -93,6 +93,7 @@ export class QueueTicket {
     const { window, throughput, turns, clock } = this.#deps;
     const { name } = this.#owner.spec;
     if (this.#isInWindow) {
+      // Without a queue, the rate would show only how fast the caller starts operations.
       if (window.waiting > 0) throughput.recordCompletion(clock.nowMs());
       window.leave();
     }

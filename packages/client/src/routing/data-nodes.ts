@@ -54,6 +54,7 @@ export class DataNodes {
       existing?.close();
       const { clock } = this.#options;
       const { id, address, certificateId } = node;
+      // A node without a certificate is reached in plaintext.
       const server = certificateId === "" ? undefined : ({ role: "datanode", id: certificateId } as const);
       const identity = new Map([["quorumfs-cluster", view.clusterId]]);
       const session = new Session({
@@ -144,6 +145,7 @@ export class DataNodes {
   pickHedge(replicas: readonly number[], tried: readonly number[], nowMs: number, first: Target): Target | undefined {
     const target = this.#pickAmong(replicas, [...tried, first.id], nowMs);
     const rank = target?.rank(nowMs);
+    // Rank 0 is healthy, 1 overloaded, and 2 slow or silent; higher ranks are suspected or down.
     return rank === 0 || (rank === 2 && first.rank(nowMs) >= 2) ? target : undefined;
   }
 

@@ -26,6 +26,7 @@ export class PartitionFloors {
    * must carry the same floor.
    */
   applyTo({ operation }: FileRequest): void {
+    // After a recovery, this is a floor for all partitions; otherwise it is 0.
     const base = this.#view?.counterBase ?? 0;
     if (this.#floors.length === 0 && base === 0) return;
     if (typeof operation?.value !== "object" || !("mutation" in operation.value)) return;

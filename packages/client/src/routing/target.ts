@@ -185,6 +185,7 @@ export class Target {
     // The node's reported load includes our own requests, as they were up to a second ago.
     const ownRequests = this.#waiting.size;
     const requestsAhead = Math.max(ownRequests, this.#load?.inFlight ?? 0) + ownRequests;
+    // Adding 0.05 ms keeps the queue length relevant while the latency is 0.
     return (this.latency.read.expectedMs(nowMs) + delayMs + 0.05) * (1 + requestsAhead);
   }
 

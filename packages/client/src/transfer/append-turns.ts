@@ -23,6 +23,7 @@ export class AppendTurns {
     let hasTurn = false;
     const turn = new Promise<void>((resolve) => {
       this.#queue.enter(name, () => {
+        // An append that was cancelled while it waited returns false, which passes the turn on.
         hasTurn = !mustWait || !lifetime.ended;
         resolve();
         return hasTurn;

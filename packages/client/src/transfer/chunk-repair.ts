@@ -86,6 +86,7 @@ async function repairBatch(
   for (let round = 1; ; round += 1) {
     const inventory = await lifetime.race(fetchInventory(context, owner, ranges, { renew: true, forVote: true }));
     const underReplicated = batch.flatMap((part) => findUnderReplicated(upload, part, inventory));
+    // In a later round, a chunk that seemed lost has reappeared, which counts as a repair.
     if (underReplicated.length === 0) return round > 1;
     const lostChunk = underReplicated.find(({ isLost }) => isLost);
     if (!lostChunk) {

@@ -7,6 +7,7 @@ import type { ChunkOwner } from "./chunk-owner.js";
 export interface ChunkStreamOptions {
   readonly peer: BulkPeer;
   readonly owner: ChunkOwner;
+  /** The chunk to read. Elsewhere in this file, a "piece" is one message of its bytes. */
   readonly piece: ChunkPiece;
   /** The requested byte range of the chunk. */
   readonly span: ChunkSpan;

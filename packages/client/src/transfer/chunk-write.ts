@@ -47,6 +47,7 @@ export class ChunkWrite {
     this.#stream = peer.channel.duplex(ChunkServiceService.writeChunk, {});
     this.#stream.onMessage((message) => this.#onMessage(message));
     this.#stream.onDrain(() => {
+      // At position 0, only the header has been sent, and the content waits for the replica's `proceed`.
       if (this.#position === 0 || this.#ended || this.#position === bytes.length) return;
       this.#reportProgress();
       this.#send();
@@ -80,6 +81,7 @@ export class ChunkWrite {
         if (this.#position === 0) this.#send();
         return;
       case "stored":
+        // A replica that already has the chunk says so without waiting for the content.
         if (this.#position < this.#options.bytes.length) this.#stream.end();
         this.#end(undefined);
         return;

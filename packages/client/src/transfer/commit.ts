@@ -34,6 +34,7 @@ export async function commit(context: TransferContext, upload: Upload, options: 
     options;
   const { name, upload: id } = upload.options;
   let bytes = encodeManifest({ extents, hashState });
+  // The extents that this upload has stored share its id object. Any others come from the file's current version.
   const ownExtents = extents.filter((extent) => extent.upload === id);
   if (bytes.length > manifestBytesMax) {
     const pages = await uploadPages(upload, { extents, hashState: new Uint8Array(0) }, firstPage);

@@ -38,6 +38,7 @@ export async function copyFile(
     file: { name: from, size },
     manifest,
   } = sourceFile;
+  // With the caller's own request id, an earlier attempt may have succeeded, and so made the condition false.
   if (options.requestId === undefined) await precheckCondition(context, name, mutation.condition, options);
   const origin = { name: from, owner: await ownerOf(context, from, lifetime) };
   const source = {

@@ -26,6 +26,7 @@ export function sourcesToDecode(
     return isUp ? { number, peer: target.bulk } : undefined;
   });
   const data = shards.slice(0, scheme.data);
+  // With one data shard, every shard is a full copy, so there is nothing to decode.
   if (scheme.data === 1 || !data.includes(undefined)) return undefined;
   const parity = shards.slice(scheme.data).filter((shard) => shard !== undefined);
   // On a slow link, starting over would cost too much.
@@ -102,6 +103,7 @@ export class DecodingRead {
       if (!this.#shards.includes(shard) || shard.missingBytes === 0) return;
       this.#fallBack(error ? QuorumError.from(error).message : "a shard is too short");
     });
+    // A length of 0 reads to the end of the shard.
     stream.write({
       owner: { bucket: owner.bucket, path: owner.path },
       upload: piece.upload,

@@ -200,6 +200,7 @@ class Append {
     assert(addedExtent !== undefined, "an append of more than a chunk produced no extent");
     let extent: Extent = addedExtent;
     return this.#retryOnConflict(async (base) => {
+      // The request id has been renewed since the content was stored, so copy the content to the new upload.
       if (upload.options.upload !== this.#requestId) {
         upload = this.#newUpload(owner, undefined);
         addedExtent = await this.#copyToUpload(upload, { extent, size });
@@ -222,6 +223,7 @@ class Append {
   async #baseExtents(upload: Upload, base: AppendBase): Promise<readonly Extent[]> {
     const { inline } = base;
     if (!inline) return base.extents(upload.options.owner);
+    // Each attempt takes a new index: its base may have other content, and chunks cannot be overwritten.
     const first = prefixIndex + this.#nextChunkIndex;
     this.#nextChunkIndex += 1;
     const { extent } = await uploadContent(upload, piecesOf([inline]), { first, size: inline.length });

@@ -61,6 +61,7 @@ async function chunkReaderOf(
   const owner = await ownerOf(context, name, options.lifetime);
   const extents = await extentsOf(context, { name, owner, size, manifest }, options);
   const chunks = { name, owner, extents, ...options };
+  // Renews by itself until the handle's lifetime ends.
   new LeaseRenewal(context, { ...chunks, mayIdle: true });
   return new ChunkReader(context, file, chunks);
 }

@@ -35,6 +35,7 @@ export interface CheckedPutOptions extends Omit<PutOptions, "attributes" | "lock
 
 /** Whether the content is in memory and known to be small without reading it. */
 export function isSmall(content: FileContent): content is Uint8Array | string {
+  // Each UTF-16 code unit takes at most three bytes in UTF-8.
   if (typeof content === "string") return content.length <= inlineBytesMax / 3;
   return content instanceof Uint8Array && content.length <= inlineBytesMax;
 }
@@ -106,6 +107,7 @@ export async function putContent(
       progress.finish();
       return result;
     }
+    // With the caller's own request id, an earlier attempt may have succeeded, and so made the condition false.
     if (options.requestId === undefined) await precheckCondition(context, name, mutation.condition, options);
     const { bucket } = parseFileName(name);
     upload = new Upload(context, {

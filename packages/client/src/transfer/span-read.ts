@@ -255,6 +255,7 @@ export class SpanRead {
       this.#failures.set(id, new QuorumError({ code: "unavailable", message }));
       peer.recordFailure(clock.nowMs());
     }
+    // Exclude only the replicas with open streams, so that one that failed earlier can be asked again.
     this.#tried = [...this.#streams].map(({ peer }) => peer.id);
     const target = this.#pickTarget();
     if (target) this.#open(target);

@@ -136,6 +136,7 @@ export class Transfers {
       } catch (thrown) {
         const error = QuorumError.from(thrown);
         const explainedError = await this.#explainFailure(found, error, options);
+        // A different error means that the version was overwritten or deleted during the read, so start again.
         if (explainedError === error || attempt === versionsMax) throw explainedError;
       }
     }

@@ -52,6 +52,7 @@ export async function listUploads(
   const recordsPrefix = s3UploadRecords.prefixOf({ bucketId: owner.bucket, key: prefix });
   for await (const record of s3Records(context, recordsPrefix, options)) {
     const { key, uploadId } = s3UploadRecords.parse(record);
+    // Long keys are cut short in the paths of records, so the listing may include keys without the whole prefix.
     if (!key.startsWith(prefix)) continue;
     // Gateways renew the chunks of every open upload, so only the records show when its client was last active.
     let activeAt = record.modifiedAt;

@@ -33,7 +33,7 @@ async function keepBusy(): Promise<readonly Seen[]> {
   return putAll();
 }
 
-test("a busy client sends its puts to one node, marking those for which it is not the first replica", async () => {
+test("a busy client sends its puts to one node, marked as pinned unless that is their first replica", async () => {
   const first = await putAll();
   expect(nodesOf(first)).toHaveLength(3);
   const pinned = await keepBusy();

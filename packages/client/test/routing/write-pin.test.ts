@@ -62,7 +62,7 @@ test("a pin that helped under heavy load is dropped if it hurts under light load
   expect(write({ seconds: 20, ...oneAtATime, pinnedMs: 6 })).toBeLessThan(0.6);
 });
 
-test("if more writes are pending at the same rate, the pin ends and another node is picked", () => {
+test("if writes get slower while their rate stays the same, the pin ends and a node is picked afresh", () => {
   write({ seconds: 5 });
   write({ seconds: 1, pinnedMs: 25 });
   expect(write({ seconds: 1 })).toBe(0);

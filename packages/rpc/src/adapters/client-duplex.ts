@@ -28,7 +28,9 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
     options: {
       readonly codec: Codec<Out, In>;
       readonly timeoutMs: number | undefined;
+      /** Builds the caller's error from the status of a failed call. */
       readonly translate: (failure: FailureStatus, cause: unknown) => QuorumError;
+      /** Called if the server's response headers say that it accepts bulk connections. */
       readonly onBulkOffer: () => void;
     },
   ) {
@@ -101,6 +103,7 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
     this.#status = failure ?? "ok";
     // Defer the failure, so that messages received before it are delivered first, unless the reader is paused.
     if (failure !== undefined) setImmediate(() => this.#finish());
+    // A stream that nobody reads would never emit `end`.
     else if (!this.#messages.hasListener) this.#stream.resume();
   }
 

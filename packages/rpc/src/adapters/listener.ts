@@ -30,6 +30,7 @@ export async function openListener(
     if (route.kind === "duplex") duplexHandlers.set(route.method.path, duplexHandler(route, log));
     else registerRoute(server, route, { log, sessions });
   }
+  // TLS is accepted only if this process has a certificate of its own (`tls.own`).
   const acceptor = new Acceptor({
     server,
     sessions,

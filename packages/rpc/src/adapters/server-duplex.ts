@@ -9,6 +9,7 @@ import { MessageStream } from "./message-stream.js";
 import type { FailureStatus } from "./status.js";
 import { okTrailers, trailersOf } from "./trailers.js";
 
+// The last header tells the client that this server accepts bulk connections.
 const responseHeaders = { ":status": 200, "content-type": "application/grpc+proto", [bulkProtocol]: "1" };
 
 /**

@@ -98,6 +98,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   #isBackPressured = false;
   #isFlushScheduled = false;
   #cancelLinger: CancelTimer | undefined;
+  /** Cancels the pause before the next stream, or the timeout of the stream that is being opened. */
   #cancelRetry: CancelTimer | undefined;
   #retryAtMs = 0;
   /** The error with which the peer refused the last stream. */
@@ -285,6 +286,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
     this.#flushLater();
   }
 
+  /** @param state `connecting` for the first stream, which calls wait for; later `down`, so that they fail at once */
   #connect(state: "connecting" | "down"): void {
     const { open, pack, clock } = this.#options;
     this.#state = state;

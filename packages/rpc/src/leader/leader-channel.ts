@@ -49,6 +49,7 @@ export class LeaderChannel implements Channel {
   readonly #closed = new AbortController();
   #learnedAddresses: readonly string[] = [];
   #clusterId = "";
+  /** Grows each time the SuperNodes are rebuilt after losing their majority. */
   #generation = 0;
   #leader: FoundLeader;
   #searching: Promise<void> | undefined;
@@ -81,6 +82,7 @@ export class LeaderChannel implements Channel {
   learn({ clusterId = "", superNodes }: Partial<Pick<Cluster, "clusterId" | "superNodes">>): void {
     this.#clusterId = clusterId;
     if (!superNodes || superNodes.generation < this.#generation) return;
+    // Without a cluster id, the addresses come from a cache file, which may belong to another cluster.
     if (clusterId !== "") this.#generation = superNodes.generation;
     this.#learnedAddresses = superNodes.addresses;
     this.#scheduleLeaderCheck();
@@ -160,6 +162,7 @@ export class LeaderChannel implements Channel {
     for (const channel of this.#channels.values()) channel.close();
   }
 
+  /** Whether the leader may be elsewhere: a SuperNode has said that it does not lead, or another one is known. */
   #mustSearch(redirects = 0): boolean {
     return redirects > 0 || this.addresses.some((address) => address !== this.address);
   }
@@ -210,6 +213,7 @@ export class LeaderChannel implements Channel {
   }
 
   #switchTo(leader: FoundLeader): void {
+    // Another address with the same term is the same leader under another name.
     const isNewLeader = leader.address !== this.address && leader.term !== this.#leader.term;
     this.#leader = leader;
     if (!isNewLeader) return;

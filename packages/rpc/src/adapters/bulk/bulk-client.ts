@@ -119,6 +119,7 @@ class BulkConnection implements FrameHandler {
     this.#timer = setTimeout(() => this.#frames.close(new Error("connection timed out")), connectTimeoutMs);
     socket.once(readyEvent, () => {
       clearTimeout(this.#timer);
+      // Closes the connection unless a call is running. The end of each call restarts the timer.
       this.#timer = setTimeout(() => this.#call ?? this.close(), bulkIdleMs).unref();
       this.#isConnected = true;
       socket.setNoDelay().setKeepAlive(true, keepAliveMs);
