@@ -38,8 +38,8 @@ const faultRetriesMax = 5;
 /** How long a solo fault waits for the other faults to end. */
 const soloWaitMs = 4_000;
 /**
- * How long new faults may disturb a repair. Every kill and every change of scheme makes the DataNodes check their shards
- * again, so a cluster under constant faults would never count as in sync.
+ * How long new faults may disturb a repair. Every kill and every change of scheme makes the DataNodes check their
+ * shards again, so a cluster under constant faults would never count as in sync.
  */
 const faultsDuringRepairMs = 20_000;
 
@@ -111,9 +111,11 @@ export class Driver {
 
   async #runLane(shuffle: WeightedShuffle): Promise<void> {
     const { tools, progress } = this.#options;
+    // A token that identifies this lane in `#soloLane`.
     const lane = {};
     while (!this.#isOver) {
       const kind = shuffle.draw();
+      // Once time is up, only the kinds that have not run yet are still injected.
       const shouldRun = !this.#isPaused && (!this.#isTimeUp || !this.#kindsInjected.has(kind.name));
       // Leaders should also be killed during joins and drains, so leader faults do not wait for those to finish.
       if (shouldRun && tools.leaderKills === 0 && tools.dice.chance(soloShare)) await this.#acquireSolo(lane);
@@ -161,6 +163,7 @@ export class Driver {
     const toleratedFailures = toleratedFailuresOf(replicas);
     const touchesDurableData = kind.lane === "lasting" || active.some(({ name }) => isDestructive(name));
     const mayLoseQuorum = !touchesDurableData && kind.name !== "disk-full" && dice.chance(quorumLossShare);
+    // Normally, a fault may impair one more node, and only if a majority quorum still tolerates that.
     const impairedMax = mayLoseQuorum
       ? 1 + dice.below(healthy.length)
       : Math.min(1, Math.max(0, toleratedFailures - impaired.size));

@@ -81,7 +81,9 @@ export interface HistoryPlan {
   readonly clients: readonly PlannedClient[];
   readonly faults: readonly PlannedFault[];
   readonly network: NetworkPlan;
+  /** The longest time that a write takes to become durable. */
   readonly syncMs: number;
+  /** How long a coordinator waits for stragglers once a quorum has replied. */
   readonly patienceMs: number;
   readonly counterHints: CounterHints;
   /** Coordinators always guess that the file is new, which must not affect safety. Default: they never do. */
@@ -110,6 +112,7 @@ export interface PlanRanges {
   readonly quorum: QuorumSettings;
   readonly clients: readonly [low: number, high: number];
   readonly operationsPerClient: readonly [low: number, high: number];
+  /** Relative weights, as are `conditions`, `faults` and `counterHints`. */
   readonly kinds: Readonly<Record<PlannedOperation["kind"], number>>;
   readonly conditions: Readonly<Record<PlannedCondition, number>>;
   readonly restMs: number;
@@ -117,6 +120,7 @@ export interface PlanRanges {
   readonly timeoutMs: readonly [low: number, high: number];
   /** The maximum by which a deadline exceeds the client's timeout, as a fraction: 1 means twice as long. */
   readonly overrun: number;
+  /** The probability that an operation sends the last version that its client has seen. */
   readonly sendsSeenVersion: number;
   readonly faults: Readonly<Record<DrawnFault, number>>;
   readonly faultsPerHistory: readonly [low: number, high: number];
@@ -128,6 +132,7 @@ export interface PlanRanges {
   readonly reordering: number;
   readonly lateMs: number;
   readonly syncMs: number;
+  /** The probability that there is one more node, which coordinates but never holds the file. */
   readonly extraCoordinator: number;
   readonly counterHints: Readonly<Record<CounterHints, number>>;
   /** If omitted, the file does not move. */

@@ -212,6 +212,7 @@ class Simulation {
     this.#queue.after(3 * repairTimeoutMs, scheduleRetry);
     if (!coordinator.isUp || !replica.isUp || !replica.holdsFile) return;
     const round = () => ({ what: "repair", deadlineMs: this.#queue.nowMs + repairTimeoutMs, orTombstone: true });
+    // If an identity round cannot bring damaged content back, a second one runs with the record treated as lost.
     coordinator.settle(round(), (outcome) => {
       if (outcome.kind === "applied" || !replica.abandon()) {
         scheduleRetry();

@@ -113,6 +113,7 @@ export class SimulatedClient {
     this.#mutationCount += 1;
     const { condition, recordedCondition } = this.#condition(plan);
     const floor = plan.sendsFloorOf === undefined ? 0 : (this.#options.coordinators[plan.sendsFloorOf]?.floor ?? 0);
+    // The mutation creates a version above this one, so no earlier attempt of it can be in older history.
     let seenVersion = Math.max(floor, plan.sendsSeenVersion ? this.#highestVersion : 0);
     let mayHaveRun = false;
     this.#trace(() => `${id} starts ${plan.kind} if ${condition.kind}`);
@@ -152,6 +153,7 @@ export class SimulatedClient {
             case "condition_failed": {
               const current = outcome.current?.kind === "live" ? outcome.current : undefined;
               if (current) this.#remember(current);
+              // `before`: an earlier attempt failed the condition, perhaps on another version than `current`.
               if (outcome.before) end({ kind: "condition_failed" });
               else end({ kind: "condition_failed", currentVersion: current?.version.counter ?? 0 });
               return;
@@ -164,6 +166,7 @@ export class SimulatedClient {
               mayHaveRun ||= outcome.mayHaveRun;
               break;
             case "unproven":
+              // The coordinator could not rule out an earlier attempt. The client can, unless one may have run.
               if (mayHaveRun) break;
               coverage.count("attempt repeated with a newer seen version");
               seenVersion = outcome.version;

@@ -34,7 +34,9 @@ export interface SimulatedClusterOptions {
 // The heartbeat interval, in virtual time.
 const tickMs = 12;
 
-/** The DataNodes, which hold one file and coordinate operations on it, and the SuperNode, which moves it between them. */
+/**
+ * The DataNodes, which hold one file and coordinate operations on it, and the SuperNode, which moves it between them.
+ */
 export class SimulatedCluster {
   readonly replicas: readonly SimulatedReplica[];
   readonly coordinators: readonly SimulatedCoordinator[];

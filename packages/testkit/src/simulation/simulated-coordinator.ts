@@ -549,5 +549,6 @@ export interface SettleOptions {
   /** The purpose of the round, used as its name in the coverage. */
   readonly what: string;
   readonly deadlineMs: number;
+  /** Whether to choose a tombstone if the replicas hold no value. */
   readonly orTombstone?: boolean;
 }

@@ -23,7 +23,9 @@ import type { VoteLedger } from "./vote-ledger.js";
 
 /** The rules that a DataNode applies around `answer`. Each mutation test disables one. */
 export interface ReplicaRules {
+  /** A reply waits until all earlier writes are durable. */
   readonly replyAfterSync: boolean;
+  /** A replica that has lost its record abstains, instead of answering as if it had never had one. */
   readonly abstainWhenCorrupt: boolean;
   /** Every promise raises the ceiling, in the same write. If false, only votes raise it. */
   readonly ceilingCoversPromises: boolean;
@@ -250,6 +252,7 @@ export class SimulatedReplica {
       committed: this.#committed,
     };
     const step = this.#options.answer(view, request);
+    // If the previous value was chosen, so were all marks in the ring but the newest. Only those are remembered.
     if (step.store && request.kind === "accept" && request.followsChosen) {
       const { ring } = request.value;
       this.#markHistory.note({ marks: ring.slice(0, -1), fromStart: ring.length < ringSizeMax });

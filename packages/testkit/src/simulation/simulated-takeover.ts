@@ -135,6 +135,7 @@ export class SimulatedTakeover {
     trace?.(() => `node ${self} takes over L${view.layout}: ${JSON.stringify(takeover)}`);
     coverage.count(`takeover: ${takeover.kind}`);
     const done = () => this.#finish(view, attempt, floor);
+    // "short": too few of the old group have answered. "unsettled": the newest value may or may not be chosen.
     switch (takeover.kind) {
       case "short":
         this.#retry(view, attempt);
@@ -187,6 +188,7 @@ export class SimulatedTakeover {
       else this.#retry(view, attempt);
     };
     coordinator.transfer(view.layout, queue.nowMs + roundMs, (outcome) => {
+      // An identity round ends with "condition_failed" if there is no value, and so nothing to transfer.
       end(outcome.kind === "applied" || outcome.kind === "condition_failed");
     });
     // A round never completes if its coordinator crashes.

@@ -144,7 +144,9 @@ class FileCheck {
     } else if (!lifetime.goneAfter || operation.endedAt < lifetime.goneAfter.endedAt) lifetime.goneAfter = operation;
   }
 
-  /** The operations that may have removed a version. While versioning is not enabled, writes replace the null version. */
+  /**
+   * The operations that may have removed a version. While versioning is not enabled, writes replace the null version.
+   */
   #removals({ id, isNull }: Lifetime): readonly VersionOperation[] {
     if (!isNull) return (this.#changes.get(id) ?? []).filter(({ request }) => request.kind === "purge");
     return this.#operations.filter((operation) => {
@@ -224,6 +226,7 @@ function idsShownBy(operation: VersionOperation): ReadonlySet<number> {
 function showsAbsenceOf(operation: VersionOperation, id: number): boolean {
   const targetId = targetIdOf(operation);
   if (operation.outcome.kind === "not_found") return targetId === id;
+  // The current version is the newest, so a current version with a lower id means that this one is missing.
   if (targetId === "current") return versionsIn(operation).some((current) => current.id < id);
   return (
     isDone(operation) &&

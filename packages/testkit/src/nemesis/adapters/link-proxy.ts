@@ -122,6 +122,7 @@ class ProxiedConnection {
     const { links, to } = this.#options;
     const from = this.#peer;
     if (from !== undefined) return direction === "to target" ? links.state(from, to) : links.state(to, from);
+    // The peer is not identified yet. If a rule might apply to it, hold the data until the lookup has ended.
     return { passage: links.affects(to) ? "held" : "open", delayMs: 0, bytesPerSecond: Infinity };
   }
 
@@ -144,6 +145,7 @@ class OneWayPipe {
   readonly #state: () => LinkState;
   readonly #queue: QueuedData[] = [];
   #queuedBytes = 0;
+  /** When the link, at its limited bandwidth, will have carried everything that is queued. */
   #busyUntilMs = 0;
   #timer: NodeJS.Timeout | undefined;
   #isSinkFull = false;

@@ -79,6 +79,7 @@ export class S3Api implements FileApi {
       const { Body, ETag } = await this.#client.send(command, timeoutOptions(timeoutMs));
       const content = (await Body?.transformToByteArray()) ?? new Uint8Array();
       const [value, etag] = [valueOf(content), unquoted(ETag)];
+      // The file may have been written through the SDK or through S3. A multipart ETag ends in `-<number of parts>`.
       const etagMatches =
         etag === nativeEtagOf(value) || etag === this.s3EtagOf({ content, inParts: etag.includes("-") });
       // A mismatched ETag yields a value that was never written, which the audit reports as corrupt.
@@ -169,6 +170,7 @@ export class S3Api implements FileApi {
     } catch (thrown) {
       const code = codeOf(thrown);
       if (code === "PreconditionFailed") return { outcome: { kind: "condition_failed" } };
+      // Version 0 means that the file was absent.
       if (code === "NoSuchKey" && isConditional) return { outcome: { kind: "condition_failed", currentVersion: 0 } };
       const hadNoEffect = code === "ECONNREFUSED" || code === "ConditionalRequestConflict";
       return { outcome: { kind: hadNoEffect ? "failed" : "unknown" }, failure: this.failureOf(thrown) };

@@ -43,8 +43,8 @@ export interface Copies {
 }
 
 /**
- * Resolves when all replicas of every file hold its newest version, and every copy or shard of a chunk is on its holder. That
- * includes the internal bucket in which gateways record multipart uploads.
+ * Resolves when all replicas of every file hold its newest version, and every copy or shard of a chunk is on its
+ * holder. That includes the internal bucket in which gateways record multipart uploads.
  *
  * @throws QuorumError `unavailable`, naming a file that lacks a copy
  */

@@ -166,8 +166,9 @@ export class ClusterHealth {
   }
 
   /**
-   * Whether all replicas hold the newest version of every file, no shard is missing, and no node is catching up. A file that is being written
-   * may briefly look behind, so it counts only if it is behind twice in a row at the same version.
+   * Whether all replicas hold the newest version of every file, no shard is missing, and no node is catching up. A file
+   * that is being written may briefly look behind, so it counts only if it is behind twice in a row at the same
+   * version.
    * @throws QuorumError `unavailable`, saying what is out of sync
    */
   async inSync(): Promise<boolean> {

@@ -176,6 +176,7 @@ export class TestBed {
   /** Adds a DataNode without starting it. */
   async addNode(): Promise<number> {
     const id = (this.#highestNodeNumber += 1);
+    // The initial nodes request their own numbers as ids. Later ones pass 0, which means any free id.
     const args = ["--node-id", String(id <= this.#options.nodes ? id : 0), ...(await this.#dataNodeArgs(id))];
     await this.#addBehindProxy(id, { hasVolume: this.#options.volumes, args });
     return id;

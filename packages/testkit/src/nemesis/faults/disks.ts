@@ -136,6 +136,7 @@ export const swapDisk: FaultKind = {
         machine = await bed.addDisksMachine();
         await bed.startMember(machine.member);
         for (const { address } of machine.disks) await health.idWhenUp(address);
+        // An empty list of changes rebalances, which gives the new disks their shares.
         await health.changeLayout([]);
         await pullDisk(machine.disks[0].path);
       },

@@ -20,6 +20,7 @@ export interface Fault {
   readonly mayExit: readonly Party[];
   /** How long after the fault those processes may still exit because of it. Default 0. */
   readonly lateExitMs?: number;
+  /** How long to wait between `inject` and `heal`. */
   readonly holdMs: number;
   /** The number of individual faults, such as flipped bits. Default 1. */
   readonly count?: () => number;

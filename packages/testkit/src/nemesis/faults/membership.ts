@@ -29,6 +29,7 @@ export const join: FaultKind = {
       heal: async () => {
         if (newNode === undefined) return;
         await health.idWhenUp(bed.node(newNode).address);
+        // An empty list of changes rebalances, which gives the new node its share.
         await health.changeLayout([]);
       },
     };

@@ -19,6 +19,7 @@ export const scheme: FaultKind = {
     // A scheme needs one DataNode per shard, even after all drains.
     const nodes = Math.min(initialNodes, fewestNodes(tools));
     const [first, second] = dice.shuffled(schemes.filter((name) => widthOf(parseScheme(name)) <= nodes));
+    // "default" returns the bucket to N copies.
     const interimScheme = dice.chance(0.4) ? "default" : first;
     if (interimScheme === undefined || second === undefined) return undefined;
     const setScheme = (to: string) =>

@@ -18,6 +18,7 @@ export interface ClientImpact {
 
 export interface Failures {
   readonly count: number;
+  /** How many of them were on files with W = N, which need all replicas. */
   readonly needsAll: number;
   readonly example: string;
 }

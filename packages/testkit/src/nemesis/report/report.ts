@@ -29,6 +29,7 @@ export interface FaultRow {
 export interface Verification {
   readonly linearizable: boolean;
   readonly operations: number;
+  /** The number of mutations with an unknown outcome. */
   readonly unknown: number;
   readonly files: number;
   readonly tookMs: number;
@@ -93,6 +94,7 @@ function rowOf(options: {
   violations: readonly Violation[];
 }): FaultRow {
   const { name, faultRecords, samples, violations } = options;
+  // `beyond` marks a fault that took down more DataNodes than a majority quorum tolerates.
   const alone = faultRecords.filter((record) => record.alone && !record.beyond);
   const countOf = (kind: ViolationKind): number => violations.filter((violation) => violation.kind === kind).length;
   return {

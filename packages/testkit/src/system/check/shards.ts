@@ -34,6 +34,7 @@ export function findShardMismatch(
     if (volume.files.size !== rows.size) return `node ${nodeId} has ${volume.files.size} files for ${rows.size} rows`;
     for (let rowIndex = 0; rowIndex < rows.size; rowIndex += 1) {
       const key = Buffer.from(rows.keyAt(rowIndex) ?? "", "latin1");
+      // A key is: bucket (4 bytes), path, NUL, upload id (16), index (4), and for a shard its k, m and number.
       const chunkKeyEnd = key.indexOf(0, 4) + 21;
       const shard = [...key.subarray(chunkKeyEnd)];
       const bytes = rows.get(key)?.readUInt32LE(sizeFieldOffset[shard.length > 0 ? "shard" : "copy"]) ?? 0;
@@ -63,6 +64,7 @@ function findMismatch(cluster: Cluster, pieces: readonly Piece[]): string | unde
     const isRight = copies === cluster.replicas && pieces.length === copies;
     return isRight ? undefined : `a chunk should be ${cluster.replicas} copies, and has ${actualPieces.join(", ")}`;
   }
+  // "Crowded" shards would not survive the loss of one machine, so chunks that are still copies are not coded.
   if (table.crowded && copies === cluster.replicas) return undefined;
   const expectedPieces = shardHolders(table, first)
     .map((node, number) => `${scheme.data}/${scheme.parity}/${number} on node ${node}`)

@@ -161,6 +161,7 @@ export class SimulatedServer<Running extends Service> {
     if (!process.isDead) process.kill("killed");
   }
 
+  /** @param how `killed`: the OS closes its connections. `power`: the machine goes off, and peers are not notified. */
   kill(how: "killed" | "power"): void {
     const process = this.#process;
     if (!process || process.isDead) return;

@@ -214,6 +214,7 @@ export class ControlBed {
   }
 }
 
+/** A SuperNode's replicated rows as text. The table "voter" is left out: it holds the node's own id and ballots. */
 function controlStateOf({ volume }: Server): string {
   const rows = [...volume.tables].flatMap(([name, table]) =>
     Array.from({ length: name === "voter" ? 0 : table.size }, (_, index) => {

@@ -58,6 +58,7 @@ export class FaultRunner {
     return [cluster.superNode, ...cluster.dataNodes];
   }
 
+  /** @param index a DataNode's index, or -1 for the SuperNode */
   #server(index: number): AnyServer {
     const { cluster } = this.#options;
     return cluster.dataNodes[index] ?? cluster.superNode;

@@ -242,6 +242,7 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
       case "status":
         this.#isWriteClosed = true;
         this.#notifyEnd(frame.error);
+        // The server's end stays registered after it has sent the status. This frame releases it.
         this.#transmit({ kind: "cancel" });
         this.#release();
         break;

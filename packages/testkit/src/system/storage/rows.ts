@@ -47,6 +47,7 @@ export class Rows {
       const key = this.#keys[index];
       if (key === undefined || (reverse ? key < low : high !== undefined && key >= high)) return;
       yield { key: Buffer.from(key, "latin1"), value: Buffer.from(this.#values.get(key) ?? []) };
+      // If keys were added or removed during the yield, find the one that now follows `key` in the scan's direction.
       if (changes !== this.#changes) {
         changes = this.#changes;
         index = this.#lowerBound(key) - (reverse ? 1 : this.#values.has(key) ? -1 : 0);

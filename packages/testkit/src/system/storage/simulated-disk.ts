@@ -5,6 +5,7 @@ import type { Rows } from "./rows.js";
 import { textOf } from "./rows.js";
 import type { RowWrite, Volume } from "./volume.js";
 
+/** The real store's limit, which is LMDB's with pages of 4 KiB. */
 const keyBytesMax = 1978;
 
 /** Commits that become durable together. */

@@ -13,10 +13,13 @@ export interface RowWrite {
 export class Volume {
   readonly random: Prng;
   tables = new Map<string, Rows>();
+  /** The number of commit groups that have become durable. */
   commits = 0;
+  /** Content files, by place: the name that `publish` returned for them. */
   files = new Map<string, Buffer>();
   /** Removed files, which a crash may bring back. */
   removed: { readonly place: string; readonly bytes: Buffer; readonly atMs: number }[] = [];
+  /** Counts the content files that were published, and so numbers their places. */
   published = 0;
   totalBytes = 2 ** 30;
   /** How long it takes until a commit is durable. */

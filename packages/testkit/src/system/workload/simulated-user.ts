@@ -244,6 +244,7 @@ export class SimulatedUser {
         const error = this.#requireExpectedError(thrown);
         this.#count(retryOptions ? `${coverageName} again` : coverageName, error.code);
         const { requestId } = error.details;
+        // Half of the unknown outcomes are retried under the same request id, which must not apply the put twice.
         if (error.code === "unknown_outcome" && requestId !== undefined && this.#random.chance(0.5)) {
           retryOptions = { requestId, mayHaveRun: true };
           continue;

@@ -23,6 +23,7 @@ export class SimulatedProcess {
     this.machine = machine;
     this.world = world;
     this.random = new SeededRandom(world.random.fork());
+    // Each process's monotonic clock has a random origin, so times from different processes cannot be compared.
     this.clock = new ProcessClock(this, world.random.below(1_000_000));
   }
 
@@ -34,6 +35,7 @@ export class SimulatedProcess {
     return this.#state === "paused";
   }
 
+  /** Runs an event, or defers it while paused. @param isCancelled checked when a deferred event gets its turn */
   perform(action: () => void, isCancelled: () => boolean): void {
     if (this.#state === "dead") return;
     if (this.#state === "paused") this.#backlog.push({ action, isCancelled });
