@@ -78,6 +78,7 @@ export async function restoreKeys(
     // This is the same key, perhaps rotated or revoked since the backup, so leave it alone.
     if (sameNameKey?.createdAt.getTime() === key.createdAtMs) continue;
     if (key.pairs.some(({ accessKey }) => accessKeys.has(accessKey))) continue;
+    // A name has at most 64 characters, including the suffix.
     const name = sameNameKey ? `${key.name.slice(0, 55)}-restored` : key.name;
     if (sameNameKey && (key.pairs.length === 0 || byName.has(name))) {
       reporter.note(`access key ${key.name} exists already, and stays as it is`);
@@ -86,6 +87,7 @@ export async function restoreKeys(
     if (!dryRun) await cluster.keys.import({ ...key, name }, call);
     if (sameNameKey)
       reporter.note(`another access key is named ${key.name}, so the one from the backup becomes ${name}`);
+    // "anonymous" holds the rules for requests without a key, so it needs no secret.
     if (key.pairs.length === 0 && name !== "anonymous") {
       reporter.note(`access key ${name} has no secret; \`quorumfs key rotate ${name}\` gives it one`);
     }

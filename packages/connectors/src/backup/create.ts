@@ -252,6 +252,7 @@ class Copier {
       return entryOf(file, newContent);
     } catch (thrown) {
       const error = rethrowUnlessCorrupt(thrown);
+      // With `stored`, the file was only being moved out of a mostly unused pack, so keep its earlier copy.
       if (stored) return entryOf(listed, stored);
       run.reporter.problem(error);
       this.unreadable += 1;

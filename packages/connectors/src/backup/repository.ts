@@ -15,6 +15,7 @@ import type { Place } from "./place.js";
 const markerName = "quorumfs-backup.json";
 const checkpointName = "unfinished.json";
 const snapshotPattern = /^(snapshots\/[\dT.-]+Z-([\da-f]{12})\.json)(?:\.done)?$/;
+/** The temporary files that a backup in a directory writes and then renames. A crash may leave some behind. */
 export const draftPattern = /^tmp\/[\da-f]{32}$/;
 
 export interface SnapshotName {

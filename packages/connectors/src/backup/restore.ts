@@ -246,6 +246,7 @@ class BucketRestorer {
     const { run, cluster, repository, options, result, bucket } = this.#deps;
     const prefix = options.part?.path ?? "";
     const directory = prefix === "" || prefix.endsWith("/") ? prefix : `${prefix}/`;
+    // `isAbsent`: a dry run has not created the bucket, so there is nothing to list.
     const listing = isAbsent
       ? undefined
       : new Cursor(listHistories(cluster, { ...target, name: bucket }, { ...run.call, prefix }));
@@ -350,6 +351,7 @@ class BucketRestorer {
       const { code, cause } = QuorumError.from(thrown);
       if (code === "precondition_failed") {
         this.#reportFailure(entry, conflict("it was written during the restore"));
+        // Give up the file's later versions too.
         file.entries = [];
       } else
         this.#reportFailure(

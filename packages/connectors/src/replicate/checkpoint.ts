@@ -25,10 +25,12 @@ export interface Checkpoint {
   /** The identities of the two sides. */
   readonly source: string;
   readonly target: string;
+  /** The position in the source's change feed. */
   cursor: string;
   /** All changes before this time have been read from the feed. */
   readUntilMs: number;
   pass?: Pass | undefined;
+  /** When the last pass ended, or else when the replication began. */
   lastPassMs: number;
   readonly pending: readonly PendingTask[];
 }

@@ -60,6 +60,7 @@ export class Replicator {
     this.#options = options;
     this.#position = position;
     this.#backlog = new Backlog({ ...options, signal: options.stop.signal, attempt: (entry) => this.#attempt(entry) });
+    // Reading back must cover every copy, so start a pass from the first path.
     if (options.readsBack) position.pass = { ...position.pass, after: "" };
     for (const task of pending) this.#backlog.add(task);
   }

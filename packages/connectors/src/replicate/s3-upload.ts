@@ -44,6 +44,7 @@ async function uploadInParts(s3: S3Client, object: ObjectUpload): Promise<void> 
   for await (const body of partsOf(source)) {
     const partNumber = etags.length + 1;
     const etag = storedParts?.get(partNumber);
+    // A part from an earlier attempt is reused only if its ETag holds the MD5 of these bytes.
     const isStored = etag !== undefined && etag.includes(createHash("md5").update(body).digest("hex"));
     etags.push(isStored ? etag : await s3.uploadPart(upload, partNumber, body));
   }

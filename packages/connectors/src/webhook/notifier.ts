@@ -111,6 +111,7 @@ export class Notifier {
     const advanceTo = (cursor: string): void => {
       if (this.#progress[id]?.cursor !== cursor) this.#progress = { ...this.#progress, [id]: { start, cursor } };
     };
+    // `start` is the cursor at which the rules were added. Progress saved under another one belongs to earlier rules.
     const since = this.#progress[id]?.start === start ? this.#progress[id].cursor : start;
     reporter.note(`serving bucket ${name}`);
     try {

@@ -50,6 +50,7 @@ export function directoryPlace(directory: string): Place {
   };
 }
 
+/** Creates a directory and its missing parents durably, by fsyncing the parent of each new one. */
 async function makeDirectory(path: string): Promise<void> {
   const firstCreated = await mkdir(path, { recursive: true, mode: 0o700 });
   for (

@@ -163,6 +163,7 @@ function asBytes(headers: http.OutgoingHttpHeaders = {}): Record<string, string>
 function codeOf(status: number, name: string): ErrorCode {
   if (status === 404) return "not_found";
   if (status === 401 || status === 403) return "permission_denied";
+  // The status is 200 if the store reported the error in the body, after it had begun to answer.
   const isTransient =
     [200, 408, 409, 429].includes(status) || (status >= 500 && status !== 501) || name === "RequestTimeout";
   return isTransient ? "unavailable" : "invalid_argument";
