@@ -167,6 +167,7 @@ export function workloadConfig(values: SettingValues, randomSeed: number): Workl
   const processes = requireInteger("--processes", values.processes, processesMax);
   const concurrency = requireInteger("--concurrency", values.concurrency, concurrencyMax);
   if (concurrency < processes) throw invalidArgument("--concurrency must be at least --processes");
+  // With --verify, even a timed run has a limit on operations, because its history must fit in memory.
   const operations =
     values.ops ?? (values.duration === undefined ? operationsDefault : verify ? verifiedOperationsMax : undefined);
   const operationsLimit = verify ? verifiedOperationsMax : operationsMax;

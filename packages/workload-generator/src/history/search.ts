@@ -123,7 +123,8 @@ class Search {
   /**
    * Linearizes the observations that fit, then returns the possible next moves.
    *
-   * @param takenAtUncertainChange if the state came from a change of unknown outcome, the number of steps taken at that point
+   * @param takenAtUncertainChange if the state came from a change of unknown outcome, the number of steps taken at that
+   *   point
    */
   #choices(state: RegisterState, takenAtUncertainChange: number | undefined): readonly Choice[] {
     const choices: Choice[] = [];

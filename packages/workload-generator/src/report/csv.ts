@@ -5,6 +5,7 @@ const latencyColumns = ["mean", "min", "p50", "p90", "p95", "p99", "p999", "max"
 
 /** The results as CSV: one line per group and per kind of operation, with latencies in milliseconds. */
 export function reportAsCsv(report: Report): string {
+  // `missed` counts negative answers. The `corrected` latencies count from the intended start, and need --rate.
   const header = [
     "group",
     "operations",

@@ -9,6 +9,7 @@ export interface Plot {
   readonly logarithmicY: boolean;
   /** Tick labels, if x is a percentile. */
   readonly ticks?: readonly (readonly [at: number, label: string])[];
+  /** The name of each line, one for each column after the first. */
   readonly lines: readonly string[];
   readonly columns: readonly (readonly (number | null)[])[];
 }

@@ -20,6 +20,7 @@ export function reportAsTable(report: Report): string {
 
 function headline(report: Report): string {
   const { config } = report;
+  // The last group is `all`.
   const total = report.groups.at(-1);
   const sizes = [config.size.minBytes, config.size.maxBytes].map(formatBytes);
   const size = sizes[0] === sizes[1] ? sizes[0] : sizes.join(" to ");

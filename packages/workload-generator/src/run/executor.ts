@@ -210,7 +210,10 @@ async function consumeEntries(entries: AsyncIterable<unknown>, entriesMax: numbe
   }
 }
 
-/** The last seen state of each file, by file number. A file without an entry was absent when last seen, or has not been seen. */
+/**
+ * The last seen state of each file, by file number. A file without an entry was absent when last seen, or has not been
+ * seen.
+ */
 export class KnownFiles {
   readonly #files = new Map<number, KnownFile>();
 
