@@ -257,7 +257,6 @@ function encode({ state, joined, synced }: LocalPartition): Buffer {
 function decode(value: Uint8Array): LocalPartition {
   const row = Buffer.from(value);
   const state = row.length === offsets.end ? states[row.readUInt8(offsets.state)] : undefined;
-  if (!state)
-    throw new QuorumError({ code: "corrupt", message: "a row of the table localPartitions has an unknown format" });
+  if (!state) throw new QuorumError({ code: "corrupt", message: "a row of the table holdings has an unknown format" });
   return { state, joined: row.readDoubleLE(offsets.joined), synced: row.readDoubleLE(offsets.synced) };
 }

@@ -116,7 +116,8 @@ function requireLinearizable({ verification, config, runId }: Report): void {
 
 /** A user who stops a run does not want to wait for thousands of deletes, and the measurements do not need them. */
 async function cleanUpUnlessStopped(config: WorkloadConfig, files: FileSpace, stopped: boolean): Promise<void> {
-  const keptNotice = `the files were kept; to delete them: quorumfs rm -r ${files.bucket}/${files.prefix}\n`;
+  const advice = `to delete them: quorumfs rm -r ${files.bucket}/${files.prefix}\n`;
+  const keptNotice = `the files were kept; ${advice}`;
   if (config.keep || stopped) {
     process.stderr.write(keptNotice);
     return;
@@ -124,7 +125,7 @@ async function cleanUpUnlessStopped(config: WorkloadConfig, files: FileSpace, st
   try {
     await using target = await connect({ endpoints: config.endpoints });
     const undeletedCount = await cleanUp({ target, files, timeoutMs: config.timeoutMs, clock: machineClock() });
-    if (undeletedCount > 0) process.stderr.write(`${undeletedCount} ${keptNotice}`);
+    if (undeletedCount > 0) process.stderr.write(`${undeletedCount} of the files could not be deleted; ${advice}`);
   } catch (thrown) {
     process.stderr.write(`${QuorumError.from(thrown).message}; ${keptNotice}`);
   }

@@ -482,7 +482,7 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/mutation.ts`,
-        find: "if (findMark(this.#historyOf(current).value, requestId) || !conditionHolds(condition, current)) return this.#prepare();",
+        find: "if (findMark(this.#historyOf(current).value, requestId) || !conditionHolds(condition, current))\n      return this.#prepare();",
         replace:
           'if (!conditionHolds(condition, current)) return this.#finish({ kind: "condition_failed", current, before: false });',
       },
@@ -812,7 +812,7 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/takeover.ts`,
-        find: 'return hasCommitHint || holders.length >= from.write ? { kind: "chosen", ballot: highest, holders } : { kind: "unsettled" };',
+        find: 'return hasCommitHint || holders.length >= from.write\n    ? { kind: "chosen", ballot: highest, holders }\n    : { kind: "unsettled" };',
         replace: 'return { kind: "chosen", ballot: highest, holders };',
       },
     ],
