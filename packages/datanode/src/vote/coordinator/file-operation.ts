@@ -121,6 +121,8 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
 
   /** Cancels the operation, unless it has begun to take effect, in which case it runs to completion. */
   cancel(): void {
+    // An attempt under the old layout may have had an effect.
+    if (this.#mayHaveRun && !this.#options.mayHaveRun) return;
     if (this.#state === "ended" || (this.#state === "running" && !this.#run?.drop())) return;
     this.#fail("cancelled", "cancelled by the caller");
   }
