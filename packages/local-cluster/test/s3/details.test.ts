@@ -54,6 +54,13 @@ describe("reads", () => {
     expect([overridden.status, overridden.headers.get("cache-control")]).toEqual([304, "no-cache"]);
   });
 
+  test.each(["\n", "\u0001", "\u007f"])("refuses to send the control character %j in a header", async (character) => {
+    await put("controlled", "a");
+    const command = new GetObjectCommand({ Bucket, Key: "controlled", ResponseCacheControl: `a${character}b` });
+    const answer = await fetch(await getSignedUrl(client, command));
+    expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining("InvalidArgument")]);
+  });
+
   test("public and presigned links work with cache busters", async () => {
     await put("busted", "a");
     const busting = changing(cluster.client(), ({ query }) => Object.assign(query, { v: "3", nocache: "" }));

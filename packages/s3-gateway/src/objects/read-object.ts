@@ -177,7 +177,9 @@ function overrideHeaders(call: Call): AnswerHeaders {
 }
 
 function headerValue(value: string): string {
-  if (/[\r\n\0]/.test(value)) throw new S3Error("InvalidArgument", "A response header cannot have line breaks.");
+  if (/[^\t -~\u0080-\uffff]/.test(value)) {
+    throw new S3Error("InvalidArgument", "A response header cannot have line breaks or other control characters.");
+  }
   return Buffer.from(value).toString("latin1");
 }
 
