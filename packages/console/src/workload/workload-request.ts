@@ -1,4 +1,4 @@
-import { invalidArgument } from "@quorumfs/core";
+import { checkBucketName, invalidArgument, isInternalBucket } from "@quorumfs/core";
 import type { WorkloadRequest } from "../api/index.js";
 import { distributions, workloadModes } from "../api/values.js";
 import { Fields } from "@quorumfs/service/http";
@@ -37,8 +37,8 @@ export function workloadRequest(body: unknown): WorkloadRequest {
   if (size !== undefined && !/^[\w.]{1,40}$/.test(size))
     throw invalidArgument("size must be a size like 1KiB or a range like 4KiB..64KiB");
   const bucket = fields.text("bucket");
-  if (bucket !== undefined && !/^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$/.test(bucket))
-    throw invalidArgument("bucket must be the name of a bucket");
+  if (bucket !== undefined && isInternalBucket(checkBucketName(bucket)))
+    throw invalidArgument("a workload cannot run in an internal bucket");
   return withoutUndefined({
     mode,
     operations: fields.whole("operations", operationsMax),

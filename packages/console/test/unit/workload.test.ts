@@ -25,8 +25,13 @@ describe("workload requests", () => {
     );
   });
 
+  test("may name a bucket with dots", () => {
+    expect(workloadRequest({ mode: "balanced", bucket: "www.example.com" }).bucket).toBe("www.example.com");
+  });
+
   test.each([
     [{}],
+    [{ mode: "balanced", bucket: ".s3-uploads" }],
     [{ mode: "wild" }],
     [{ mode: "balanced", operations: 0 }],
     [{ mode: "balanced", operations: 1e12 }],
