@@ -65,6 +65,7 @@ const follow = (name: string, within = page.locator("main")) =>
   activate(within.getByRole("link", { name, exact: true }));
 const field = (label: string): Locator => page.getByLabel(label, { exact: true }).last();
 const choose = (name: string) => (isSoak ? chooseByKeyboard(field(name)) : field(name).press("Space"));
+// These tests run only in the soak suite, because CI has no time left for more browser tests.
 const soakTest = isSoak ? test : test.skip;
 const textOf = (name: string) => dialog().locator(`[aria-label="${name}"] pre`).innerText();
 const until = (what: string, condition) => waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
