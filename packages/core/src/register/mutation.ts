@@ -378,6 +378,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
       return this.#prepare();
     if (this.#judge(current, 0) !== "apply") return this.#prepare();
     if (this.#isUnproven(current, 0)) return this.#finish({ kind: "unproven", version: revisionOf(current) });
+    // The other attempt may have run before the file was deleted and erased. Only the replicas know what they erased.
+    if (this.#isUnproven(current, Infinity)) return this.#prepare();
     return this.#proposeOurs(current, true);
   }
 

@@ -248,7 +248,7 @@ export const planProfiles = {
 /** A plan in which the file moves from node to node. */
 export function drawMovingPlan(seed: number, quorum: QuorumSettings): HistoryPlan {
   const profile = new Prng(seed ^ 0x3c6ef372).pick(Object.values<PlanProfile>(movingProfiles));
-  return withCreateMode(drawPlan(seed, { ...usualRanges, ...profile, quorum }));
+  return withVariants(drawPlan(seed, { ...usualRanges, ...profile, quorum }));
 }
 
 /**
@@ -272,10 +272,13 @@ export function drawResizingPlan(seed: number, quorum: QuorumSettings): HistoryP
 export function drawAnyPlan(seed: number, quorum: QuorumSettings): HistoryPlan {
   const prng = new Prng(seed ^ 0x5bd1e995);
   const profile = prng.chance(0.5) ? {} : prng.pick(Object.values<PlanProfile>(planProfiles));
-  return withCreateMode(drawPlan(seed, { ...usualRanges, ...profile, quorum }));
+  return withVariants(drawPlan(seed, { ...usualRanges, ...profile, quorum }));
 }
 
-/** Makes half of the plans create files with CREATE, as a healthy cluster does. The rest use a full PREPARE round. */
-function withCreateMode(plan: HistoryPlan): HistoryPlan {
-  return { ...plan, guessesNew: plan.seed % 2 === 0 };
+/**
+ * Makes half of the plans create files with CREATE, as a healthy cluster does, instead of a full PREPARE round. In two
+ * thirds, a request can still arrive after its client has given up.
+ */
+function withVariants(plan: HistoryPlan): HistoryPlan {
+  return { ...plan, guessesNew: plan.seed % 2 === 0, deliversAbandoned: plan.seed % 3 !== 0 };
 }

@@ -88,6 +88,8 @@ export interface HistoryPlan {
   readonly counterHints: CounterHints;
   /** Coordinators always guess that the file is new, which must not affect safety. Default: they never do. */
   readonly guessesNew?: boolean;
+  /** A request may still arrive after its client has given up on it. Default: it is dropped. */
+  readonly deliversAbandoned?: boolean;
 }
 
 type DrawnFault = Exclude<PlannedFault["kind"], "move" | "loss" | "half_round" | "super_node_crash" | "catch_up">;

@@ -106,6 +106,7 @@ class Simulation {
       coverage: this.coverage,
       trace: this.#trace,
       record: (operation) => this.operations.push(operation),
+      deliversAbandoned: this.#plan.deliversAbandoned ?? false,
     });
   }
 

@@ -24,6 +24,8 @@ export interface SimulatedClientOptions {
   readonly coverage: Coverage;
   readonly trace: Trace | undefined;
   readonly record: (operation: Operation) => void;
+  /** Whether a request may still arrive after this client has given up on it. */
+  readonly deliversAbandoned: boolean;
 }
 
 const file = "file";
@@ -197,7 +199,7 @@ export class SimulatedClient {
     ) => void;
     readonly done: (answer: Answer<Outcome>) => void;
   }): void {
-    const { network, queue, coordinators, index } = this.#options;
+    const { network, queue, coordinators, index, deliversAbandoned } = this.#options;
     const target = coordinators[options.coordinator];
     let isFinished = false;
     const finish = (answer: Answer<Outcome>) => {
@@ -217,8 +219,8 @@ export class SimulatedClient {
       to,
       onLost,
       deliver: () => {
-        // A connection delivers a request once, and not at all after the caller has cancelled it.
-        if (hasArrived || isFinished) return;
+        // A connection delivers a request at most once.
+        if (hasArrived || (isFinished && !deliversAbandoned)) return;
         hasArrived = true;
         const reply = (outcome: Outcome) => {
           network.send({ from: to, to: index, onLost, deliver: () => finish({ kind: "answered", outcome }) });

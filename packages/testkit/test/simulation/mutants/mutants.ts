@@ -17,6 +17,7 @@ import {
 } from "../../../src/index.js";
 import { collectedWhileMoving } from "./collected-while-moving.js";
 import { forgottenLayout } from "./forgotten-layout.js";
+import { lateFirstAttempt } from "./late-first-attempt.js";
 import { lateLayout } from "./late-layout.js";
 import { lateRetries } from "./late-retries.js";
 import { voteOfRemainingNode, voteThatIsReplayed, voteThatIsWrittenBack } from "./left-behind-votes.js";
@@ -82,6 +83,7 @@ export const scriptedPlans = {
   lateLayout,
   loneVotes,
   lateRetries,
+  lateFirstAttempt,
   collectedWhileMoving,
   promiseOfTheOldGroup,
   voteOfRemainingNode,
@@ -489,6 +491,18 @@ export const mutants: readonly Mutant[] = [
     ],
     plan: drawn("3/2/2"),
     seedsMax: 30_000,
+  },
+  {
+    rule: "kept promise: is not used if another attempt may have been erased",
+    patches: [
+      {
+        file: `${register}/mutation.ts`,
+        find: "if (this.#isUnproven(current, Infinity)) return this.#prepare();",
+        replace: "",
+      },
+    ],
+    plan: lateFirstAttempt,
+    seedsMax: 300,
   },
   {
     rule: "kept promise: is not used for a retry",

@@ -1,0 +1,23 @@
+import type { HistoryPlan } from "../../../src/index.js";
+import { Prng } from "../../../src/simulation/prng.js";
+import { clientAt, scriptedPlan } from "./scripted-plan.js";
+
+/**
+ * The network holds back a write's first attempt, and its retry succeeds elsewhere. The file is deleted, its tombstone
+ * is collected, and node 0 creates it again, keeping a promise. Only then does the first attempt reach node 0.
+ */
+export function lateFirstAttempt(seed: number): HistoryPlan {
+  const random = new Prng(seed);
+  return scriptedPlan(random, {
+    seed,
+    network: { loss: 0, duplication: 0, reordering: 0.04, lateMs: 400, delayMs: 1 },
+    deliversAbandoned: true,
+    clients: [
+      clientAt(0, "put", [0, 1], 20),
+      clientAt(45, "delete", [1]),
+      clientAt(100, "put", [0]),
+      clientAt(450, "read", [2]),
+    ],
+    faults: [{ kind: "collection", atMs: 65, node: 1 }],
+  });
+}
