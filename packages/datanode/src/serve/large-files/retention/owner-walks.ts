@@ -130,7 +130,7 @@ export class OwnerWalks {
   sweep(owners: Iterable<FileOwner>, signal: AbortSignal): Promise<WalkResult> {
     const { current, notices } = this.#options;
     return this.#walk(owners, signal, async (owner, file) => {
-      if (!file) return;
+      if (!file || this.#isAtRisk(file)) return;
       // A KEEP notice needs a version, but the tombstone of a file whose last version is gone may have been collected
       // already.
       const needed =

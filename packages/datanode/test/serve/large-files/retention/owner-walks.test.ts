@@ -37,6 +37,7 @@ class Subject {
   settled: CurrentFile | undefined = deleted;
   failure: QuorumError | undefined;
   wasNamed = false;
+  isAtRisk = false;
   busy = false;
   refreshed = 0;
   readonly #signal = new AbortController().signal;
@@ -66,7 +67,7 @@ class Subject {
         notify: (node, { owner: { path } }) => void this.notified.push(`${node}: ${path}`),
         notifyAll: ({ owner: { path } }) => void this.notified.push(`all: ${path}`),
       },
-      store: { view: clusterOf(3, down).view },
+      store: { view: Object.assign(clusterOf(3, down).view, { isAtRisk: () => this.isAtRisk }) },
       isLocal: (node) => node === local,
       clock: this.clock,
       log: silentLog,
@@ -269,4 +270,13 @@ test("sweeping a file whose tombstone has been collected writes a new tombstone,
   await subject.walk("sweep");
   expect(subject.asked).toEqual(["read a", "settle a or make a tombstone"]);
   expect(subject.notified).toEqual(["all: a"]);
+});
+
+test("a sweep that is still queued after a recovery leaves a file at risk alone", async () => {
+  const subject = new Subject();
+  subject.owners = [file("a")];
+  subject.found = undefined;
+  subject.isAtRisk = true;
+  await subject.walk("sweep");
+  expect(subject).toMatchObject({ asked: [], notified: [] });
 });
