@@ -182,10 +182,10 @@ export class Scrub {
     if (isPaused || this.#closing) return;
     if (isUnderWay) return this.#launchPass();
     if (periodMs === 0) return;
-    // Wait at most one period, even if the clock was set back.
-    const untilDueMs = Math.min(periodMs, sinceMs + periodMs - clock.wallMs());
-    if (untilDueMs > 0) {
-      this.#cancelTimer = clock.after(Math.min(untilDueMs, timerMsMax), () => this.#schedule());
+    // Negative if the clock was set back. A large jump makes a pass due, since it could otherwise delay it for years.
+    const elapsedMs = clock.wallMs() - sinceMs;
+    if (Math.abs(elapsedMs) < periodMs) {
+      this.#cancelTimer = clock.after(Math.min(periodMs - elapsedMs, timerMsMax), () => this.#schedule());
       return;
     }
     this.#beginPass(0);

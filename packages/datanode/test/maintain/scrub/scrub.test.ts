@@ -120,6 +120,16 @@ describe("scrub: when a pass begins", () => {
     expect(second.walk.order).toEqual([0, 1, 2]);
   });
 
+  test("setting the clock back by a year does not delay the next pass", async () => {
+    const { walk, clock } = open({ items: 0, periodMs: dayMs });
+    await clock.pass(0.1 * dayMs);
+    const startMs = clock.wallMs() - 365 * dayMs;
+    clock.wallMs = () => startMs + clock.nowMs();
+    walk.items = 2;
+    await clock.pass(0.9 * dayMs);
+    expect(walk.order).toEqual([0, 1]);
+  });
+
   test("with period 0, a pass runs only on request", async () => {
     const { walk, clock, scrub } = open({ periodMs: 0 });
     await clock.pass(100 * dayMs);
