@@ -1,4 +1,4 @@
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { invalidArgument, KeyedQueue, QuorumError } from "@quorumfs/core";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
 import { explainOption, literalOption } from "../options/shared-options.js";
@@ -84,6 +84,14 @@ export const rm = command({
       for await (const version of versionsOf(context, name)) if (version.versionId === versionId) return true;
       return false;
     };
+    // The versions of a file are purged one after another, so that its current version really goes last.
+    const queue = new KeyedQueue();
+    const deleteInOrder = (name: string, versionId: string | undefined) =>
+      queue.run(name, async () => {
+        const cluster = await context.cluster();
+        const purge = versionId === undefined ? {} : { versionId, bypassGovernance };
+        return cluster.delete(name, { ...operationOptions(context), ...conditions, ...purge });
+      });
     try {
       await forEachFile(context, isConfirmed || buckets.length > 0 ? files : confirmMany(context, files), {
         act: async (file) => {
@@ -93,26 +101,19 @@ export const rm = command({
           }
           const { name, versionId = chosenId } = file;
           const purged = versionId === undefined ? {} : { purged: versionId };
+          const wasListed = file.size !== undefined;
           try {
             if (isDryRun) {
-              // A file that came from a listing is known to exist.
-              const isPresent = file.size !== undefined || (await exists(name, versionId));
+              const isPresent = wasListed || (await exists(name, versionId));
               if (!isPresent) throw new QuorumError({ code: "not_found", message: `${name} does not exist` });
               return await rows.add({ name, ...purged, dryRun: true });
             }
-            const result = await (
-              await context.cluster()
-            ).delete(name, {
-              ...operationOptions(context),
-              ...conditions,
-              ...(versionId !== undefined && { versionId, bypassGovernance }),
-            });
+            const result = await deleteInOrder(name, versionId);
             context.printer.trace(result.trace);
             await rows.add({ name, ...purged, ...result });
           } catch (thrown) {
             // Another client may have deleted the file since it was listed.
-            if (!(isNotFound(thrown) && (force || isMany))) throw thrown;
-            if (!force && !recursive) throw thrown;
+            if (!(isNotFound(thrown) && (force || wasListed))) throw thrown;
           }
         },
       });

@@ -21,6 +21,15 @@ describe("rm", () => {
     expect(cluster.contents).toEqual({});
   });
 
+  it("succeeds if another client deletes a file after it was matched by a pattern", async () => {
+    const contested = new ContestedCluster();
+    contested.seed({ "files/a.log": "1", "files/b.log": "1" });
+    const own = new CliBench(contested);
+    const outcome = await own.run(["rm", "files/*.log"]);
+    own.close();
+    expect(outcome).toMatchObject({ code: 0, err: "" });
+  });
+
   const seedMany = (count: number): void => {
     for (let index = 0; index < count; index += 1) cluster.seed({ [`files/d/${index}`]: "" });
   };
@@ -104,6 +113,14 @@ class BusyCluster extends MemoryCluster {
     this.underWayMax = Math.max(this.underWayMax, this.#underWay);
     for (let turn = 0; turn < 3; turn += 1) await new Promise((resolve) => void setImmediate(resolve));
     this.#underWay -= 1;
+    return super.delete(name, options);
+  }
+}
+
+/** Another client always deletes the file first. */
+class ContestedCluster extends MemoryCluster {
+  override async delete(name: string, options: DeleteOptions = {}) {
+    await super.delete(name);
     return super.delete(name, options);
   }
 }

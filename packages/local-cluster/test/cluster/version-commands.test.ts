@@ -98,6 +98,21 @@ test("a bucket cannot be deleted while it has a locked version, or only a delete
   await run("bucket delete vault");
 });
 
+test("--all-versions purges the current version only after all older ones are gone", async () => {
+  await run("bucket create purged --versioning on");
+  for (const content of ["1", "2"]) await fs.put("purged/a", content);
+  const { versionId } = (await fs.put("purged/a", "3")).file;
+  const steps = [];
+  const client = await cluster.client();
+  const purge = client.delete.bind(client);
+  client.delete = async (name, options) => {
+    steps.push(`begin ${options.versionId}`);
+    return purge(name, options).finally(() => steps.push(`end ${options.versionId}`));
+  };
+  await bench.run(["rm", "purged/a", "--all-versions"], { connectTo: async () => client });
+  expect(steps.slice(4)).toEqual([`begin ${versionId}`, `end ${versionId}`]);
+});
+
 test("a backup restores versions, markers, locks and settings, and continues a partial history", async () => {
   await run("bucket create kept --lock on");
   for (const content of ["1", "2", "3"]) await fs.put("kept/a", content);
