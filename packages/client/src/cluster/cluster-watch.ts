@@ -23,9 +23,8 @@ export interface ClusterWatchOptions {
 }
 
 /**
- * Keeps the client's view of the cluster up to date, from the SuperNode's stream of updates.
- * While no SuperNode answers, the last view stays in use, so reads
- * and writes continue.
+ * Keeps the client's view of the cluster up to date, from the SuperNode's stream of updates. While no SuperNode
+ * answers, the last view stays in use, so reads and writes continue.
  */
 export class ClusterWatch {
   readonly #options: ClusterWatchOptions;
@@ -78,21 +77,22 @@ export class ClusterWatch {
   }
 
   async #run(): Promise<void> {
-    const { random } = this.#options;
+    const { clock, random } = this.#options;
     for (let round = 1; !this.#abort.signal.aborted; round += 1) {
+      const startedAtMs = clock.nowMs();
       try {
-        const previousView = this.#view;
         await this.#follow();
-        if (this.#view !== previousView) round = 1;
       } catch (thrown) {
         this.#onDisconnected(QuorumError.from(thrown));
       }
+      // A stream that lasted this long was working, so the back-off starts over.
+      if (clock.nowMs() - startedAtMs > silenceMaxMs) round = 1;
       await this.#pause(backoffMs(round, random));
     }
   }
 
   /** Applies updates until the stream breaks; it never ends normally. */
-  async #follow(): Promise<void> {
+  async #follow(): Promise<never> {
     const { control, clock } = this.#options;
     const attempt = new AbortController();
     const abort = (): void => attempt.abort();
