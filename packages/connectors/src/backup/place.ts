@@ -68,16 +68,22 @@ export function s3Place(options: S3PlaceOptions): Place {
     remove: (name) => withRetries(() => s3.delete(prefix + name)),
     close: () => s3.close(),
     async *list(folder) {
-      for (let after = "", attempt = 1; ; attempt += 1) {
+      let after = "";
+      // Only failures in a row count, so that a long listing survives any number of short outages.
+      let failures = 0;
+      for (;;) {
         try {
           for await (const { key, size } of s3.list({ prefix: prefix + folder, after })) {
+            hasAnswered = true;
+            failures = 0;
             after = key;
             // Web consoles create empty objects as folder markers.
             if (!key.endsWith("/")) yield { name: key.slice(prefix.length), size };
           }
           return;
         } catch (thrown) {
-          await waitOrThrow(thrown, attempt);
+          failures += 1;
+          await waitOrThrow(thrown, failures);
         }
       }
     },

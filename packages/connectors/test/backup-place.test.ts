@@ -1,0 +1,46 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { expect, test } from "@jest/globals";
+import { s3Place } from "../src/backup/place.js";
+
+const clockWithoutDelays = {
+  after(_delayMs: number, action: () => void) {
+    const immediate = setImmediate(action);
+    return () => clearImmediate(immediate);
+  },
+};
+
+/** A store that lists one key per page, and is unavailable whenever it is asked for a second page. */
+async function startFlakyStore(keys: readonly string[]) {
+  const server = createServer((request, response) => {
+    const query = new URL(request.url, "http://store").searchParams;
+    if (query.has("continuation-token")) return void response.writeHead(503).end();
+    const index = keys.indexOf(query.get("start-after")) + 1;
+    const more = `<IsTruncated>${index + 1 < keys.length}</IsTruncated><NextContinuationToken>t</NextContinuationToken>`;
+    response.end(
+      `<ListBucketResult><Contents><Key>${keys[index]}</Key><Size>1</Size></Contents>${more}</ListBucketResult>`,
+    );
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return server;
+}
+
+test("a listing survives any number of failures, as long as it makes progress between them", async () => {
+  const keys = Array.from({ length: 20 }, (_, index) => `packs/${index}`);
+  await using store = await startFlakyStore(keys);
+  const place = s3Place({
+    endpoint: new URL(`http://127.0.0.1:${store.address().port}`),
+    region: "us-east-1",
+    bucket: "backups",
+    prefix: "",
+    credentials: { accessKeyId: "key", secretAccessKey: "secret" },
+    timeoutMs: 60_000,
+    signal: new AbortController().signal,
+    clock: clockWithoutDelays,
+    random: { fraction: () => 0 },
+  });
+  const listed = [];
+  for await (const { name } of place.list("packs/")) listed.push(name);
+  place.close();
+  expect(listed).toEqual(keys);
+});
