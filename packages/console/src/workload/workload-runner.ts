@@ -78,6 +78,8 @@ export class WorkloadRunner {
   start(request: WorkloadRequest): WorkloadRun | undefined {
     const { clock, endpoints, login, slot, log } = this.#options;
     if (slot.isTaken || this.#closed) return undefined;
+    const args = workloadArguments(request, endpoints);
+    const process = startWorkloadProcess({ args, login, onProgress: (line) => this.#onProgress(line) });
     slot.isTaken = true;
     this.#lastRunId += 1;
     const run: WorkloadRun = {
@@ -90,8 +92,6 @@ export class WorkloadRunner {
       result: null,
       error: null,
     };
-    const args = workloadArguments(request, endpoints);
-    const process = startWorkloadProcess({ args, login, onProgress: (line) => this.#onProgress(line) });
     const current: ActiveRun = { run, process, cancelKill: undefined };
     this.#current = current;
     log.info("console.workload-started", { run: run.id, mode: request.mode });

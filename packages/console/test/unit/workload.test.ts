@@ -1,6 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { progressView, readProgress, readResult } from "../../src/workload/workload-output.js";
 import { workloadArguments, workloadRequest } from "../../src/workload/workload-request.js";
+import { WorkloadRunner } from "../../src/workload/workload-runner.js";
 
 describe("workload requests", () => {
   test("are translated to the generator's command line", () => {
@@ -90,4 +91,12 @@ describe("workload generator output", () => {
       linearizable: null,
     });
   });
+});
+
+test("a run whose process cannot be started does not block the next one", () => {
+  const slot = { isTaken: false };
+  // No process can have a null byte in an argument.
+  const runner = new WorkloadRunner({ endpoints: ["\0"], login: false, slot, clock: { wallMs: () => 0 } });
+  expect(() => runner.start(workloadRequest({ mode: "balanced" }))).toThrow("null bytes");
+  expect(slot.isTaken).toBe(false);
 });
