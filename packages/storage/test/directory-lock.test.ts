@@ -1,7 +1,7 @@
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, readFile, readdir, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { lockDirectory } from "../src/adapters/directory-lock.js";
 import { type TemporaryDirectory, temporaryDirectory } from "./temporary-directory.js";
@@ -84,6 +84,20 @@ describe("directory lock", () => {
       expect(await readFile(path, "utf8")).toBe(`${process.pid} - ${boot}\n`);
       unlock();
     });
+  });
+
+  test("is acquired if another process removes the stale lock first", async () => {
+    const proc = join(directory.path, "proc");
+    const stat = join(proc, String(nobody), "stat");
+    await mkdir(dirname(stat), { recursive: true });
+    await writeFile(path, `${nobody} 1\n`);
+    // The holder's status is a pipe, so reading it blocks until the rival has removed the lock.
+    execFileSync("mkfifo", [stat]);
+    const rival = spawn("sh", ["-c", 'exec 3>"$0"; rm "$1"', stat, path], { stdio: "ignore" });
+    await once(rival, "spawn");
+    const unlock = lockDirectory(directory.path, proc);
+    expect((await readFile(path, "utf8")).split(" ")[0]).toBe(String(process.pid));
+    unlock();
   });
 
   test("is taken over from a zombie process", async () => {

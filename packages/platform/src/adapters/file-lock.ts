@@ -25,6 +25,9 @@ interface Holder {
  */
 const heldLocks = new Set<string>();
 
+// Races are settled after a try or two. The limit is for a lock that can never be read, such as a dangling symlink.
+const attemptsMax = 10;
+
 /** Thrown when the lock is already held. */
 export class LockHeld extends Error {
   override readonly name = "LockHeld";
@@ -56,7 +59,14 @@ export function lockFile(path: string, procPath = "/proc"): () => void {
       draftPath,
       `${process.pid} ${startTimeOf(process.pid, procPath) ?? "-"} ${bootIdOf(procPath) ?? "-"}\n`,
     );
-    if (!tryLink(draftPath, path)) takeOver({ path, draftPath, procPath });
+    for (let attempt = 1; !tryLink(draftPath, path); attempt += 1) {
+      try {
+        removeStaleLock({ path, stalePath: `${draftPath}.stale`, procPath });
+      } catch (error) {
+        // ENOENT: its holder has just released the lock, or another process has removed it first.
+        if (codeOf(error) !== "ENOENT" || attempt >= attemptsMax) throw error;
+      }
+    }
   } finally {
     rmSync(draftPath, { force: true });
   }
@@ -66,16 +76,10 @@ export function lockFile(path: string, procPath = "/proc"): () => void {
   };
 }
 
-interface TakeOverPaths {
-  readonly path: string;
-  readonly draftPath: string;
-  readonly procPath: string;
-}
-
-function takeOver({ path, draftPath, procPath }: TakeOverPaths): void {
+/** @throws LockHeld if the lock is not stale */
+function removeStaleLock({ path, stalePath, procPath }: { path: string; stalePath: string; procPath: string }): void {
   refuseIfHeld(path, procPath);
   // If several processes find the same stale lock, only one can rename it. It then checks the renamed file again.
-  const stalePath = `${draftPath}.stale`;
   renameSync(path, stalePath);
   try {
     refuseIfHeld(stalePath, procPath);
@@ -85,7 +89,6 @@ function takeOver({ path, draftPath, procPath }: TakeOverPaths): void {
   } finally {
     rmSync(stalePath, { force: true });
   }
-  if (!tryLink(draftPath, path)) refuseIfHeld(path, procPath);
 }
 
 function refuseIfHeld(path: string, procPath: string): void {
