@@ -136,6 +136,7 @@ describe("an S3 gateway's metrics page", () => {
     expect(await statusOf("files/large", { method: "HEAD" })).toBe(200);
     expect(await statusOf("files/absent")).toBe(404);
     expect(await statusOf("files/small", { method: "PUT", body: "other" })).toBe(403);
+    expect(await statusOf("files/small", { method: "OPTIONS" })).toBe(400);
     const leaving = new AbortController();
     await fetch(`${url}/files/large`, { signal: leaving.signal });
     leaving.abort();
@@ -153,6 +154,7 @@ describe("an S3 gateway's metrics page", () => {
     expect(await valueOf(requests("GetObject", "2xx"))).toBe(11);
     expect(await valueOf(requests("GetObject", "4xx"))).toBe(1);
     expect(await valueOf(requests("PutObject", "4xx"))).toBe(1);
+    expect(await valueOf(requests("Preflight", "4xx"))).toBe(1);
     expect(await valueOf('quorumfs_s3_errors_total{code="NoSuchKey"')).toBe(1);
     expect(await valueOf('quorumfs_s3_errors_total{code="AccessDenied"')).toBe(1);
     expect(await valueOf('quorumfs_s3_errors_total{code="ServiceUnavailable"')).toBe(0);

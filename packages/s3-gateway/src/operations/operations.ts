@@ -239,6 +239,7 @@ export function operationOf(
 
 export const operationNames: readonly string[] = [
   "Health",
+  "Preflight",
   ...new Set(Object.values(tables).flatMap((rows) => rows.map(([, , name]) => name))),
 ];
 
