@@ -10,7 +10,7 @@ import { blockBytes } from "./manifest.js";
 const polynomial = 0x82f63b78;
 const one = 0x8000_0000;
 
-/** Element n is x to the power of 2^n. */
+/** Element n is x to the power of 2^n. With this polynomial, the sequence repeats after 31 elements. */
 const squares: readonly number[] = squaresOfX();
 
 /**
@@ -44,7 +44,7 @@ export function checksumOfBlocks({
 function squaresOfX(): number[] {
   const powers: number[] = [];
   let power = one >>> 1;
-  for (let n = 0; n < 32; n += 1) {
+  for (let n = 0; n < 31; n += 1) {
     powers.push(power);
     power = multiply(power, power);
   }

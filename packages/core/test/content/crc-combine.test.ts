@@ -35,6 +35,11 @@ describe("combining two CRC-32Cs", () => {
     );
   });
 
+  test("shifts by a gibibyte as far as by its four quarters", () => {
+    const quarters = [1, 2, 3, 4].reduce((crc) => combineCrc32c(crc, 0, 2 ** 28), 0xe3069283);
+    expect(combineCrc32c(0xe3069283, 0, 2 ** 30)).toBe(quarters);
+  });
+
   test("works for pieces as long as blocks and chunks", () => {
     for (const length of [65_536, 65_537, 1_048_576]) {
       const zeros = new Uint8Array(length);
