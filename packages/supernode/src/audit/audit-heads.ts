@@ -82,7 +82,8 @@ export class AuditHeads {
    */
   #expire(head: AuditHead, entries: number): readonly TableWrite[] {
     const key = logKeyOf(head);
-    const storedExpiry = this.#expired.get(key);
+    // A damaged row counts as absent, so the node's announcement replaces it.
+    const storedExpiry = intactRow(this.#expired, key, this.#options.log);
     if (entries === 0 || (storedExpiry && ExpiredAudit.decode(storedExpiry).entries >= entries)) return [];
     const { node, log } = head;
     const forgetBeforeMs = head.atMs - forgottenAfterMs;
@@ -107,14 +108,17 @@ export class AuditHeads {
 export function intactRows(rows: Table, log: Log): readonly Uint8Array[] {
   const sealed = new SealedTable(rows);
   const keys = [...rows.range({ start: firstKey })].map(({ key }) => Buffer.from(key));
-  return keys.flatMap((key) => {
-    try {
-      return sealed.get(key) ?? [];
-    } catch (thrown) {
-      log.warn("audit.head-damaged", { reason: QuorumError.from(thrown).message });
-      return [];
-    }
-  });
+  return keys.flatMap((key) => intactRow(sealed, key, log) ?? []);
+}
+
+/** @returns undefined if the row is absent or damaged */
+function intactRow(table: SealedTable, key: Uint8Array, log: Log): Uint8Array | undefined {
+  try {
+    return table.get(key);
+  } catch (thrown) {
+    log.warn("audit.head-damaged", { reason: QuorumError.from(thrown).message });
+    return undefined;
+  }
 }
 
 /**

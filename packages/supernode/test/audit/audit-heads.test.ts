@@ -43,3 +43,15 @@ test("keeps the last head before a pause, since no other one covers its entries"
   await record(6, 0);
   expect(heads.list().heads.map(({ entries }) => entries)).toEqual([1, 3, 4, 5, 6]);
 });
+
+test("replaces a damaged record of expired entries with the node's next report", async () => {
+  const disk = new MemoryDisk();
+  const heads = new AuditHeads({ disk, clock: new VirtualClock(), log: silentLog });
+  const head = { node: 1, log: Buffer.alloc(16), entries: 9, hash: Buffer.alloc(32), atMs: 0 };
+  await heads.record(head, 5);
+  const table = disk.table("audit-expired");
+  const [{ key }] = table.range({ start: new Uint8Array(1) });
+  await disk.commit([{ table, key, value: Buffer.from("garbage") }]);
+  await heads.record(head, 5);
+  expect(heads.list().expired).toMatchObject([{ node: 1, entries: 5 }]);
+});
