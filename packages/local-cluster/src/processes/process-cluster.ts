@@ -4,7 +4,7 @@ import { addressOf, type Clock, type KeyPair, QuorumError } from "@quorumfs/core
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { describeExit, errorOfExit, type Exit, type Supervised, Supervisor } from "@quorumfs/service/process";
 import { encryptionKeyFile, gatewayDirectory, prepareDataDirectory } from "../adapters/data-directory.js";
-import { isPortFree } from "../adapters/free-ports.js";
+import { freePorts, isPortFree } from "../adapters/free-ports.js";
 import { checkSuperNodeCount } from "../adapters/super-node-ports.js";
 import { waitUntil } from "../cluster/wait-until.js";
 import { type Party, partyName, type SuperNodeParty, superNodeParty } from "../faults/party.js";
@@ -109,11 +109,13 @@ async function requireFreePorts(options: ProcessClusterOptions): Promise<void> {
 
 /** The port is chosen here rather than by the process, so that it stays the same across restarts. */
 async function firstFreePort(host: string, preferredPort: number | undefined): Promise<number | undefined> {
-  if (preferredPort === undefined || preferredPort === 0) return preferredPort;
+  if (preferredPort === undefined) return undefined;
+  const anyFreePort = () => freePorts({ host, count: 1, random: systemRandom() });
+  if (preferredPort === 0) return anyFreePort();
   for (let port = preferredPort; port < preferredPort + portsTriedMax && port <= 65_535; port += 1) {
     if (await isPortFree(host, port)) return port;
   }
-  return 0;
+  return anyFreePort();
 }
 
 interface MemberProcess extends Supervised {

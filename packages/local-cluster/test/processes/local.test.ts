@@ -106,6 +106,15 @@ describe("quorumfs-local", () => {
     }
   });
 
+  test("with --s3-port 0, prints the address at which the gateway really listens", async () => {
+    await using program = local("--ephemeral", "--nodes", "1", "--s3-port", "0");
+    await program.said(/^ready /m);
+    const [url] = /(?<=^S3  )\S+/m.exec(program.stdout);
+    expect((await fetch(`${url}/minio/health/live`)).status).toBe(200);
+    program.signal("SIGTERM");
+    await program.ended;
+  });
+
   test("keeps its data across a restart", async () => {
     await using program = local("--data-dir", join(directory.path, "main"));
     await program.said(/^ready /m);
