@@ -88,6 +88,7 @@ export class LeaderGate {
     if (this.term !== term) throw notLeader();
   }
 
+  /** Heartbeats need no confirmation: a DataNode ignores a deposed leader's cluster, whose revision is too low. */
   #duplex(path: string, stream: ServedDuplex<unknown, unknown>, call: CallContext): void {
     const route = this.#open?.routes.get(path);
     if (this.term && route?.kind === "duplex") route.handle(stream, call);
