@@ -168,6 +168,7 @@ function prefixesOf(condition: unknown): PathPattern[] | undefined {
   if (!first) return undefined;
   if (second) throw policyError("has a Condition with two operators; use one");
   const [operator, values] = first;
+  // A text with a policy variable goes to `patternOf` under either operator, to be refused there.
   return stringsOf(fieldsOf(values, ["s3:prefix"])["s3:prefix"], "s3:prefix").map((text) =>
     operator === "StringLike" || text.includes("${") ? patternOf(text) : { text, isPrefix: false },
   );

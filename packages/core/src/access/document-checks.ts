@@ -30,6 +30,7 @@ export function checkTags(tags: unknown, { countMax, owner }: { countMax: number
  * Checks a list of rules with unique ids, and passes each rule to `check`.
  *
  * @param fields the fields that a rule may have
+ * @param check also gets the rule's name for error messages, such as `lifecycle rule "logs"`
  */
 export function checkRules(
   rules: unknown,

@@ -98,6 +98,7 @@ export interface LifecycleSubject {
 
 export interface Expiry {
   readonly rule: LifecycleRule;
+  /** In ms since 1970; 0 if the removal is due at once. */
   readonly atMs: number;
 }
 
@@ -123,6 +124,7 @@ export class LifecyclePolicy {
   /**
    * The expiry of a noncurrent version.
    *
+   * @param older.sinceMs when this version was replaced
    * @param older.newer the number of noncurrent versions of the file that are newer than this one
    */
   older(version: LifecycleSubject, older: { readonly sinceMs: number; readonly newer: number }): Expiry | undefined {

@@ -17,6 +17,7 @@ export interface BucketStore {
 
 /** Which nodes hold the shards of one scheme. */
 export interface ShardTable<Node extends number = number> {
+  /** Every table has one. It is optional only so that the protobuf message fits this type. */
   readonly scheme?: Scheme | undefined;
   /** For each partition in turn, one node per shard. */
   readonly nodes: readonly Node[];

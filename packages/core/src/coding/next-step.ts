@@ -62,6 +62,7 @@ export function nextCodingStep<Node extends number>(chunk: ChunkSituation<Node>)
   const protection = protectionOf(held, chunk.replicas);
   // Do not start coding while a shard's node is down: the shards would tolerate fewer failures than the copies do.
   const cannotBegin = !chunk.isDue || shards?.some(({ node }) => !hasAnswered(node)) === true;
+  // Only a chunk that still has a copy can wait. Once its shards can restore it, only crowding holds it back.
   const isWaiting =
     shards !== undefined && protection.copies > 0 && (chunk.isCrowded || (cannotBegin && protection.shardSpare < 0));
   const target = isWaiting ? copies : (shards ?? copies);
@@ -109,6 +110,7 @@ export function shardsByScheme<Piece extends PiecePlace>(
   return [...groups.values()];
 }
 
+/** `shardSpare`: how many shards the most complete scheme can lose; -1 if the shards cannot restore the chunk. */
 function protectionOf(held: readonly PiecePlace[], replicas: number) {
   const copies = held.filter(({ shard }) => !shard).length;
   const groups = shardsByScheme(held);

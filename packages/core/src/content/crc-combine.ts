@@ -8,6 +8,7 @@ import { blockBytes } from "./manifest.js";
 
 /** Castagnoli's polynomial, with the lowest power in the highest bit. */
 const polynomial = 0x82f63b78;
+/** The polynomial 1, in the same bit order. */
 const one = 0x8000_0000;
 
 /** Element n is x to the power of 2^n. With this polynomial, the sequence repeats after 31 elements. */

@@ -95,7 +95,11 @@ export function* chunksOf(
   }
 }
 
-/** All chunks that are needed to read the file, including the manifest's pages. */
+/**
+ * All chunks that are needed to read the file, including the manifest's pages.
+ *
+ * @param extents if the manifest has pages, the extents that were read from them
+ */
 export function chunkRangesOf(manifest: Manifest, extents: readonly Extent[] = manifest.extents): ChunkRange[] {
   const ranges: ChunkRange[] = [];
   for (const { upload, first, checksums } of manifest.pages ? [...extents, manifest.pages] : extents) {

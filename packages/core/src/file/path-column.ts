@@ -1,6 +1,6 @@
 /**
- * The protocol's columns carry many paths in one string, joined by line feeds. A line feed within a path is replaced by
- * NUL, which no path may contain.
+ * The message `FileColumns` (state.proto) carries many paths in one string, joined by line feeds. A line feed within a
+ * path is replaced by NUL, which no path may contain.
  */
 const separator = "\n";
 const standIn = "\0";

@@ -33,8 +33,10 @@ export const s3UploadRecords = {
 
   pathOf: (target: S3UploadTarget, uploadId: string): string => s3UploadRecords.prefixOf(target) + separator + uploadId,
 
+  /** The attributes of an upload's record: the full key, if it was cut to fit into the path. */
   attributesOf: (key: string): Record<string, string> => (cutKey(key) === key ? {} : { [keyAttribute]: key }),
 
+  /** The path prefix of an upload's parts. */
   partsOf: (uploadId: string): string => `${partsFolder}${uploadId}/`,
 
   /** The upload that a file below `uploadsFolder` stands for. */

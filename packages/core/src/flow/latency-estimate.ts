@@ -42,6 +42,7 @@ export class LatencyEstimate {
       this.#deviationMs += deviationGain * (Math.abs(elapsedMs - this.#meanMs) - this.#deviationMs);
       this.#meanMs += this.#meanGain * (elapsedMs - this.#meanMs);
     }
+    // Updates the 95th percentile, which moves in the same way for answered and unanswered requests.
     this.missed(elapsedMs);
     this.#measuredAtMs = nowMs;
   }

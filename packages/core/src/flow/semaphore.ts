@@ -51,7 +51,7 @@ export class Semaphore {
    * Waits until `units` are free, and takes them.
    *
    * @returns an idempotent function that releases them
-   * @throws QuorumError `resource_exhausted` if the queue is full; `cancelledError` if `signal` aborts the wait; the reason
+   * @throws QuorumError `resource_exhausted` if the queue is full; `cancelled` if `signal` aborts the wait; the reason
    *   given to {@link close}
    */
   async acquire(units = 1, signal?: CancelSignal): Promise<() => void> {

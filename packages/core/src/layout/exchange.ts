@@ -20,6 +20,7 @@ export interface Exchange {
 }
 
 export interface Step {
+  /** What moves: a partition, or in `shard-plan.ts` a slot. */
   readonly partition: number;
   readonly from: number;
   readonly to: number;

@@ -14,7 +14,7 @@ export interface OnHost {
   /** `host:port`. */
   readonly address: string;
   readonly machine?: string | undefined;
-  /** Undefined if the node was recorded by an earlier release. */
+  /** The host that the SuperNode recorded when the node joined; undefined if an earlier release recorded the node. */
   readonly host?: string | undefined;
 }
 

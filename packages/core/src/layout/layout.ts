@@ -77,7 +77,11 @@ export function votersOf(
   return electorate(groups);
 }
 
-/** The group that holds a partition, without the nodes that are joining it. */
+/**
+ * The group that holds a partition, without the nodes that are joining it.
+ *
+ * @param first the quorums that the bucket was created with
+ */
 export function holderGroup(
   { nodes, survivors }: Pick<PartitionAssignment, "nodes" | "survivors">,
   first: QuorumSettings,

@@ -78,6 +78,7 @@ class Draft {
   readonly #stayingNodes: readonly (readonly number[])[];
   /** For each partition, whether the current first replica is also the first in `#stayingNodes`. */
   readonly #firstStays: readonly boolean[];
+  /** For each partition, the nodes that the plan has given it so far. */
   readonly #members: number[][];
   /** The partitions of each node. */
   readonly #partitionsByNode: Set<number>[];
@@ -242,6 +243,7 @@ class Draft {
     return best;
   }
 
+  /** Moves one replica to another zone. Returns false if all zones are within their bounds, or no move is possible. */
   #moveBetweenZones(partition: number): boolean {
     const counts = this.#spread.map((_, zone) => this.#replicasInZone(partition, zone));
     const zonesWhere = (bound: "min" | "max", isBeyond: (count: number, limit: number) => boolean): Set<number> =>
@@ -319,6 +321,7 @@ class FirstReplicas {
   constructor(options: {
     readonly members: number[][];
     readonly counts: readonly number[];
+    /** Whether the plan changes this partition anyway. Balancing takes such partitions first. */
     readonly isFree: (partition: number) => boolean;
   }) {
     this.members = options.members;

@@ -77,6 +77,7 @@ class Draft {
     const successors = new Map<number, number>(replacements);
     // The nodes that stay go first, so that a successor never displaces one of them.
     for (const [slot, id] of current.entries()) this.#keep(slot, byId.get(id));
+    // No node has the id 0, so this skips the slots of nodes without a successor.
     for (const [slot, id] of current.entries()) this.#keep(slot, byId.get(successors.get(id) ?? 0));
   }
 

@@ -1,8 +1,7 @@
 /**
  * How many partitions each node should hold. Shares follow weight, within two constraints: a machine holds at most one
  * replica of a partition, and the replicas go to as many zones as possible, so a small zone may have to hold as much as
- * a large one. If a constraint limits a node, its
- * excess goes to the others, again by weight.
+ * a large one. If a constraint limits a node, its excess goes to the others, again by weight.
  *
  * Every share can be met to within one partition: replicas, zones, machines and nodes form a network in which the
  * fractional shares are a flow, so there is an integral flow between their floors and ceilings.
@@ -60,7 +59,12 @@ function weightOf(nodes: readonly PlacementNode[]): number {
   return nodes.reduce((sum, { weight }) => sum + weight, 0);
 }
 
-/** @param nodes one for each machine, with the weight of the whole machine */
+/**
+ * A *scale* is a number of partitions per unit of weight. One scale for the cluster gives each zone its share, and then
+ * one for each zone divides that among its machines.
+ *
+ * @param nodes one for each machine, with the weight of the whole machine
+ */
 function machineShares(nodes: readonly PlacementNode[], options: LayoutSize): ReadonlyMap<NodeId, number> {
   const { partitions } = options;
   const replicas = Math.min(options.replicas, nodes.length);

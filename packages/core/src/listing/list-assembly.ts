@@ -48,6 +48,7 @@ export class ListAssembly {
     this.#query = query;
     this.#lastItem = query.after;
     this.#cursor = query.after;
+    // If `after` is itself a common prefix, it has been listed already, so skip all paths under it.
     if (commonPrefixOf(query.after, query) === query.after) {
       this.#currentPrefix = query.after;
       this.#cursor = behindPrefix(query.after);

@@ -96,6 +96,7 @@ export function mergeRange(options: {
   const merged: MergedEntry[] = [];
   /** The latest common prefix that any replica skipped, and the earliest path at which a replica began to skip it. */
   let skipped: { readonly prefix: string; readonly path: string } | undefined;
+  /** The common prefix of the last live file. It is listed, so what was skipped under it is not needed. */
   let settledPrefix: string | undefined;
   for (;;) {
     const path = advance(cursors);
@@ -142,8 +143,10 @@ function advance(cursors: readonly Cursor[]): string | undefined {
   return lowest;
 }
 
+/** The newest record if it is known to be chosen, `unknown` if the pages leave doubt, or undefined if there is none. */
 function decide(path: string, cursors: readonly Cursor[], voters: Electorate): RecordEntry | MergedEntry | undefined {
   const newest = newestOf(cursors, voters);
+  // If no voter has a record, there is no older value that an erasure could expose, so floors do not matter.
   const counter = newest?.accepted.counter ?? Infinity;
   const confirms = (node: NodeId) =>
     cursors.some((cursor) => cursor.node === node && confirmsNewest(cursor, path, counter));

@@ -11,6 +11,7 @@ const bucketsPerDoubling = 4;
 export const latencyBuckets = 84;
 
 export function latencyBucketOf(ms: number): number {
+  // Negated so that NaN lands in the first bucket too.
   if (!(ms > smallestMs)) return 0;
   return Math.min(latencyBuckets - 1, Math.ceil(Math.log2(ms / smallestMs) * bucketsPerDoubling));
 }

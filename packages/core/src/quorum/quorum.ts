@@ -27,6 +27,8 @@ export function completeQuorum(settings: { replicas: number; read?: number; writ
  * larger quorum tolerates as many failures as before, and the smaller one is just large enough to overlap it.
  *
  * All nodes must get the same answer, in every release.
+ *
+ * @param first the quorums that the bucket was created with
  */
 export function quorumsFor(first: QuorumSettings, replicas: number): QuorumSettings {
   if (replicas === first.replicas) return first;
@@ -48,6 +50,7 @@ export function firstQuorumsOf(
   bucket: {
     readonly readQuorum: number;
     readonly writeQuorum: number;
+    /** Published only once N has changed. Until then, the two quorums above are the original ones. */
     readonly firstQuorums?: QuorumSettings | undefined;
   },
   replicas: number,

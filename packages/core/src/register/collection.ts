@@ -22,6 +22,7 @@ export interface CollectionRequest {
   readonly voters: Electorate;
   readonly self: { readonly node: NodeId; readonly incarnation: number };
   readonly requestId: Uint8Array;
+  /** The counter hint for the identity round; see `MutationRequest`. */
   readonly counterHint: number;
   readonly nowMs: number;
 }
@@ -103,6 +104,7 @@ export class Collection implements RegisterOperation<CollectionOutcome> {
     if (outcome.kind !== "applied") return this.#finish({ kind: "postponed", reason: outcome.kind });
     const { value, ballot, acknowledged } = outcome;
     if (value.kind === "live") return this.#finish({ kind: "nothing_to_collect" });
+    // A tombstone with a version block, such as a delete marker, is still part of a versioned file's history.
     if (hasBlock(value)) return this.#finish({ kind: "nothing_to_collect" });
     this.#phase = "complete";
     this.#ballot = ballot;

@@ -30,6 +30,7 @@ export function highestAccepted(replies: Replies): Finding {
     floor = Math.max(floor, reply.floor);
     erased = Math.max(erased, reply.erased ?? reply.floor);
     const order = compareBallots(reply.accepted, accepted);
+    // Among replies with the same ballot, prefer one that includes the content.
     if (order > 0 || (order === 0 && value && !hasContent(value) && reply.value)) {
       accepted = reply.accepted;
       value = reply.value;

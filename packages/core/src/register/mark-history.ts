@@ -39,11 +39,13 @@ export class MarkHistory implements KnownMarks {
     if (newestCounterOf(ring) < newestCounterOf(this.#marks)) return;
     const last = this.#marks.at(-1);
     const lastSharedIndex = last ? ring.findLastIndex((mark) => isSameMark(mark, last)) : -1;
+    // If the ring does not contain our newest mark, mutations may be missing in between, so start over from the ring.
     if (lastSharedIndex >= 0) for (const mark of ring.slice(lastSharedIndex + 1)) this.#marks.push(copyMark(mark));
     else {
       this.#marks = ring.map(copyMark);
       this.#fromStart = fromStart;
     }
+    // Trim only at twice the limit, so that the array is rarely copied.
     if (this.#marks.length < 2 * marksMax) return;
     this.#marks = this.#marks.slice(-marksMax);
     this.#fromStart = false;

@@ -46,7 +46,7 @@ export type Intent =
   | Update
   | {
       readonly kind: "identity";
-      /** If nothing was ever chosen, or all of it was erased, choose a tombstone. */
+      /** If nothing was ever chosen, or all of it was erased, choose a tombstone instead of `condition_failed`. */
       readonly orTombstone?: boolean;
       /**
        * A transfer round, with the voters of {@link transferVoters}: W votes of the new group complete it. Operations
@@ -143,7 +143,10 @@ const retriesMax = 5;
  */
 type Phase = "prepare_here" | "prepare" | "backoff" | "fetch" | "create" | "accept" | "done";
 
-/** What an ACCEPT is for, and so what its W votes mean. */
+/**
+ * What an ACCEPT is for, and so what its W votes mean. `ours` is this mutation's new value. `current` is the value that
+ * was found, which has to be chosen before the outcome `then` may be reported.
+ */
 type Proposal =
   | {
       readonly kind: "ours";
@@ -160,6 +163,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   readonly #request: MutationRequest;
   #phase: Phase = "prepare";
   #round = 0;
+  /** The id of the only timer that still counts. Raising it cancels the pending one. */
   #timer = 0;
   #retries = 0;
   #isStragglerTimerSet = false;
@@ -200,6 +204,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     if (round !== this.#round) return [];
     if (this.#phase === "prepare_here") {
       if (isEmptyPromise(reply, this.#ballot)) return this.#create();
+      // Any other reply rules out CREATE. It still counts in the ordinary round that follows.
       return [this.#prepareOthers(), ...this.onReply(round, from, reply)];
     }
     switch (reply.kind) {
@@ -228,6 +233,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     if (this.#phase === "done" || timer !== this.#timer) return [];
     if (this.#phase === "backoff") return this.#prepare();
     if (this.#phase === "prepare_here") return [this.#prepareOthers()];
+    // In any other phase, the timer ends the wait for stragglers after a NACK; see `#onNoVote`.
     return this.#retry();
   }
 
@@ -493,6 +499,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   } {
     const { earlierMarks, seenVersion } = this.#request;
     const lowest = this.#lowestPossibleVersion() ?? seenVersion + 1;
+    // With `erased: 0`, this asks only whether the ring is too short, which is all that older marks can make up for.
     if (!value || !earlierMarks || !mayBeForgotten({ value, erased: 0, lowest })) return { value };
     const { marks, fromStart } = withEarlier(value.ring, earlierMarks);
     return { value: { version: value.version, attributes: value.attributes, ring: marks }, fromStart };
@@ -544,6 +551,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     return tombstoneAt(this.#ballot, this.#request.nowMs);
   }
 
+  /** Promises come without content, so this first fetches it from a holder, unless the value is our own proposal. */
   #proposeCurrent(finding: Finding, proposal: CurrentProposal): Effects<MutationOutcome> {
     if (hasContent(proposal.value)) return this.#accept(proposal);
     if (this.#sentValue && sameBallot(this.#sentValue.version, proposal.value.version)) {
@@ -553,6 +561,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     this.#phase = "fetch";
     this.#newRound("read");
     this.#proposal = proposal;
+    // Count the nodes that are not asked as noes, so that `allAnswered` waits only for the holders.
     for (const node of this.#request.voters.members) {
       if (!holders.includes(node)) this.#tally.no(node, "does not have this version");
     }

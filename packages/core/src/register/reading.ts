@@ -53,6 +53,7 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
   readonly #request: ReadingRequest;
   #phase: Phase = "ask";
   #round = 0;
+  /** The id of the only timer that still counts. Raising it cancels the pending one. */
   #timer = 0;
   #isStragglerTimerSet = false;
   #restarts = 0;
@@ -62,7 +63,7 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
   /** What to do once the content has been fetched. */
   #afterFetch: "answer" | "write_back" = "answer";
   #holders: readonly NodeId[] = [];
-  /** The highest counter in a NACK of the write-back. */
+  /** The highest counter in a NACK of the write-back; 0 if there was no NACK. */
   #overtakenBy = 0;
   #identity: Mutation | undefined;
 
@@ -215,6 +216,7 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
     const holders = this.#votersFor(this.#expectFinding());
     this.#afterFetch = then;
     this.#newRound("fetch", new Tally(this.#request.voters, "read"));
+    // Count the nodes that are not asked as noes, so that `allAnswered` waits only for the holders.
     for (const node of this.#request.voters.members) {
       if (!holders.includes(node)) this.#tally.no(node, "does not have this version");
     }

@@ -102,6 +102,7 @@ function accept(view: ReplicaView, request: Extract<ReplicaRequest, { kind: "acc
   const { ballot, value, next } = request;
   const { promised, accepted } = view.register ?? { promised: zeroBallot, accepted: zeroBallot };
   if (jumpsTooFar(view, ballot)) return refuseJump(view, ballot);
+  // A coordinator only ever asks for a promise of the very next counter.
   if (next && next.counter > ballot.counter + 1) return refuseJump(view, next);
   if (isBelowFloor(view, ballot)) return nack(view);
   if (request.creates && view.register) return nack(view);
@@ -118,7 +119,9 @@ function accept(view: ReplicaView, request: Extract<ReplicaRequest, { kind: "acc
 function answerWithDamagedRecord({ forgotten, counterBase }: ReplicaView, request: ReplicaRequest): ReplicaStep {
   const ceiling = forgotten?.ceiling;
   if (request.kind !== "accept" || ceiling === undefined) return { reply: corrupt };
+  // CREATE needs a replica without a record, and a damaged record is still a record.
   if (request.creates) return { reply: corrupt };
+  // With the ceiling as its floor, `accept` refuses every counter at or below the ceiling.
   const step = accept({ register: undefined, floor: ceiling, committed: zeroBallot, counterBase }, request);
   return step.reply.kind === "nack" ? { reply: corrupt } : step;
 }

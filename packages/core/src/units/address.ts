@@ -5,6 +5,7 @@ export function addressOf(host: string, port: number): string {
   return `${host.includes(":") && !host.startsWith("[") ? `[${host}]` : host}:${port}`;
 }
 
+/** An IPv6 address without brackets, whose last group cannot be told from a port. */
 const bareIpv6 = /^[0-9a-f]*:[0-9a-f:.]*:\d+$/i;
 
 /**

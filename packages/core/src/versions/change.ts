@@ -65,6 +65,10 @@ export interface History {
   readonly certainMs: number;
 }
 
+/**
+ * `no_version`: the named version does not exist. `marker`: it is a delete marker, which cannot be restored or amended.
+ * `locked`: a retention or a legal hold forbids the change.
+ */
 export type ChangeRefusal =
   | { readonly kind: "no_version" }
   | { readonly kind: "marker"; readonly marker: VersionBlock }
@@ -115,9 +119,11 @@ function newVersion(
   const { head, nowMs } = history;
   const { body, lock } = details;
   const before = blockOf(head);
+  // Object Lock keeps versioning enabled for good, so after a lock, `suspended` can only be this node's stale view.
   const isSuspended = history.isSuspended && !before.wasNullLocked;
   // A null version takes the place of the previous one.
   const removedId = isSuspended ? before.nullId : undefined;
+  // A null version other than the head has not been read, so assume that it has chunks.
   const removesChunks = removedId !== undefined && (removedId !== before.id || hasChunks(head));
   const update = updateOf(head, (version) => {
     const id = version.counter;
@@ -166,6 +172,7 @@ function purge(history: History, target: Value, bypass: boolean): ChangePlan {
       // Remove its entry too, since even the current version may have one.
       pending: { kind: "remove", id } satisfies PendingChange,
     };
+    // Purging an older version changes only the head's block.
     if (id !== before.id)
       return { ...versionOf(head), attributes: withBlock(head.attributes, { ...before, ...changed }) };
     if (!successor) return { ...tombstoneAt(ballot, nowMs), attributes: withBlock([], { id: 0, ...changed }) };

@@ -15,6 +15,7 @@ export interface ListedVersion {
 export interface VersionPosition {
   /** A path or a common prefix. */
   readonly path: string;
+  /** 0 if nothing of `path` is left to list. */
   readonly id: number;
 }
 
@@ -29,6 +30,7 @@ export interface VersionPage {
 interface Page {
   readonly files: readonly ListedFile[];
   readonly commonPrefixes: readonly string[];
+  /** The path or common prefix after which the next page starts; empty on the last page. */
   readonly nextAfter: string;
 }
 
@@ -78,6 +80,7 @@ export function mergeVersions(
 function endOf(heads: Page, entries: Page): VersionPosition | undefined {
   const endOfHeads = heads.nextAfter === "" ? undefined : { path: heads.nextAfter, id: 0 };
   if (entries.nextAfter === "") return endOfHeads;
+  // Only an entry's path contains a NUL; see `entry.ts`.
   const isEntry = entries.nextAfter.includes("\0");
   const endOfEntries = isEntry ? parseEntryPath(entries.nextAfter) : { path: entries.nextAfter, id: 0 };
   return endOfHeads && comparePaths(endOfHeads.path, endOfEntries.path) < 0 ? endOfHeads : endOfEntries;

@@ -42,7 +42,7 @@ describe("finding an access key", () => {
     ["OFF", 0, undefined],
     ["OLD", 99, "OLD"],
     ["OLD", 100, undefined],
-  ])("%s at %d ms", (accessKey, wallMs, found) => {
+  ])("looking up %s at %d ms finds %s", (accessKey, wallMs, found) => {
     expect(keys.find(accessKey, wallMs)?.accessKey).toBe(found);
   });
 });
