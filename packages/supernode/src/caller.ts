@@ -18,7 +18,8 @@ export function checkCallersCluster(call: CallContext, clusterId: string): void 
 /**
  * Names the caller that made a change, for its event.
  *
- * @param actsFor trusted only if the caller is a gateway, or the cluster has no authentication
+ * @param actsFor the name of the access key on whose behalf a gateway calls; believed only if the caller is a gateway,
+ *   or the cluster has no authentication
  */
 export function describeCaller(principal: Principal | undefined, actsFor: string | undefined): string {
   const isTrusted = principal?.kind === "gateway" || principal?.kind === "trusted";

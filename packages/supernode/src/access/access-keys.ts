@@ -377,6 +377,7 @@ export interface StoredKey extends AccessKeySecrets {
   key: AccessKey;
 }
 
+/** The pair that a request supplies; undefined if it leaves both parts empty. */
 function givenPair(name: string, { accessKey, secretKey }: KeyPair): KeyPair | undefined {
   if (accessKey === "" && secretKey === "") return undefined;
   if (name !== anonymousName) return checkKeyPair({ accessKey, secretKey });
@@ -394,6 +395,7 @@ function checkRules(name: string, texts: readonly string[]): string[] {
 
 /** Nodes of earlier releases ignore a whole rule that names `purge` or `bypass`, so these get a rule of their own. */
 function storedRules(rule: AccessRule): string[] {
+  // `all` includes `purge` without naming it.
   const isAll = formatAccessRule(rule).startsWith("all");
   const newerRights = rule.rights.filter((right) => right === "bypass" || (right === "purge" && !isAll));
   const olderRights = rule.rights.filter((right) => !newerRights.some((other) => other === right));

@@ -23,12 +23,14 @@ export class KnownKeys implements KeyLookup {
     this.#clock = options.clock;
   }
 
+  /** Unlike a DataNode, the leader never has to wait for the keys. */
   readonly isKnown = true;
 
   find(accessKey: string): AccessCredential | undefined {
     return this.#current().find(accessKey, this.#clock.wallMs());
   }
 
+  /** The credential for a client certificate of this key, issued at that time. */
   named(name: string, issuedAtMs: number): AccessCredential | undefined {
     return this.#current().named(name, issuedAtMs, this.#clock.wallMs());
   }

@@ -130,6 +130,7 @@ export class ActivityHistory {
   }
 
   #store(bytes: Uint8Array): void {
+    // Drop samples while commits are stalled, so that waiting writes do not pile up.
     if (this.#pendingWrites >= historySecondsMax) return;
     this.#pendingWrites += 1;
     this.#history.push(bytes).then(

@@ -42,6 +42,7 @@ export class AcceptedGaps {
     if (reason.trim() === "" || reason.length > textCharsMax) {
       throw invalidArgument(`the reason must have 1 to ${textCharsMax} characters`);
     }
+    // `log` is the id of an audit log: 16 bytes, or empty if it is unknown.
     if (gaps.length > gapsMax || gaps.some(({ log, message }) => log.length > 16 || message.length > textCharsMax)) {
       throw invalidArgument("these gaps are not the findings of a check");
     }

@@ -1,6 +1,6 @@
 /**
- * The heads of the DataNodes' audit logs, which each node reports every 10 seconds. A log that is altered afterwards no
- * longer matches them.
+ * The heads of the DataNodes' audit logs, which each node reports every 10 seconds. A log is a hash chain, and a head
+ * is its number of entries with the hash at that point. A log that is altered afterwards no longer matches its heads.
  *
  * Someone with access to a log can change an entry, rebuild the chain after it, and let the node continue from there.
  * Only a head reported between the entry and the change reveals this. So old heads are thinned out, but never all
@@ -46,7 +46,7 @@ export class AuditHeads {
     for (const head of this.list().heads) if (head.atMs >= sinceMs) this.#recentOf(head.node).push(head);
   }
 
-  /** Resolves when the head is durable. */
+  /** Resolves when the head is durable. @param expiredEntries how many of the log's oldest entries have expired */
   async record(head: AuditHead, expiredEntries: number): Promise<void> {
     const { disk, clock } = this.#options;
     const newHead = { ...head, atMs: clock.wallMs() };

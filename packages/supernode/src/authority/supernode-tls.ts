@@ -6,7 +6,10 @@ import { Authority } from "./authority.js";
 export interface AuthorityFiles {
   /** The directory's path, for use in messages. */
   readonly directory: string;
-  /** Returns undefined if there is no authority yet. */
+  /**
+   * Returns undefined if there is no authority yet. `clusterId` is undefined until a cluster has adopted the authority,
+   * for example one that an operator has supplied.
+   */
   read(): Promise<{ readonly own: OwnCertificate; readonly clusterId: string | undefined } | undefined>;
   write(authority: { readonly own: OwnCertificate; readonly clusterId: string }): Promise<void>;
 }

@@ -91,6 +91,7 @@ class TrustService {
     return authority.issue({ ...name, ...subject });
   }
 
+  /** The role and id for a new node's certificate. `proved` is undefined on a plaintext connection. */
   #nameByToken({ joinToken, kind, publicKey }: IssueCertificateRequest, { proved }: CallContext): NodeName {
     if (!proved) throw invalidArgument("a join token must only be sent over TLS");
     const authority = this.#authority();
@@ -160,6 +161,7 @@ class TrustService {
 
 /** A renewed certificate keeps its name. */
 function nameOf(principal: Principal | undefined): NodeName {
+  // `node` is undefined if the certificate belongs to no member of the cluster.
   const isNode = principal?.kind === "gateway" || (principal?.kind === "datanode" && principal.node !== undefined);
   if (isNode) return { role: principal.kind, id: principal.certificateId };
   throw notAllowed(principal, "to get a certificate; a new node needs a join token");

@@ -158,6 +158,7 @@ export class Buckets {
         throw new QuorumError({ code: "precondition_failed", message });
       }
       const before = bucket.feed ?? { epoch: 0, keepMs: 0 };
+      // A new epoch begins each time the feed is turned on.
       const changed = { ...bucket, feed: { epoch: before.epoch + (before.keepMs === 0 ? 1 : 0), keepMs } };
       await state.apply({ buckets: [changed] });
       const fields = { bucket: name, keepMs, by };
@@ -168,6 +169,7 @@ export class Buckets {
     });
   }
 
+  /** Resolves to a check that throws unless the whole cluster runs a release that supports erasure coding. */
   #prepareShardsCheck(): Promise<() => void> {
     return prepareUpgradeCheck(this.#options, "buckets cannot have a scheme", shardsFormat);
   }
@@ -216,7 +218,7 @@ export class Buckets {
   }
 }
 
-/** @throws QuorumError `invalid_argument` */
+/** A quorum of 0 means that the request leaves it open. @throws QuorumError `invalid_argument` */
 function quorumsOf(
   { readQuorum, writeQuorum }: Pick<CreateBucketRequest, "readQuorum" | "writeQuorum">,
   replicas: number,

@@ -83,6 +83,7 @@ export class Deletion {
     return changes.run(async () => {
       if (requests.isDone(requestId)) return undefined;
       const bucket = state.requireBucket(name);
+      // A retry of the request that is still running must not be refused: that request may yet succeed.
       if (requestId && this.#inProgress.get(name) === hex(requestId)) {
         throw new QuorumError({ code: "unknown_outcome", message: `bucket ${name} is still being deleted` });
       }

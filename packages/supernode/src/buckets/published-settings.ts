@@ -1,5 +1,6 @@
 /**
- * Versioning, Object Lock and the quota are fields of `Bucket`, because DataNodes need them. The rest are documents.
+ * Versioning, Object Lock and the quota are fields of `Bucket`, because DataNodes need them. The other settings are
+ * stored apart from the bucket, as JSON in `documents`.
  */
 import { type BucketSettings, invalidArgument } from "@quorumfs/core";
 import { type Bucket, Durability, RetentionMode, type StoredBucketSettings, Versioning } from "@quorumfs/proto";

@@ -124,6 +124,7 @@ async function setSettings(
     return settingsOf(state.requireBucket(name), options);
   });
   if (change.quotaBytes) await applyQuota(state.requireBucket(name), options);
+  // DataNodes enforce these settings, so the change is in effect only once they know of it.
   if (change.versioning || change.objectLock || change.quotaBytes !== undefined) await awaitDataNodes(name, options);
   return settings;
 }

@@ -122,6 +122,7 @@ function schemeText(scheme: Scheme | undefined): string {
   return scheme ? schemeName(scheme) : "default";
 }
 
+/** In a change, the scheme "default" means N copies, and an empty scheme removes its storage class. */
 function changedStore(before: BucketStore, change: BucketStoreChange): BucketStore {
   const parse = (text: string) => (text === "default" ? undefined : parseScheme(text));
   const { afterMs = before.afterMs } = change;

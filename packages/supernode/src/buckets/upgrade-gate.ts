@@ -24,6 +24,7 @@ export interface UpgradeGateOptions {
  * holding the `changes` lock, so that no DataNode joins in between. It throws `precondition_failed`, listing every
  * process that still needs an upgrade except the DataNodes in `exemptNodes`.
  *
+ * @param refusal how the error's message begins
  * @param format the format that the change gives the store
  */
 export async function prepareUpgradeCheck(

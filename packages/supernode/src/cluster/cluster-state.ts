@@ -144,6 +144,7 @@ export class ClusterState {
     return [...this.#members.values()].sort((a, b) => a.id - b.id);
   }
 
+  /** The DataNodes that have left the cluster, sorted by id. */
   get formers(): readonly FormerNode[] {
     return [...this.#formers.values()].sort((a, b) => a.id - b.id);
   }
@@ -219,6 +220,7 @@ export class ClusterState {
 
   /** Whether the node follows this layout, or a later one. */
   hasLearned(id: NodeId, layout: number): boolean {
+    // A layout that an earlier leader published is part of this leader's first revision.
     return this.confirmedRevisionOf(id) >= (this.#layoutRevisions.get(layout) ?? this.#firstRevision);
   }
 
@@ -264,6 +266,7 @@ export class ClusterState {
   #withQuorums(change: ControlChange, replicas: number): ControlChange {
     const buckets = new Map((replicas === this.#replicas ? [] : this.buckets).map((bucket) => [bucket.id, bucket]));
     for (const bucket of change.buckets ?? []) buckets.set(bucket.id, bucket);
+    // `resizedAt` is undefined if N has never changed.
     if (buckets.size === 0 || (change.layout ?? this.#layout)?.resizedAt === undefined) return change;
     const adjusted = [...buckets.values()].map((bucket) => {
       const stored = this.#buckets.get(bucket.name);

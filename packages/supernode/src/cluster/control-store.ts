@@ -170,6 +170,7 @@ export class ControlStore {
     const isResized = change.layout?.resizedAt !== undefined;
     const requiredFormat = settings || isResized ? settingsFormat : isReplicated ? replicatedFormat : 0;
     const format = Math.max(this.#identity.format, requiredFormat, shardTables ? shardsFormat : 0);
+    // A change counts 2 and a start 1, so that starting a copy that lacks this change does not reach the same count.
     this.#identity = {
       ...this.#identity,
       format,

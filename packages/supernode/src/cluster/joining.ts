@@ -126,6 +126,7 @@ function checkNotFormer(view: JoinView, request: JoinRequest): void {
   const requestedId = request.nodeId;
   const sameStore = view.formers.find((former) => sameBytes(former.storeId, request.storeId));
   const sameNumber = view.formers.find((former) => former.id === requestedId);
+  // If a former node's store id is unknown, a store that claims its number is taken to be its store.
   const formerNode = sameStore ?? (sameNumber?.storeId.length === 0 ? sameNumber : undefined);
   if (formerNode) {
     throw refuse("permission_denied", `node ${formerNode.id} has left the cluster and can be stopped`, "retired");
@@ -138,6 +139,7 @@ function checkNotFormer(view: JoinView, request: JoinRequest): void {
 
 function idFor(view: JoinView, request: JoinRequest): NodeId {
   const sameStore = view.members.find((member) => sameBytes(member.storeId, request.storeId));
+  // 0 means that the node leaves the choice of its number to the SuperNode.
   if (request.nodeId !== 0) {
     const requestedId = nodeId(request.nodeId);
     if (sameStore && sameStore.id !== requestedId) {

@@ -38,6 +38,7 @@ export interface Member {
   /** The path of its disk, if it was started with `--disks`. */
   readonly disk?: string;
   readonly capacityBytes: number;
+  /** How many times it has started with this store. */
   readonly incarnation: number;
   readonly version: string;
   /** The 16-byte random id of the run that joined; empty if it is not known. */
@@ -124,6 +125,7 @@ export function decodeFormer(bytes: Uint8Array): FormerNode {
   };
 }
 
+/** A machine name that the DataNode generated itself does not identify its host; its address does. */
 export function memberOf(join: JoinRequest, { role, certificateId }: Pick<Member, "role" | "certificateId">): Member {
   const { storeId, address, zone, capacityBytes, incarnation, version, runId, commits, metricsAddress, fileRules } =
     join;

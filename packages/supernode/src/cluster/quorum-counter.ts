@@ -3,6 +3,7 @@ import { assignmentsOf, type Layout, type NodeId } from "@quorumfs/core";
 interface Group {
   readonly size: number;
   readonly present: number;
+  /** Set for the survivors of a group that lost its quorum: every quorum among them needs all of them. */
   readonly needsAll: boolean;
 }
 

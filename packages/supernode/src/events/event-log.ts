@@ -228,6 +228,7 @@ export class EventLog {
     this.#write(event);
   }
 
+  /** Queues an event for the next commit, and gives it its id, which is 0 until then. */
   #write(event: Event): void {
     const { id, ...rest } = event;
     assert(id === 0, "an event gets its number once");
@@ -263,6 +264,7 @@ export class EventLog {
     return low;
   }
 
+  /** @param force commit even without changes, to store the time at which the SuperNode was last alive */
   #flush(force = false): void {
     const hasChanges = this.#pending.length > 0 || this.#changedCursors.size > 0 || this.#droppedCursors.size > 0;
     if (this.#writing || this.#isClosed || (!hasChanges && !force)) return;

@@ -26,7 +26,9 @@ export interface DroppedEvents extends Subject {
 interface TokenBucket extends Subject {
   /** At most `burstMax`. */
   tokens: number;
+  /** When `tokens` was last refilled. */
   atMs: number;
+  /** How many events were dropped and have not been reported yet. */
   leftOut: number;
 }
 

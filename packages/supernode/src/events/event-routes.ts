@@ -73,7 +73,8 @@ async function* watchEvents(
   if (signals.some((signal) => signal.aborted)) end();
   try {
     const { newestId } = log;
-    // An id beyond the end of the log means that the store has been rebuilt, so the client gets the whole log.
+    // An id of 0 asks for new events only. An id beyond the end of the log means that the store has been rebuilt, so
+    // the client gets the whole log.
     let lastSeenId = afterId === 0 ? newestId : afterId > newestId ? 0 : afterId;
     let isFirst = true;
     while (!done.signal.aborted) {

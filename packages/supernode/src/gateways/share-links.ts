@@ -53,6 +53,7 @@ export async function createLink(
   );
   const { key, secrets } = await signingKey(principal, keys);
   const right = upload ? "write" : "read";
+  // The first pair is the newest. A link cannot outlive it; an expiry of 0 means never.
   const [pair] = key.pairs;
   // Signatures count in whole seconds.
   const signedAtMs = Math.floor(clock.wallMs() / 1000) * 1000;

@@ -32,6 +32,7 @@ export function controlRoutes({ voter, participant, gate, tlsMode, clock }: Cont
     keys: noKeys,
     clock,
   });
+  // Throws `permission_denied` for an untrusted certificate, and for plaintext if TLS is required.
   const identify = ({ peer, proved, signal }: CallContext) =>
     callers.identify({ peer, proved, signal, identity: new Map() })();
   return [

@@ -18,6 +18,7 @@ type Prepare = Omit<ControlVoteRequest, "to"> & { readonly ballot: Ballot; reado
 export async function campaign(voter: Voter, peers: Peers, attempt: number): Promise<Ballot | undefined> {
   const { id, promised, accepted, group } = voter.state;
   if (!group) return undefined;
+  // Among SuperNodes, a ballot's `counter` is the term, and its `incarnation` numbers the writes of that term.
   const prepare = (term: number, dryRun: boolean): Prepare => ({
     ballot: { counter: term, node: id, incarnation: 0 },
     group,
@@ -30,6 +31,7 @@ export async function campaign(voter: Voter, peers: Peers, attempt: number): Pro
   );
   // A leader that crashed while removing itself may be the only one with the newest value, so it must be able to lead.
   const mayLead = votersOf(group).includes(id) || group.removed.includes(id);
+  // Also give up if this SuperNode has promised another ballot during the dry run.
   if (highestTerm === undefined || !mayLead || voter.state.promised !== promised) return undefined;
   const request = prepare(highestTerm + 1, false);
   // The candidate stores its own promise first, so that it never uses this ballot again after a crash.

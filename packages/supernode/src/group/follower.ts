@@ -22,7 +22,7 @@ export interface FollowerOptions {
 /** The leader's view of another SuperNode. Keeps it up to date, with one message in flight at a time. */
 export class Follower {
   readonly #options: FollowerOptions;
-  /** The ballot of the follower's value, according to its last reply. */
+  /** The ballot of the follower's value, according to its last reply; undefined if the last message got none. */
   #position: Ballot | undefined;
   #held: Ballot;
   #confirmedRound = 0;
@@ -81,10 +81,13 @@ export class Follower {
   /** @returns whether the next message may be sent at once */
   async #send(): Promise<boolean> {
     const { member, voter, peers, clock, isOwn, onProgress, onDeposed } = this.#options;
+    // If the follower's position is unknown, guess that it is up to date. A refusal reveals the real position, so the
+    // next message can follow at once.
     const isProbe = this.#position === undefined;
     const { state, base, rows } = await voter.updateFrom(this.#position ?? voter.state.accepted);
     const ballot = state.accepted;
     if (!state.group || !isOwn(ballot)) return false;
+    // Tell the follower what it is known to have voted for, so that it notices if its store is an old copy.
     const group = withHeld(state.group, (id) => (id === member.id ? this.#held : undefined));
     const pages = pagesOf(rows);
     for (const [page, pageRows] of pages.entries()) {

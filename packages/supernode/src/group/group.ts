@@ -56,6 +56,7 @@ export function withMember(group: Group, newcomer: Newcomer): Group {
     throw refused("this SuperNode was removed from the cluster; to join again, start it with an empty data directory");
   }
   if (memberOf(group, newcomer.id)) return group;
+  // The newcomer replaces a non-voter at its address at once. A voter there stays until the voters change.
   const remainingMembers = group.members.filter(
     ({ id, address }) => address !== newcomer.address || group.voters.includes(id),
   );
@@ -76,7 +77,7 @@ export function nextGroup(group: Group, isUp: MemberTest): Group | undefined {
 }
 
 /**
- * Begins the change that an operator has asked for.
+ * Begins the change that an operator has asked for. `add` and `remove` are addresses; empty means none.
  *
  * @throws QuorumError `not_found`; `precondition_failed` if the group would be left without a majority
  */
@@ -85,6 +86,7 @@ export function changedGroup(
   { add, remove }: { readonly add: string; readonly remove: string },
   isUp: MemberTest,
 ): Group {
+  // Of several members at one address, the last is the newest. It stops being a spare, and so can be given a vote.
   const added = add === "" ? undefined : membersAt(group, add).at(-1);
   if (added && !isUp(added.id)) throw refused(`the SuperNode at ${add} is down; start it first`);
   const members = group.members.map((member) => (member === added ? { ...member, spare: false } : member));

@@ -102,7 +102,7 @@ describe("join", () => {
     expect(admit(view([member(1)], { formers }), request({})).member.id).toBe(3);
   });
 
-  test("a restart keeps a node's role, and clears displacedBy", () => {
+  test("a restart keeps a node's role, and forgets which node had taken over its address", () => {
     const known = member(1, { role: "draining", displacedBy: 7 });
     const again = request({ nodeId: 1, storeId: store(1), incarnation: 6, address: "host:1" });
     expect(admit(view([known]), again).member).toMatchObject({ role: "draining", displacedBy: 0 });

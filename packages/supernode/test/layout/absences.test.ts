@@ -22,7 +22,7 @@ describe("absences", () => {
     expect(absences.longerThan(1001)).toEqual([]);
   });
 
-  test("an excused node does not count as absent until it has returned and gone down again", () => {
+  test("a node whose absence is ignored counts as absent again only after it has returned and gone down", () => {
     const absences = new Absences();
     for (const nowMs of [0, 1000, 2000]) absences.update([a, b], nowMs);
     absences.excuse([a]);

@@ -56,6 +56,7 @@ export async function openTls(options: {
   const { flag, insecure, directory, names } = settings;
   const modeFile = privateFile(join(directory, "tls-mode"));
   const files = authorityFiles(directory);
+  // The mode file is written last, so it shows that an earlier start has already fetched the authority.
   if (settings.join !== undefined && (await modeFile.read()) === undefined) {
     const shared = await fetchSharedAuthority({
       join: settings.join,
