@@ -192,7 +192,9 @@ class Server {
     const { config, network, security, clock } = this.#options;
     const [voter, participant, gate] = [this.#voter, this.#participant, this.#gate];
     await this.#prepareStore();
+    // Id 0 means that this SuperNode has always been alone, so it leads without an election.
     const soleLeader = voter.state.id === 0 ? await this.#openLeader(participant.leadAlone()) : undefined;
+    // A sole leader has just opened its authority. A SuperNode that is still joining has no cluster id yet.
     if (!soleLeader) await (voter.clusterId === "" ? security?.openKnown() : security?.open(voter.clusterId));
     const routes = [...gate.routes, ...controlRoutes({ voter, participant, gate, tlsMode: security?.tlsMode, clock })];
     const { address } = (this.#listener = await network.listen({ host: config.host, port: config.port, routes }));
@@ -334,6 +336,7 @@ class Server {
 
   async #close(): Promise<void> {
     this.#stop.abort();
+    // In a group, answer `notLeader` from now on, so that callers turn to another SuperNode.
     if (this.#voter.state.group) this.#gate.shut();
     this.#leader?.stop();
     await this.#listener?.close(graceMs);

@@ -14,6 +14,7 @@ interface Silence {
   readonly sinceMs: number;
   /** When this SuperNode gives up on the leader. */
   endsAtMs: number;
+  /** Whether the leader has been called during this silence, which is done only once. */
   isProbed: boolean;
 }
 
@@ -58,6 +59,7 @@ export class LeaderWatch {
     const { id, promised, group } = this.#options.voter.state;
     const voters = group ? votersOf(group) : [];
     if (voters.length === 1 && voters[0] === id) return this.#silence.sinceMs;
+    // `promised.node` is the silent leader. The other voters take turns; it and members without a vote come last.
     const successors = voters.filter((voter) => voter !== promised.node);
     return this.#silence.endsAtMs + staggerMs * (successors.includes(id) ? successors.indexOf(id) : successors.length);
   }
@@ -69,6 +71,7 @@ export class LeaderWatch {
     const timeoutMs = Math.floor(silence.endsAtMs - clock.nowMs());
     silence.isProbed = true;
     if (!leader || leader.id === id || timeoutMs <= 0) return;
+    // A request without a step only asks whether the receiver is running.
     const reply = await peers.ask(leader, { ballot: { ...zeroBallot, node: id }, group, step: undefined }, timeoutMs);
     if (!reply) silence.endsAtMs = Math.min(silence.endsAtMs, clock.nowMs());
   }

@@ -93,6 +93,7 @@ export class Participant {
     const term = (this.#term = new Term({ ...this.#options, ballot }));
     try {
       await term.setGroup(withAddress(group, id, address));
+      // A leader that crashed while removing itself may be elected again, but only to pass on its newest value.
       if (group.removed.includes(id)) await voter.retire(removedReason);
       else await serve(term);
     } finally {

@@ -48,6 +48,7 @@ export class Peers {
       .catch(() => undefined);
     if (!response || signal.aborted) return undefined;
     const theirs = voterState(response.voter);
+    // False once this SuperNode has retired or taken a new id, which may happen during any of the awaits here.
     const isSender = () => voter.state.id === request.ballot?.node && voter.state.retired === "";
     if (response.senderRemoved && isSender()) await voter.retire(removedReason);
     if (theirs.group) await voter.checkAgainst(theirs.group);

@@ -69,6 +69,7 @@ async function checkNewcomer(newcomer: JoinGroupRequest, call: CallContext, opti
     const message = `the leader cannot reach the new SuperNode at ${address}; check its --host and --advertise`;
     throw new QuorumError({ code: "unavailable", message });
   }
+  // `answer.storeFormat` is the newest format that the newcomer can open; an earlier release does not report it.
   if ((answer.storeFormat ?? replicatedFormat) < options.state.storeFormat) {
     const message = `the SuperNode at ${address} runs an earlier release, which cannot read this cluster's state; upgrade it first`;
     throw new QuorumError({ code: "precondition_failed", message });

@@ -7,6 +7,7 @@ const pageBytesMax = 256 * 1024;
 /** A few minutes of writes. A SuperNode that was away for longer gets the whole state. */
 const recentWritesMax = 1024;
 const recentBytesMax = 4 * 1024 * 1024;
+/** The lowest key that is not empty, so a range that starts here covers a whole table. */
 const firstKey = new Uint8Array(1);
 
 export function allRows(disk: Disk, tables: readonly string[]): ControlRow[] {
@@ -19,7 +20,7 @@ export function allRows(disk: Disk, tables: readonly string[]): ControlRow[] {
   );
 }
 
-/** The rows that turn `present` into `wanted`. */
+/** The rows that turn `present` into `wanted`. A row without a value deletes its key. */
 export function difference({ present, wanted }: Record<"present" | "wanted", readonly ControlRow[]>): ControlRow[] {
   const nameOf = ({ table, key }: ControlRow) => `${table}/${Buffer.from(key).toString("latin1")}`;
   const surplus = new Map(present.map((row) => [nameOf(row), row]));

@@ -50,12 +50,15 @@ export class Term {
   readonly #options: TermOptions;
   readonly #writes = new Semaphore({ unitsMax: 1 });
   readonly #followers = new Map<number, Follower>();
+  /** The tables that the services have opened. The group lists them, so that a voter knows which make up its value. */
   readonly #tables = new Set<string>();
   /** Commits that wait for the current write, and then share the next one. */
   #batch: { readonly rows: ControlRow[][]; readonly written: Promise<void> } | undefined;
   #ballot: Ballot | undefined;
   #chosen: Group | undefined;
+  /** Counts the calls of `confirm`. A follower's reply confirms the round in which its request was sent. */
   #round = 0;
+  /** Infinity while no write is in progress. */
   #writingSinceMs = Infinity;
   #cancelCheck: CancelTimer | undefined;
   #isOver = false;
@@ -173,6 +176,7 @@ export class Term {
     const { voter, clock } = this.#options;
     if (this.#isOver) throw lostLeadership();
     assert(this.#ballot !== undefined && nextGroup !== undefined, "a term writes its group before anything else");
+    // In the control register, a ballot's `incarnation` counts the writes of its term.
     const ballot = (this.#ballot = { ...this.#ballot, incarnation: this.#ballot.incarnation + 1 });
     const base = voter.state.accepted;
     const group = {

@@ -54,7 +54,7 @@ export interface VoterOptions {
   readonly onRetired: (reason: string) => void;
 }
 
-/** The rows that bring another SuperNode up to date. */
+/** The rows that bring another SuperNode up to date: a diff from `base`, or the whole value if that is undefined. */
 export interface Update extends Pick<ControlAccept, "base" | "rows"> {
   readonly state: VoterState;
 }
@@ -63,6 +63,7 @@ export class Voter {
   readonly #options: VoterOptions;
   readonly #lock = new Semaphore({ unitsMax: 1, waitingMax });
   #recent = new RecentWrites();
+  /** The pages received so far of a value whose last page is still to come. */
   #staged: { readonly ballot: Ballot; readonly base: Ballot; pages: ControlRow[][]; bytes: number } | undefined;
   #state: VoterState;
 
@@ -129,12 +130,14 @@ export class Voter {
 
   async #accept(ballot: Ballot, group: Group, accept: ControlAccept): Promise<boolean> {
     const { promised, accepted } = this.#state;
+    // The leader's heartbeat repeats the accepted ballot. It is granted unless a later one has been promised.
     if (sameBallot(ballot, accepted)) return sameBallot(ballot, promised);
     const register = this.#decide({ kind: "accept", ballot, value: tables });
     if (!register) return false;
     if (accept.base && !sameBallot(accept.base, accepted)) return false;
     const pages = this.#stage(ballot, accept);
     if (!pages || accept.more) return pages !== undefined;
+    // Without a base, the pages hold the whole value, not a diff.
     const rows = accept.base ? pages.flat() : difference({ present: this.#allRows(), wanted: pages.flat() });
     const state = { ...this.#state, promised: register.promised, accepted: register.accepted, group };
     await this.#store(state, rows);

@@ -3,6 +3,7 @@ import { type NodeId, nodeId, type Targets } from "@quorumfs/core";
 import { LayoutChangeState } from "@quorumfs/proto";
 import { StoredRow } from "../cluster/stored-row.js";
 
+/** `stopping`: no new moves begin, but running ones finish. `superseded`: a later change has taken its place. */
 export const changeStates = ["moving", "stopping", "stopped", "done", "superseded"] as const;
 export type ChangeState = (typeof changeStates)[number];
 
@@ -19,7 +20,9 @@ export interface Change {
   readonly startedAtMs: number;
   /** 0 until the change has ended. */
   readonly endedAtMs: number;
+  /** The number of the layout that the change started from. */
   readonly firstLayout: number;
+  /** The number of the newest layout that one of its steps has published; at first, `firstLayout`. */
   readonly lastLayout: number;
   /** The number of partitions that get another set of DataNodes. */
   readonly movesTotal: number;

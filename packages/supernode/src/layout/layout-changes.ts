@@ -97,6 +97,7 @@ export class LayoutChanges {
       const plan = makePlan(this.view(), request);
       const isResize = plan.replicas !== plan.base.replicas;
       if (isResize) requireUpgraded();
+      // A partition that a recovery gave to its survivors must be taken over, even if its nodes stay the same.
       const hasMoves = plan.moves.length > 0 || assignmentsOf(plan.base).some((one) => one.survivors && !isMoving(one));
       const changesNoPlacement = !hasMoves && !plan.reorders && !this.#withTables(plan.tables).shardTables;
       const isNoOp = !isResize && changesNoPlacement && plan.members.length === 0;
@@ -233,6 +234,7 @@ export class LayoutChanges {
 
   #requestFor(changes: readonly RoleChange[], replicas: number | undefined): PlanRequest {
     const { state } = this.#options;
+    // Called only because it throws if N is invalid.
     if (replicas !== undefined) completeQuorum({ replicas });
     const isReplacement =
       replicas === undefined && changes.length > 0 && changes.every(({ replacedBy }) => replacedBy !== undefined);

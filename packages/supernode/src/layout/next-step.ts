@@ -52,7 +52,9 @@ export interface StepView {
   readonly stopping: boolean;
   readonly healthOf: (id: NodeId) => Health;
   readonly roleOf: (id: NodeId) => Role | undefined;
+  /** Whether the node has taken over the partition, for the move that began in this layout. */
   readonly hasSynced: (id: NodeId, partition: number, layout: number) => boolean;
+  /** Whether the node follows this layout, or a later one. */
   readonly hasLearned: (id: NodeId, layout: number) => boolean;
   /** Free space; undefined if the node has not reported it. */
   readonly freeBytes: (id: NodeId) => number | undefined;
@@ -72,6 +74,7 @@ export interface Step {
   readonly turned: number;
   /** The number of partitions that were not at their target before this step. */
   readonly remaining: number;
+  /** The number of partitions under joint quorums after this step. */
   readonly moving: number;
   /** Human-readable reasons why the change is held up. */
   readonly obstacles: readonly string[];
@@ -100,6 +103,7 @@ export function nextStep(view: StepView): Step {
   const waitsForMoreMoves = ready.length * 2 < joint.length && view.sincePublishedMs < gatherMs && turning.length === 0;
   const ended = waitsForMoreMoves ? [] : ready;
   const stillMoving = joint.length - ended.length;
+  // New moves wait until half a batch is free, so that they are worth a scan.
   const mayBegin = !view.stopping && stillMoving * 2 <= batchPartitionsMax;
   const begun = mayBegin ? choosePartitions(view, waiting, batchPartitionsMax - stillMoving, obstacles) : [];
   const toReorder = view.stopping ? [] : reordered;
@@ -147,7 +151,7 @@ function fencedNodesNeeded({ quorums: firstQuorums }: StepView, { length: replic
 function mayEnd(view: StepView, partition: number, assignment: PartitionAssignment, obstacles: Obstacles): boolean {
   const behind = assignment.joining.filter((node) => !view.hasSynced(node, partition, assignment.layout));
   for (const node of behind) if (!isAvailable(view, node)) obstacles.add(partition, targetUnavailableText(view, node));
-  // A node that is declared lost counts as fenced.
+  // A node is fenced once it knows of the move, or is declared lost: it no longer votes under the old layout.
   const isFenced = (node: NodeId): boolean => view.roleOf(node) === "lost" || view.hasLearned(node, assignment.layout);
   const unaware = assignment.nodes.filter((node) => !isFenced(node));
   const needed = fencedNodesNeeded(view, assignment.nodes);
@@ -264,6 +268,7 @@ function layoutAfter(
   change(steps.begun, (from, target) => ({ ...from, joining: target, layout: number }));
   // The order only says which node to ask first. No vote depends on it, so the partition keeps its layout number.
   change(steps.reordered, (from, target) => ({ ...from, nodes: target }));
+  // N is being changed while any old or new set has another size.
   const isResizing = assignmentsOf(layout).some(
     ({ nodes, joining }) => nodes.length !== layout.replicas || (joining.length || layout.replicas) !== layout.replicas,
   );

@@ -83,6 +83,7 @@ export interface Plan {
   readonly transfers: readonly NodeTransfer[];
   /** Counts partitions only, because a change does not wait for shards to move. */
   readonly bytesTotal: number;
+  /** The largest relative deviation of any node from its ideal share of the partitions. */
   readonly unevenness: { readonly before: number; readonly after: number };
   readonly warnings: readonly string[];
 }
@@ -98,6 +99,7 @@ export function makePlan(view: PlanView, request: PlanRequest): Plan {
   const current = destinations(layout);
   const replacements = new Map(request.replacements);
   for (const { node, replacedBy } of request.changes) if (replacedBy !== undefined) replacements.set(node, replacedBy);
+  // `held` counts running moves as completed; `heldNow` counts both their old and their new nodes.
   const held = holdings(current);
   const heldNow = holdings(assignmentsOf(layout).map(membersOf));
   checkChanges(view, request.changes);
@@ -112,6 +114,7 @@ export function makePlan(view: PlanView, request: PlanRequest): Plan {
   const chosen = request.holdersOnly && areHoldersEnough ? holders : eligible;
   if (byMachine(chosen).length < replicas) throw tooFewNodesError(chosen, replicas);
   const nodes = chosen.map(placementNode);
+  // These nodes get no new partitions unless too few others are left.
   const noMore = chosen.filter((member) => isDown(member) || view.loadOf(member.id)?.full === true);
   const planOptions = {
     replicas,

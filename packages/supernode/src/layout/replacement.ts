@@ -27,6 +27,7 @@ export interface ReplacementView {
 
 export type Replacement =
   | { readonly kind: "none" }
+  /** A replacement is due, but too few nodes are up to hold all replicas. */
   | { readonly kind: "too-few"; readonly reason: string }
   /** The nodes are back, so no more partitions should move away from them. */
   | { readonly kind: "stop"; readonly reason: string }
@@ -57,6 +58,7 @@ export function replacementDue(view: ReplacementView): Replacement {
   const stillDown = change?.without.filter((id) => healthOf(id) === "down") ?? [];
   const returned = change?.without.filter((id) => healthOf(id) === "up") ?? [];
 
+  // `displacedBy` is the node that has joined at this one's address with another store; 0 if there is none.
   const displaced = members.filter(
     ({ id, displacedBy }) =>
       displacedBy !== 0 && targetNodes.has(id) && healthOf(id) === "down" && !view.isReplacementSuspended(id),

@@ -44,6 +44,7 @@ function irreplaceableShards({ members, tables = [], healthOf, loadOf }: PlanVie
       `in ${countText(length, "partition")}, too few shards of ${schemeName(table.scheme)} are on nodes that are up`,
     ];
   });
+  // `spare` is how many more shards or copies these chunks can lose; below 0, they cannot be read now.
   const chunks = members
     .flatMap(({ id }) => loadOf(id)?.coding?.degraded ?? [])
     .reduce((sum, { spare, chunks: count }) => sum + (spare < 0 ? count : 0), 0);

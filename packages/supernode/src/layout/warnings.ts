@@ -13,6 +13,7 @@ import type { Member } from "../cluster/member.js";
 import type { Plan, PlanView } from "./planning.js";
 import { shardWarnings } from "./shard-warnings.js";
 
+/** @param holders the members that the plan may give partitions to */
 export function warningsOf(
   view: PlanView,
   plan: Omit<Plan, "warnings">,
@@ -75,6 +76,7 @@ function machineWarnings(
 function spareWarnings({ replicas }: Pick<Plan, "replicas">, holders: readonly Member[]): readonly string[] {
   // A single copy cannot be replaced, however many machines there are.
   if (replicas === 1) return [];
+  // With exactly N hosts, a spare node does not help: a replacement never puts two replicas on one host by itself.
   if (byMachine(holders).length > replicas && hostsOf(holders).length !== replicas) return [];
   const unit = holders.length > replicas ? "machines" : unitOf(holders);
   return [`every file will be on all ${replicas} ${unit}: if one fails, it cannot be replaced until another one joins`];

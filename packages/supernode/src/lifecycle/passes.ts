@@ -29,6 +29,7 @@ export interface LifecyclePassesOptions {
   readonly changes: Semaphore;
   /** Call only while holding the `changes` lock. */
   readonly settingsOf: (bucket: Bucket) => BucketSettings;
+  /** The length of a day in lifecycle rules; shortened only for tests. */
   readonly dayMs: number;
   readonly disk: Disk;
   readonly instruments: SuperNodeInstruments;
@@ -40,6 +41,7 @@ export interface LifecyclePassesOptions {
 const tableName = "lifecycle-passes";
 const errorCharsMax = 500;
 const removedKinds = ["files", "versions", "markers", "uploads"] as const;
+/** The counters of what a pass left although it was due. */
 const skippedKinds = ["locked", "changed", "failed"] as const;
 
 export class LifecyclePasses {
@@ -58,6 +60,7 @@ export class LifecyclePasses {
       unaryRoute(AdminServiceService.getLifecycle, ({ name, toRun }, call) => {
         checkCallersCluster(call, state.clusterId);
         requireMayReadSettings(call.principal, name);
+        // A caller that intends to apply the rules must also have the right to report the result.
         if (toRun) requireAccess(call.principal, { right: "admin", bucket: name });
         return changes.run(async () => {
           const bucket = state.requireBucket(name);
@@ -89,10 +92,12 @@ export class LifecyclePasses {
     if (!reportedPass) throw invalidArgument("the report has no pass");
     const last = this.lastOf(bucketId);
     const isRepeated = last?.startedAtMs === reportedPass.startedAtMs && last.endedAtMs === reportedPass.endedAtMs;
+    // Another id means that the report is about an earlier bucket of this name.
     if (isRepeated || state.requireBucket(name).id !== bucketId) return;
     const pass = { ...reportedPass, error: reportedPass.error.slice(0, errorCharsMax) };
     const ids = new Set(state.buckets.map(({ id }) => String(id)));
     const keys = Array.from(disk.table(tableName).range({ start: new Uint8Array(1) }), ({ key }) => Buffer.from(key));
+    // The same commit deletes the rows of buckets that no longer exist.
     await disk.commit([
       ...keys.filter((key) => !ids.has(key.toString())).map((key) => this.#table.write(key, undefined)),
       this.#table.write(Buffer.from(String(bucketId)), LifecyclePass.encode(pass).finish()),

@@ -73,6 +73,7 @@ export class LifecycleSchedule {
     this.#schedules = new Map();
     for (const bucket of state.buckets) {
       const { id, name, settingsRevision, deleting } = bucket;
+      // A bucket without a settings revision has never had settings, and so has no rules.
       if (settingsRevision === undefined || deleting) continue;
       const schedule = this.#scheduleOf(bucket, previousSchedules.get(id));
       this.#schedules.set(id, schedule);

@@ -42,6 +42,7 @@ export class Joins {
     const { clusterId, members, formers, revision } = state;
     const layout = state.layout?.number ?? 0;
     const { address, incarnation } = request;
+    // `admit` refuses a node whose address or id is used by one that is up. A mere presumption must not cause that.
     const healthOf = (id: NodeId) => (heartbeats.isPresumedUp(id) ? "suspect" : state.healthOf(id));
     try {
       const { member, displaced } = admit(
@@ -49,6 +50,7 @@ export class Joins {
         request,
         certificateId,
       );
+      // `fileRules` is the feature level of the DataNode's release.
       if (member.fileRules < fileRulesFor(state.storeFormat)) {
         const feature = state.storeFormat >= shardsFormat ? "erasure coding" : "bucket settings";
         const message = `this DataNode runs an earlier release, which does not know ${feature}; upgrade it`;

@@ -39,6 +39,7 @@ export interface RecoveryPlan {
   readonly lost: readonly NodeId[];
   /** The losses of this recovery only. */
   readonly losses: readonly GroupLoss[];
+  /** The number of partitions that have lost all their nodes. */
   readonly withoutSurvivor: number;
   /** The change that makes new copies. Its base is the layout that begins the recovery. */
   readonly change: Plan;
@@ -73,6 +74,7 @@ export function planRecovery(view: RecoveryView, newlyLost: readonly NodeId[]): 
     // A joining node may have copied what only the lost nodes had.
     const nodes = membersOf(assignment).filter((node) => !lost.includes(node));
     if (nodes.length === 0) withoutSurvivor += 1;
+    // A partition without survivors starts empty on a single node; the candidates take turns.
     const replacement = candidates.filter((_, index) => index === partition % candidates.length).map(({ id }) => id);
     return { nodes: nodes.length > 0 ? nodes : replacement, joining: [], layout: number, survivors: true };
   });
@@ -81,6 +83,7 @@ export function planRecovery(view: RecoveryView, newlyLost: readonly NodeId[]): 
   }
 
   const before = layout.recovery;
+  // `resizedAt` is set even if N stays the same, because a group of survivors may have another size.
   const base: Layout = {
     ...layout,
     number,

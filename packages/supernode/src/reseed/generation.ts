@@ -27,6 +27,7 @@ export async function checkGeneration(facts: GenerationFacts): Promise<boolean> 
   const { generation, memories, group } = facts;
   const published = memories.flatMap(({ cluster }) => cluster.superNodes ?? []);
   const current = Math.max(group?.generation ?? 0, ...published.map((one) => one.generation));
+  // Generation 0 means that the cluster has never had a group of SuperNodes.
   if (current === 0) return false;
   const addresses = [...new Set([...addressesOf(group), ...published.flatMap((one) => one.addresses)])];
   const answers = await Promise.all(addresses.map((address) => probe(address, facts)));

@@ -34,6 +34,7 @@ export interface ExistingStore {
   readonly identity: Identity | undefined;
   readonly members: readonly Member[];
   readonly formers: readonly FormerNode[];
+  /** The time to record for a former node whose departure the store does not know. */
   readonly leftAtMs: number;
   /** The DataNodes that the operator declares lost. */
   readonly lost?: readonly number[];
@@ -47,6 +48,7 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
   const { identity, lost = [] } = existing;
   checkOneCluster(memories, identity);
   const newest = newestOf(memories);
+  // The high part of a revision is the SuperNode's count of stored changes.
   const changes = Math.floor(newest.revision / revisionsPerChange);
   if (identity && identity.changes >= changes) return undefined;
   checkMajoritiesAnswered(newest, memories, lost);

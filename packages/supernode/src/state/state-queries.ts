@@ -205,6 +205,7 @@ export class StateQueries {
     const { clock } = this.#options;
     let reportedAtMs = clock.nowMs();
     const options = this.#windowsOptions(run, bucket);
+    // The DataNodes' counters cover whole buckets, so a query that resumes after a path cannot use them.
     const whole = options.after === "" ? await wholeBucket(options) : undefined;
     for (const window of whole?.windows ?? []) countWindow(window, this.#pageOptions(run, bucket));
     if (whole?.remaining.size === 0) return;
@@ -256,6 +257,7 @@ export class StateQueries {
   }
 }
 
+/** A query without filters, for one file. */
 const anyFile: StateQuery = {
   bucket: "",
   internal: false,

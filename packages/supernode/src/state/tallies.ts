@@ -2,7 +2,10 @@
 import type { NodeId } from "@quorumfs/core";
 import type { WindowPlan } from "./window-plan.js";
 
-/** The size of one entry of `ScanWindowResponse.tallies`. */
+/**
+ * The size of one entry of `ScanWindowResponse.tallies`: u32 partition, u32 files, u32 damaged records, u64 digest,
+ * f64 bytes.
+ */
 const tallyBytes = 28;
 
 export interface NodeTallies {
@@ -34,6 +37,7 @@ export function differingPartitions(plan: WindowPlan, reports: readonly NodeTall
   }
   for (const [partition, view] of plan.views.entries()) {
     const count = replicaCounts[partition] ?? 0;
+    // A replica sends no tally for a partition in which it has no records, so it differs from those that sent one.
     if (count > 0 && count < view.reachable.length) differing.add(partition);
   }
   return differing;

@@ -32,6 +32,7 @@ export async function wholeBucket(
   >,
 ): Promise<WholeBucket | undefined> {
   const { bucket, query, dataNodes, signal, layout, unreachable, turn } = options;
+  // The counters cannot be filtered by path or size.
   if (query.prefix !== "" || query.sizeMin > 0 || query.sizeMax !== Infinity) return undefined;
   const canAsk: WindowsOptions["canAsk"] = (node) => options.canAsk(node) && !unreachable.has(node);
   const layoutAtStart = layout();

@@ -25,7 +25,7 @@ export interface WindowPlan {
   readonly onlyView: PartitionView | undefined;
   /** How many nodes send rows. */
   readonly sources: number;
-  /** What to request from each node. The first node decides where a window ends. */
+  /** What to request from each node: one `ScanPart` per partition. The first node decides where a window ends. */
   readonly parts: ReadonlyMap<NodeId, Uint8Array>;
 }
 

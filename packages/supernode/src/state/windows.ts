@@ -68,7 +68,9 @@ export interface WindowsOptions {
   /** Nodes to skip. Nodes that fail to answer are added. */
   readonly unreachable: Set<NodeId>;
   readonly size: WindowSize;
+  /** How many more files the query wants; Infinity if it has no limit. */
   readonly filesLeft: () => number;
+  /** The query's sequence number, so that equivalent nodes take turns. */
   readonly turn: number;
   /** Limits the scan to the files of these partitions. Default: all. */
   readonly only?: ReadonlySet<number> | undefined;
@@ -137,6 +139,7 @@ export class Windows {
     if (firstNode === undefined) return { kind: "compared", window: emptyWindow(plan), until: "" };
     const first = await this.#firstResponse(plan, firstNode, range);
     if (!first) return this.#dropNode(firstNode);
+    // If this is still empty, the window reaches to the end of the bucket or prefix.
     const until = first.truncated ? first.lastPath : range.until;
     if (first.truncated && range.until === "") this.#prefetch(plan, firstNode, until);
 
@@ -304,6 +307,7 @@ function firstCut(answers: readonly Answer[], until: string): string | undefined
   return cut;
 }
 
+/** A delete marker is a tombstone that has a block: the attribute with a versioned file's history. */
 function markerAsFile(entry: RangeEntry): RangeEntry {
   const { value } = entry;
   return value && hasBlock(value) ? { ...entry, value: { ...value, tombstone: false } } : entry;
