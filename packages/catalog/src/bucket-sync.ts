@@ -18,8 +18,9 @@ export interface BucketSyncOptions extends Session {
 }
 
 interface Progress {
+  /** The position in the change feed; null until the bucket's first scan begins. */
   readonly cursor: string | null;
-  /** The path after which the scan continues; null unless a scan is in progress or due. */
+  /** The path after which the scan continues, empty at its start; null unless a scan is in progress or due. */
   readonly scanAfter: string | null;
 }
 
@@ -78,8 +79,8 @@ export class BucketSync {
 
   async #loadProgress(): Promise<Progress> {
     const { bucket, config, database, scans } = this.#options;
-    // A routine scan is skipped while another bucket is being scanned, because waiting would stall this bucket's feed
-    // too.
+    // `scanned_at` is NULL until the scan that follows a new cursor has finished. Later scans are routine, and are put
+    // off while another bucket is being scanned, because waiting would stall this bucket's feed too.
     const [progress] = await database.query<Progress>(
       `SELECT cursor, CASE
          WHEN scanned_at IS NULL THEN scan_after
@@ -91,6 +92,7 @@ export class BucketSync {
     return progress ?? { cursor: null, scanAfter: null };
   }
 
+  /** Takes a new cursor before the scan begins, so that the feed has every change that the scan misses. */
   async #startFullScan(): Promise<void> {
     const { bucket, fs, database, signal } = this.#options;
     await database.query(

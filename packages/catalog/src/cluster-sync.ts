@@ -13,6 +13,7 @@ export class ClusterSync {
   readonly #scans = new Semaphore({ unitsMax: 1 });
   /** The sync of each bucket, by bucket id. */
   readonly #runningSyncs = new Map<number, { readonly stop: AbortController; readonly ended: Promise<void> }>();
+  /** The layout whose partitions are in the tables; undefined before the first refresh, or while the cluster forms. */
   #layoutNumber: number | undefined;
   #partitionCount = 0;
 
@@ -26,6 +27,7 @@ export class ClusterSync {
     const buckets = await this.#refresh();
     for (const bucket of buckets) {
       await this.#syncBucket(bucket, signal);
+      // After each bucket, because usage is recorded only for buckets that caught up within the last minute.
       await storeUsage(database.query);
     }
     if (config.chunks) await fillChunks(this.#session);
@@ -42,6 +44,7 @@ export class ClusterSync {
     await this.#stopSyncsExcept([]);
   }
 
+  /** Stores nodes, partitions and buckets, and stops the syncs of buckets that are gone. @returns those to sync */
   async #refresh(): Promise<readonly BucketInfo[]> {
     const { config, fs, database, signal } = this.#session;
     const { nodes, layout } = await fs.status({ signal });

@@ -42,7 +42,11 @@ export class FileTable {
     );
   }
 
-  /** Makes `files` the only rows that match `scope`. Rows that are already correct are not touched. */
+  /**
+   * Makes `files` the only rows that match `scope`. Rows that are already correct are not touched.
+   *
+   * @param scope an SQL condition, in which `values` are `$4` and up
+   */
   async #replace(query: Query, files: readonly FileInfo[], scope: string, values: readonly unknown[]): Promise<void> {
     const remove = `
       DELETE FROM file WHERE bucket_id = $1 AND ${scope}
@@ -53,6 +57,7 @@ export class FileTable {
       files.map(({ version }) => version),
       ...values,
     ]);
+    // A small file is stored inline, so it has 0 chunks. For the others, NULL tells `fillChunks` to load them.
     const insert = `
       INSERT INTO file (bucket_id, path, partition, version, size, etag, modified_at, attributes, chunks)
       SELECT $1, path, partition, version, size, etag, to_timestamp(ms / 1000), attributes,

@@ -1,7 +1,10 @@
 import { type ErrorCode, QuorumError } from "@quorumfs/core";
 import pg from "pg";
 
-/** Maps SQLSTATE codes to our error codes. Any other error may be temporary, so it counts as `unavailable`. */
+/**
+ * Maps SQLSTATE codes to our error codes: in order, a refused login, a wrong password, missing rights, no such
+ * database, and a table that exists already. Any other error may be temporary, so it counts as `unavailable`.
+ */
 const errorCodes: Readonly<Record<string, ErrorCode>> = {
   "28000": "permission_denied",
   "28P01": "permission_denied",
@@ -23,6 +26,7 @@ export function leavesSessionUsable(thrown: unknown): boolean {
 
 export function postgresError(cause: unknown): QuorumError {
   const code = (cause instanceof pg.DatabaseError && errorCodes[cause.code ?? ""]) || "unavailable";
+  // A host name with several addresses fails with one error for each, and no message of its own.
   const reason: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
   return new QuorumError({ code, message: `PostgreSQL: ${QuorumError.from(reason).message}`, cause });
 }

@@ -42,6 +42,7 @@ export function serversOf(url: string, environment: Environment): readonly Postg
   const connectTimeoutMs = seconds > 0 ? seconds * 1000 : Infinity;
 
   const addresses = authority.split(",").map((address) => /^\[?(.*?)\]?(?::(\d*))?$/.exec(address) ?? []);
+  // As in libpq, a query parameter overrides the hosts or ports before the path, and those override the environment.
   const listSetting = (name: string, inAuthority: string): string[] =>
     (parameters.get(name) || (/[^,]/.test(inAuthority) ? inAuthority : setting(name)) || "").split(",");
   const hosts = listSetting("host", addresses.map(([, host = ""]) => host.replace(/%2F/gi, "/")).join());
@@ -53,6 +54,7 @@ export function serversOf(url: string, environment: Environment): readonly Postg
   const otherParameters = [...parameters].filter(
     ([name]) => !/^(host|port|ssl|ssl(mode|rootcert|cert|key))$/.test(name),
   );
+  // `localhost` in each URL is a placeholder, which the parameter `host` overrides. A path is a Unix socket: no TLS.
   return hosts.map((listedHost, index) => {
     const [host, port] = [listedHost || "localhost", (ports[index] ?? ports[0]) || "5432"];
     // Leave `/` and `:` unescaped: `pg` escapes the whole URL again if the password has a space or a bare percent sign.

@@ -8,6 +8,7 @@ import { type PostgresServer, serversOf } from "./postgres-url.js";
 
 // A statement that runs longer than this triggers a failover check. Nearly all finish sooner.
 const failoverCheckMs = 5000;
+// A process id alone could also belong to a session on another server.
 const sessionIdSql = "pid || ' ' || extract(epoch FROM backend_start)";
 
 // Keepalives release the lock if the catalog's machine disappears. The planner is steered to indexes, because a table
