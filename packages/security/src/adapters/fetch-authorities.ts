@@ -20,6 +20,7 @@ export function fetchAuthorities(address: string): Promise<readonly string[]> {
       const message = `${address} cannot be reached over TLS (${cause.message}); check the address, and that the cluster has TLS`;
       reject(new QuorumError({ code: "unavailable", message, cause }));
     };
+    // Certificates name nodes, not hosts, so any server name will do. TLS forbids an IP address as one.
     const tlsOptions = { rejectUnauthorized: false, ALPNProtocols: ["h2"], servername: "quorumfs" };
     const socket = connect({ host, port: Number(address.slice(colon + 1)), ...tlsOptions }, () => {
       const chain = authoritiesOf(socket.getPeerCertificate(true));

@@ -17,7 +17,7 @@ const pathCharsMax = 1024;
 export class RefusalLimit {
   readonly #clock: Clock;
   readonly #onOmitted: (omitted: OmittedRefusals) => void;
-  /** The number of refusals logged in the current window, by access key. */
+  /** The number of refusals in the current window, logged or not, by access key. */
   readonly #counts = new Map<string, number>();
   /** The refusals omitted in the current window, by bucket and access key. */
   readonly #omitted = new Map<string, OmittedRefusals>();

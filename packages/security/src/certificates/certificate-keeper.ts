@@ -68,7 +68,7 @@ export class CertificateKeeper implements TlsSource {
     return this.#certificate;
   }
 
-  /** The id in the certificate. */
+  /** The id in the certificate; empty, like `clusterId`, if it is not a cluster certificate. */
   get id(): string {
     return certificateNameIn(this.#certificate.chain)?.id ?? "";
   }

@@ -127,6 +127,7 @@ export function renewCertificate(options: {
   readonly publicKey: Uint8Array;
 }): Promise<IssuedCertificate> {
   const { publicKey, hosts, place } = options;
+  // An empty token asks for a renewal. The kind of node then comes from the current certificate.
   const request = { joinToken: "", publicKey, hosts: [...hosts], kind: NodeKind.NODE_KIND_UNSPECIFIED, place };
   return withSuperNode(options, (channel) =>
     channel.unary(TrustServiceService.issueCertificate, request, { timeoutMs }),

@@ -24,7 +24,7 @@ export type TokenKind = "node" | "supernode";
 export interface TokenAuthority {
   /** Default: `node`. */
   readonly kind?: TokenKind;
-  /** Secret. */
+  /** The authority's private key, which is also the key of the MAC. */
   readonly privateKey: string;
   readonly fingerprint: Uint8Array;
 }

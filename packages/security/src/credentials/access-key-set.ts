@@ -5,6 +5,7 @@ const dayKeyBytes = 32;
 
 /** Decodes the cluster's access keys from the SuperNode's response. */
 export function accessKeySetOf({ clusterId, revision, keys, dayKeys }: WatchAccessKeysResponse): AccessKeySet {
+  // `secrets` is empty for a DataNode, which gets day keys instead.
   const decodedKeys = keys.flatMap(({ key, secrets }) =>
     key ? [{ ...key, rules: parseKnownRules(key.rules), secrets }] : [],
   );

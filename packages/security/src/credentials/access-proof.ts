@@ -9,6 +9,7 @@ import { dayKeyOf, dayOf, signingKeyFor } from "./day-keys.js";
 
 export const accessHeader = "quorumfs-access";
 
+/** The format's version, the access key, the time in seconds since 1970, and the proof. */
 const headerPattern = /^1 ([A-Za-z0-9._~@+-]{3,128}) (\d{1,12}) ([0-9a-f]{64})$/;
 
 /** @param server the identity in the server's verified certificate: `datanode/ID`, or `supernode` */
@@ -32,6 +33,7 @@ export interface AccessChecks {
 export function checkAccess(text: string, { find, server, wallMs }: AccessChecks): AccessCredential {
   const [, accessKey = "", secondsText = "", proofHex = ""] = headerPattern.exec(text) ?? [];
   const seconds = Number(secondsText);
+  // A malformed header has no time to check, and fails below like an unknown key.
   if (accessKey !== "") checkSkew(seconds, wallMs);
   const credential = find(accessKey);
   const key = credential && signingKeyFor(credential, dayOf(seconds * 1000));

@@ -14,6 +14,7 @@ export interface KeyLookup {
   /** False until this node has received the access keys. */
   readonly isKnown: boolean;
   find(accessKey: string): AccessCredential | undefined;
+  /** The key that a certificate names; undefined if it is invalid, or was revoked after the certificate was issued. */
   named(name: string, issuedAtMs: number): AccessCredential | undefined;
   readonly anonymousRules: readonly AccessRule[];
 }
@@ -36,6 +37,7 @@ export function gatewayKeyName(certificateId: string): string {
   return `gateway-${certificateId}`;
 }
 
+/** A caller that may do everything, because the cluster does not require TLS and so cannot demand credentials. */
 const trusted: Principal = { kind: "trusted" };
 
 /** Authenticates callers. */
@@ -54,6 +56,7 @@ export class Callers {
    * @throws QuorumError `permission_denied` if the credentials are invalid
    */
   identify({ proved, identity }: CallContext): () => Principal {
+    // `proved` is what TLS has verified, and is undefined over plaintext. `identity` holds the caller's own headers.
     if (!proved) return () => this.#withoutTls();
     if (proved.fault !== undefined) throw denied(`the caller is refused: ${proved.fault}`);
     const { name, issuedAtMs } = proved;

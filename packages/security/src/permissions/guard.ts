@@ -214,6 +214,7 @@ function checkPermission(permission: RoutePermission, principal: Principal, requ
     return;
   }
   const access = permission.access(request);
+  // `access` is undefined if the request is about all buckets. `observe` reveals the names of all files anyway.
   if (mayInCluster(principal, "observe") && (access === undefined || access.right === "list")) return;
   if (access) requireAccess(principal, access);
   else throw notAllowed(principal, "to see all buckets; name one");

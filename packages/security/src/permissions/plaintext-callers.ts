@@ -16,6 +16,7 @@ export class PlaintextCallers {
 
   record({ peer, identity }: CallContext, path: string): void {
     const address = peer.slice(0, Math.max(0, peer.lastIndexOf(":")));
+    // 0 stands for a client, which claims no node id.
     const node = Number(/^\d{1,9}$/.exec(identity.get("quorumfs-node") ?? "")?.[0] ?? 0);
     const key = `${address} ${node}`;
     this.#callers.delete(key);
