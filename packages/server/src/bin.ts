@@ -41,6 +41,7 @@ async function start(config: ServerConfig): Promise<Running> {
     if (waitingFor === undefined) sendJson(response, { status: "ready" });
     else sendJson(response, { status: "waiting", waitingFor }, 503);
   };
+  // On loopback, other names in the Host header are refused unless listed. Elsewhere, an empty list allows any name.
   const http = await serveHttp({
     host: listen,
     port: self.port + portOffsets.server,
@@ -52,6 +53,7 @@ async function start(config: ServerConfig): Promise<Running> {
     },
     log,
   });
+  // Closing stops up to three processes, one after the other.
   return {
     ended: server.run(),
     closeTimeoutMs: 3 * stopGraceMs + 5000,

@@ -30,6 +30,7 @@ export async function createKeyAndBuckets(
     await cluster.keys.set(keyName, { pair });
   } catch (thrown) {
     const { code, message } = QuorumError.from(thrown);
+    // `precondition_failed`: the key was revoked, or another key has this pair. A retry would not help.
     if (code !== "precondition_failed") throw thrown;
     skip(message);
   }

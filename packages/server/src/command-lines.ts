@@ -18,6 +18,7 @@ export function commandLine(role: Role, config: ServerConfig, context: LaunchCon
     "log-format": config.logFormat,
     ...roleSettings(role, config, context),
   };
+  // An empty value leaves the flag out.
   const nonEmptySettings = Object.entries(settings).filter(([, value]) => value !== "");
   return [...nonEmptySettings.map(([name, value]) => `--${name}=${value}`), ...config.passedOn[role]];
 }

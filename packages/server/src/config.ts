@@ -138,6 +138,7 @@ function parsePeer(text: string, portDefault: number): Peer {
   return { host, port: checkPort(`the port of ${host}`, Number(port ?? portDefault), portOffsets.s3Metrics) };
 }
 
+/** This machine's entry in `--peers`. If `--host` names none of them, it is an unlisted machine, which only joins. */
 function findSelf(peers: readonly Peer[], flags: { host: string | undefined; port: number }, machine: Machine): Peer {
   const firstLabel = (name: string) => name.toLowerCase().split(".")[0];
   const isThisMachine = (host: string): boolean =>

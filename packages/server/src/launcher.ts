@@ -30,6 +30,7 @@ export async function prepareLaunch(role: Role, options: LaunchOptions, signal: 
     const isFounding = !config.reseeds && !directory.has(role, "authority", "cluster-id");
     return { args: commandLine(role, config, { isFounding, secretFile }), join: "" };
   }
+  // A SuperNode that already has the cluster's authority needs only the addresses of the others.
   const join = directory.isEnrolled(role) ? endpointsOf(config).join(",") : await joinWithToken(role, options, signal);
   await directory.setSuperNodeJoining(true);
   return { args, join };

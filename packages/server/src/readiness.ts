@@ -41,9 +41,10 @@ export async function readinessObstacle(
   return countedNodes.every(({ state }) => state === "up") ? shardObstacle(status) : undefined;
 }
 
+/** What erasure coding still has to do. `coding` is absent while no bucket uses it. */
 function shardObstacle({ coding, nodes }: ClusterStatus): string | undefined {
   if (!coding) return undefined;
-  // Chunks that cannot be read cannot be repaired either.
+  // `spare` is -1 for chunks that cannot be read. They cannot be repaired either, so waiting would not help.
   if (coding.degraded.some(({ spare }) => spare >= 0)) return "missing shards to be repaired";
   const hasAllReports = !coding.scanning && nodes.every(({ load }) => !load || load.coding);
   return hasAllReports ? undefined : "the DataNodes to check their shards";

@@ -38,6 +38,7 @@ async function tryToRebalance(
   if (ownNodes.every(({ id }) => shares.some(({ node, partitions }) => node === id && partitions > 0)))
     return undefined;
   if (status.change) return "files are being moved";
+  // Undefined keeps the number of copies, which is only ever raised here.
   const replicas = status.replicas < config.replicas ? config.replicas : undefined;
   if (!config.rebalances) {
     const command = `quorumfs layout apply${replicas === undefined ? "" : ` --replicas ${replicas}`}`;

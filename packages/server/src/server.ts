@@ -37,6 +37,7 @@ const retryMs = 500;
 const confirmAfterMs = 1000;
 const remindEveryMs = 30_000;
 
+/** `left`: it was removed from the cluster, and is not restarted. An error: it has failed, and is being restarted. */
 type ProcessState = "starting" | "serving" | "left" | QuorumError;
 
 export class Server {
@@ -46,6 +47,7 @@ export class Server {
   /** In the order in which they were started. */
   readonly #supervisors: Supervisor<Supervised>[] = [];
   readonly #states = new Map<Role, ProcessState>();
+  /** Whether the access key and the buckets in the settings have been created. */
   #isBootstrapped = false;
   #waitingFor: string | undefined = "its start";
   #loggedAtMs = 0;
@@ -110,6 +112,7 @@ export class Server {
     while (!signal.aborted) {
       const [failure, answers] = await Promise.all([this.#access.client().then(noop, errorOf), this.#askPeers()]);
       if (!failure) return log.info("server.joining", { cluster: directory.clusterId });
+      // Founding is considered only if no SuperNode is available. Any other failure may come from an existing cluster.
       const obstacle =
         failure.code === "unavailable" ? foundingObstacle(this.state, answers) : `a SuperNode: ${failure.message}`;
       if (obstacle === undefined) {

@@ -53,6 +53,7 @@ export class DataDirectory {
 
   /** Whether a process has what it needs to start without a join token. */
   isEnrolled(role: Role): boolean {
+    // A joining SuperNode writes this file after it has stored the cluster's authority.
     if (role === "supernode") return this.has(role, "authority", "tls-mode");
     // Each disk has its own certificate, but reading a failed disk may hang, so check the roster of disks instead.
     return this.has(role, "tls", "certificate.json") || this.has(role, "disk-roster");
@@ -97,6 +98,7 @@ export class DataDirectory {
     const { dataDirectory, disks, secretFile } = this.#config;
     mkdirSync(dataDirectory, { recursive: true, mode: 0o700 });
     process.once("exit", lockFile(this.path("lock")));
+    // `records` is the store of a DataNode, and `control` that of a SuperNode.
     if (this.has("records") || this.has("control")) {
       throw invalidArgument(
         `${dataDirectory} holds the store of a single process; move it to datanode or supernode in there`,

@@ -54,6 +54,7 @@ await runBinary({
     // An error during startup fails the start itself, so this rejection may have no other handler.
     ended.catch(noop);
     const system = { clock: systemClock(), random: systemRandom(), log };
+    // The SuperNodes that this one knows from its store. Without such a record, only `--join` tells of others.
     const { group } = readVoter(disk);
     const hasPeers = group ? group.members.length > 1 : (config.superNode.join ?? []).length > 0;
     const security = await openTls({
@@ -67,6 +68,7 @@ await runBinary({
     if (!security && config.tls.names.length > 0) {
       log.warn("tls.name-unused", { reason: "--tls-name has no effect, because this cluster has no TLS" });
     }
+    // Set in the modes `optional` and `required`. `security` is also set if TLS was once on and is now off.
     const requiredTls = demandedTls(security);
     const certificate =
       config.console && (await consoleCertificate(config.console, { ...system, security: requiredTls }));

@@ -25,6 +25,7 @@ export function consoleHosts(settings: ConsoleSettings | undefined): readonly st
   return isWildcard(host) || isLoopback(host) ? names : [host, ...names];
 }
 
+/** What the console needs from the SuperNode's process: ports as in `core/src/ports`, not TCP ports. */
 export interface ConsolePorts extends Pick<ConsoleOptions, "network" | "clock" | "random" | "log" | "version"> {
   /** The SuperNode's address. */
   readonly address: string;
