@@ -96,6 +96,7 @@ export class FileSystem {
     return inode;
   }
 
+  /** The inode for what is at `path` now, if anything. `stat` replaces the request that looks for a file there. */
   async #find(path: string, call: Call, stat?: StatFile): Promise<Inode | undefined> {
     const known = this.inodes.at(path);
     if (known?.isDirty) return known;
@@ -236,6 +237,7 @@ export class FileSystem {
   async removeDirectory(place: NameInDirectory, call: Call): Promise<void> {
     const path = this.#pathOf(place);
     const prefix = directoryPrefix(path);
+    // One entry may be the directory's own marker, so it takes two to tell whether there is anything else.
     const entries = await this.#remote.list(prefix, { count: 2 }, call);
     const isEmpty = entries.every((entry) => entry.path === prefix) && unsavedIn(this.#context, path).length === 0;
     if (!isEmpty) throw new SystemError("ENOTEMPTY");
@@ -299,6 +301,7 @@ export class FileSystem {
   async #ensureMarker(directory: Inode, call: Call): Promise<void> {
     if (directory.file || directory.path === "") return;
     const time = editsOf("directory", { mtimeNs: directory.stat.mtimeNs });
+    // A key that may delete but not write goes on without the marker.
     await directory.exclusive(call, () => directory.edit(time, call)).catch(ignore("permission_denied"));
   }
 

@@ -57,6 +57,7 @@ export class InodeTable {
   constructor(context: InodeContext, kernel: KernelCache) {
     this.#context = context;
     this.#kernel = kernel;
+    // The root, which is never forgotten.
     this.add("", "directory").lookups = Infinity;
   }
 
@@ -98,6 +99,7 @@ export class InodeTable {
     return inode;
   }
 
+  /** Lets the inode be cached from now on, unless its path has changed since `epoch`. */
   refresh(inode: Inode, epoch: number): void {
     const validMs = this.#isWatched ? watchedValidMs : unwatchedValidMs;
     inode.freshUntilMs = this.hasChanged(inode.path, epoch) ? 0 : this.#context.clock.nowMs() + validMs;
@@ -147,6 +149,7 @@ export class InodeTable {
   onFeedChange(filePath: string, version: number): void {
     const path = filePath.replace(/\/$/, "");
     const inode = this.at(path);
+    // The file `a` and the marker `a/` count their versions separately, so compare only within the same kind.
     if (inode?.file && version <= inode.file.version && (inode.kind === "directory") === (path !== filePath)) return;
     this.noteChange(path);
     if (inode) this.expire(inode);

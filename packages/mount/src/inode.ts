@@ -81,7 +81,9 @@ export class Inode {
   hasConflict = false;
   #draft: Draft | undefined;
   #streaming: StreamingPut | undefined;
+  /** Unsaved changes to the attributes, which are stored together with the draft. */
   #edits: Edits = {};
+  /** Reads the stored version, on top of which the draft lies. */
   #reader: Reader | undefined;
   /** After an append, reads use the latest version, so that they include the appends of other machines. */
   #readsLatest = false;
@@ -207,6 +209,7 @@ export class Inode {
     const draft = this.#beginChange();
     if (offset !== draft.size || this.isRemoved) this.#stopStreaming();
     draft.write(offset, bytes);
+    // Only the write that completes the first chunk starts a streaming put.
     if (draft.isSequential && offset < chunkBytesMax && draft.size >= chunkBytesMax) this.#startStreaming(draft);
     this.#streaming?.wake();
   }
@@ -267,6 +270,7 @@ export class Inode {
     const path = directoryPrefix(this.path);
     const marker = { content: () => new Uint8Array(0), attributes };
     let file = this.file && (await remote.edit(path, edits, this.file, call));
+    // Create the marker. If another machine has just done so, edit that one, which may in turn be gone again.
     while (!file) {
       file = await remote.put(path, marker, call).catch(ignore("precondition_failed"));
       file ??= await remote.edit(path, edits, undefined, call);
@@ -308,6 +312,7 @@ export class Inode {
     throw new SystemError("ESTALE");
   }
 
+  /** One attempt to store the draft. `small` is its whole content, if that is small enough to be stored inline. */
   async #put(draft: Draft, small: Uint8Array | undefined, call: Call): Promise<FileInfo> {
     const { remote } = this.#context;
     const { path, file: base } = this;
@@ -316,9 +321,11 @@ export class Inode {
     const streamed = await this.#streaming?.finish(call).finally(() => (this.#streaming = undefined));
     if (streamed) return streamed;
     const contentFrom = (offset: number) => () => small ?? draft.pieces(offset, this.#readBase(call));
+    // A large file that has only grown is appended to, so that it need not be sent again.
     if (base && base.size >= chunkBytesMax && draft.size > base.size && draft.isUnchangedUpTo(base.size)) {
       const grown = await remote.extend(path, { base, content: contentFrom(base.size) }, call);
       const file = await remote.edit(path, this.#edits, grown, call);
+      // Another machine may have replaced or deleted the file since the append. Then keep the version that we wrote.
       return file?.etag === grown.etag ? file : grown;
     }
     return this.#replace(contentFrom(0), call);
@@ -379,6 +386,7 @@ export class Inode {
     return (this.#draft ??= new Draft(scratch, this.file?.size ?? 0));
   }
 
+  /** Does nothing once there is a draft, so call it before the first change if the stored content is still needed. */
   async #openReader(call: Call): Promise<void> {
     if (this.#reader || this.isDirty || !this.file?.size) return;
     const handle = this.isRemoved ? undefined : await this.#context.remote.open(this.path, call);

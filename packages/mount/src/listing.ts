@@ -72,6 +72,7 @@ export class Listing {
     return listed.flatMap(({ path, file }): DirectoryEntry[] => {
       const name = path.slice(prefix.length).replace(/\/$/, "");
       this.#fileNames = this.#fileNames.filter((other) => name.startsWith(other));
+      // A name comes twice if a file hides a directory, or if a stored file also has unsaved changes.
       if (this.#fileNames.includes(name) || !isValidName(name)) return [];
       if (path.endsWith("/")) return [{ name, kind: "directory" }];
       this.#fileNames.push(name);

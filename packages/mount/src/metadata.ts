@@ -89,6 +89,7 @@ export function isExtended(name: string): boolean {
 /** The values of extended attributes are bytes. Percent-encoding keeps plain text readable for other clients. */
 export function encodeValue(value: Buffer): string {
   const escape = (byte: string): string => `%${byte.charCodeAt(0).toString(16).padStart(2, "0")}`;
+  // Escapes `%` and every byte that is not printable ASCII.
   return value.toString("latin1").replace(/[^ -$&-~]/g, escape);
 }
 

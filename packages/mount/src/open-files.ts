@@ -54,6 +54,7 @@ export class OpenFiles {
   readonly #awaitingRetry = new Set<string>();
   /** Aborts the stores at shutdown. They do not use the caller's signal, because they outlive an interrupted call. */
   readonly #shutdown = new AbortController();
+  /** Counts the progress reports of all stores, so that `close` can tell whether they have stalled. */
   #progress = 0;
 
   constructor(context: InodeContext, inodes: InodeTable, options: OpenFilesOptions) {
@@ -78,6 +79,7 @@ export class OpenFiles {
     });
   }
 
+  /** Checks by a vote that the inode is the current version of its path, unless it has unsaved changes. */
   async #validate(inode: Inode, caller: Caller): Promise<void> {
     const { path } = inode;
     const key = `${caller.pid}:${path}`;
@@ -154,6 +156,7 @@ export class OpenFiles {
         if (!inode.isRemoved && inode.scratchBytes > (largest?.scratchBytes ?? 0)) largest = inode;
       }
       if (usedBytes < this.#options.scratchBytesMax) return;
+      // Only deleted files hold the space, and those cannot be stored.
       if (!largest) throw new SystemError("ENOSPC");
       await this.sync(largest, call).catch((thrown: unknown) => {
         // A conflict in another file also frees its scratch space. It is reported when that file is closed.

@@ -177,6 +177,7 @@ export class Remote {
     for (let file = known ?? (await this.stat(path, call)); file; file = await this.stat(path, call)) {
       // The mode includes the file type. If a link has become a file meanwhile, or the reverse, do not change it back.
       if (edits.mode !== undefined && kindOfFile({ mode: edits.mode }) !== kindOfFile(file.attributes)) break;
+      // After a conflict or an unknown outcome, the loop reads the file again and applies the edits to that version.
       const [attributes, ifVersion] = [edited(withMtime(file), edits), file.version];
       const result = await this.#retry(call, (attemptOptions) =>
         this.#cluster.setAttributes(this.nameOf(path), attributes, { ...attemptOptions, ifVersion }),
@@ -217,6 +218,7 @@ export class Remote {
         return await this.#retry(call, (attemptOptions) => attempt({ ...attemptOptions, ...repeat }));
       } catch (thrown) {
         if (!(thrown instanceof QuorumError)) throw thrown;
+        // If an earlier attempt may have taken effect, report that instead of the cancellation.
         if (thrown.code === "cancelled") throw unknown ?? thrown;
         const { requestId } = thrown.details;
         if (thrown.code !== "unknown_outcome" || requestId === undefined || call.signal.aborted) throw thrown;

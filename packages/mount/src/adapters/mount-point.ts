@@ -80,6 +80,7 @@ export class MountPoint {
     if (noExec) options.push("noexec");
     try {
       if (uid === 0) {
+        // `run` passes `fd` on as descriptor 3. `-i` skips the `mount.fuse` helper, and `-n` leaves /etc/mtab alone.
         options.push("fd=3", "rootmode=40000", `user_id=${uid}`, `group_id=${gid}`);
         await run("mount", ["-i", "-n", "-t", "fuse.quorumfs", "-o", options.join(), "--", source, this.path], fd);
       } else {

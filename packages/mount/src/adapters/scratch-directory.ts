@@ -30,6 +30,7 @@ export function scratchDirectory(directory: string): Scratch {
  */
 function createInMemory(directory: string, memory: { freeBytes: number }): ScratchFile {
   let buffer = Buffer.alloc(0);
+  // Set once the content has moved to disk. The buffer is never truncated: a draft reads only its written ranges.
   let file: ScratchFile | undefined;
   const resize = (bytes: number): void => {
     memory.freeBytes += buffer.length - bytes;

@@ -99,6 +99,7 @@ export class Request {
 export function openModeOf(
   flags: number,
 ): Required<OpenMode> & { readonly isExclusive: boolean; readonly syncs: boolean } {
+  // 0 is O_RDONLY, 1 O_WRONLY and 2 O_RDWR. O_TRUNC (0o1000) changes the file even with O_RDONLY.
   const access = flags & 3;
   return {
     reads: access !== 1,
@@ -112,6 +113,7 @@ export function openModeOf(
 
 /** Decodes `fuse_setattr_in`. Access times are not stored. */
 export function changesOf(request: Request): Partial<Metadata> & { readonly size?: number; readonly isOpen: boolean } {
+  // Tests a FATTR_* bit. Bit 6 says that the call came through an open file, as `ftruncate` does.
   const has = (bit: number): boolean => (request.u32(0) & (1 << bit)) !== 0;
   return {
     ...(has(0) && { mode: request.u32(68) }),
@@ -162,6 +164,8 @@ export function initReply(request: Request, { localLocks }: { readonly localLock
   const all = Object.values(features).reduce((flags, flag) => flags | flag);
   // If we do not ask for lock requests, the kernel handles locks locally.
   const flags = request.u32(12) & (localLocks ? all & ~(features.posixLocks | features.flockLocks) : all);
+  // `fuse_init_out`: version, the kernel's own read-ahead, flags, default background limits, largest write, time
+  // granularity in ns, pages per request.
   return struct(7, 31, request.u32(8), flags, 0, writeBytesMax, 1, writeBytesMax / pageBytes, 0n, 0n, 0n, 0n);
 }
 
@@ -196,6 +200,7 @@ export function openReply(handle: number, { isDirect = false, keepsCache = false
   return struct(BigInt(handle), Number(isDirect) | (Number(keepsCache) << 1) | (Number(skipsFlush) << 5), 0);
 }
 
+/** Encodes `fuse_kstatfs`. The numbers of total and free inodes are reported as 0. */
 export function spaceReply({ totalBytes, freeBytes }: Space): Buffer {
   const blocks = (bytes: number): bigint => BigInt(Math.floor(bytes / pageBytes));
   const [total, free] = [blocks(totalBytes), blocks(freeBytes)];
@@ -204,6 +209,7 @@ export function spaceReply({ totalBytes, freeBytes }: Space): Buffer {
 
 const entryReplyBytes = 128;
 
+/** An entry reply, the 24 bytes of `fuse_dirent`, and the name padded to a multiple of 8. */
 export function directoryEntryBytes({ name }: DirectoryEntry): number {
   return entryReplyBytes + 24 + 8 * Math.ceil(Buffer.byteLength(name) / 8);
 }
@@ -228,14 +234,17 @@ export function expireAttributesNotification(id: number): Uint8Array[] {
   return message(0n, 2, [struct(BigInt(id), -1n, 0n)]);
 }
 
+/** FUSE_NOTIFY_INVAL_INODE. The length 0 means up to the end of the file. */
 export function expirePagesNotification(id: number, offset: number): Uint8Array[] {
   return message(0n, 2, [struct(BigInt(id), BigInt(offset), 0n)]);
 }
 
+/** FUSE_NOTIFY_STORE, at offset 0. */
 export function storePagesNotification(id: number, content: Uint8Array): Uint8Array[] {
   return message(0n, 4, [struct(BigInt(id), 0n, content.length, 0), content]);
 }
 
+/** FUSE_NOTIFY_INVAL_ENTRY, with the flag FUSE_EXPIRE_ONLY unless `evict` is set. */
 export function expireNameNotification(directory: number, name: string, evict: boolean): Uint8Array[] {
   const bytes = Buffer.from(`${name}\0`);
   return message(0n, 3, [struct(BigInt(directory), bytes.length - 1, Number(!evict)), bytes]);

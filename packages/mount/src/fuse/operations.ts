@@ -26,7 +26,9 @@ export type Operation = (request: Request, caller: Caller) => Reply | Promise<Re
 type Answered = Exclude<keyof typeof opcodes, "forget" | "batchForget" | "interrupt">;
 
 const renameNoReplace = 1;
+// FUSE_WRITE_CACHE: the kernel is writing back cached pages, which belong at their own offset.
 const writeFromCache = 1;
+// F_UNLCK, the one lock type that is not refused.
 const unlock = 2;
 const [xattrCreate, xattrReplace] = [1, 2];
 
@@ -53,6 +55,7 @@ class Handles<Value> {
   }
 }
 
+/** Offsets into a request's body are those of its `fuse_*_in` struct in `linux/fuse.h`. File names come after it. */
 export function operationsOf(fs: FileSystem, options: { readonly localLocks: boolean }): Record<Answered, Operation> {
   const { inodes, files } = fs;
   const openFiles = new Handles<OpenFile>();

@@ -91,6 +91,7 @@ export class Session {
 
   /** Handles one request. The caller may reuse `bytes` afterwards. */
   receive(bytes: Uint8Array): void {
+    // Node.js serves small buffers from a pool of its own.
     const copy =
       bytes.length < Buffer.poolSize / 2 ? Buffer.allocUnsafe(bytes.length) : plainBuffers.take(bytes.length);
     copy.set(bytes);
