@@ -55,6 +55,7 @@ export function encryptionKeyFile(path: string, { create }: { readonly create: b
 function checkContents({ path, nodes, replicas }: { path: string; nodes: number; replicas: number }): void {
   const entries = readdirSync(path).filter((name) => name !== "logs");
   if (entries.length === 0) return;
+  // 0 stands for an entry that is not a DataNode's directory.
   const ids = entries.map((name) => Number(dataNodeDirectory.exec(name)?.[1] ?? 0));
   const highestId = Math.max(0, ...ids);
   const otherDirAdvice = "choose another --data-dir";

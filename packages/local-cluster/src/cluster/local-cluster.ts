@@ -81,6 +81,7 @@ export class LocalCluster implements AsyncDisposable {
   readonly #dataNodes: Member[];
   #snapshots = 0;
   readonly #clients: QuorumFs[] = [];
+  /** Shared by all clients, and cut only by `close`, to end any connection that is still open. */
   readonly #clientPower = new Power();
   /** The client that this class uses to query the SuperNode. */
   #admin: Promise<QuorumFs> | undefined;

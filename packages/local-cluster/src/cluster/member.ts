@@ -141,6 +141,7 @@ export class Member {
    */
   kill(): Promise<void> {
     this.#starting.abort();
+    // Cut the power now, and again in the queue, in case a start that is ahead of us still succeeds.
     this.#running?.power.cut();
     return this.#enqueue(async () => {
       const running = this.#takeRunning();
@@ -199,6 +200,7 @@ export class Member {
     const log = deps.log.child({ member: partyName(party) });
     const onFatal = (error: QuorumError): void => {
       log.error("member.failed", { error });
+      // `storeFault` means that the node may not go on with this store. After any other error, it stays stopped.
       if (error.details.storeFault !== undefined) void this.#enqueue(() => this.#reboot());
       else {
         this.#failure = error;

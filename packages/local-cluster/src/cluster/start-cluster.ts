@@ -92,12 +92,14 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
     parties: new Map(),
   };
   const basePort = await freePorts({ host, count: nodes + superNodeCount, random });
+  // The first SuperNode gets the base port, the DataNodes the next ones, and further SuperNodes those after them.
   const candidatePorts = Array.from(
     { length: superNodeCount },
     (_, index) => basePort + (index === 0 ? 0 : nodes + index),
   );
   const ports = await superNodePorts(dataDir, candidatePorts);
   const endpoints = ports.map((port) => `${host}:${port}`);
+  // The metrics of each SuperNode since its latest start. The console shows the leader's.
   const metrics: Metrics[] = [];
   const superNodes = ports.map((port, index) =>
     superNodeMember({

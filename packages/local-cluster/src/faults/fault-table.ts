@@ -100,6 +100,7 @@ export class FaultTable {
   }
 
   isCut(from: Party, to: Party): boolean {
+    // Recognizes a cut by its function: calling `judge` could use up a drop or a random number.
     for (const rule of this.#rules) if (applies(rule, from, to) && rule.judge === cutAll) return true;
     return false;
   }

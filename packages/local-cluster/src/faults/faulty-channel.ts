@@ -47,6 +47,7 @@ export class FaultyChannel implements Channel {
       const link = new FaultyLink(this.#link(), fail);
       const cancelTimer = this.#deadline(options.timeoutMs, fail);
       const removeAbortListener = onAbort(options.signal, () => fail(cancelled()));
+      // A caller without power gets no answer at all, so the promise never settles.
       const unwatchPower = this.#power.onCut(() => finish(() => undefined));
       link.outbound.send(() => {
         this.#inner.unary(method, request, { ...options, signal: stop.signal }).then(

@@ -45,6 +45,7 @@ export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
 
   write(message: Out): boolean {
     if (this.#ended) return true;
+    // Stays true if the message is delayed or lost, so only a message that passes at once can cause back-pressure.
     let hasRoom = true;
     this.#link.outbound.send(() => {
       hasRoom = this.#inner.write(message);

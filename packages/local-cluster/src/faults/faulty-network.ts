@@ -38,6 +38,8 @@ export class FaultyNetwork implements Network {
 
   connect(options: ConnectOptions): Channel {
     const { inner, self, parties, faults, clock, power } = this.#options;
+    // The caller's end applies the faults of both directions. It looks the peer up for each call, because a member
+    // enters `parties` only once it listens.
     const link = () => ({ self, peer: parties.get(options.address), faults, clock });
     return new FaultyChannel(inner.connect(options), link, power);
   }

@@ -132,6 +132,7 @@ export class ProcessCluster implements AsyncDisposable {
   readonly #clock: Clock;
   /** In the order in which they were started. */
   readonly #supervisors: Supervisor<MemberProcess>[] = [];
+  /** Tells a member's supervisor that its process has died. A member has an entry from its first start on. */
   readonly #exitListeners = new Map<ProcessMember, (exit: Exit) => void>();
   #onExitDuringStart: ((error: QuorumError) => void) | undefined;
   #closing: Promise<void> | undefined;
@@ -232,6 +233,7 @@ export class ProcessCluster implements AsyncDisposable {
     const isUp = (id: Party) => nodes.some((node) => node.id === id && node.state === "up");
     if (!ready) throw new QuorumError({ code: "unavailable", message: condition });
     if (!this.dataNodes.every(({ party }) => isUp(party))) return false;
+    // The file need not exist: `not_found` also takes a quorum.
     return client.stat("files/.ready", { timeoutMs: 2_000 }).then(
       () => true,
       (error: unknown) => QuorumError.from(error).code === "not_found",
