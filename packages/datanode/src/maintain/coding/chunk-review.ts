@@ -1,7 +1,14 @@
 /**
  * Moves chunks one step toward their target placement (PROTOCOL.md, "Erasure coding"), and schedules each one's next
- * check. The "driver" is the one holder that computes a chunk's missing pieces and reports its state. A KEEP notice
- * tells a holder that a version references the chunk.
+ * check.
+ *
+ * - A "piece" is a full copy of a chunk or one of its shards. It is "surplus" if it is not in the final placement.
+ * - The "driver" is the one holder that computes a chunk's missing pieces and reports its state.
+ * - A KEEP notice tells a holder that a version references the chunk.
+ * - `spare` is how many more pieces a chunk can lose: undefined if it has lost none, and -1 if it is unreadable.
+ * - `isWaiting`: the chunk should become shards, but stays as copies for now. `isYoung`: it is not old enough yet.
+ * - A `tally` is what one chunk adds to the byte counts in this node's coding status.
+ * - `withBlocks` also asks the holders for block checksums, which are needed to read the chunk.
  */
 import { type Clock, includesPiece, type NodeId } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
@@ -71,8 +78,9 @@ export class ChunkReview {
   }
 
   /**
-   * Sends missing pieces and drops surplus ones where possible. @returns tasks for the chunks that must be checked
-   * again
+   * Sends missing pieces and drops surplus ones where possible.
+   *
+   * @returns tasks for the chunks that must be checked again
    */
   async advance(tasks: readonly Task[], signal: AbortSignal): Promise<readonly Task[]> {
     const { store, survey, delivery } = this.#options;

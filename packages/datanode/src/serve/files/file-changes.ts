@@ -45,7 +45,9 @@ export class FileChanges {
     const { bucket, path, manifest, mayHaveRun } = request;
     const owner = { bucket: bucket.id, path };
     if (bucket.versioning || hasBlock(value)) {
-      // Older versions keep their chunks. Those are retired only by the sweep that follows a version's removal.
+      // The file is versioned: its bucket is, or its value carries version metadata (a "block"). With `adds`, the
+      // notice protects the new version's chunks and retires none. The chunks of an older version are retired only by
+      // the sweep that follows its removal.
       const createdVersion = { ...value.version, counter: version };
       if (ranges) this.#options.notices.notifyAll({ owner, version: createdVersion, ranges, adds: true });
       return;

@@ -53,8 +53,11 @@ export class Floors {
   }
 
   /**
-   * Replaces each damaged floor with this node's ceiling: every floor was once a promise, so none was higher. This
-   * takes effect at once, because a restart before the writes are durable cannot arrive at a lower floor.
+   * Replaces each damaged floor with `ceiling`. This takes effect at once, because a restart before the writes are
+   * durable cannot arrive at a lower floor.
+   *
+   * @param ceiling an upper bound on all ballot counters that this node has ever promised. Every floor was once such a
+   *   counter, so the lost floor was not higher.
    */
   repair(ceiling: number): readonly TableWrite[] {
     const writes: TableWrite[] = [];

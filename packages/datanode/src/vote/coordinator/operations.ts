@@ -45,11 +45,15 @@ export interface MutateRequest extends FileRequest {
   readonly lock?: VersionLock | undefined;
 }
 
+/**
+ * A change to a versioned file. The caller plans it from what it knows of the file, and it applies only if that is
+ * still true.
+ */
 export interface UpdateRequest extends Omit<MutateRequest, "intent"> {
   readonly intent: Update;
 }
 
-/** The outcomes of an update that its planner handles; the others are errors. */
+/** The outcomes of an update that its caller handles; the others are errors. `outdated`: it must be planned again. */
 export type UpdateResult = Extract<MutationOutcome, { kind: "applied" | "condition_failed" | "outdated" }> & {
   readonly place: FilePlace;
 };
@@ -81,6 +85,10 @@ export interface ReadResult {
   readonly place: FilePlace;
 }
 
+/**
+ * Asks for an identity round: a new vote on the file's current value, after which no earlier, unfinished proposal can
+ * be chosen.
+ */
 export interface SettleRequest extends FileRequest {
   /** If the file never existed, creates a tombstone so that there is a value to vote for. */
   readonly orTombstone?: boolean;

@@ -160,7 +160,7 @@ describe("MaintenanceService", () => {
     expect(chunks.verified).toEqual([]);
   });
 
-  test("a new rate applies from the current position; an invalid one is refused and changes nothing", async () => {
+  test("a scrub changes rate without restarting; an invalid rate is refused and changes nothing", async () => {
     chunks.chunks = 100;
     await startScrub();
     await clock.pass(1500);

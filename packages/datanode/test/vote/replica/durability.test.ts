@@ -114,7 +114,7 @@ describe("nothing that a crash could undo is exposed", () => {
     expect(await ask(replica, "a", accept(2))).toEqual({ kind: "nack", promised: ballot(3), floor: 0 });
   });
 
-  test("the floor raised by an erasure does not apply to the partition's other files until it is durable", async () => {
+  test("erasing a tombstone raises the ballot floor for other files only once the erase is durable", async () => {
     const { disk, clock, ballots, subject } = start();
     ballots.send("tombstone", "a", accept(9, tombstoneOf(9)));
     clock.endTurns();

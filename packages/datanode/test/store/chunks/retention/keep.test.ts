@@ -79,7 +79,7 @@ describe("KEEP", () => {
     expect(node.store.usage()).toMatchObject({ chunks: 3, uploadingBytes: 0 });
   });
 
-  test("retires a version that has more chunks than fit into one change", async () => {
+  test("retires a version that has more chunks than fit into one update of the chunk index", async () => {
     const node = await start();
     await Promise.all(Array.from({ length: 1100 }, (_, index) => node.put(keyOf(1, index), bytesOf(1, 10))));
     await node.store.keep(owner, version(1), [range(1, 0, 1100)]);
