@@ -18,7 +18,7 @@ export class OpenFiles {
   /** Keyed by path, least recently used first. */
   readonly #entries = new Map<string, Entry>();
 
-  /** @param options.max how many idle files stay open; files being read do not count */
+  /** @param options.max how many files stay open; a file that is being read is never closed to meet this limit */
   constructor(options: { readonly open: (path: string) => Promise<OpenFile>; readonly max: number }) {
     this.#openFile = options.open;
     this.#max = options.max;
