@@ -57,7 +57,10 @@ export class BufferPool {
   }
 }
 
-/** The pool for bytes that may be handed to a user's program. */
+/**
+ * The pool of ordinary, unaligned buffers. Use it for bytes that may be handed to a user's program: aligned buffers are
+ * resizable `ArrayBuffer`s, which some web APIs reject.
+ */
 export const plainBuffers = new BufferPool((bytes) => Buffer.allocUnsafeSlow(bytes).buffer);
 
 /** The pool of page-aligned buffers, for direct I/O. */

@@ -17,13 +17,13 @@ const outputAt = firstFreeByte + inputsMax * sliceBytes;
 let workspace: Workspace | undefined;
 
 /**
- * Encodes or decodes: fills each buffer in `wantedShards`, which is keyed by shard number, with the start of that shard.
+ * Encodes or decodes: fills each buffer in `wantedShards`, keyed by shard number, with the start of that shard.
  *
  * Each byte depends only on the bytes at the same offset, so the buffers may also be the same range of every shard,
  * and an output may overwrite an input.
  *
- * @param availableShards at least `scheme.data` shards, keyed by number; the lowest numbers are used. An input that is shorter
- *   than an output counts as padded with zeros.
+ * @param availableShards at least `scheme.data` shards, keyed by number; the lowest numbers are used. An input
+ *   that is shorter than an output counts as padded with zeros.
  */
 export function computeShards(
   scheme: Scheme,
