@@ -2,6 +2,9 @@
  * Creates, changes and deletes access keys. Keys are not part of the cluster state that every client gets: only callers
  * that watch or export the keys see their secrets. No secret ever appears in a log line, an event or an error. `by`
  * names the caller, for the change's event.
+ *
+ * A key has a name, rules and pairs. A pair is an S3-style credential: a public id, which the code calls `accessKey`,
+ * and its `secretKey`. After a rotation a key has several pairs, newest first, until the old ones expire.
  */
 import {
   anonymousName,
@@ -209,6 +212,8 @@ export class AccessKeys {
   }
 
   /**
+   * Changes the rules, expiry or pair that the request gives. A pair that the key does not have replaces all its pairs.
+   *
    * @throws QuorumError `not_found`; `invalid_argument`; `precondition_failed` if the pair is taken or the key was
    *   revoked
    */
@@ -238,7 +243,7 @@ export class AccessKeys {
   }
 
   #withOnlyPair({ key, secrets }: StoredKey, { accessKey, secretKey }: KeyPair): StoredKey {
-    // Revoked secrets are not stored, so applying the same file again could restore one unnoticed.
+    // Revoked secrets are not stored, so repeating an old `quorumfs apply` could restore one unnoticed.
     if (key.revokedAtMs !== 0) {
       throw refused(`access key ${key.name} was revoked, perhaps with this very secret; if not, delete the key first`);
     }

@@ -1,6 +1,8 @@
 /**
- * Reads and changes the settings of buckets. The documents are not part of the cluster view, which every client
- * receives. The view has only their revision, from which gateways learn that they must fetch them.
+ * Reads and changes the settings of buckets. Callers see them as `documents`: one JSON object with a member for each
+ * setting, such as the policy. Versioning, Object Lock and the quota are published in the cluster view, which every
+ * client receives. The others are stored separately. The view has only their revision, from which gateways learn that
+ * they must fetch them.
  */
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -69,6 +71,7 @@ export function parsedSettingsOf(bucket: Bucket, source: SettingsSource): Bucket
   return JSON.parse(settingsOf(bucket, source).documents) as BucketSettings;
 }
 
+/** All settings of a bucket: those stored separately, merged with those in the cluster view. */
 function settingsOf(bucket: Bucket, options: SettingsSource): StoredBucketSettings {
   const stored = documentsOf(bucket, options);
   const documents = { ...(JSON.parse(stored.documents) as BucketSettings), ...publishedSettings(bucket) };

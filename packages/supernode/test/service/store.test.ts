@@ -102,7 +102,7 @@ test("a node leaves only after it has seen the new tables and handed over its sh
   expect((await fixture.cluster()).formerNodes).toEqual([4]);
 });
 
-test("plans, the condition and the metrics show when shards are at risk", async () => {
+test("layout plans, the cluster's status and the metrics show when shards are at risk", async () => {
   await begin("abcde", { replicas: 5 });
   await set({ scheme: "3+2" });
   const warnings = async (nodes, role, replicas) => {
