@@ -65,7 +65,7 @@ export class Guard {
   }
 
   #listPlaintextCallers(): PlaintextCaller[] {
-    // Include open calls, since a session may have started days ago.
+    // Include open calls, since a session may have started days ago. `proved` is undefined for a call without TLS.
     for (const [call, path] of this.#openCalls) if (!call.proved) this.#plaintextLog.record(call, path);
     return this.#plaintextLog.all;
   }
@@ -194,7 +194,9 @@ function checkPermission(permission: RoutePermission, principal: Principal, requ
     // Refuse, since the node may have been removed, but as a temporary error, since it may also have just joined.
     throw new QuorumError({ code: "unavailable", message: "the calling DataNode is not known here yet" });
   }
+  // The handlers of these routes check permissions themselves.
   if (permission === "each request") return;
+  // Open to every authenticated caller, and to anonymous callers if they have any rights.
   if (permission === "known") {
     if (principal.kind === "anonymous" && principal.rules.length === 0) throw notAllowed(principal, "to do this");
     return;
