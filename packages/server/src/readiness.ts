@@ -29,6 +29,7 @@ export async function readinessObstacle(
   }
   if (!hasDataNode) return undefined;
   if (!status.nodes.some((node) => runsOnMachine(self, node))) return "its DataNodes to join";
+  // Nodes that are down and hold no files, such as one whose disk was replaced, are not waited for.
   const gone = await goneNodes(cluster, status, shortTimeout);
   const countedNodes = status.nodes.filter((node) => !gone.includes(node));
   const obstacles = countedNodes
