@@ -48,7 +48,9 @@ interface Holder {
   readonly id: NodeId;
   /** The failure domains that contain the node, from the node itself up to the cluster. */
   readonly path: readonly DomainCount[];
+  /** The node's share, as a number of slots. It may be fractional. */
   readonly ideal: number;
+  /** False if the node gets a new slot only when no other node can take it, for example because it is down. */
   readonly mayGain: boolean;
   readonly slots: Set<number>;
 }
@@ -112,7 +114,8 @@ class Draft {
       ideals: holders.map(({ ideal }) => ideal),
       low: holders.map(({ ideal, mayGain }) => (mayGain ? Math.floor(ideal + tolerance) : 0)),
       high: holders.map(({ ideal }) => Math.ceil(ideal - tolerance)),
-      find: (from, to, taken) => this.#bestToMove(holderAt(from), holderAt(to), taken),
+      find: (from, to, slotsInChain) => this.#bestToMove(holderAt(from), holderAt(to), slotsInChain),
+      // `balanceCounts` calls whatever it moves a partition. Here it moves slots.
       give: ({ partition: slot, from, to }) => {
         this.#clear(slot, holderAt(from));
         this.#place(slot, holderAt(to));
@@ -143,10 +146,13 @@ class Draft {
   /**
    * Prefers a slot that the plan already moves, which costs nothing extra. Moving one back to its old node saves a
    * move.
+   *
+   * @param slotsInChain the slots that earlier steps in this chain of moves take. Their partitions are skipped,
+   *   because the bounds are checked for only one move at a time.
    */
-  #bestToMove(from: Holder, to: Holder, taken: ReadonlySet<number>): number | undefined {
+  #bestToMove(from: Holder, to: Holder, slotsInChain: ReadonlySet<number>): number | undefined {
     if (!to.mayGain) return undefined;
-    const movingPartitions = new Set([...taken].map((slot) => this.#partitionOf(slot)));
+    const movingPartitions = new Set([...slotsInChain].map((slot) => this.#partitionOf(slot)));
     let best: number | undefined;
     let bestRank = -1;
     for (const slot of from.slots) {

@@ -74,7 +74,8 @@ interface Cursor {
  * @param options.pages at least a read quorum of the voters of every path in the range
  * @param options.votersOf the electorate of a path
  * @param options.commonPrefixOf what a path rolls up into, if anything
- * @param options.withMarkers tombstones with a version block count as live files
+ * @param options.withMarkers also lists, as `live`, the tombstones that carry versioning metadata, such as the delete
+ *   markers of a versioned bucket
  */
 export function mergeRange(options: {
   readonly pages: ReadonlyMap<NodeId, RangePage>;
@@ -152,7 +153,7 @@ function decide(path: string, cursors: readonly Cursor[], voters: Electorate): R
     cursors.some((cursor) => cursor.node === node && confirmsNewest(cursor, path, counter));
   if (!hasQuorum(voters, "read", confirms)) return { kind: "unknown", path };
   if (!newest) return undefined;
-  if (!isKnown(newest.accepted, cursors, voters)) return { kind: "unknown", path };
+  if (!isKnownChosen(newest.accepted, cursors, voters)) return { kind: "unknown", path };
   return newest;
 }
 
@@ -207,7 +208,7 @@ function newestOf(cursors: readonly Cursor[], voters: Electorate): RecordEntry |
 }
 
 /** As for a read of one file: the ballot has W votes, or a voter has a commit hint for it. */
-function isKnown(accepted: Ballot, cursors: readonly Cursor[], voters: Electorate): boolean {
+function isKnownChosen(accepted: Ballot, cursors: readonly Cursor[], voters: Electorate): boolean {
   const entryOf = (node: NodeId) => {
     const entry = cursors.find((cursor) => cursor.node === node)?.entry;
     return entry?.kind === "record" ? entry : undefined;

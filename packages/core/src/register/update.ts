@@ -8,11 +8,15 @@ import type { Value } from "./value.js";
 export interface Update {
   readonly kind: "update";
   /**
-   * `refuse` ends the mutation for good, like a failed condition. `outdated` ends only this attempt, and leaves no mark.
+   * Decides whether the update applies to the file's current value. `refuse` ends the mutation for good, like a failed
+   * condition. `outdated` ends only this attempt and records nothing in the file, so the request can be planned again.
    *
-   * @param erased no erased version of the file had a higher counter
+   * @param erased an upper bound on the counters of this file's versions that tombstone collection may have erased
    */
   judge(current: Value | undefined, erased: number): "apply" | "refuse" | "outdated";
-  /** The new value, if it is proposed at `ballot`. Called only after `apply`. */
+  /**
+   * The new value, if it is proposed at `ballot`. Called only after `judge` has returned `apply`. The coordinator adds
+   * `ring`, the list of the file's most recent requests.
+   */
   make(ballot: Ballot): Omit<Value, "ring">;
 }

@@ -91,7 +91,7 @@ test("a locked null version is not replaced by a node that still believes versio
   expect([copiesHead, blockOf(update.make(at(7))).pending]).toEqual([true, undefined]);
 });
 
-test("the version block is dropped with the last version, once that version's entry is removed", () => {
+test("purging a file's last version drops its versioning metadata, but only once the removal is complete", () => {
   const head = live({ id: 5 });
   const emptied = plan({ kind: "purge", version: 5, bypass: false }, { head, target: head }).update.make(at(6));
   expect(blockOf(emptied).pending).toEqual({ kind: "remove", id: 5 });
