@@ -127,7 +127,8 @@ export class GrpcChannel implements Channel {
   }
 
   duplex<Request, Response>(method: Method<Request, Response>, options: CallOptions): Duplex<Request, Response> {
-    // Bulk connections have no deadlines.
+    // A call with a timeout uses gRPC, because bulk connections have no deadlines. So does any call that `#bulk`
+    // declines, as it does until the server has said in a gRPC response that it accepts them (`onBulkOffer` below).
     const bulk = options.timeoutMs === undefined ? this.#bulk.open(method, options.signal) : undefined;
     return bulk ?? this.#open(this.#connection, method, options);
   }
@@ -199,6 +200,7 @@ export class GrpcChannel implements Channel {
   }
 
   #toQuorumError(error: ServiceError, call: ClientCall, watch: CancelWatch, options: CallOptions) {
+    // `details` is grpc-js's name for the message text; `detail` is our own encoded `ErrorDetail`.
     const detail = error.metadata.get(errorDetailKey)[0];
     const failure = { code: error.code, details: error.details, detail: Buffer.isBuffer(detail) ? detail : undefined };
     const failedCall = {

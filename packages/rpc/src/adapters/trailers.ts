@@ -5,7 +5,10 @@ import { errorDetailKey, type FailureStatus } from "./status.js";
 /** The trailers of a successful call. */
 export const okTrailers: OutgoingHttpHeaders = { "grpc-status": "0" };
 
-/** The trailers that say how a call failed (gRPC over HTTP2, "Responses"). */
+/**
+ * The trailers that say how a call failed (gRPC over HTTP2, "Responses"). `status.details` is grpc-js's name for the
+ * message text, whereas `status.detail` is our own encoded `ErrorDetail`.
+ */
 export function trailersOf(status: FailureStatus): OutgoingHttpHeaders {
   return {
     "grpc-status": String(status.code),
