@@ -15,7 +15,7 @@ describe("collector settings", () => {
     expect(collectorOf(environment, "us")).toBeUndefined();
   });
 
-  test("the path is appended to the shared endpoint, but not to the traces endpoint", () => {
+  test("/v1/traces is appended to the general OTLP endpoint, but not to the one for traces only", () => {
     expect(collectorOf(endpoint, "us")?.url).toBe("http://127.0.0.1:4318/v1/traces");
     const slash = { OTEL_EXPORTER_OTLP_ENDPOINT: "http://c:4318/base/" };
     expect(collectorOf(slash, "us")?.url).toBe("http://c:4318/base/v1/traces");
