@@ -2,6 +2,10 @@
  * Checks one node's audit log against its own hash chain, and against its *heads*: the latest hashes that the node
  * reported to the SuperNode while it wrote the log. The check runs in the client, because a node that may be
  * compromised cannot vouch for itself.
+ *
+ * A log is a series of files, which consist of blocks of entries. Each block ends with a *seal*: a line with the number
+ * of entries so far and the chain's hash. A *gap* is a part of a log that is missing or was changed. An operator who
+ * knows its cause can *accept* it (`quorumfs audit accept`), so that it no longer fails the check.
  */
 import type { AuditGap, AuditHead, ExpiredAudit } from "@quorumfs/proto";
 import {
@@ -48,7 +52,7 @@ export class AuditChecker {
   #partialFirstLine: Buffer | undefined;
   /** This log's heads that have yet to be compared, ordered by entry count. */
   #pendingHeads: AuditHead[] = [];
-  /** Every hash that the log has had at its current entry count. */
+  /** Every hash that the log has had at its current entry count. A block without entries adds another one. */
   #hashes = new Set<string>();
   /** The time and entry count of the last head that matched the log; 0 until one has. */
   #provedUntilMs = 0;
@@ -234,6 +238,7 @@ export class AuditChecker {
     }
   }
 
+  /** @param location `byHead` is set if the finding comes from a comparison with a head */
   #report(
     kind: AuditFinding["kind"],
     location: { readonly log?: Uint8Array; readonly entries: Span; readonly ms: Span; readonly byHead?: true },

@@ -1,6 +1,6 @@
 /**
- * Which nodes to ask for a chunk that is stored as shards. In such a bucket any node can serve any range, so a wrong
- * guess costs only time: a node that does not hold the bytes assembles them from others.
+ * Which nodes to ask for a chunk that is stored as shards. In an erasure-coded bucket any node can serve any range, so
+ * a wrong guess costs only time: a node that does not hold the bytes assembles them from others.
  */
 import { blockBytes, type Scheme, shardBytes } from "@quorumfs/core";
 
@@ -18,8 +18,8 @@ export interface ShardRoute {
   /** The nodes that can send it straight from their disks. */
   readonly direct: readonly number[];
   /**
-   * The other holders. Parity holders come first: they have a shard that is needed to rebuild the part, and reads of
-   * intact chunks leave them idle.
+   * The nodes to fall back on, in two groups: the holders of parity shards, then those of data shards. Parity holders
+   * come first: they have a shard that is needed to rebuild the part, and reads of intact chunks leave them idle.
    */
   readonly assembling: readonly (readonly number[])[];
 }
@@ -35,11 +35,12 @@ export function shardRoute(
   const bytes = shardBytes(scheme, chunkBytes);
   // Blocks are verified whole. One that spans several shards goes to the holder of its first byte.
   const number = Math.floor((offset - (offset % blockBytes)) / bytes);
-  const isWorthAsking = bytes % blockBytes === 0 || bytes >= unalignedBytesMin;
+  // Either each holder is asked for its own shard, or this one is asked for all the rest of the chunk.
+  const readsByShard = bytes % blockBytes === 0 || bytes >= unalignedBytesMin;
   return {
     scheme,
     holders,
-    end: isWorthAsking ? Math.min(chunkBytes, Math.ceil(((number + 1) * bytes) / blockBytes) * blockBytes) : chunkBytes,
+    end: readsByShard ? Math.min(chunkBytes, Math.ceil(((number + 1) * bytes) / blockBytes) * blockBytes) : chunkBytes,
     direct: holders.slice(number, number + 1),
     assembling: [holders.slice(scheme.data), holders.slice(0, scheme.data)],
   };

@@ -33,7 +33,10 @@ export interface SessionOptions {
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
-  /** Shared by the sessions of a client. */
+  /**
+   * For each partition, a lower bound on the versions of new files. DataNodes report these, and a mutation that carries
+   * one needs no extra attempt to learn it. Shared by the sessions of a client.
+   */
   readonly floors: PartitionFloors;
   readonly onChange: (up: boolean) => void;
 }

@@ -1,11 +1,12 @@
 /**
- * Appends to a file: reads the current version, stores the new content, and votes on both together, on condition that
- * the version is unchanged. An append that loses the race starts again from the new version, and reuses what it has
- * stored.
+ * Appends to a file: reads the current version (the *base*), stores the new content, and commits a version that
+ * consists of both, on condition that the base is still current. An append that loses the race starts again from the
+ * new version, and reuses what it has stored.
  *
- * Content that fits into one chunk stays in memory meanwhile, and is stored together with the short chunks before it.
- * Larger content is stored once, in chunks of its own. All attempts use the first one's request id, which is also the
- * upload id. Their conditions name different versions, so at most one takes effect.
+ * Content that fits into one chunk stays in memory meanwhile. It is merged with short chunks at the end of the file, so
+ * that small appends do not pile up tiny chunks. Larger content is stored once, in chunks of its own. All attempts use
+ * the first one's request id, which is also the upload id, unless that id is refused for good. Their conditions name
+ * different versions, so at most one takes effect.
  */
 import {
   assert,
@@ -95,9 +96,11 @@ class Append {
   async run(reader: ContentReader): Promise<PutResult> {
     try {
       const { lifetime } = this.#scope;
+      // Find out how large the content is: first read up to the inline limit, then, if there is more, up to one chunk.
       const head = await readHead(reader, lifetime);
       if (head.ended) return await this.#appendPieces(head.pieces);
       const next = prependPieces(head.pieces, reader);
+      // `largeAppends` is a semaphore. It limits how many appends hold a chunk in memory at once.
       return await lifetime.within(this.#context.largeAppends, async () => {
         const chunk = await readHead({ next, keepsPieces: reader.keepsPieces }, lifetime, chunkBytesMax);
         return chunk.ended
@@ -254,6 +257,7 @@ class Append {
     return hash;
   }
 
+  /** The bucket id and path of the file, to which its chunks belong. */
   #owner(): Promise<ChunkOwner> {
     return ownerOf(this.#context, this.#scope.name, this.#scope.lifetime);
   }

@@ -160,7 +160,7 @@ describe("outcome of a mutation", () => {
     expect(cluster.operations).toHaveLength(0);
   });
 
-  it("is unknown if the client closes in flight, while a read is cancelled", async () => {
+  it("is unknown if the client is closed before the answer, whereas a read fails as cancelled", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = () => "hang";

@@ -22,7 +22,7 @@ describe("content", () => {
     expect(returned).toBe(1);
   });
 
-  it("manifest page indices do not overlap content indices", () => {
+  it("the chunk indices of manifest pages lie above those of the largest file's content", () => {
     expect(firstPageIndex).toBeGreaterThan((5 * 1024 ** 4) / chunkBytesMax);
   });
 });

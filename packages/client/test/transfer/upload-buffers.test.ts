@@ -61,7 +61,7 @@ describe("upload buffers", () => {
     expect(buffers.isUnderPressure).toBe(true);
   });
 
-  it("limits stragglers to half of the memory when a caller waits, abandoning the newest first", async () => {
+  it("frees buffers held by slow replicas for waiting callers, newest first, down to half of the memory", async () => {
     const clock = new VirtualClock();
     const buffers = new UploadBuffers(clock);
     const lifetime = new Lifetime();
