@@ -1,8 +1,8 @@
 /**
  * Keeps the stored logins and the contexts consistent with each other.
  *
- * The SDK finds a login by the address of a SuperNode, so a cluster's login is stored once for each of its SuperNodes. A context
- * with the same addresses makes that cluster the default of the command line.
+ * The SDK finds a login by the address of a SuperNode, so a cluster's login is stored once for each of its SuperNodes.
+ * A context with the same addresses makes that cluster the default of the command line.
  */
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";

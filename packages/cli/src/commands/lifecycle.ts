@@ -5,7 +5,7 @@ import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { tableText } from "../output/table.js";
 import { printable, timeText } from "../output/wording.js";
-import { Reported } from "../transfer/for-each-file.js";
+import { partialSuccess, Reported } from "../transfer/for-each-file.js";
 import { splitRemote } from "../transfer/remote-files.js";
 import { changeRules, removeRules, unusedId } from "./bucket-rules.js";
 import { parseTag } from "./bucket-settings.js";
@@ -128,6 +128,7 @@ async function show(context: Context, bucket: string): Promise<void> {
     !lastPass && rules.length > 0
       ? `no pass yet; \`quorumfs lifecycle run ${bucket} --dry-run\` shows what is due`
       : [],
+    // For testing rules, the SuperNode can shorten their day (`--lifecycle-day`).
     status.dayMs === dayMs ? [] : `a day lasts ${durationText(status.dayMs / 1000)} in this cluster`,
   ];
   await context.printer.one({ bucket, ...status }, lines.flat().join("\n"));
@@ -170,7 +171,7 @@ async function runPass(
   const options = { ...operationOptions(context), ...passOptions, signal: context.stopping, onAction };
   const pass = await (await context.cluster()).lifecycle.run(bucket, options);
   await rows.end({ value: { pass }, text: passText(pass, passOptions.dryRun ? "would remove" : "removed") });
-  if (failure) throw new Reported(failure, 9);
+  if (failure) throw new Reported(failure, partialSuccess);
 }
 
 function actionLine({ outcome, kind, name, id, size, rule }: Omit<LifecycleAction, "error">): string {

@@ -15,6 +15,7 @@ export const versionOptions = {
   },
 } as const;
 
+/** Only an access key that has been granted the `bypass` right can use this flag. */
 export const bypassOption = {
   "bypass-governance": {
     type: "boolean",

@@ -56,6 +56,7 @@ export interface MirrorAction {
 }
 
 interface GuardedMirror extends Mirror {
+  /** Stops writes from leaving a local target through a symbolic link. Absent with `--links follow`. */
   readonly linkGuard?: LinkGuard;
   /** Detects name collisions in a local target. */
   readonly nameGuard: NameGuard;
@@ -66,11 +67,11 @@ type Difference = { readonly source: TreeFile; readonly target: TreeFile | undef
 /** @throws Reported, OutputClosed, QuorumError */
 export async function mirror(context: Context, job: Mirror): Promise<void> {
   const { deletesExtras, source, target, links } = job;
-  const isGuarded = target.kind === "local" && links !== "follow";
+  const needsLinkGuard = target.kind === "local" && links !== "follow";
   const options: GuardedMirror = {
     ...job,
     nameGuard: new NameGuard(),
-    ...(isGuarded && { linkGuard: new LinkGuard(target.root) }),
+    ...(needsLinkGuard && { linkGuard: new LinkGuard(target.root) }),
   };
   let doneBefore = 0;
   const extras = new Extras({
@@ -130,6 +131,7 @@ class Extras {
     this.#options = options;
   }
 
+  /** Collects the extra files in {@link files}, reports special files, and yields all other pairs. */
   async *filterOut(
     pairs: AsyncIterable<Pair>,
   ): AsyncGenerator<Exclude<Pair, { kind: "extra" | "special" }>, void, undefined> {

@@ -65,7 +65,7 @@ test("show prints the key, operation, file and outcome, and escapes control char
   expect(query).toMatchObject({ bucket: "builds", prefix: "a", key: "ci", newest: 50 });
 });
 
-test("show prints the address if there was no key, and the log's own notes", async () => {
+test("show names a caller without an access key by its address, and prints notes that a DataNode logged", async () => {
   const note = { ...entry, operation: "note", path: undefined, outcome: undefined, note: "something is missing" };
   const { out } = await run({ entries: [{ ...entry, key: undefined }, note] }, "show", "--since", "1h");
   expect(out).toContain("Z  10.0.0.7:4711          put");
