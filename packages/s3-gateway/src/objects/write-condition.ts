@@ -55,8 +55,9 @@ export const onlyIfAlreadyApplied: ConditionOptions = { ifMatch: "0".repeat(64) 
 /** @throws S3Error `PreconditionFailed`, `NoSuchKey`, `ConditionalRequestConflict`; and what `run` throws */
 export async function runConditional<Result>(call: Call, write: ConditionalWrite<Result>): Promise<Result> {
   const { name, ifMatch, ifNoneMatch, ifSize, ifModifiedSecond, ifEndsAt, mutation, isRepeatable, run } = write;
-  // The request id finds an earlier attempt's write unless many writes have followed. With `mayHaveRun`, a retry would
-  // fail forever on an object whose history has been forgotten.
+  // `mutation.mayHaveRun` means that the S3 client marked this request as a retry. It is not passed on to the cluster,
+  // which recognizes an earlier attempt by its request id anyway, unless many writes to the object have followed. In
+  // that case, the flag would make the cluster answer `unknown_outcome` to every retry.
   const writeOptions = { requestId: mutation.requestId, mayHaveRun: false };
   if ((ifMatch ?? ifNoneMatch ?? ifSize ?? ifModifiedSecond ?? ifEndsAt) === undefined) return run(writeOptions);
   // The cluster can check "only if absent" by itself, so a first attempt needs no stat.
@@ -71,7 +72,8 @@ export async function runConditional<Result>(call: Call, write: ConditionalWrite
     // On a client's retry, the condition may fail only because the first attempt took effect. That is checked below.
     if (refusal && !mutation.mayHaveRun) throw refusal;
     try {
-      // A write that is reported as refused must not have taken effect.
+      // Ask whether an earlier attempt took effect, without changing the object. Here `mayHaveRun` is passed on, since
+      // the refusal may be reported only if the cluster is sure that none did.
       if (refusal) return await run({ ...mutation, ...onlyIfAlreadyApplied });
       return await run({ ...writeOptions, ...(file ? { ifVersion: file.version } : { ifAbsent: true }) }, file);
     } catch (thrown) {

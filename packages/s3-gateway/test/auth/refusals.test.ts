@@ -73,7 +73,7 @@ describe("SigV4 in the header", () => {
     ["host not signed", { Authorization: signed.Authorization.replace("host;", "") }, "AccessDenied 403"],
     ["another scheme", { Authorization: "Bearer x" }, "InvalidArgument 400"],
     ["empty", { Authorization: "" }, "anonymous"],
-  ])("%s", (_, change, expected) => {
+  ])("identifies the caller or gives S3's error code: %s", (_, change, expected) => {
     const headers = Object.entries({ ...signed, ...change }).filter((entry) => entry[1] !== undefined);
     expect(outcome("GET /b/k", Object.fromEntries(headers) as Record<string, string>)).toBe(expected);
   });
@@ -162,7 +162,7 @@ describe("presigned", () => {
     expect(outcome(request, { host: "h" })).toBe(expected);
   });
 
-  it("is valid only from signing until expiry, and not with a second signature", () => {
+  it("is valid only from signing until expiry, and is refused together with an Authorization header", () => {
     const hour = 3_600_000;
     expect(outcome(presign(), { host: "h" }, Date.UTC(2013, 4, 24) + hour - 1)).toBe("example");
     expect(outcome(presign(), { host: "h" }, Date.UTC(2013, 4, 24) + hour)).toBe("AccessDenied 403");

@@ -46,7 +46,7 @@ describe("a write that an SDK retries", () => {
     expect(terms).toMatchObject([{ requestId, mayHaveRun: false }]);
   });
 
-  test("whose condition fails is reported as successful only if an earlier attempt took effect", async () => {
+  test("succeeds despite a failed condition only if an earlier attempt took effect", async () => {
     for (const headers of [{ ifNoneMatch: "*" }, { ifMatch: '"other"' }]) {
       const found = await termsOf(headers, { mayHaveRun: true, exists: true });
       expect(found).toMatchObject({ end: "done", terms: [{ requestId, mayHaveRun: true, ifMatch: "0".repeat(64) }] });
