@@ -78,7 +78,8 @@ export async function pruneSnapshots(run: BackupRun, options: PruneOptions): Pro
       }
     }
     const snapshots = removed.map(({ name }) => name);
-    // In this order, so that an interruption leaves no receipt without its snapshot, and no snapshot without its data.
+    // A receipt is an empty object beside a snapshot; one without its snapshot means that the snapshot was lost. Remove
+    // in this order, so that an interruption leaves no receipt without its snapshot, and no snapshot without its data.
     for (const names of options.dryRun ? [] : [snapshots.map(receiptName), snapshots, unusedObjects]) {
       await inParallel(names, run, (name) => {
         lock.check();

@@ -16,12 +16,14 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
     // Nothing to report, because isCopyOf already compares all attributes.
     alteredAttributes: async () => [],
     async put(task, { file, body }, replacing) {
+      // For a file of several chunks, the task keeps the put's request id, so that a later attempt can resume it.
       const resume = task.upload !== undefined;
       if (file.size > chunkBytesMax)
         task.upload ??= { id: Buffer.from(random.bytes(16)).toString("hex"), version: file.version };
       await client.put(bucket.nameOf(task.path), body, {
         ...call,
         ...(replacing ? { ifVersion: replacing.version } : { ifAbsent: true }),
+        // `resume` would imply `mayHaveRun`, but the id is kept only until the commit begins (see below).
         ...(task.upload && { requestId: task.upload.id, resume, mayHaveRun: false }),
         size: file.size,
         attributes({ etag }) {

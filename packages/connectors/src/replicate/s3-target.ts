@@ -22,6 +22,7 @@ export function s3Target(
   { signal, random, reporter }: { readonly signal: AbortSignal; readonly random: Random; readonly reporter: Reporter },
 ): Target {
   const memory = new Semaphore({ unitsMax: bufferedBytesMax });
+  // Writes scratch objects under `probe.root` to learn which names and headers the store preserves.
   const probe = new S3Probe(s3, prefix, random);
   const names = new S3Names(s3, prefix, probe);
   const keepsHeader: KeepsHeader = (name, value) => probe.keepsHeader(name, value);
@@ -37,6 +38,7 @@ export function s3Target(
       if (!head) return undefined;
       const { fingerprint, isOfOtherPath } = originOf(head, path);
       // This catches name collisions that S3Names does not know about, such as `A` and `a` on a disk that ignores case.
+      // HEAD has returned a copy of another path, and `find` shows that the listing has no object with this exact key.
       if (isOfOtherPath && !(await s3.find(head.key)))
         throw new QuorumError({
           code: "precondition_failed",
