@@ -43,6 +43,8 @@ export async function storeBuckets(query: Query, buckets: readonly BucketInfo[])
      ON CONFLICT DO NOTHING`,
     [JSON.stringify(buckets)],
   );
+  // These settings can change, so they are also updated in rows that exist already. `s` is the erasure coding scheme
+  // ("default" means plain replicas), and `c` the cost: the bytes on disk for each byte of a large file.
   const redundancySettings = buckets.map((bucket) => ({
     id: bucket.id,
     n: bucket.replicas,
