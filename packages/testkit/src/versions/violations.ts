@@ -4,6 +4,9 @@
  * No search is needed, because ids are never reused: each version is created once, and removed at most once. Every
  * answer that includes or omits a version narrows down when it existed, and a violation is two answers that contradict
  * each other.
+ *
+ * A `create` is a put, a delete (which creates a delete marker), or a restore of the version `source`. A `purge`
+ * deletes one version for good. An `amend` sets an attribute of one version, its label, to a unique value.
  */
 import type { SeenVersion, VersionOperation } from "./history.js";
 

@@ -1,4 +1,10 @@
-/** Process faults: kills and pauses. */
+/**
+ * Process faults: kills and pauses. They touch no durable data, so they are scheduled in the `transient` lane. (A lane
+ * here is a class of faults, not an RPC stream.)
+ *
+ * `bed` is the cluster under test, and `dice` the source of random choices. `pace` shortens faults in short runs.
+ * `impairedMax` is how many more DataNodes may be made unavailable right now.
+ */
 import { type Party, partyName } from "@quorumfs/local-cluster";
 import type { Fault, FaultKind, FaultTools, FaultTargets } from "./fault.js";
 import { leaderFault } from "./leader.js";
@@ -45,6 +51,7 @@ export const superNode: FaultKind = {
   weight: 4,
   plan: (tools) => {
     const { dice, pace, bed, control } = tools;
+    // `control` is set only if there are several SuperNodes.
     if (control) return leaderFault(tools, control);
     const { member } = bed.node("supernode");
     if (!member.running || member.paused) return undefined;

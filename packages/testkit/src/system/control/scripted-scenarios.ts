@@ -2,7 +2,11 @@
  * Scenarios that each force one rare situation, in which a single protocol rule protects the cluster.
  *
  * After `server.kill()`, a server restarts by itself. After `bed.kill(server)`, it stays down until `server.start()` or
- * `server.release()`. `bed.cut` separates two groups, or isolates one group from everyone else.
+ * `server.release()`. `bed.cut` separates two groups, or isolates one group from everyone else. `bed.attempt` awaits an
+ * operation that is allowed to fail.
+ *
+ * A scenario needs no assertion of its own: `bed.ledger` records every bucket whose creation was acknowledged, and
+ * after each scenario the cluster is healed and checked against it.
  */
 import { assert } from "@quorumfs/core";
 import { AdminServiceService, ControlServiceService, type ControlVoteRequest } from "@quorumfs/proto";
@@ -133,7 +137,10 @@ export async function retry(bed: ControlBed): Promise<void> {
   assert(!leader.isAlive, "the leader should have been killed");
 }
 
-/** The first SuperNode loses its disk, and is restarted with its original flags, without --join. */
+/**
+ * The first SuperNode loses its disk, and is restarted with its original flags, without --join. It thus founds a new,
+ * empty cluster at a member's address, and must shut down for good once it hears from the real group.
+ */
 export async function founder(bed: ControlBed): Promise<void> {
   const [first] = await bed.startThree();
   await bed.world.sleep(500);

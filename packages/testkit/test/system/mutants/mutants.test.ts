@@ -154,7 +154,7 @@ describe("some run fails without this rule", () => {
     expect((await runSystem(plan(caught.seed))).violation).toBeUndefined();
   });
 
-  test("detects a disk that falsely reports writes as durable", async () => {
+  test("a disk does not report a write as durable before it is", async () => {
     let caught: string | undefined;
     for (let seed = 1; seed <= 20 && caught === undefined; seed += 1) {
       const { violation } = await runSystem(blackouts(seed), {
