@@ -4,11 +4,14 @@ import { QuorumError } from "@quorumfs/core";
 const entryCharacters = 100;
 
 /**
- * A cache of search states that have no solution. If the search reaches the same state again, having used at least as
- * many changes of unknown outcome, it will fail again.
+ * A cache of the states from which the search for a linearization has failed.
+ *
+ * A write or delete of unknown outcome may or may not have happened, so the search may use it, once, to explain what
+ * was observed. Interchangeable ones form a group, and a `usage` says how many of each group have been used up. If the
+ * search reaches the same state again, having used up at least as many of every group, it will fail again.
  */
 export class DeadEnds {
-  /** For each state, the usage counts (one per group of uncertain changes) with which the search failed there. */
+  /** For each state, the usages with which the search failed there. */
   readonly #failedUsages = new Map<string, (readonly number[])[]>();
   readonly #charactersMax: number;
   #characters = 0;

@@ -3,7 +3,10 @@ import type { Report } from "./report.js";
 
 const latencyColumns = ["mean", "min", "p50", "p90", "p95", "p99", "p999", "max"] as const;
 
-/** The results as CSV: one line per group and per kind of operation, with latencies in milliseconds. */
+/**
+ * The results as CSV: one line per group (reads, writes, all) and per kind of operation, with latencies in
+ * milliseconds.
+ */
 export function reportAsCsv(report: Report): string {
   // `missed` counts negative answers. The `corrected` latencies count from the intended start, and need --rate.
   const header = [

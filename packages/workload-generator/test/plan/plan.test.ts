@@ -84,7 +84,7 @@ describe("mix", () => {
     expect(chosen.get("put")).toBeCloseTo(0.05, 2);
   });
 
-  test("makes a tenth of the writes conditional or deletes for verification", () => {
+  test("for verification, replaces a tenth of the plain puts with conditional puts and deletes", () => {
     const chosen = shares(fileMix({ readRatio: 0.5, conditional: true }));
     expect(chosen.get("put")).toBeCloseTo(0.45, 2);
     expect(chosen.get("delete")).toBeCloseTo(0.02, 2);
