@@ -36,7 +36,7 @@ test("a live watch reports puts and deletes with their versions", async () => {
   await watch.return?.();
 });
 
-test("only the first watch turns the feed on", async () => {
+test("a bucket's feed is off until the bucket is first watched", async () => {
   expect((await client.buckets.info("files")).feedKeepMs).toBeUndefined();
   expect((await client.buckets.info(bucket)).feedKeepMs).toBe(7 * 86_400_000);
 });

@@ -277,7 +277,7 @@ async function expectEffect(operation: string, member: string, effect: Effect): 
   expect({ [member]: object }).toMatchObject({ [member]: effect.object });
 }
 
-test("the SDK's model is loaded", () => {
+test("the AWS SDK's model of the S3 API is loaded, with its operations and their parameters", () => {
   const names = modelOperations.map(({ name }) => name);
   expect(names).toEqual(expect.arrayContaining([...Object.keys(supported), "GetObjectAnnotation"]));
   const put = modelOperations.find(({ name }) => name === "PutObject");
