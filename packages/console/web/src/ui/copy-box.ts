@@ -4,7 +4,10 @@ import { h } from "./h.js";
 
 const outcomeShownMs = 2_000;
 
-/** A text with a Copy button. Browsers allow copying only over HTTPS or loopback, so a click also selects the text. */
+/**
+ * A text with a Copy button. Browsers allow copying only over HTTPS or loopback, so elsewhere the button is left out.
+ * For copying by hand, the CSS class `command` makes one click select the whole text.
+ */
 export function copyBox(name: string, text: string): HTMLElement {
   const outcome = signal("");
   const copy = async (): Promise<void> => {

@@ -122,6 +122,10 @@ function emptyNote(buckets: readonly BucketView[]): HTMLElement {
   return h("p", { class: "empty" }, h("span", {}, "No bucket is audited. Turn auditing on in ", link, "."));
 }
 
+/**
+ * An entry with a `note` is not an operation, but a DataNode's remark about its log, such as that entries are missing.
+ * `by` is the component that made the call, such as `gateway`, if it was not a client.
+ */
 function whoCell({ key, by, address, note: text, node }: AuditEntryView): Child {
   if (text !== null) return h("span", { class: "muted" }, `DataNode ${node}`);
   const origin = [address && `from ${address.replace(/:\d+$/, "")}`, by && `via ${by}`].filter(Boolean).join(" ");

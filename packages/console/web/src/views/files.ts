@@ -1,6 +1,7 @@
 /**
  * Files: the buckets, a folder, or one file, depending on the URL: `#/files`, `#/files/BUCKET/FOLDER/`,
- * `#/files/BUCKET/PATH`.
+ * `#/files/BUCKET/PATH`. A path that ends with a slash is a folder, unless `?file` follows (`isFile`). In a versioned
+ * bucket, `?deleted` or `?at=TIME` shows a folder's deleted files, or its files at that time (`past`).
  */
 import { route } from "../router.js";
 import { keyed } from "../ui/dynamic.js";

@@ -1,4 +1,7 @@
-/** The machines by zone: state, load, and sparklines of the last few minutes on a shared scale. */
+/**
+ * The machines by zone: state, load, and sparklines of the last few minutes on a shared scale. A `node` here is one
+ * row: a machine, whose `members` are the ids of its DataNodes.
+ */
 import { computed } from "alien-signals";
 import type { LiveSample, MachineView, NodeRole } from "../../../../src/api/index.js";
 import { sparkline } from "../../charts/sparkline.js";
@@ -188,8 +191,9 @@ function machineBadge(machine: Computed<MachineView>): DocumentFragment {
   return slot(() => stateBadge(isSlow() ? { tone: "warning", word: "slow" } : nodeStateStyle(state())));
 }
 
-function nodeLine({ zone, address, members, disk: path }: MachineView): string {
-  const where = members.length === 1 ? address : plural(members.length, path === null ? "DataNode" : "disk");
+function nodeLine({ zone, address, members, disk: diskPath }: MachineView): string {
+  // The path is set only on a machine that was started with `--disks`, and so runs one DataNode per disk.
+  const where = members.length === 1 ? address : plural(members.length, diskPath === null ? "DataNode" : "disk");
   return zone === "" ? where : `${zone} · ${where}`;
 }
 
