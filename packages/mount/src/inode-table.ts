@@ -120,7 +120,10 @@ export class InodeTable {
     this.#byPath.set(path, inode);
   }
 
-  /** Counts one lookup by the kernel. Also registers the id again, in case the kernel forgot it during a store. */
+  /**
+   * Counts one lookup by the kernel. Also registers the id again, because a lookup can find an inode that the kernel
+   * has forgotten: `forget` leaves one with unsaved changes at its path.
+   */
   countLookup(inode: Inode): void {
     inode.lookups += 1;
     this.#byId.set(inode.id, inode);

@@ -69,7 +69,10 @@ export class Inode {
   pins = 0;
   /** `file` counts as current until this time. */
   freshUntilMs = 0;
-  /** The ETag of the content that the kernel may have cached. */
+  /**
+   * The ETag of the content that the kernel may have cached. An open keeps the cached pages only if this equals the
+   * ETag of `file`, so setting it to undefined makes the next open of a stored file drop them.
+   */
   cachedEtag: string | undefined;
   /** Whether the kernel has been allowed to cache the inode's name. */
   isNameCached = false;
