@@ -745,7 +745,7 @@ interface NotificationRule {
 type BucketVersioning = "enabled" | "suspended";
 /** The retention of new versions that do not name their own. It has either `days` or `years`, up to 100 years. */
 interface DefaultRetention {
-  /** `governance`: keys with the right `bypass` can shorten or remove it. `compliance`: nobody can. */
+  /** `governance`: keys with the `bypass` right can shorten or remove it. `compliance`: nobody can. */
   readonly mode: "governance" | "compliance";
   readonly days?: number;
   readonly years?: number;
@@ -1044,7 +1044,7 @@ interface FileInfo {
 }
 /** Prevents a version from being purged before `until`. */
 interface FileRetention {
-  /** `governance`: a key with the right `bypass` can shorten or override it. `compliance`: it can only be extended. */
+  /** `governance`: a key with the `bypass` right can shorten or override it. `compliance`: it can only be extended. */
   readonly mode: "governance" | "compliance";
   readonly until: WallDate;
 }
@@ -1177,8 +1177,8 @@ interface VersionOptions {
   /** See `FileInfo`. */
   readonly versionId?: string | undefined;
   /**
-   * The newest version that was created by then, by the DataNodes' clocks, and has not been purged. Needs the right
-   * `list`.
+   * The newest version that was created by then, by the DataNodes' clocks, and has not been purged. Needs the `list`
+   * right.
    */
   readonly asOf?: WallDate | undefined;
 }
@@ -1330,9 +1330,9 @@ interface LockOptions extends OperationOptions {
   readonly versionId?: string | undefined;
   /** `null` removes it. Default: it stays as it is. */
   readonly retention?: FileRetention | null;
-  /** Lifting a hold needs the right `purge`. Default: it stays as it is. */
+  /** Lifting a hold needs the `purge` right. Default: it stays as it is. */
   readonly legalHold?: boolean;
-  /** Overrides a retention in governance mode. Needs the right `bypass`. */
+  /** Overrides a retention in governance mode. Needs the `bypass` right. */
   readonly bypassGovernance?: boolean;
 }
 interface AppendOptions extends OperationOptions, ProgressOptions {
@@ -1363,7 +1363,7 @@ interface ProbeDisksOptions extends MaintenanceOptions {
 }
 interface DeleteOptions extends MutationOptions, Pick<LockOptions, "bypassGovernance"> {
   /**
-   * Purges this version or delete marker for good. Needs the right `purge`. Conditions apply to the current version.
+   * Purges this version or delete marker for good. Needs the `purge` right. Conditions apply to the current version.
    */
   readonly versionId?: string;
   /** Only with `versionId`: requires that the file is currently deleted. */
@@ -1646,7 +1646,7 @@ interface AccessKeys {
    */
   revoke(name: string, options?: OperationOptions): Promise<RevocationResult>;
   /**
-   * All keys with their secrets, sorted by name, for use in backups. Needs the right `operate`, and is recorded as the
+   * All keys with their secrets, sorted by name, for use in backups. Needs the `operate` right, and is recorded as the
    * event `key.exported`.
    */
   export(options?: OperationOptions): Promise<readonly ExportedAccessKey[]>;
@@ -1714,7 +1714,7 @@ interface ShareLink {
 /**
  * The log of operations on files in the buckets that are audited (`buckets.setAudit`).
  *
- * @throws QuorumError `permission_denied` without the right `operate`
+ * @throws QuorumError `permission_denied` without the `operate` right
  */
 interface Audit {
   /**
@@ -2269,7 +2269,7 @@ interface NotificationTargets {
    * Idempotent.
    *
    * @param name 1 to 64 letters, digits, `-` and `_`
-   * @throws QuorumError `invalid_argument`, `permission_denied` without the right `operate`
+   * @throws QuorumError `invalid_argument`, `permission_denied` without the `operate` right
    */
   add(name: string, options?: OperationOptions): Promise<void>;
   /**
@@ -2316,7 +2316,7 @@ interface PlaintextCallerInfo {
 /**
  * Issues certificates for the nodes and programs of a cluster with TLS.
  *
- * @throws QuorumError `permission_denied` without the right `operate`; `precondition_failed` if the cluster has no TLS
+ * @throws QuorumError `permission_denied` without the `operate` right; `precondition_failed` if the cluster has no TLS
  */
 interface Security {
   /** Valid for an hour unless `validMs` says otherwise; 7 days at most. */
@@ -2347,7 +2347,7 @@ interface SuperNodeInfo {
  * The SuperNodes of the cluster. A new one is started with `quorumfs-supernode --join`.
  *
  * Changes throw QuorumError `not_found` for an unknown address, `precondition_failed` if they would leave no working
- * majority, and `unknown_outcome` if the leader fails meanwhile. With TLS they need the right `operate`.
+ * majority, and `unknown_outcome` if the leader fails meanwhile. With TLS they need the `operate` right.
  */
 interface SuperNodes {
   list(options?: OperationOptions): Promise<readonly SuperNodeInfo[]>;
@@ -2373,7 +2373,7 @@ interface SuperNodes {
 }
 /**
  * Results of workloads, which the console keeps in the control state: the newest 100, up to 2 MiB in all. With TLS this
- * needs the right `observe`, and each access key sees only its own.
+ * needs the `observe` right, and each access key sees only its own.
  */
 interface WorkloadReports {
   /** @param report any text of up to 256 KiB */
@@ -2412,8 +2412,8 @@ interface ClusterStatus {
   };
 }
 /**
- * Recovery after more DataNodes were lost than the quorums allow; see docs/RECOVERY.md. Every call needs the right
- * `operate`.
+ * Recovery after more DataNodes were lost than the quorums allow; see docs/RECOVERY.md. Every call needs the `operate`
+ * right.
  */
 interface Recovery {
   /**
@@ -2933,7 +2933,7 @@ interface QuorumFs extends AsyncDisposable {
    */
   explain(name: string, options?: OperationOptions): Promise<Explanation>;
   /**
-   * The chunks of a file and their partitions, without fetching them. Needs the right `read`.
+   * The chunks of a file and their partitions, without fetching them. Needs the `read` right.
    * @throws QuorumError the same errors as `get`
    */
   chunks(name: string, options?: OperationOptions): Promise<FileChunks>;
@@ -2947,7 +2947,7 @@ interface QuorumFs extends AsyncDisposable {
   /**
    * Reports files as they are written and deleted. Each changed file is reported at least once, in the state that it
    * has by then: versions in between may be skipped, but an older state never follows a newer one. The watch carries on
-   * through failures of nodes and layout changes. It needs the right `list`.
+   * through failures of nodes and layout changes. It needs the `list` right.
    *
    * The first watch of a bucket turns its change feed on, which keeps changes for 7 days (see `buckets.setFeed`).
    *
@@ -3103,14 +3103,14 @@ interface Uploads {
   renew(name: string, options: RenewUploadOptions): Promise<void>;
   /**
    * The unfinished uploads of a bucket: puts, uploads in parts and S3 multipart uploads, in progress or interrupted.
-   * Needs the right `list`. An upload that has just become a file may still be listed; aborting it does no harm.
+   * Needs the `list` right. An upload that has just become a file may still be listed; aborting it does no harm.
    *
    * @throws QuorumError `not_found`, `permission_denied`; `unavailable` if no DataNode answers
    */
   list(bucket: string, options?: ListUploadsOptions): Promise<UnfinishedUploads>;
   /**
-   * Frees the space of an unfinished upload at once, and closes it if it is an S3 multipart upload. Needs the right
-   * `write`. It is idempotent, and never damages a file. An upload that is still running fails, unless the vote on it
+   * Frees the space of an unfinished upload at once, and closes it if it is an S3 multipart upload. Needs the `write`
+   * right. It is idempotent, and never damages a file. An upload that is still running fails, unless the vote on it
    * has begun; then its chunks stay, and it may still take effect. An unknown id is not an error: nothing is freed.
    *
    * @throws QuorumError the same errors as {@link Uploads.list}
@@ -3136,7 +3136,7 @@ interface Buckets {
   /**
    * Changes what the audit log records for a bucket. DataNodes apply the change within moments, and log it.
    *
-   * @throws QuorumError `not_found`, `permission_denied` without the right `operate`: the administrator of a bucket
+   * @throws QuorumError `not_found`, `permission_denied` without the `operate` right: the administrator of a bucket
    * cannot stop its audit
    */
   setAudit(name: string, setting: AuditSetting, options?: OperationOptions): Promise<BucketInfo>;
@@ -3145,7 +3145,7 @@ interface Buckets {
    *
    * @param keepMs 1 second to 365 days. 0 turns the feed off: all cursors expire, and a watch does not turn it on
    * again.
-   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`;
+   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the `admin` right;
    *   `precondition_failed` for 0 while the bucket has notification rules
    */
   setFeed(name: string, keepMs: number, options?: OperationOptions): Promise<BucketInfo>;
@@ -3153,7 +3153,7 @@ interface Buckets {
    * Changes how a bucket stores its large files: erasure coded, or as copies. The DataNodes convert existing files in
    * the background; `status().coding` shows what is left.
    *
-   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`;
+   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the `admin` right;
    *   `precondition_failed` if a scheme does not fit the cluster, or while a part of it runs an earlier release
    */
   setStore(name: string, change: BucketStoreChange, options?: OperationOptions): Promise<BucketInfo>;
@@ -3188,8 +3188,8 @@ interface Buckets {
    * versioning, Object Lock or the quota resolves once every live DataNode has applied it.
    *
    * @param options.ifRevision change them only if they still have this revision
-   * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the right
-   * `admin` (`all` for public access, lifecycle and notifications), or if the public access block forbids it;
+   * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the `admin`
+   * right (`all` for public access, lifecycle and notifications), or if the public access block forbids it;
    * `precondition_failed` for another revision, for a change that versioning or Object Lock rules out, or while a part
    * of the cluster runs an earlier release
    */
@@ -3205,7 +3205,7 @@ interface Buckets {
    * A bucket's size over time, oldest first: hourly for two days, and daily for 90. The last sample is current, unless
    * the bucket takes seconds to count or was just counted. Empty until the first count has ended.
    *
-   * @throws QuorumError the same errors as {@link settings}, but the right `observe` is enough too
+   * @throws QuorumError the same errors as {@link settings}, but the `observe` right is enough too
    */
   usage(name: string, options?: OperationOptions): Promise<readonly BucketUsage[]>;
   /**
@@ -3213,7 +3213,7 @@ interface Buckets {
    * @throws QuorumError the same errors as {@link settings}
    */
   replications(name: string, options?: OperationOptions): Promise<readonly ReplicationInfo[]>;
-  /** For programs that replicate a bucket. Needs the right `read` for the report's prefix. */
+  /** For programs that replicate a bucket. Needs the `read` right for the report's prefix. */
   reportReplication(name: string, report: ReplicationReport, options?: OperationOptions): Promise<void>;
   /** Whether all DataNodes encrypt what they store, according to this client's cached view. */
   areEncrypted(): boolean;
@@ -3238,7 +3238,7 @@ interface Lifecycle {
    * `timeoutMs` is per request.
    *
    * @throws QuorumError the same errors as `list`; `unavailable` without the SuperNode; `permission_denied` without the
-   *   right `admin`, unless it is a dry run
+   *   `admin` right, unless it is a dry run
    */
   run(bucket: string, options?: RunLifecycleOptions): Promise<LifecyclePass>;
 }

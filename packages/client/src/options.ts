@@ -32,8 +32,8 @@ export interface VersionOptions {
   /** See `FileInfo`. */
   readonly versionId?: string | undefined;
   /**
-   * The newest version that was created by then, by the DataNodes' clocks, and has not been purged. Needs the right
-   * `list`.
+   * The newest version that was created by then, by the DataNodes' clocks, and has not been purged. Needs the `list`
+   * right.
    */
   readonly asOf?: WallDate | undefined;
 }
@@ -204,9 +204,9 @@ export interface LockOptions extends OperationOptions {
   readonly versionId?: string | undefined;
   /** `null` removes it. Default: it stays as it is. */
   readonly retention?: FileRetention | null;
-  /** Lifting a hold needs the right `purge`. Default: it stays as it is. */
+  /** Lifting a hold needs the `purge` right. Default: it stays as it is. */
   readonly legalHold?: boolean;
-  /** Overrides a retention in governance mode. Needs the right `bypass`. */
+  /** Overrides a retention in governance mode. Needs the `bypass` right. */
   readonly bypassGovernance?: boolean;
 }
 
@@ -242,7 +242,7 @@ export interface ProbeDisksOptions extends MaintenanceOptions {
 
 export interface DeleteOptions extends MutationOptions, Pick<LockOptions, "bypassGovernance"> {
   /**
-   * Purges this version or delete marker for good. Needs the right `purge`. Conditions apply to the current version.
+   * Purges this version or delete marker for good. Needs the `purge` right. Conditions apply to the current version.
    */
   readonly versionId?: string;
   /** Only with `versionId`: requires that the file is currently deleted. */

@@ -249,7 +249,7 @@ export interface QuorumFs extends AsyncDisposable {
   explain(name: string, options?: OperationOptions): Promise<Explanation>;
 
   /**
-   * The chunks of a file and their partitions, without fetching them. Needs the right `read`.
+   * The chunks of a file and their partitions, without fetching them. Needs the `read` right.
    * @throws QuorumError the same errors as `get`
    */
   chunks(name: string, options?: OperationOptions): Promise<FileChunks>;
@@ -265,7 +265,7 @@ export interface QuorumFs extends AsyncDisposable {
   /**
    * Reports files as they are written and deleted. Each changed file is reported at least once, in the state that it
    * has by then: versions in between may be skipped, but an older state never follows a newer one. The watch carries on
-   * through failures of nodes and layout changes. It needs the right `list`.
+   * through failures of nodes and layout changes. It needs the `list` right.
    *
    * The first watch of a bucket turns its change feed on, which keeps changes for 7 days (see `buckets.setFeed`).
    *
@@ -446,15 +446,15 @@ export interface Uploads {
 
   /**
    * The unfinished uploads of a bucket: puts, uploads in parts and S3 multipart uploads, in progress or interrupted.
-   * Needs the right `list`. An upload that has just become a file may still be listed; aborting it does no harm.
+   * Needs the `list` right. An upload that has just become a file may still be listed; aborting it does no harm.
    *
    * @throws QuorumError `not_found`, `permission_denied`; `unavailable` if no DataNode answers
    */
   list(bucket: string, options?: ListUploadsOptions): Promise<UnfinishedUploads>;
 
   /**
-   * Frees the space of an unfinished upload at once, and closes it if it is an S3 multipart upload. Needs the right
-   * `write`. It is idempotent, and never damages a file. An upload that is still running fails, unless the vote on it
+   * Frees the space of an unfinished upload at once, and closes it if it is an S3 multipart upload. Needs the `write`
+   * right. It is idempotent, and never damages a file. An upload that is still running fails, unless the vote on it
    * has begun; then its chunks stay, and it may still take effect. An unknown id is not an error: nothing is freed.
    *
    * @throws QuorumError the same errors as {@link Uploads.list}
@@ -481,7 +481,7 @@ export interface Buckets {
   /**
    * Changes what the audit log records for a bucket. DataNodes apply the change within moments, and log it.
    *
-   * @throws QuorumError `not_found`, `permission_denied` without the right `operate`: the administrator of a bucket
+   * @throws QuorumError `not_found`, `permission_denied` without the `operate` right: the administrator of a bucket
    * cannot stop its audit
    */
   setAudit(name: string, setting: AuditSetting, options?: OperationOptions): Promise<BucketInfo>;
@@ -490,7 +490,7 @@ export interface Buckets {
    *
    * @param keepMs 1 second to 365 days. 0 turns the feed off: all cursors expire, and a watch does not turn it on
    * again.
-   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`;
+   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the `admin` right;
    *   `precondition_failed` for 0 while the bucket has notification rules
    */
   setFeed(name: string, keepMs: number, options?: OperationOptions): Promise<BucketInfo>;
@@ -498,7 +498,7 @@ export interface Buckets {
    * Changes how a bucket stores its large files: erasure coded, or as copies. The DataNodes convert existing files in
    * the background; `status().coding` shows what is left.
    *
-   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`;
+   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the `admin` right;
    *   `precondition_failed` if a scheme does not fit the cluster, or while a part of it runs an earlier release
    */
   setStore(name: string, change: BucketStoreChange, options?: OperationOptions): Promise<BucketInfo>;
@@ -533,8 +533,8 @@ export interface Buckets {
    * versioning, Object Lock or the quota resolves once every live DataNode has applied it.
    *
    * @param options.ifRevision change them only if they still have this revision
-   * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the right
-   * `admin` (`all` for public access, lifecycle and notifications), or if the public access block forbids it;
+   * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the `admin`
+   * right (`all` for public access, lifecycle and notifications), or if the public access block forbids it;
    * `precondition_failed` for another revision, for a change that versioning or Object Lock rules out, or while a part
    * of the cluster runs an earlier release
    */
@@ -547,7 +547,7 @@ export interface Buckets {
    * A bucket's size over time, oldest first: hourly for two days, and daily for 90. The last sample is current, unless
    * the bucket takes seconds to count or was just counted. Empty until the first count has ended.
    *
-   * @throws QuorumError the same errors as {@link settings}, but the right `observe` is enough too
+   * @throws QuorumError the same errors as {@link settings}, but the `observe` right is enough too
    */
   usage(name: string, options?: OperationOptions): Promise<readonly BucketUsage[]>;
   /**
@@ -555,7 +555,7 @@ export interface Buckets {
    * @throws QuorumError the same errors as {@link settings}
    */
   replications(name: string, options?: OperationOptions): Promise<readonly ReplicationInfo[]>;
-  /** For programs that replicate a bucket. Needs the right `read` for the report's prefix. */
+  /** For programs that replicate a bucket. Needs the `read` right for the report's prefix. */
   reportReplication(name: string, report: ReplicationReport, options?: OperationOptions): Promise<void>;
   /** Whether all DataNodes encrypt what they store, according to this client's cached view. */
   areEncrypted(): boolean;

@@ -163,7 +163,7 @@ export function dataNodeConfig(settings: Partial<DataNodeConfig> & { readonly su
   if (config.machine !== undefined) checkMachineName(config.machine);
   if (!zonePattern.test(config.zone)) {
     throw invalidArgument(
-      `zone ${JSON.stringify(config.zone)} is not valid; use up to 64 letters, digits, dots and hyphens`,
+      `zone ${JSON.stringify(config.zone)} is not valid; use up to 64 letters, digits, dots, hyphens and underscores`,
     );
   }
   return config;

@@ -63,7 +63,7 @@ export const exportCommand = command({
   shape: "",
   describe: "Print the cluster's buckets and access keys as a file for apply, without secrets",
   options: {
-    keys: { type: "boolean", default: true, describe: "Include the keys, which needs the right operate" },
+    keys: { type: "boolean", default: true, describe: "Include the keys, which needs the operate right" },
   },
   examples: [
     ["$0 export > cluster.yaml", "As YAML; -o json gives JSON"],

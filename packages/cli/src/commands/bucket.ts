@@ -207,7 +207,7 @@ const audit = command({
     "See `quorumfs audit show`.",
   options: {},
   canBeSilent: true,
-  examples: [["$0 bucket audit builds writes", "From now on; needs the right operate"]],
+  examples: [["$0 bucket audit builds writes", "From now on; needs the operate right"]],
   async run({ operands: [name = "", setting = ""] }, context) {
     const newSetting = auditSettings.find((candidate) => candidate === setting);
     if (!newSetting)

@@ -22,7 +22,7 @@ const create = command({
   describe: "Create an access key and print its secret, which is not shown again",
   details:
     "Rights are read, write, delete, list, purge (delete versions for good) and admin (create and delete buckets), or all.\n" +
-    "The right bypass overrides a retention in governance mode, and is not part of all. BUCKET alone covers a whole bucket,\n" +
+    "The bypass right overrides a retention in governance mode, and is not part of all. BUCKET alone covers a whole bucket,\n" +
     "BUCKET/PREFIX all files whose paths begin with PREFIX, and * every bucket. What no rule allows is refused.\n" +
     "In a cluster with TLS, observe:* also lets a key see nodes, events and load, and operate:* change them and the keys.\n\n" +
     "The key named anonymous is for requests without a key. It can be allowed to read and list named buckets.\n\n" +

@@ -18,7 +18,7 @@ const serve = command({
   shape: "TARGET",
   describe: "Send the notifications of a target to its webhook; run it as a service",
   details:
-    "The first start registers the target, which needs the right operate. After that, the right list on the buckets is enough.",
+    "The first start registers the target, which needs the operate right. After that, the list right on the buckets is enough.",
   options: {
     webhook: { ...text, demandOption: true, describe: "POST S3 event notifications to this URL" },
     ...webhookOptions,

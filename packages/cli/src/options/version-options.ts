@@ -15,12 +15,11 @@ export const versionOptions = {
   },
 } as const;
 
-/** Only an access key that has been granted the `bypass` right can use this flag. */
 export const bypassOption = {
   "bypass-governance": {
     type: "boolean",
     default: false,
-    describe: "Override a retention in governance mode; needs the right bypass",
+    describe: "Override a retention in governance mode; needs the bypass right",
   },
 } as const;
 

@@ -96,7 +96,7 @@ export interface AccessKeys {
    */
   revoke(name: string, options?: OperationOptions): Promise<RevocationResult>;
   /**
-   * All keys with their secrets, sorted by name, for use in backups. Needs the right `operate`, and is recorded as the
+   * All keys with their secrets, sorted by name, for use in backups. Needs the `operate` right, and is recorded as the
    * event `key.exported`.
    */
   export(options?: OperationOptions): Promise<readonly ExportedAccessKey[]>;

@@ -13,7 +13,7 @@ import { auditEntries, auditTimeoutMsDefault } from "./audit-entries.js";
 /**
  * The log of operations on files in the buckets that are audited (`buckets.setAudit`).
  *
- * @throws QuorumError `permission_denied` without the right `operate`
+ * @throws QuorumError `permission_denied` without the `operate` right
  */
 export interface Audit {
   /**

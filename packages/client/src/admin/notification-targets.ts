@@ -14,7 +14,7 @@ export interface NotificationTargets {
    * Idempotent.
    *
    * @param name 1 to 64 letters, digits, `-` and `_`
-   * @throws QuorumError `invalid_argument`, `permission_denied` without the right `operate`
+   * @throws QuorumError `invalid_argument`, `permission_denied` without the `operate` right
    */
   add(name: string, options?: OperationOptions): Promise<void>;
   /**

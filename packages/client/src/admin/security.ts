@@ -32,7 +32,7 @@ export interface PlaintextCallerInfo {
 /**
  * Issues certificates for the nodes and programs of a cluster with TLS.
  *
- * @throws QuorumError `permission_denied` without the right `operate`; `precondition_failed` if the cluster has no TLS
+ * @throws QuorumError `permission_denied` without the `operate` right; `precondition_failed` if the cluster has no TLS
  */
 export interface Security {
   /** Valid for an hour unless `validMs` says otherwise; 7 days at most. */

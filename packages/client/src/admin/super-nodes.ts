@@ -23,7 +23,7 @@ export interface SuperNodeInfo {
  * The SuperNodes of the cluster. A new one is started with `quorumfs-supernode --join`.
  *
  * Changes throw QuorumError `not_found` for an unknown address, `precondition_failed` if they would leave no working
- * majority, and `unknown_outcome` if the leader fails meanwhile. With TLS they need the right `operate`.
+ * majority, and `unknown_outcome` if the leader fails meanwhile. With TLS they need the `operate` right.
  */
 export interface SuperNodes {
   list(options?: OperationOptions): Promise<readonly SuperNodeInfo[]>;

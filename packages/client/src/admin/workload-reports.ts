@@ -5,7 +5,7 @@ import type { OperationOptions } from "../options.js";
 
 /**
  * Results of workloads, which the console keeps in the control state: the newest 100, up to 2 MiB in all. With TLS this
- * needs the right `observe`, and each access key sees only its own.
+ * needs the `observe` right, and each access key sees only its own.
  */
 export interface WorkloadReports {
   /** @param report any text of up to 256 KiB */

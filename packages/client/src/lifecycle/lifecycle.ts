@@ -44,7 +44,7 @@ export interface Lifecycle {
    * `timeoutMs` is per request.
    *
    * @throws QuorumError the same errors as `list`; `unavailable` without the SuperNode; `permission_denied` without the
-   *   right `admin`, unless it is a dry run
+   *   `admin` right, unless it is a dry run
    */
   run(bucket: string, options?: RunLifecycleOptions): Promise<LifecyclePass>;
 }

@@ -49,7 +49,7 @@ export interface FileInfo {
 
 /** Prevents a version from being purged before `until`. */
 export interface FileRetention {
-  /** `governance`: a key with the right `bypass` can shorten or override it. `compliance`: it can only be extended. */
+  /** `governance`: a key with the `bypass` right can shorten or override it. `compliance`: it can only be extended. */
   readonly mode: "governance" | "compliance";
   readonly until: WallDate;
 }

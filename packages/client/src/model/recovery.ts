@@ -4,8 +4,8 @@ import type { OperationOptions } from "../options.js";
 import type { LayoutChange } from "./layout.js";
 
 /**
- * Recovery after more DataNodes were lost than the quorums allow; see docs/RECOVERY.md. Every call needs the right
- * `operate`.
+ * Recovery after more DataNodes were lost than the quorums allow; see docs/RECOVERY.md. Every call needs the `operate`
+ * right.
  */
 export interface Recovery {
   /**

@@ -1,5 +1,5 @@
 /**
- * The audit log. It needs the right `operate`.
+ * The audit log. It needs the `operate` right.
  *
  * | request | body | answer |
  * |---|---|---|

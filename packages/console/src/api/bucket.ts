@@ -24,7 +24,7 @@ export interface BucketDetails {
   readonly settings: BucketSettings;
   /** What the policy, the ACL and the key `anonymous` allow. */
   readonly grants: readonly GrantView[];
-  /** The keys that have rules for the bucket, with only those rules. Null without the right `operate`. */
+  /** The keys that have rules for the bucket, with only those rules. Null without the `operate` right. */
   readonly keys: readonly KeyView[] | null;
   readonly lastLifecyclePass: (LifecycleCounts & { readonly atMs: number; readonly error: string | null }) | null;
   /** The names of the registered notification targets. */

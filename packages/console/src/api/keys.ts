@@ -1,5 +1,5 @@
 /**
- * Access keys. All of these need the right `operate`.
+ * Access keys. All of these need the `operate` right.
  *
  * | request | body | answer |
  * |---|---|---|

@@ -498,7 +498,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     expect(await contentOf(`${folder}todo.txt`)).toBe("new");
   });
 
-  soakTest("a key that reads a bucket sees its page, and only one with the right admin changes it", async () => {
+  soakTest("a key that reads a bucket sees its page, and only one with the admin right changes it", async () => {
     const changes = () => page.getByRole("button", { name: /^(Change|Add|Edit|Remove|Public|Delete)/ });
     const labels = async () => Promise.all((await changes().all()).map((one) => one.getAttribute("aria-label")));
     await logIn(await cluster.keyFor(`reader-${screen.width}`, `read,list:${bucket}`));

@@ -75,7 +75,7 @@ test("a view-only key gets no controls for deleting, downloading or changing the
   expect(await page.getByRole("button", { name: /^(Download|Delete|Rename|Upload|New folder)/ }).count()).toBe(0);
   await page.getByRole("link", { name: "Cluster" }).click();
   await page.getByRole("button", { name: "Run checks" }).click();
-  await page.getByText("use an access key with the right operate").waitFor();
+  await page.getByText("use an access key with the operate right").waitFor();
   expect(await page.getByRole("button", { name: "Add a node" }).count()).toBe(0);
 
   await page.context().clearCookies();

@@ -14,8 +14,8 @@ const namePattern = /^(?!\d+$)[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 export function checkMachineName(name: string): void {
   if (namePattern.test(name)) return;
   throw invalidArgument(
-    `machine name ${JSON.stringify(name.slice(0, 80))} is not valid; use up to 64 letters, digits, dots and hyphens, ` +
-      "but not only digits",
+    `machine name ${JSON.stringify(name.slice(0, 80))} is not valid; use up to 64 letters, digits, dots, hyphens ` +
+      "and underscores, but not only digits",
   );
 }
 

@@ -12,7 +12,7 @@ import { utf8Length } from "../file/utf8.js";
 import type { Value } from "../register/value.js";
 
 export interface Retention {
-  /** A key with the right `bypass` can override `governance`. Nothing can override `compliance`. */
+  /** A key with the `bypass` right can override `governance`. Nothing can override `compliance`. */
   readonly mode: "governance" | "compliance";
   readonly untilMs: number;
 }

@@ -10,7 +10,7 @@ export type BucketVersioning = "enabled" | "suspended";
 
 /** The retention of new versions that do not name their own. It has either `days` or `years`, up to 100 years. */
 export interface DefaultRetention {
-  /** `governance`: keys with the right `bypass` can shorten or remove it. `compliance`: nobody can. */
+  /** `governance`: keys with the `bypass` right can shorten or remove it. `compliance`: nobody can. */
   readonly mode: "governance" | "compliance";
   readonly days?: number;
   readonly years?: number;

@@ -52,7 +52,7 @@ export function checkDisks({ disks, status }: Facts): readonly CheckResult[] {
       // Another check reports nodes that do not answer at all.
       if (failure.code === "unavailable" || failure.code === "cancelled") return [];
       if (failure.code === "permission_denied") {
-        return [warning(`the disk of ${name} was not measured`, "use an access key with the right operate", node)];
+        return [warning(`the disk of ${name} was not measured`, "use an access key with the operate right", node)];
       }
       return [
         failure.code === "resource_exhausted"

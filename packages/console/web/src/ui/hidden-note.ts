@@ -22,9 +22,9 @@ export function onlyIfAllowed(part: HiddenPart, build: () => HTMLElement): Docum
   return showOrReplace(part, build, () => undefined);
 }
 
-/** Shows `build()` to keys with the right `operate`. Other keys get a note that says so. */
+/** Shows `build()` to keys with the `operate` right. Other keys get a note that says so. */
 export function onlyForOperators(what: string, build: () => HTMLElement): DocumentFragment {
-  const text = `Your access key may not see ${what}. That takes a key with the right operate:*.`;
+  const text = `Your access key may not see ${what}. That takes a key with the operate:* right.`;
   return keyed(
     () => mayInCluster("operate"),
     (isAllowed) => (isAllowed ? build() : note("info", text)),
@@ -41,6 +41,6 @@ function showOrReplace(
 }
 
 function hiddenNote(part: HiddenPart): HTMLElement {
-  const text = `Your access key may not see ${descriptions[part]}. That takes a key with the right observe:*.`;
+  const text = `Your access key may not see ${descriptions[part]}. That takes a key with the observe:* right.`;
   return note("info", text);
 }

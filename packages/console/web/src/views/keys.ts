@@ -25,7 +25,7 @@ const tones: Readonly<Record<KeyView["state"], Tone>> = {
   revoked: "error",
 };
 
-const lockOutWarning = "You are logged in with this key. Only another key with the right operate can let you in again.";
+const lockOutWarning = "You are logged in with this key. Only another key with the operate right can let you in again.";
 
 export function keysView(): HTMLElement {
   return h("div", { class: "view" }, onlyForOperators("access keys", keyPanel));

@@ -46,7 +46,7 @@ function accessList({ grants, keys }: BucketDetails): HTMLElement {
       : note("good", keys ? "This bucket is private." : "Neither its policy nor its ACL makes this bucket public."),
     itemList(
       [...grants.map(grantItem), ...(keys ?? []).flatMap(keyItem)],
-      keys ? "No access key has a rule for it." : "Seeing which keys have access takes the right operate.",
+      keys ? "No access key has a rule for it." : "Seeing which keys have access takes the operate right.",
     ),
   );
 }

@@ -105,7 +105,7 @@ function changeLock(bucket: EditedBucket): Promise<void> {
   const unit = signal<"days" | "years">(retention?.years ? "years" : "days");
   const hints = {
     none: "Versions are locked only on request.",
-    governance: "A key with the right bypass can still remove a version early.",
+    governance: "A key with the bypass right can still remove a version early.",
     compliance: "Nobody can remove a version early, not even an administrator.",
   };
   const period = (): HTMLElement =>

@@ -51,7 +51,7 @@ export function capacityPanel(machine?: () => MachineView): HTMLElement {
 function outlook(machines: readonly MachineView[]): { readonly when: string; readonly why: string } {
   const full = machines.find(({ load }) => load?.full);
   if (full) return { when: "now", why: `${full.name} is full` };
-  if (hiddenParts().includes("activity")) return { when: noValue, why: "takes a key with the right observe:*" };
+  if (hiddenParts().includes("activity")) return { when: noValue, why: "takes a key with the observe:* right" };
   const [firstToFill] = machines
     .flatMap(({ name, forecast }) => (forecast ? [{ name, ...forecast }] : []))
     .sort((a, b) => (a.fullInMs ?? Number.MAX_VALUE) - (b.fullInMs ?? Number.MAX_VALUE));

@@ -330,7 +330,7 @@ export interface ChangeVersionRequest {
   mutation:
     | Mutation
     | undefined;
-  /** Overrides a retention in governance mode. Needs the right `bypass`. */
+  /** Overrides a retention in governance mode. Needs the `bypass` right. */
   bypassGovernance: boolean;
   change: { $case: "purge"; value: PurgeVersion } | { $case: "restore"; value: RestoreVersion } | {
     $case: "amend";

@@ -45,7 +45,7 @@ export namespace Versioning {
 
 export const RetentionMode = {
   RETENTION_MODE_UNSPECIFIED: 0,
-  /** RETENTION_MODE_GOVERNANCE - Callers with the right `bypass` can shorten or remove the retention. */
+  /** RETENTION_MODE_GOVERNANCE - Callers with the `bypass` right can shorten or remove the retention. */
   RETENTION_MODE_GOVERNANCE: 1,
   /** RETENTION_MODE_COMPLIANCE - The retention can only be extended. */
   RETENTION_MODE_COMPLIANCE: 2,
