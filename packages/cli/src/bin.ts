@@ -12,9 +12,11 @@ import { runCommandLine } from "./run.js";
 // Most operations in flight finish within this time, which avoids an unknown outcome.
 const graceMs = 500;
 
+// On a signal, `stopping` keeps new work from starting; `graceMs` later, `interrupt` aborts the work in progress.
 const stopping = new AbortController();
 const interrupt = new AbortController();
 let signalExitCode = 130;
+// Set by a command that ends by itself after a signal, however long that takes.
 let isExitDelayed = false;
 // Handle every signal that would end the process, so that unfinished files get removed.
 for (const [signal, code] of [

@@ -43,6 +43,7 @@ export class PartialDownload {
         throw invalidArgument(`${target} is not a regular file; --resume works only with regular files`);
       }
       await mkdir(dirname(path), { recursive: true });
+      // The etags of files assembled from parts all begin with the same digits, so use the end of those.
       const part = partPathOf(path, isContentHash(etag) ? etag.slice(0, tagDigits) : etag.slice(-tagDigits));
       const unlock = lock(path, `${part}.lock`);
       let handle: FileHandle | undefined;

@@ -66,6 +66,7 @@ class CheckpointFile implements UploadCheckpoint {
   }
 
   committing(): void {
+    // If an earlier process may have started the commit, `begin` has already saved that.
     if (this.mayHaveRun) return;
     try {
       this.write(true);

@@ -97,14 +97,14 @@ class LocalDraft {
   readonly #path: string;
   readonly #temporary: string;
   readonly #handle: FileHandle;
-  readonly #mode: number | undefined;
+  readonly #replacedFileMode: number | undefined;
   #isOpen = true;
 
-  private constructor(path: string, temporary: string, handle: FileHandle, mode: number | undefined) {
+  private constructor(path: string, temporary: string, handle: FileHandle, replacedFileMode: number | undefined) {
     this.#path = path;
     this.#temporary = temporary;
     this.#handle = handle;
-    this.#mode = mode;
+    this.#replacedFileMode = replacedFileMode;
   }
 
   /** @param mode keeps a private file private while it is written */
@@ -129,7 +129,7 @@ class LocalDraft {
 
   async publish({ replacing, metadata = {} }: WriteOptions): Promise<void> {
     await withWriteError(this.#path, async () => {
-      if (this.#mode !== undefined) await this.#handle.chmod(this.#mode);
+      if (this.#replacedFileMode !== undefined) await this.#handle.chmod(this.#replacedFileMode);
       await restoreMetadata(this.#temporary, metadata);
       await this.#handle.sync();
       await this.#closeHandle();

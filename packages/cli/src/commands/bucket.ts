@@ -98,7 +98,7 @@ const create = command({
         throw QuorumError.from(failure).code === "not_found" ? thrown : failure;
       });
       requireSameFixedSettings(bucket, fixedSettings);
-      if (!isDeepStrictEqual({ ...bucket, ...protection }, { ...bucket }) || !hasStore(bucket, store)) {
+      if (!isDeepStrictEqual({ ...bucket, ...protection }, { ...bucket }) || !storeMatches(bucket, store)) {
         const message = `bucket ${name} already exists, with other settings; change them with: quorumfs bucket set ${name}`;
         throw new QuorumError({ code: "precondition_failed", message });
       }
@@ -108,7 +108,7 @@ const create = command({
   },
 });
 
-function hasStore(bucket: BucketInfo, requested: BucketStoreChange = {}): boolean {
+function storeMatches(bucket: BucketInfo, requested: BucketStoreChange = {}): boolean {
   const { store } = bucket;
   return !convertsFiles(bucket, requested) && (!store || (requested.afterMs ?? store.afterMs) === store.afterMs);
 }

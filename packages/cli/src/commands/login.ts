@@ -47,9 +47,9 @@ export const login = command({
   ],
   async run({ operands: [address], values }, context) {
     const { config, environment, printer, terminal } = context;
-    const { file, "access-key": accessKey, "secret-key-file": secretFile } = values;
+    const { file, "access-key": accessKey, "secret-key-file": secretKeyFile } = values;
     const { "secret-file": clusterSecretFile } = values;
-    if (clusterSecretFile !== undefined && (file ?? accessKey ?? secretFile) !== undefined) {
+    if (clusterSecretFile !== undefined && (file ?? accessKey ?? secretKeyFile) !== undefined) {
       throw invalidArgument("--secret-file cannot be used together with --file, --access-key or --secret-key-file");
     }
     const explicitEndpoints =
@@ -60,7 +60,8 @@ export const login = command({
       newLogin = parseLogin(await readText(file, terminal), file === "-" ? "standard input" : file);
     else if (clusterSecretFile !== undefined)
       newLogin = await logInWithSecret(loginEndpoints, clusterSecretFile, context);
-    else newLogin = await logInAtAny(loginEndpoints, await askForKey({ accessKey, secretFile }, context));
+    else
+      newLogin = await logInAtAny(loginEndpoints, await askForKey({ accessKey, secretFile: secretKeyFile }, context));
     // This checks the login, and fetches the addresses of the other SuperNodes.
     const client = await connect({
       endpoints: explicitEndpoints ?? newLogin.endpoints,

@@ -68,6 +68,7 @@ async function* entriesOf(query: Query): AsyncGenerator<Entry> {
   const { name, glob } = await selectRemote(query.context, query.operand, query);
   const { bucket, rest } = splitRemote(name);
   const base = glob?.base ?? directoryOf(rest);
+  // An empty bucket is not an error, but a path or a pattern that matches nothing is.
   let hasEntries = rest === "";
   for await (const entry of glob ? entriesMatching(query, bucket, glob) : entriesUnder(query, bucket, rest)) {
     hasEntries = true;
@@ -110,6 +111,7 @@ async function* entriesUnder(query: Query, bucket: string, path: string): AsyncG
 }
 
 function lineOf(entry: Entry): string {
+  // Leave the columns for size, time and version blank.
   if (entry.kind === "prefix") return `${"".padStart(54)}${printable(entry.name)}`;
   return entry.kind === "version" ? versionLine(entry) : listingLine(entry);
 }

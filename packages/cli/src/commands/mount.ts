@@ -57,6 +57,7 @@ export const mount = command({
     const bytesMax = parseBytes(values["cache-size"] ?? "10GiB");
     const stateDirectory = resolve(values["state-dir"] ?? defaultStateDirectory(context.environment));
     if (values["dry-run"]) return;
+    // The parent ends here once the daemon has mounted. The daemon runs the same command, and continues below.
     if (values.daemon && (await startDaemon(stateDirectory, terminal))) return;
 
     const { startMount } = await import("@quorumfs/mount");

@@ -19,6 +19,7 @@ export const mv = command({
     ["$0 mv 'files/logs/*.gz' archive/logs/", "Move files that match a pattern"],
   ],
   async run(input, context) {
+    // Refuse a source like `files/`, which is what `files/$DIR` expands to if DIR is unset.
     const bareBucket = input.operands.slice(0, -1).find((source) => mayLackPath(source) && !isLocalPath(source));
     if (bareBucket !== undefined)
       throw invalidArgument(`${bareBucket} has no path; to move the whole bucket, write -r ${bareBucket.slice(0, -1)}`);

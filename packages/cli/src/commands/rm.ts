@@ -125,6 +125,7 @@ export const rm = command({
 
 function lineOf({ name, version, purged }: { name: string; version?: number; purged?: string; dryRun?: true }): string {
   const printableName = printable(name);
+  // Only the rows of a dry run have no version.
   if (version === undefined)
     return purged ? `would purge  ${printableName}  version ${purged}` : `would delete  ${printableName}`;
   return purged ? `${printableName}: version ${purged} purged` : `${printableName} deleted, version ${version}`;

@@ -3,7 +3,7 @@ import { damagedCount, durationText, formatBytes, invalidArgument, parseBytes, r
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { tableText } from "../output/table.js";
-import { Reported } from "../transfer/for-each-file.js";
+import { partialSuccess, Reported } from "../transfer/for-each-file.js";
 import { timeText } from "../output/wording.js";
 
 const nodeOption = {
@@ -97,7 +97,7 @@ async function show(context: Context, nodes: readonly NodeScrub[]): Promise<void
   const failures = nodes.flatMap(({ error }) => (error ? [error] : []));
   for (const error of failures) printer.problem(error);
   const [first] = failures;
-  if (first) throw new Reported(first, answers.length > 0 ? 9 : undefined);
+  if (first) throw new Reported(first, answers.length > 0 ? partialSuccess : undefined);
 }
 
 export function scrubTable(answers: readonly { readonly node: number; readonly scrub: ScrubInfo }[]): string {

@@ -5,7 +5,7 @@ import { type Context, operationOptions } from "../context.js";
 import { parseMoment } from "../options/moment.js";
 import { tableText } from "../output/table.js";
 import { printable, timeText } from "../output/wording.js";
-import { Reported } from "../transfer/for-each-file.js";
+import { partialSuccess, Reported } from "../transfer/for-each-file.js";
 import { splitRemote } from "../transfer/remote-files.js";
 
 const idleOption = {
@@ -132,7 +132,7 @@ function reportUnreachable({ printer }: Context, unreachable: readonly NodeFailu
   );
   for (const error of errors) printer.problem(error);
   const [first] = errors;
-  if (first) throw new Reported(first, 9);
+  if (first) throw new Reported(first, partialSuccess);
 }
 
 export const uploads = group({

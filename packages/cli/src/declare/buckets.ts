@@ -58,6 +58,7 @@ export interface DeclaredBucket {
   readonly store: DeclaredStore | undefined;
   readonly audit: AuditSetting | undefined;
   readonly feedKeepMs: number | undefined;
+  /** The `public` field: what everybody may do. */
   readonly access: keyof typeof publicActions | undefined;
   readonly settings: BucketSettingsChange;
 }
@@ -74,6 +75,7 @@ export function readBucket(entry: Entry): DeclaredBucket {
   const versioning = fields.versioning?.oneOf(["on", "suspended"]);
   for (const flag of ["versioning", "lock", "quota"] as const) {
     const fieldEntry = fields[flag];
+    // Pass `versioning` with each field: alone, a lock would turn versioning on, even if the file suspends it.
     const read = () =>
       checkSettingsChange(protectionOf({ [flag]: fieldEntry?.word(), ...(versioning && { versioning }) }), name);
     Object.assign(settings, fieldEntry?.check(read));

@@ -48,18 +48,18 @@ afterEach(() => bench.close());
 
 describe("bucket create --if-absent", () => {
   it.each([
-    ["it does not exist", ["other"], 0, /^other\n/, ""],
-    ["it exists", ["files"], 0, /^files already exists\n$/, ""],
+    ["creates a missing bucket", ["other"], 0, /^other\n/, ""],
+    ["accepts an existing bucket", ["files"], 0, /^files already exists\n$/, ""],
     [
-      "it exists with the same settings",
+      "accepts an existing bucket with the same settings",
       ["files", "-R", "2", "-W", "2", "--durability", "fsync"],
       0,
       /^files already exists\n$/,
       "",
     ],
-    ["it exists, but is not audited", ["files", "--audit", "writes"], 4, /^$/, "quorumfs bucket audit files writes"],
+    ["fails if --audit differs", ["files", "--audit", "writes"], 4, /^$/, "quorumfs bucket audit files writes"],
     [
-      "it exists with other settings",
+      "fails if the existing bucket has other quorums",
       ["files", "-W", "3"],
       4,
       /^$/,

@@ -67,7 +67,7 @@ describe("quorumfs events", () => {
     expect((await bench.run(["events", "-o", "jsonl"])).out.trim().split("\n")).toHaveLength(2);
   });
 
-  it("reports that nothing matched only in table output", async () => {
+  it("prints the note 'no matching events' for table output, but not for json", async () => {
     const bench = new CliBench(new MemoryCluster());
     expect(await bench.run(["events"])).toEqual({ code: 0, out: "", err: "quorumfs: no matching events\n" });
     expect(await bench.run(["events", "-o", "json"])).toEqual({ code: 0, out: "[\n]\n".replace("\n]", "]"), err: "" });
