@@ -3,7 +3,7 @@ import { durationText, formatBytes, QuorumError } from "@quorumfs/core";
 import { type Context, operationOptions } from "../context.js";
 import { barLine } from "../output/progress-line.js";
 import { TransferMeter } from "../transfer/transfer-meter.js";
-import { Reported } from "../transfer/for-each-file.js";
+import { partialSuccess, Reported } from "../transfer/for-each-file.js";
 import { endText } from "./layout-text.js";
 
 /**
@@ -58,7 +58,7 @@ export function checkDone(context: Context, change: LayoutChange): void {
 /** Reports a partial success. */
 export function reportPartialSuccess(context: Context, error: QuorumError): Reported {
   context.printer.problem(error);
-  return new Reported(error, 9);
+  return new Reported(error, partialSuccess);
 }
 
 /** Estimates the transfer rate of a change from the number of partitions that have moved. */

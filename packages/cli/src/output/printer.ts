@@ -61,11 +61,11 @@ export class Printer {
       case "json":
         return this.#jsonRows(options);
       case "jsonl":
-        return this.#lines(options);
+        return this.#jsonlRows(options);
     }
   }
 
-  #lines<Row>({ first }: RowsOptions<Row>): Rows<Row> {
+  #jsonlRows<Row>({ first }: RowsOptions<Row>): Rows<Row> {
     if (first) this.#pendingText += `${JSON.stringify(first.value)}\n`;
     return {
       add: (row) => this.#print(`${JSON.stringify(row)}\n`),
@@ -210,6 +210,7 @@ function requestIdSuffix({ code, message, details: { requestId } }: QuorumError)
   }
 }
 
+/** The JSON form of an error. Omits `mayHaveRun`, which only says whether one unanswered request was sent. */
 function problemOf(error: QuorumError): object {
   const { mayHaveRun: _, ...details } = error.details;
   return { code: error.code, message: error.message, details };

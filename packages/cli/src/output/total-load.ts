@@ -32,6 +32,7 @@ export function totalLoad(loads: readonly NodeLoadInfo[]): NodeLoadInfo | undefi
 
 function totalSync(a: SyncInfo, b: SyncInfo): SyncInfo {
   return {
+    // The worse state: `catching_up` is worse than `comparing`, which is worse than `in_sync`.
     state: a.state === "in_sync" || b.state === "catching_up" ? b.state : a.state,
     behindRecords: a.behindRecords + b.behindRecords,
     behindBytes: a.behindBytes + b.behindBytes,

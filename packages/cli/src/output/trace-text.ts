@@ -37,6 +37,7 @@ function stepText({ kind, node, tookMs, ballot, detail }: TraceStep): string {
     case "asked":
       return `  asks replica${nodeSuffix}`;
     case "answered":
+      // Without a detail, it is the coordinator's answer to the client; with one, a replica's to the coordinator.
       return detail === ""
         ? `DataNode${nodeSuffix} answered after ${took}`
         : `  replica${nodeSuffix} after ${took}${detailSuffix}${ballot ? `, ballot ${ballotText(ballot)}` : ""}`;

@@ -43,7 +43,10 @@ function* match(source: TreeEntry | undefined, target: TreeEntry | undefined): G
   else if (target) yield { kind: "extra", target: target.file };
 }
 
-/** An entry without a name cannot be paired, so it is taken first, on its own. */
+/**
+ * Negative to take the source entry next, positive for the target entry, 0 to pair them. An entry without a name is
+ * taken first, on its own. So is a problem in the source, unless it is a socket, pipe or device.
+ */
 function compare(source: TreeEntry, target: TreeEntry): number {
   const [from, to] = [nameOf(source), nameOf(target)];
   if ((source.kind === "problem" && !source.isSpecial) || from === undefined) return -1;

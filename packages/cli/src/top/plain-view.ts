@@ -47,6 +47,7 @@ export async function plainView(context: Context, options: PlainViewOptions): Pr
   try {
     let lastEventId = 0;
     for (let countAtLastPrint = 0; !isOver;) {
+      // One sample arrives each second, so counting them measures the interval.
       if (sampleCount - countAtLastPrint < intervalSeconds || !feed.data.status) {
         await new Promise<void>((resolve) => (wake = resolve));
         continue;

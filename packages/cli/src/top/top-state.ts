@@ -42,6 +42,7 @@ export const initialViewState: ViewState = {
   view: "nodes",
   sortings: {
     nodes: byFirstColumn,
+    // By reads per second.
     buckets: { ...byFirstColumn, column: 1 },
     files: byFirstColumn,
     events: byFirstColumn,

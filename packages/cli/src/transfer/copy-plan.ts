@@ -66,7 +66,7 @@ export async function planCopies(
         continue;
       }
       const { name: from, relative, size } = file;
-      // The top of a bucket has no directory marker.
+      // Skip the marker of the source directory itself if the target is a whole bucket, which cannot have a marker.
       if (relative === "" && rest === "" && size === 0) continue;
       const to = keepsNames ? directory + relative : `${bucket}/${rest}`;
       if (from === to) yield invalidArgument(`${from} is both source and target`);

@@ -63,6 +63,8 @@ export async function upload(
         ...(checkpoint ? { requestId: checkpoint.requestId } : {}),
         ...(hasUserRequestId ? { resume: true } : {}),
         ...(checkpoint?.isResumed ? { resume: true, mayHaveRun: checkpoint.mayHaveRun } : {}),
+        // Keep the chunks only if a later run can know their request id. With a checkpoint but no `resume`, the SDK's
+        // default applies: it keeps them unless the put failed with `resource_exhausted`.
         ...(checkpoint ? resume && { keepOnFailure: true } : { keepOnFailure: hasUserRequestId }),
         onCommit: () => checkpoint?.committing(),
         onProgress: (progress) => {

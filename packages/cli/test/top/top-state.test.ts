@@ -35,7 +35,7 @@ describe("keys", () => {
     [["?"], { isHelp: true }],
     [["?", "x"], { isHelp: false }],
     [["x"], initialViewState],
-  ] as const)("%j", (keys, expected) => {
+  ] as const)("after pressing %j, the view state has %j", (keys, expected) => {
     expect(press(initialViewState, ...keys)).toMatchObject(expected);
   });
 });

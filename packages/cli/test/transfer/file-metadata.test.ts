@@ -35,7 +35,7 @@ it.each([
   ["put ~/d/a files", []],
   ["put -p ~/d/a files", ["mode", "mtime"]],
   ["sync ~/d files --no-preserve", []],
-])("%s stores %j", async (line, names) => {
+])("%s stores the attributes %j", async (line, names) => {
   await bench.write({ "d/a": "a" });
   await run(line);
   expect(Object.keys((await cluster.stat("files/a")).file.attributes)).toEqual(names);

@@ -35,8 +35,8 @@ export async function* watchActivity(
     },
   });
   for await (const { samples } of responses) {
-    // Only history can repeat earlier samples. Later samples are not filtered, since the SuperNode's wall clock may go
-    // back.
+    // The first response of each stream is history, which can repeat earlier samples. Later samples are not filtered,
+    // since the SuperNode's wall clock may go back.
     const newSamples =
       isFirstResponse && lastSample ? samples.filter(({ atMs }) => atMs > (lastSample?.wallMs ?? 0)) : samples;
     for (const sample of newSamples) {

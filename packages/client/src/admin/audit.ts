@@ -1,4 +1,7 @@
-/** Reads the audit logs of all DataNodes as one, and checks them for tampering. */
+/**
+ * Reads the audit logs of all DataNodes as one, and checks them for tampering. Here a _head_ is the hash of a log up to
+ * some entry, as reported to the SuperNode, and a _gap_ is a part of a log that is missing or was changed.
+ */
 import { QuorumError } from "@quorumfs/core";
 import { AuditGap, AuditServiceService, ListAuditHeadsResponse, type RecordRefusalsRequest } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";

@@ -121,6 +121,7 @@ function requestOf(options: StateOptions): GetFileSystemStateRequest {
   };
 }
 
+/** The filter's `node` is the option `assignedTo`. The option `node` is only checked here; `#openStream` sends it. */
 function filterOf({
   bucket,
   internal = false,

@@ -148,7 +148,7 @@ export class ClusterWatch {
       log.warn("cluster.cache-ignored", { reason: `the SuperNode belongs to cluster ${view.clusterId}` });
     // Ignore a SuperNode that was restored from an old state.
     else if (previous && view.layout < previous.layout) return;
-    // Ignore a deposed leader too.
+    // Ignore a deposed leader too. `superNodes` is absent if the cluster has only ever had one SuperNode.
     else if (previous && !this.#isViewFromCache && cluster.superNodes && view.revision < previous.revision) return;
     control.channel.learn(cluster);
     this.#isViewFromCache = false;

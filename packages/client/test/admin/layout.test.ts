@@ -112,7 +112,7 @@ describe("layout", () => {
     ["remove, lost", (layout: QuorumFs["layout"]) => layout.remove(3, { lost: true }), NodeRole.NODE_ROLE_LOST, 0],
     ["replace", (layout: QuorumFs["layout"]) => layout.replace(3, 4), NodeRole.NODE_ROLE_LEAVING, 4],
     ["replace, lost", (layout: QuorumFs["layout"]) => layout.replace(3, 4, { lost: true }), NodeRole.NODE_ROLE_LOST, 4],
-  ] as const)("%s", async (_name, act, role, replacedBy) => {
+  ] as const)("%s: requests the matching role for the node", async (_name, act, role, replacedBy) => {
     const bench = await open({ [admin.applyLayout.path]: { change } });
     expect(await bench.settle(act(bench.fs.layout))).toMatchObject({ id: 5 });
     expect(bench.asked).toEqual([

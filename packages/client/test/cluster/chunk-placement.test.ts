@@ -22,12 +22,12 @@ const among =
 
 describe("the write quorum of a chunk", () => {
   const rows: readonly (readonly [string, ChunkPlacement, readonly number[], boolean])[] = [
-    ["W of one group", one, [1, 3], true],
-    ["less than W", one, [1], false],
-    ["W of the old group of a partition that moves, and not of the new one", moving, [1, 2, 3], false],
-    ["W of the new group, and not of the old one", moving, [3, 4, 5], false],
-    ["W of both, one node in each", moving, [1, 3, 4], true],
-    ["nobody knows where it belongs", { groups: [], nodes: [] }, [1, 2, 3], false],
+    ["is reached with W copies in its only group", one, [1, 3], true],
+    ["is not reached with fewer than W copies", one, [1], false],
+    ["is not reached during a move with W copies in the old group only", moving, [1, 2, 3], false],
+    ["is not reached during a move with W copies in the new group only", moving, [3, 4, 5], false],
+    ["is reached during a move with W copies in each group, even if one counts for both", moving, [1, 3, 4], true],
+    ["is not reached if the chunk has no known group", { groups: [], nodes: [] }, [1, 2, 3], false],
   ];
   test.each(rows)("%s", (_name, places, holders, safe) => {
     expect(hasQuorum(places, among(...holders))).toBe(safe);

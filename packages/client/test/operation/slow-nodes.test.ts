@@ -111,7 +111,7 @@ describe("a node that is slow, not dead", () => {
     expect(share).toBeGreaterThan(30);
   });
 
-  it("writes do not follow a flapping node", async () => {
+  it("writes rarely wait for a node that flaps between slow and fast", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     slowNode(cluster, 0, 0);

@@ -62,8 +62,8 @@ describe("append", () => {
     ["a few bytes are appended to a chunked file", 5 * mebibyte, 1],
     ["the append is as large as the last chunk", 5 * mebibyte, mebibyte],
     ["more than a chunk is appended to a chunked file", 5 * mebibyte, 9 * mebibyte],
-    ["exactly a chunk", chunkBytes, chunkBytes],
-  ])("%s", async (_what, before, added) => {
+    ["exactly a chunk is appended to a file of one full chunk", chunkBytes, chunkBytes],
+  ])("the content is intact when %s", async (_what, before, added) => {
     const { fs, settle } = bench;
     const whole = pattern(before + added);
     if (before > 0) await settle(fs.put("files/x", whole.subarray(0, before)));
@@ -215,14 +215,14 @@ describe("tail of an append", () => {
     ["a larger chunk is left alone", [extent({ chunks: 2, last: 1001 })], 1000, 0, 1],
     ["a chunk of the same size is merged", [extent({ chunks: 2, last: 1000 })], 1000, 1000, 1],
     [
-      "a chain is merged as a whole",
+      "a larger chunk is merged too once the merged bytes reach its size",
       [extent({ chunks: 1, last: 2000 }), extent({ chunks: 1, last: 1000 })],
       1000,
       3000,
       0,
     ],
     [
-      "up to two chunks",
+      "merging stops before more than two full chunks would be written",
       [extent({ chunks: 1, last: 3 * mebibyte }), extent({ chunks: 1, last: 3 * mebibyte })],
       3 * mebibyte,
       3 * mebibyte,
