@@ -83,6 +83,7 @@ export class FileCalls {
     const { body, attributes, lock, mutation, timeoutMs, signal, repair, tracer } = call;
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#locate(bucket, path);
+    // The request's `size` is only set with a manifest.
     const { content, etag, manifest, size } =
       body.kind === "inline"
         ? { content: body.bytes, etag: body.etag ?? sha256(body.bytes), manifest: noBytes, size: 0 }

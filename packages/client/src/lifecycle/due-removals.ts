@@ -84,6 +84,7 @@ async function* dueVersions(scan: Scan, prefix: string): AsyncGenerator<Removal>
       fileHistory = { current: version, expiry: dueCurrent(scan, version), last: version, older: 0 };
     } else if (fileHistory?.current.name === name) {
       const history = fileHistory;
+      // Versions are listed newest first, so the older versions counted so far are all newer than this one.
       const older = { sinceMs: history.last.modifiedAt.getTime(), newer: history.older };
       const rule = dueRule(scan, policy().older(version, older));
       history.last = version;

@@ -15,7 +15,8 @@ export type Json<Value> = Value extends undefined
         ? readonly Json<Item>[]
         : { readonly [Key in keyof Value as JsonKey<Key, Value[Key]>]: Json<Value[Key]> };
 
-// An undefined time can only be recognized by its field name.
+// The key of a time gets `Ms`. At run time, an undefined time is recognized only by a key that ends in `At`. Any other
+// time that may be undefined thus has no fixed key, and is left out of the type.
 type JsonKey<Key, Field> = [Exclude<Field, undefined>] extends [WallDate]
   ? Key extends `${string}At` | (undefined extends Field ? never : string)
     ? `${Key}Ms`

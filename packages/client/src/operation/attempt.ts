@@ -49,6 +49,7 @@ export class Attempt implements WaitingRequest {
     this.isPinned = isPinned;
     this.#owner = owner;
     target.recordSent(this, nowMs);
+    // The lane fills in `id`.
     this.#cancelCall = target.session.call(
       {
         id: 0,

@@ -25,7 +25,10 @@ export class FileTurns {
     this.#queueLimit = queueLimit;
   }
 
-  /** Like `CongestionWindow.enter`, but for the mutations of one file. */
+  /**
+   * Calls `begin` when the mutation gets its turn on the file.
+   * @returns false if it has to wait
+   */
   enter(name: string, begin: Turn): boolean {
     let file = this.#files.get(name);
     if (!file) {

@@ -158,7 +158,8 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
       return this.#send();
     }
     if (this.kind === "write") dataNodes.pin.recordAnswer(attempt, nowMs);
-    if (attempt.recordAnswer(response?.result, nowMs)) window.shrink(nowMs);
+    const isOverloaded = attempt.recordAnswer(response?.result, nowMs);
+    if (isOverloaded) window.shrink(nowMs);
     this.#onAnswer(attempt, response?.result);
   }
 
@@ -179,7 +180,8 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
       return;
     }
     this.spec.tracer?.recordAnswer(hedge.target.id, hedge.sentAtMs, response?.trace);
-    if (hedge.recordAnswer(response?.result, nowMs)) this.#deps.window.shrink(nowMs);
+    const isOverloaded = hedge.recordAnswer(response?.result, nowMs);
+    if (isOverloaded) this.#deps.window.shrink(nowMs);
     if (lateAttempt && !isConclusive(response?.result)) return;
     lateAttempt?.cancel();
     lateAttempt?.target.recordLostRace(lateAttempt, nowMs);

@@ -2,8 +2,8 @@
  * Tracks the attempts of one operation, and decides the next step and the final error. Performs no I/O.
  *
  * An unanswered attempt at a mutation may have taken effect, or may still. All later attempts then carry
- * `may_have_run`, and only two answers to them are definite: the mutation was applied, or its condition does not hold.
- * Anything else ends as `unknown_outcome`, never as a failure.
+ * `may_have_run`, and only two answers to them are definite: the mutation was applied, or a vote refused it (a failed
+ * condition, a lock, or nothing to delete). Anything else ends as `unknown_outcome`, never as a failure.
  */
 import { QuorumError } from "@quorumfs/core";
 import { toHex } from "../model/hex.js";

@@ -37,7 +37,8 @@ export class OutlierEjection {
 
   /** @param elapsedMs Infinity if a node that was asked later answered first */
   recordAnswer(kind: TimedKind, elapsedMs: number, nowMs: number): void {
-    if (!this.#detector.recordAnswer(kind, elapsedMs, nowMs)) return;
+    const hasEnoughSamples = this.#detector.recordAnswer(kind, elapsedMs, nowMs);
+    if (!hasEnoughSamples) return;
     const ownMs = this.#detector.usualMs(kind, nowMs);
     const usualMs = this.#options.peerLatency(kind, nowMs);
     if (ownMs === undefined || usualMs === undefined || !isSlow(ownMs, usualMs)) return;
@@ -61,6 +62,7 @@ export class OutlierEjection {
       if (alive && !this.#isSlow(nowMs - sentAtMs, nowMs)) this.readmit();
       else this.eject();
     });
+    // If an ejected node cannot be probed now, ejecting it again schedules the next probe.
     if (wasSent) this.#probedAtMs = sentAtMs;
     else if (this.#detector.isEjected) this.eject();
   }

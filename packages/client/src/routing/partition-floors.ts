@@ -22,8 +22,8 @@ export class PartitionFloors {
   }
 
   /**
-   * Raises a mutation's `seenVersion` to its partition's floor. Call just before sending. All attempts of a mutation
-   * must carry the same floor.
+   * Raises a mutation's `seenVersion` to its partition's floor. Call just before sending. A mutation that may have
+   * run is left alone, since it must carry the same floor as its earlier attempt.
    */
   applyTo({ operation }: FileRequest): void {
     // After a recovery, this is a floor for all partitions; otherwise it is 0.

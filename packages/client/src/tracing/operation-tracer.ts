@@ -80,7 +80,7 @@ export class OperationTracer {
     this.#span?.event("hedged", { "quorumfs.node": node });
   }
 
-  /** Records the start of a pause. */
+  /** Records a pause that is about to begin, or a wait in a queue that has just ended. */
   recordWait(tookMs: number, detail: string): void {
     this.#add("waited", { tookMs, detail });
     this.#span?.event("waited", { "quorumfs.waited_ms": tookMs, "quorumfs.reason": detail });

@@ -10,9 +10,9 @@ export interface Tail {
 const rewrittenBytesMax = 2 * chunkBytesMax;
 
 /**
- * Short chunks at the end of a file are merged with the appended bytes, as long as they are no larger. Chunk sizes thus
- * at least double towards the start of the file, as in a binary counter: few short chunks remain however small the
- * appends are, and a byte is rewritten only when its chunk doubles.
+ * A short chunk at the end of a file is merged with the appended bytes if it is no larger than all that follows it.
+ * Appends of one size thus combine as in a binary counter: few short chunks remain however small the appends are, and a
+ * byte is rewritten only when its chunk doubles.
  */
 export function mergeableTail(extents: readonly Extent[], addedBytes: number): Tail {
   const kept = [...extents];

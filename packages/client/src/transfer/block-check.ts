@@ -14,14 +14,14 @@ export interface ChunkSpan {
 }
 
 export class BlockCheck {
-  readonly #piece: ChunkPiece;
+  readonly #chunk: ChunkPiece;
   readonly #span: ChunkSpan;
   #checksums: readonly number[] | undefined;
   /** The offset in the chunk of the next byte to deliver. */
   #position: number;
 
-  constructor(piece: ChunkPiece, span: ChunkSpan) {
-    this.#piece = piece;
+  constructor(chunk: ChunkPiece, span: ChunkSpan) {
+    this.#chunk = chunk;
     this.#span = span;
     this.#position = span.offset;
   }
@@ -47,7 +47,7 @@ export class BlockCheck {
   }
 
   #verifyChecksums(checksums: readonly number[]): readonly number[] {
-    const { bytes, checksum } = this.#piece;
+    const { bytes, checksum } = this.#chunk;
     let combined = 0;
     for (const [index, block] of checksums.entries()) {
       combined = combineCrc32c(combined, block, Math.min(blockBytes, bytes - index * blockBytes));

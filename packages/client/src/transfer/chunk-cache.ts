@@ -35,17 +35,17 @@ export class CachedSpanRead {
   #isCancelled = false;
 
   constructor(context: TransferContext, cache: ChunkCache, options: SpanReadOptions) {
-    const { owner, piece, span } = options;
+    const { owner, piece: chunk, span } = options;
     this.#context = context;
     this.#cache = cache;
     this.#options = options;
     // Writers choose upload ids, so without the owner one file could poison the cache for another.
-    const chunk = [context.view().clusterId, owner.bucket, owner.path, piece.index, piece.bytes, piece.checksum];
-    this.#key = createHash("sha256").update(JSON.stringify(chunk)).update(piece.upload).digest("hex");
+    const keyParts = [context.view().clusterId, owner.bucket, owner.path, chunk.index, chunk.bytes, chunk.checksum];
+    this.#key = createHash("sha256").update(JSON.stringify(keyParts)).update(chunk.upload).digest("hex");
     this.#position = span.offset - (span.offset % blockBytes);
     this.#alignedSpan = {
       offset: this.#position,
-      end: Math.min(piece.bytes, Math.ceil(span.end / blockBytes) * blockBytes),
+      end: Math.min(chunk.bytes, Math.ceil(span.end / blockBytes) * blockBytes),
     };
   }
 

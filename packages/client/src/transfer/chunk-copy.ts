@@ -12,6 +12,7 @@ const callTimeoutMsMax = 10_000;
 
 export interface ChunkCopy {
   readonly source: ChunkSource;
+  /** The chunk of `source` to copy. */
   readonly piece: ChunkPiece;
   /** The new chunk's index within the upload. */
   readonly index: number;
@@ -58,6 +59,7 @@ async function copyOnReplicas(
       if (hasQuorum(placement, (each) => holders.has(each)))
         cancelTimer ??= clock.after(stragglerMs, () => controller.abort());
     } catch (thrown) {
+      // Only a replica that was abandoned for lagging the quorum is backed off.
       if (controller.signal.aborted && !lifetime.ended) peer.recordFailure(clock.nowMs());
       log.debug("chunk.not-copied", { node, error: QuorumError.from(thrown).message });
     }

@@ -25,7 +25,7 @@ afterEach(async () => {
 });
 
 describe("attributes computed from the stored content", () => {
-  it.each(contents)("%s", async (_what, bytes, make) => {
+  it.each(contents)("%s: computed once from its size and etag, before onCommit", async (_what, bytes, make) => {
     const { fs, settle } = bench;
     const calls: (StoredContent | "onCommit")[] = [];
     const attributes = (content: StoredContent) => {

@@ -124,7 +124,7 @@ describe("a read of a whole chunk while the holder of a data shard is down", () 
     ["2+1", 1100 * kibibyte + 1, [2], ["1: shard 0", "3: shard 2"]],
     ["2+1", 1100 * kibibyte + 1, [1], ["2: shard 1", "3: shard 2"]],
     ["4+2", 4095 * kibibyte, [2, 4], ["1: shard 0", "3: shard 2", "5: shard 4", "6: shard 5"]],
-  ])("decodes %s of %i bytes without the nodes %j in the client", async (scheme, size, down, requests) => {
+  ])("the client decodes a %s chunk of %i bytes with nodes %j down", async (scheme, size, down, requests) => {
     await storeCoded(scheme, { size });
     await takeDown(down);
     expect(await requestsFor()).toEqual(requests);

@@ -447,7 +447,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     });
   });
 
-  soakTest("an administrator makes a link, too", async () => {
+  soakTest("an administrator creates a working download link", async () => {
     await open(`files/${bucket}/notes.txt`);
     await press("Share");
     await submit("Create link");
