@@ -83,12 +83,14 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
   if (security && token !== undefined) {
     log.warn("console.token-unused", { reason: "in a cluster with TLS people log in with an access key" });
   }
+  // The SuperNode's own connection, for the list of metrics targets. Its login has no key: `network` has a certificate.
   const ownLogin = security && { endpoints, clusterId: security.clusterId, authority: security.authority() };
   const connection = new Connection({ ...options, network, login: ownLogin ?? false });
   const { metrics, targets } = metricsHandlers({
     registries: options.metrics,
     connection,
   });
+  // Routes outside `/api/`, which need no login. `openRoutes` names those within `/api/` that need none.
   const publicRoutes = {
     "GET /metrics": metrics,
     "GET /metrics/targets": targets,
@@ -149,6 +151,7 @@ function tokenAuthentication(options: ConsoleOptions, token: string | undefined)
 
 function keyAuthentication(options: ConsoleOptions, security: ConsoleSecurity): Authentication {
   const { endpoints, clock, random, log } = options;
+  // Shared by all keys, so that only one workload runs at a time.
   const workloadSlot = { isTaken: false };
   return new KeyAuthentication({
     viewerFor: (key, onRefused) => {

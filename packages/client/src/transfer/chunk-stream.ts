@@ -30,7 +30,7 @@ export class ChunkStream {
   /** When bytes last arrived, or the attempt began. */
   lastProgressAtMs: number;
   readonly sentAtMs: number;
-  /** Whether any bytes have arrived. */
+  /** Whether any bytes have arrived. Set by the `SpanRead` that opened this stream. */
   hasBegun = false;
 
   constructor(options: ChunkStreamOptions) {

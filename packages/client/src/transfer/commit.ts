@@ -23,7 +23,10 @@ export interface CommitOptions {
   readonly tracer?: OperationTracer | undefined;
   /** The chunk index of the first manifest page, if there are pages. Default: the lowest allowed. */
   readonly firstPage?: number;
-  /** Called when chunks of this upload may be missing; default: {@link repairChunks}. */
+  /**
+   * Called when chunks of this upload may be missing. Resolves to whether it repaired any. Default:
+   * {@link repairChunks}.
+   */
   readonly repair?: (ownExtents: readonly Extent[]) => Promise<boolean>;
 }
 

@@ -21,7 +21,7 @@ export interface LeaseRenewalOptions {
   readonly owner: ChunkOwner;
   readonly extents: readonly Extent[];
   readonly lifetime: Lifetime;
-  /** If set, an idle reader is not treated as having abandoned the file, because it will close it. */
+  /** For a reader that closes the file explicitly: it may be idle for any time without counting as abandoned. */
   readonly mayIdle?: boolean;
 }
 

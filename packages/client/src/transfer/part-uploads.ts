@@ -104,8 +104,8 @@ export class PartUploads implements Uploads {
   /** Each chunk is on W nodes, and at least one of them must have received the renewal. */
   #checkRenewalQuorum(name: string, unreachable: readonly NodeFailure[]): void {
     const { bucket } = parseFileName(name);
-    const needed = this.#context.view().buckets.find((each) => each.name === bucket)?.writeQuorum ?? 1;
-    if (unreachable.length < needed) return;
+    const writeQuorum = this.#context.view().buckets.find((each) => each.name === bucket)?.writeQuorum ?? 1;
+    if (unreachable.length < writeQuorum) return;
     throw new QuorumError({
       code: "unavailable",
       message: `${unreachable.length} DataNodes did not answer, so the lease on the parts of ${name} may not have been renewed; try again`,

@@ -8,6 +8,7 @@ interface SavedRules {
   /** The bucket's name in the backup, and in the cluster. */
   readonly from: string;
   readonly bucket: string;
+  /** The restore created the bucket, or rebuilds a whole cluster. Even then, rules that the bucket has are kept. */
   readonly mayChangeSettings: boolean;
 }
 

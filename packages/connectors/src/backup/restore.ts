@@ -28,6 +28,7 @@ export interface RestoreOptions {
   readonly snapshot: string | undefined;
   /** Default: everything. `path` is a file or a directory, or empty. `to` is the bucket to write to. */
   readonly part: { readonly bucket: string; readonly path: string; readonly to: string } | undefined;
+  /** Whether to restore files, and not only buckets and keys. */
   readonly files: boolean;
   /**
    * Whether to restore access keys. By default only in a full restore into another cluster: keys that the original
@@ -167,6 +168,7 @@ class BucketRestorer {
     const { call, reporter } = run;
     const { readQuorum, writeQuorum, durability, audit, feedKeepMs } = saved;
     const quorums = replicas === saved.replicas ? { readQuorum, writeQuorum } : undefined;
+    // "Protection" here is versioning and Object Lock.
     const protection = protectionDuringRestore(saved);
     const getsProtection = !existing || (isRebuild && !existing.versioning && existing.durability === durability);
     const target = getsProtection ? protection : existing;

@@ -65,7 +65,7 @@ export async function startingPoint(
         `the target already has files; add --overwrite to replace${deletes ? " or delete" : ""} those that differ from the source`,
       );
   }
-  // An empty target may have been wiped, so start over, and keep only the open uploads.
+  // An empty target may have been wiped, so start over. Keep only the pending tasks, which hold the open uploads.
   const pending = stored?.source === identity && stored.target === target.identity ? stored.pending : [];
   const cursor = await source.cursor();
   return {

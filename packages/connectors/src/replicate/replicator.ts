@@ -207,6 +207,7 @@ export class Replicator {
       entry.error = error;
       const delayMs = retries.delayMs(error, (entry.failures += 1));
       // Some stores answer 500 to a name that they cannot store. That looks like an outage, but affects only this file.
+      // Test for it only after a few failures: with `once`, when giving up; otherwise after the same number.
       const affectsOnlyThisFile =
         isOutage(error) &&
         (once ? delayMs === Infinity : entry.failures === onceAttemptsMax) &&

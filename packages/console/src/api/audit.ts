@@ -20,6 +20,7 @@ export interface AuditEntryView {
   readonly node: number;
   /** `put`, `get`, ...; `note` for an entry about the log itself. */
   readonly operation: string;
+  /** The name of the caller's access key. */
   readonly key: string | null;
   /** The component that made the call, such as `gateway`; null if a client made it. */
   readonly by: string | null;

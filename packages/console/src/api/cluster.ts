@@ -157,6 +157,10 @@ export interface NodeSync {
 export interface SuperNodeView {
   readonly address: string;
   readonly leader: boolean;
+  /**
+   * Only a `voter` counts towards a majority and can lead. A `standby` is promoted as soon as that makes three or more
+   * voters; a `spare` only on request.
+   */
   readonly role: "voter" | "standby" | "spare";
   readonly state: "up" | "down";
 }
@@ -179,6 +183,7 @@ export interface CodingView {
   /** Chunks that lack shards, the least protected first. `spare` is how many more they can lose; -1 if unreadable. */
   readonly degraded: readonly { readonly spare: number; readonly chunks: number; readonly bytes: number }[];
   readonly bytesPerSecond: number;
+  /** The estimated time to repair the degraded chunks; null if there are none, or repair is not progressing. */
   readonly repairMs: number | null;
   readonly obstacle: string | null;
 }

@@ -40,6 +40,7 @@ export interface ChunkHolderView {
   readonly node: number;
   readonly address: string;
   readonly zone: string;
+  /** How many copies and shards of the version's chunks this node should hold, and how many it does. */
   readonly wanted: number;
   readonly held: number;
   /** Why it did not answer. */

@@ -4,9 +4,9 @@
  *
  * Every error response has an {@link ApiError} as its body. Requests that change something (POST, PUT, DELETE) carry
  * the header `X-QuorumFS-Console: 1`, which forms and other sites cannot send. JSON bodies have the type
- * `application/json`. If a token is set, every request but `about` and `login` needs `Authorization: Bearer TOKEN` or a login
- * cookie. Clusters with TLS require an access key instead: log in to get a cookie. The cluster then authorizes each
- * request, and a forbidden one gets 403 `permission_denied`.
+ * `application/json`. If a token is set, every request but `about` and `login` needs `Authorization: Bearer TOKEN` or a
+ * login cookie. Clusters with TLS require an access key instead: log in to get a cookie. The cluster then authorizes
+ * each request, and a forbidden one gets 403 `permission_denied`.
  *
  * Times are wall-clock ms since 1970, sizes are in bytes, and rates are per second. Unknown values are null. Strings
  * (paths, messages, addresses, zones) may contain any character, so never render them as HTML.

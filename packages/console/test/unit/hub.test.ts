@@ -89,7 +89,7 @@ describe("hub", () => {
     socket.destroy();
   });
 
-  test("stops the upstream after 30 seconds without tabs, and restarts it for a new tab", async () => {
+  test("stops watching the cluster after 30 seconds without tabs, and resumes for a new tab", async () => {
     const first = await EventStream.open(url);
     expect(told).toEqual(["watched"]);
     await first[Symbol.asyncDispose]();

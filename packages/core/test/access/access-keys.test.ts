@@ -47,7 +47,7 @@ describe("finding an access key", () => {
   });
 });
 
-test("installing a set replaces the previous one", () => {
+test("installing a set of access keys replaces the previous set", () => {
   const keys = new AccessKeys();
   expect(keys.find("A", 0)).toBeUndefined();
   expect(keys.anonymousRules).toEqual([]);

@@ -35,7 +35,7 @@ describe("combining two CRC-32Cs", () => {
     );
   });
 
-  test("shifts by a gibibyte as far as by its four quarters", () => {
+  test("gives the same result for one piece of 1 GiB as for four of 256 MiB", () => {
     const quarters = [1, 2, 3, 4].reduce((crc) => combineCrc32c(crc, 0, 2 ** 28), 0xe3069283);
     expect(combineCrc32c(0xe3069283, 0, 2 ** 30)).toBe(quarters);
   });

@@ -83,7 +83,7 @@ describe("axis limits", () => {
     [1600, 2048],
   ])("rounds %p bytes up to %p", (value, end) => expect(roundUpBytes(value)).toBe(end));
 
-  test("covers all values with at least one whole decade", () => {
+  test("a logarithmic axis covers all values, and spans at least one power of ten", () => {
     expect(decades(0.3, 42)).toEqual([0.1, 100]);
     expect(decades(1, 1)).toEqual([1, 10]);
     expect([0.001, 0.1, 1, 100].every(isDecade)).toBe(true);
