@@ -21,6 +21,7 @@ export async function checkArchive(client: QuorumFs, request: ArchiveRequest, si
   let lastFile: FileInfo | undefined;
   for await (const file of selectedFiles(client, request, signal)) lastFile = file;
   if (!lastFile) throw new QuorumError({ code: "not_found", message: "the selected files no longer exist" });
+  // Listing does not need the right to read, so try that right on one file.
   await client.stat(lastFile.name, { signal });
 }
 

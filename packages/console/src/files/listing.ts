@@ -66,7 +66,8 @@ async function* entriesOf(client: QuorumFs, { bucket, past, ...options }: Folder
     }
     return;
   }
-  // The versions of a file come newest first. `latest` is set until the wanted one has been found.
+  // The versions of a file come newest first. The wanted one is the newest that is no later than the time `past`, or,
+  // for a deleted file, the newest that is not a delete marker. `latest` is set until it has been found.
   let latest: VersionInfo | undefined;
   for await (const entry of client.versions(bucket, options)) {
     if (entry.kind === "prefix") {

@@ -22,7 +22,7 @@ export function metricsHandlers({ registries, connection }: MetricsHandlersOptio
       response.setHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
       response.end(text);
     },
-    /** Every process of the cluster that serves metrics. */
+    /** This SuperNode, and every DataNode that serves metrics. */
     targets: async ({ request, signal }: RequestContext): Promise<readonly TargetGroup[]> => {
       const nodes = await (await connection.client()).nodes({ signal });
       const nodeTargets = nodes

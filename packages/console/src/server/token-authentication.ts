@@ -27,7 +27,7 @@ export function checkToken(token: string): string {
 }
 
 export class TokenAuthentication implements Authentication {
-  readonly #token: Buffer | undefined;
+  readonly #tokenDigest: Buffer | undefined;
   readonly #cookie: string | undefined;
   readonly #session: Session;
 
@@ -36,13 +36,13 @@ export class TokenAuthentication implements Authentication {
    * @param viewer shared by all users
    */
   constructor(token: string | undefined, viewer: Viewer) {
-    this.#token = token === undefined ? undefined : digest(token);
+    this.#tokenDigest = token === undefined ? undefined : digest(token);
     this.#cookie = token === undefined ? undefined : cookieOf(token);
     this.#session = { viewer, recheck: async () => true, onEnd: () => () => undefined };
   }
 
   get needs(): "nothing" | "token" {
-    return this.#token === undefined ? "nothing" : "token";
+    return this.#tokenDigest === undefined ? "nothing" : "token";
   }
 
   sessionOf(request: IncomingMessage): Session | undefined {
@@ -63,7 +63,7 @@ export class TokenAuthentication implements Authentication {
   }
 
   #isAuthorised(request: IncomingMessage): boolean {
-    if (this.#token === undefined) return true;
+    if (this.#tokenDigest === undefined) return true;
     const bearer = /^Bearer +(\S+)$/i.exec(request.headers.authorization ?? "")?.[1];
     if (bearer !== undefined) return this.#isToken(bearer);
     const cookie = readCookie(request);
@@ -71,7 +71,7 @@ export class TokenAuthentication implements Authentication {
   }
 
   #isToken(candidate: string): boolean {
-    return this.#token === undefined || timingSafeEqual(digest(candidate), this.#token);
+    return this.#tokenDigest === undefined || timingSafeEqual(digest(candidate), this.#tokenDigest);
   }
 }
 

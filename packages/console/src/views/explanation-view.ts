@@ -7,6 +7,7 @@ export function explanationView(explanation: SdkExplanation): Explanation {
   return { ...rest, votes: votes.map(voteView) };
 }
 
+/** While a file moves, a replica's `group` can also be `both`. Version 0 means that the replica has none. */
 function voteView({ group, copy, ...vote }: Json<SdkExplanation["votes"][number]>): ReplicaVoteView {
   return {
     ...vote,

@@ -28,6 +28,7 @@ export function readRunId(line: string): string | undefined {
   return typeof runId === "string" && /^[0-9a-f]+$/.test(runId) ? runId : undefined;
 }
 
+/** What the generator uses if the request does not say. */
 const operationsDefault = 10_000;
 const filesDefault = 1_000;
 

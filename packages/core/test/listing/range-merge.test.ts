@@ -62,12 +62,12 @@ describe("range merge (N=3 R=2 W=2)", () => {
     ]);
   });
 
-  it("two intact replicas settle a file whose third record is damaged", () => {
+  it("lists a file that has two intact votes, although its third record is damaged", () => {
     const damaged: RangeEntry = { kind: "corrupt", path: "a" };
     expect(summary(pages(page([damaged]), page([record("a", 4)]), page([record("a", 4)])))).toEqual(["a:live"]);
   });
 
-  it("one intact and one damaged record do not settle a file", () => {
+  it("a file with one intact and one damaged record has to be read separately", () => {
     const damaged: RangeEntry = { kind: "corrupt", path: "a" };
     expect(summary(pages(page([damaged]), page([record("a", 4, { committed: 4 })])))).toEqual(["a:unknown"]);
   });
@@ -101,7 +101,7 @@ describe("range merge (N=3 R=2 W=2)", () => {
     expect(summary(pages(file, file), joint)).toEqual(["a:unknown"]);
   });
 
-  it("settles only the paths that all pages cover", () => {
+  it("merges only the paths that all pages cover", () => {
     const held = pages(
       page([record("a", 1), record("b", 1), record("c", 1)], 2),
       page([record("a", 1), record("b", 1), record("c", 1)]),

@@ -25,7 +25,7 @@ describe("range merge of pages that skip the rest of a common prefix (N=3 R=2 W=
   const skipping = { isRestSkipped: true };
   const deleted = { kind: "tombstone" } as const;
 
-  it("a live file settles its common prefix", () => {
+  it("does not ask for the skipped paths if a reported file under the prefix is live", () => {
     const reported = [record("a/1", 1, skipping), record("b", 1)];
     expect(merge(reported, reported)).toEqual(["a/1:live", "b:live"]);
   });

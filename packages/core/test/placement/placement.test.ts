@@ -66,7 +66,7 @@ describe("placement", () => {
     ]);
   });
 
-  it("counts the group with fewer available replicas while a partition moves", () => {
+  it("a moving partition has as many available replicas as the group that has fewer of them", () => {
     const isThere = (node: number) => node !== three && node !== four;
     expect([settled, moving].map((assignment) => replicasThere(assignment, isThere))).toEqual([2, 1]);
   });

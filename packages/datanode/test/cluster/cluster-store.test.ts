@@ -23,7 +23,7 @@ describe("cluster store", () => {
     expect(open(disk.crash()).view).toMatchObject({ revision: 4, layoutNumber: 2 });
   });
 
-  it("permanently marks the store once a bucket is versioned or coded, and refuses a newer format", async () => {
+  it("raises the store's format for good once a bucket is versioned or coded, and refuses a newer one", async () => {
     const disk = new MemoryDisk();
     const holdings = new SealedTable(disk.table("holdings"));
     const bucket = Bucket.fromPartial({ id: 1, name: "docs", readQuorum: 2, writeQuorum: 2 });

@@ -115,7 +115,7 @@ describe.each(["rolled_back", "retired"] as const)("a store that is %s", (fault)
   });
 });
 
-it("shuts down cleanly if the node was asked to leave", async () => {
+it("a node that was asked to leave shuts down cleanly when its store is refused as retired", async () => {
   const { superNode } = cluster;
   const [first, ...others] = superNode.cluster.nodes;
   if (!first) throw new Error("no nodes");

@@ -2,6 +2,7 @@
  * A diagram of the vote on a file. Each replica has a column, the counted ones first, and each known ballot has a row,
  * the newest on top. A disc means that the replica has accepted the ballot, a ringed disc that it knows the ballot was
  * chosen, and a diamond that it has promised it. The columns left of the vertical line form the quorum.
+ * A replica is _counted_ if the verdict is based on its answer, and its `copy` is what it answered, if anything.
  */
 import type { BallotView, ExplainedVersionView, ReplicaVoteView } from "../../../src/api/index.js";
 import { h, svg } from "../ui/h.js";
@@ -48,7 +49,7 @@ export function votePicture(options: {
     ]),
     chosenRow >= 0 && chosenBand(marginPx, y(chosenRow), width - 12),
     svg("text", { class: "vote-axis", x: marginPx - 10, y: headPx - 14, "text-anchor": "end" }, "ballot"),
-    votes.map((vote, column) => [columnHeader(vote, x(column)), ...marks(vote, ballots, x(column), y, height)]),
+    votes.map((vote, column) => [columnHeader(vote, x(column)), ...symbols(vote, ballots, x(column), y, height)]),
     svg("path", { class: "vote-quorum", d: `M${lineX} 6V${height - 20}` }),
     svg(
       "text",
@@ -115,7 +116,7 @@ function columnHeader({ node, zone, counted, copy }: ReplicaVoteView, x: number)
   );
 }
 
-function marks(
+function symbols(
   vote: ReplicaVoteView,
   ballots: readonly BallotView[],
   x: number,

@@ -20,7 +20,7 @@ const pageLimit = 100;
 const shownMax = 5_000;
 
 const severities: readonly Severity[] = ["info", "warning", "error"];
-/** The prefixes of the event kinds that core defines. */
+/** The filter's choices: prefixes of event kinds, such as `node` for `node.*`. */
 const kinds = ["node", "layout", "bucket", "repair", "damage", "scrub", "overload", "cluster", "supernode"] as const;
 
 /** Kept when the user leaves the view and returns. */

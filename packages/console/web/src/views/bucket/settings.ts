@@ -26,6 +26,7 @@ export function settingsPanel(bucket: EditedBucket): HTMLElement {
   const { name, details } = bucket;
   const isAdmin = (): boolean => may("admin", { bucket: name });
   const isOperator = (): boolean => mayInCluster("operate");
+  // A bucket with durability `memory` cannot have versions, and Object Lock needs them.
   const canLock = (): boolean => isAdmin() && details().bucket.durability === "fsync";
   const canVersion = (): boolean => canLock() && !details().bucket.hasLock;
   const row = (title: string, text: Child, change?: (bucket: EditedBucket) => unknown, isOffered = isAdmin): Child => {

@@ -37,6 +37,7 @@ export function commandsOf(state: FolderState): readonly Command[] {
   const restore: Command = {
     label: "Restore",
     icon: "restore",
+    // `changedAtMs` is null for a version that is still the current one, which needs no restoring.
     isOffered: (entries) =>
       allows(["read", "write"], entries) &&
       entries.some((entry) => entry.kind !== "file" || entry.past?.changedAtMs !== null),
