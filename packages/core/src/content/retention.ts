@@ -28,7 +28,7 @@ export type UploadStanding =
   /** A chosen version has referenced the upload. */
   | { readonly kind: "kept" };
 
-/** What happens to a chunk when a DataNode learns of a chosen version. */
+/** What happens to a chunk when a DataNode learns of a chosen version. `leave`: it stays as it is for now. */
 export type ChunkFate = "keep" | "retire" | "leave";
 
 /**

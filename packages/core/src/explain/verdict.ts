@@ -58,7 +58,10 @@ export interface Judgement {
   readonly proof: Proof | undefined;
   /** Whether a read quorum confirms that nothing newer was chosen. */
   readonly isNewest: boolean;
-  /** If `unsettled`: the result of a read whose quorum misses the value; undefined if no quorum can miss it. */
+  /**
+   * If `unsettled`: the result of a read whose quorum misses the value. Undefined if no quorum can miss it, or if such
+   * a read would need another round too.
+   */
   readonly without: Finding | undefined;
   /** Answers needed and received for a read, in the group that lacks the most. */
   readonly shortfall: { readonly needed: number; readonly got: number };

@@ -71,6 +71,7 @@ export function votersOf(
   quorums: Omit<QuorumSettings, "replicas"> & Partial<QuorumSettings>,
 ): Electorate {
   const { nodes, joining } = assignment;
+  // The bucket's original quorums, from which those of a group of another size are derived.
   const first = { replicas: nodes.length, ...quorums };
   const groups = [holderGroup(assignment, first)];
   if (joining.length > 0) groups.push(voterGroup(joining, first));

@@ -62,6 +62,7 @@ function nameCell({ name, pairs }: KeyView): Child {
   return [
     h("div", { class: "row" }, name, name === ownKey()?.name && h("span", { class: "tag" }, "you")),
     name === "anonymous" && h("div", { class: "muted small" }, "requests without a key"),
+    // The first pair is the newest. The others remain from rotations, until they expire.
     pairs.map(({ accessKey, expiresAtMs }, index) =>
       h(
         "div",
@@ -86,13 +87,13 @@ function actions(key: KeyView, reload: () => void): Child {
 }
 
 async function toggle({ name, state }: KeyView, reload: () => void): Promise<void> {
-  const enabled = state === "disabled";
+  const shouldEnable = state === "disabled";
   const isOwn = name === ownKey()?.name;
   if (isOwn && !(await confirm({ title: `Disable ${name}?`, text: lockOutWarning, action: "Disable" }))) return;
-  const messages = enabled
+  const messages = shouldEnable
     ? { what: `enable ${name}`, done: `Enabled ${name}` }
     : { what: `disable ${name}`, done: `Disabled ${name}` };
-  await reportOutcome(api.enableKey(name, enabled), messages);
+  await reportOutcome(api.enableKey(name, shouldEnable), messages);
   reload();
 }
 

@@ -18,6 +18,7 @@ import { servicePanels } from "./nodes/services.js";
 import { nodeTable } from "./nodes/table.js";
 import { conditionList } from "./overview/conditions.js";
 
+/** The time span that the charts show. */
 const seconds = signal(300);
 
 export function nodesView(): HTMLElement {

@@ -197,7 +197,7 @@ describe("a missing record", () => {
   });
 });
 
-test("a full disk skips content but still applies deletes", async () => {
+test("a node with a full disk fetches no content, but still applies deletes", async () => {
   const subject = new Subject();
   await ask(subject.replica, "b", accept(1));
   subject.isFull = true;

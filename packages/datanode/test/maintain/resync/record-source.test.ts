@@ -146,7 +146,7 @@ describe("the records of all partitions", () => {
   });
 });
 
-test("can be limited to some partitions and sub-ranges", async () => {
+test("a listing can be limited to some partitions and sub-ranges", async () => {
   const { replica, all } = await started();
   await Promise.all(Array.from({ length: 3000 }, (_, index) => ask(replica, `file-${index}`, accept(1))));
   const wanted = (path: string) => partitionWith(path) === partitionWith("file-7");

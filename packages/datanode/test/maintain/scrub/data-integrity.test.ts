@@ -138,7 +138,7 @@ describe("MaintenanceService", () => {
     expect(reported).toEqual(["scrub.started", "scrub.completed"]);
   });
 
-  test("pause and start can be repeated", async () => {
+  test("a second pause or start changes nothing, and each chunk is still checked once", async () => {
     chunks.chunks = 10;
     await startScrub();
     await clock.pass(2500);

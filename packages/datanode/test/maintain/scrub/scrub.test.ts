@@ -259,7 +259,7 @@ describe("scrub: pause and restart", () => {
     expect([...first.walk.order, ...second.walk.order]).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
   });
 
-  test("pause and start may be repeated", async () => {
+  test("concurrent pauses or starts act as one, and each item is still checked once", async () => {
     const { clock, scrub, walk } = open();
     await clock.pass(2500);
     expect(await Promise.all([scrub.pause(), scrub.pause()])).toMatchObject([{ state: "paused" }, { state: "paused" }]);

@@ -15,6 +15,7 @@ export type FolderState = ReturnType<typeof folderState>;
 export function folderState(folder: Folder, saved: ViewState | undefined) {
   const filter = signal(saved?.filter ?? "");
   const order = signal<Order>(saved?.order ?? { by: "name", isDescending: false });
+  /** How many of the matching entries are shown at most. */
   const rows = signal(saved?.rows ?? rowsPerPage);
   /** The path of the row that last had the focus. */
   const current = signal(saved?.current);
@@ -25,6 +26,7 @@ export function folderState(folder: Folder, saved: ViewState | undefined) {
 
   // The cluster lists by name. Any other order, a filter or "select all" needs the whole folder.
   const needsAll = computed(() => filter() !== "" || order().by !== "name" || order().isDescending || isSelectingAll());
+  // After "select all", more entries are selected than shown, and a refresh must load all of them again.
   const neededEntries = computed(() => (needsAll() || selectedPaths().size > rows() ? Infinity : rows()));
   const listing = folderListing(folder, () => neededEntries());
   const matches = computed(() => filterAndSort(listing.entries(), { ...folder, filter: filter(), order: order() }));

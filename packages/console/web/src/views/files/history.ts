@@ -24,6 +24,7 @@ export function historyPanel(file: FileName, onRestored: () => void): HTMLElemen
   pages.load();
   const list = (): HTMLElement | undefined => {
     const versions = history()?.versions;
+    // 0 if the file is deleted.
     const currentVersion = versions?.find(({ isLatest, isDeleteMarker }) => isLatest && !isDeleteMarker)?.version ?? 0;
     const restore = (version: VersionView): Promise<void> => restoreVersion(file, version, currentVersion, onRestored);
     return (

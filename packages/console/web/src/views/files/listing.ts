@@ -7,7 +7,7 @@ import { onCleanup, untracked } from "../../ui/scope.js";
 
 /** The most that the server sends at once. */
 export const pageEntries = 1000;
-/** A page can hold, filter and sort this many and stay quick. */
+/** The browser can hold, filter and sort this many and stay quick. */
 export const entriesMax = 100_000;
 
 export interface Folder {

@@ -50,6 +50,7 @@ export async function editKey(key: KeyView | undefined, onSaved: () => void): Pr
       const request = { name: name(), rules: editor.rules(), ...(validMs() !== keepExpiry && { validMs: validMs() }) };
       if (request.rules.length === 0) throw new Error("A key needs at least one rule.");
       const created = key ? await api.changeKey(request) : await api.createKey(request);
+      // There is no secret to show after a change, or for the key `anonymous`.
       if (!created?.accessKey) toast("good", `Saved ${request.name}`);
       onSaved();
       return created;

@@ -13,6 +13,7 @@ import { nodeStateStyle, toneIcon, stateBadge } from "../../ui/state.js";
 
 type ColouredBy = "node" | "zone";
 
+/** The nodes that share a colour on the map: those of one machine, or of one zone. */
 interface Group {
   readonly name: string;
   readonly label: string;
@@ -24,7 +25,7 @@ export function mapPanel(): HTMLElement {
   /** The name of the highlighted group; undefined shows all. */
   const highlighted = signal<string | undefined>(undefined);
   const selected = signal<number | undefined>(undefined);
-  const groups = computed(() => (colouredBy() === "node" ? nodeGroups() : zoneGroups()));
+  const groups = computed(() => (colouredBy() === "node" ? machineGroups() : zoneGroups()));
   const downNodes = computed(
     () => new Set((cluster()?.nodes ?? []).filter(({ state }) => state === "down").map(({ id }) => id)),
   );
@@ -92,7 +93,7 @@ export function mapPanel(): HTMLElement {
   );
 }
 
-function nodeGroups(): readonly Group[] {
+function machineGroups(): readonly Group[] {
   return (cluster()?.machines ?? []).map(({ id, name, members }) => ({
     name,
     label: String(id),

@@ -5,6 +5,7 @@ import { formatBytes, formatMs, formatShort, noValue } from "../../ui/format.js"
 import { h } from "../../ui/h.js";
 
 export function figures(): HTMLElement {
+  // Until the first live sample arrives, use the end of the history.
   const lastSample = () => latestSample() ?? samples().at(-1);
   const fromLastSample = (read: (sample: NonNullable<ReturnType<typeof lastSample>>) => string): (() => string) => {
     return () => {
