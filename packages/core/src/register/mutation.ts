@@ -537,8 +537,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
       requestId.length > 0 ? withMark(current, { requestId, counter: version.counter }) : (current?.ring ?? []);
     assert(intent.kind !== "identity", "an identity round proposes the existing value");
     if (intent.kind === "update") {
-      const { kind, version: kept, size, etag, modifiedAtMs, content, attributes } = intent.make(version);
-      return { kind, version: kept, size, etag, modifiedAtMs, content, attributes, ring };
+      const { kind, version: madeVersion, size, etag, modifiedAtMs, content, attributes } = intent.make(version);
+      return { kind, version: madeVersion, size, etag, modifiedAtMs, content, attributes, ring };
     }
     if (intent.kind === "put") {
       const { size, etag, content, attributes } = intent;

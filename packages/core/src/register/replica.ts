@@ -37,7 +37,7 @@ export interface ReplicaView {
   readonly floor: number;
   /** See `ReplicaState.erased`. */
   readonly erased?: number | undefined;
-  /** See `Recovery.counterBase`. Any file's counter may jump to it. */
+  /** Since the cluster's last recovery, all new ballots are above this counter, so any file's may jump to it. */
   readonly counterBase?: number | undefined;
   /** Highest ballot known to be chosen for this file; volatile. */
   readonly committed: Ballot;

@@ -94,6 +94,7 @@ export class ChunkLane {
       // Cancelling only ends the wait: the peer still gets the call, and renews the chunks that it names.
       const onAbort = () => reject(cancelledError);
       signal?.addEventListener("abort", onAbort, { once: true });
+      // The lane fills in the id.
       this.#lane.call({ id: 0, call }, { timeoutMs }, (error, response) => {
         signal?.removeEventListener("abort", onAbort);
         if (response) resolve(response.reply);

@@ -30,7 +30,7 @@ export class ClusterStore {
   #view: ClusterView;
   /** Highest revision that is stored or being stored. */
   #newestRevision: number;
-  /** The generation of the SuperNodes that published that revision. */
+  /** The generation of the SuperNodes that published that revision. It grows when they recover from a lost majority. */
   #generation: number;
   /** Settles when that revision has taken effect. */
   #installing: Promise<void> = Promise.resolve();

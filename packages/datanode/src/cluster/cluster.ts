@@ -58,7 +58,7 @@ export interface JoinOptions extends Omit<
 
 /** This node's link to the cluster: the SuperNode, the other DataNodes, and its own membership. */
 export class Cluster {
-  /** Served to any caller, even before this node has joined. */
+  /** Served even before this node has joined. */
   readonly routes: readonly Route[];
   readonly metrics: PeerSources & ClusterSources;
   readonly peers: Peers;
@@ -178,8 +178,8 @@ export class Cluster {
 }
 
 /**
- * Serves GetMemory, which returns this node's identity and its last cluster description. It needs no authentication,
- * because a SuperNode that is being rebuilt from these answers has lost its credentials.
+ * Serves GetMemory, which returns this node's identity and its last cluster description. Peers use it to fetch a
+ * newer view, and a SuperNode that has lost its store is rebuilt from these answers.
  */
 function memoryRoutes({ storeId, self, store }: MemoryRoutesOptions): readonly Route[] {
   return [

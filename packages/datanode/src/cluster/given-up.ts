@@ -26,8 +26,8 @@ export function givenUpError(): QuorumError {
 }
 
 /**
- * Rejects calls from nodes that were declared lost and tells them why, since their own SuperNode may not know. The
- * caller's id need not be verified, because the answer stops only the caller.
+ * Rejects duplex streams, such as the vote lane, from nodes that were declared lost. It tells them why, since their own
+ * SuperNode may not know. The caller's id need not be verified, because the answer stops only the caller.
  */
 export function refuseGivenUp(routes: readonly Route[], store: { readonly view: ClusterView }): readonly Route[] {
   return routes.map((route): Route => {

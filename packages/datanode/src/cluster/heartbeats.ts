@@ -50,6 +50,7 @@ export class Heartbeats {
     return new Promise((resolve, reject) => {
       let cancelNext: CancelTimer | undefined;
       let isWritable = true;
+      // Discard the activity from before this stream, which would look like a spike in the first heartbeat.
       activity.skip();
       const send = () => {
         const { id: node, incarnation } = self;

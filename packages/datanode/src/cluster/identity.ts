@@ -26,7 +26,10 @@ export interface Identity {
  */
 type RememberedFault = FinalFault | "given_up";
 
-/** The faults that make a store permanently unusable. */
+/**
+ * The faults that make a store permanently unusable. `rolled_back`: it is older than what the cluster has seen of it.
+ * `retired`: its node has left the cluster.
+ */
 export type FinalFault = Extract<StoreFault, "rolled_back" | "retired">;
 
 export function isFinalFault(fault: StoreFault | undefined): fault is FinalFault {

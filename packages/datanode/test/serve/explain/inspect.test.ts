@@ -59,7 +59,7 @@ describe("inspecting a file on a replica", () => {
   test.each([
     ["an older layout", { layout: () => ({ ...context.layout(), number: 2, replicas: 3, partitions: moved(2) }) }],
     ["a newer layout that this node cannot get", { newerLayout: async () => false }],
-  ] as const)("checks the layout of a caller that follows %s", async (what, changes) => {
+  ] as const)("refuses a caller only if its layout is older: %s", async (what, changes) => {
     const { replica } = openReplica(new MemoryDisk(), { context: { ...context, ...changes } });
     const layout = what.startsWith("a newer") ? 5 : 1;
     const code = what.startsWith("a newer") ? undefined : "precondition_failed";

@@ -77,7 +77,7 @@ describe("listing (N=3 R=2 W=2)", () => {
     expect(asked()).toBe(1);
   });
 
-  it("handles a directory whose first files are deleted, even if one node still has them", async () => {
+  it("lists a directory only if it has a live file, even if one node missed the deletes", async () => {
     cluster = await SmallCluster.start();
     await fill(["a/1", "a/2", "a/3", "b/1", "b/2", "c"]);
     const [disk] = cluster.disks;

@@ -100,7 +100,7 @@ describe("scheduling the checks of chunk owners", () => {
     expect(subject.walked).toEqual(["owners", "holders for all"]);
   });
 
-  test("retries an incomplete walk with backoff; expired uploads wait for the next sweep", async () => {
+  test("retries an incomplete walk with backoff", async () => {
     subject = new Subject();
     subject.result = failed;
     subject.checks.checkAll();
@@ -113,7 +113,7 @@ describe("scheduling the checks of chunk owners", () => {
     expect(subject.walked).toEqual(["owners", "holders for all", "owners"]);
   });
 
-  test("does not starve other walks when every sweep takes the whole minute", async () => {
+  test("does not starve other walks when each walk over expired uploads outlasts its interval", async () => {
     subject = new Subject();
     const { clock, walked } = subject;
     let sweeps = 0;

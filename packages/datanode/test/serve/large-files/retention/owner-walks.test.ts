@@ -272,7 +272,7 @@ test("sweeping a file whose tombstone has been collected writes a new tombstone,
   expect(subject.notified).toEqual(["all: a"]);
 });
 
-test("a sweep that is still queued after a recovery leaves a file at risk alone", async () => {
+test("a sweep skips a file whose writes an unfinished recovery may have lost", async () => {
   const subject = new Subject();
   subject.owners = [file("a")];
   subject.found = undefined;
