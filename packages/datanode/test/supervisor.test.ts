@@ -58,7 +58,7 @@ describe("a supervised DataNode", () => {
     expect(steps).toEqual(["begin"]);
   });
 
-  it("restarts on the same address if it is refused while serving", async () => {
+  it("restarts on the same address if its store is refused while it is serving", async () => {
     const { steps, start, end } = runs("runs", faulty("rolled_back"), "runs");
     const node = await start();
     end({ kind: "failed", error: faulty("rolled_back") });

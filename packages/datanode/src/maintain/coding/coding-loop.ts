@@ -162,6 +162,7 @@ export class CodingLoop {
       if (tasks[0]?.spare === undefined && !chunks.isLowOnSpace) await throttle.yieldToClients(signal);
     }
     if (this.#isScanDue || !backlog.isEmpty) this.#cancelTick = clock.after(tickMs, () => this.#worker.wake());
+    // Tells the worker not to retry: if work is left, the timer above wakes it.
     return true;
   }
 
@@ -177,6 +178,7 @@ export class CodingLoop {
     }
   }
 
+  /** Queues the changed chunks that need work, judging by this node's pieces alone. */
   async #admitChanged(): Promise<void> {
     const dueAtMs = this.#options.clock.nowMs();
     this.#isAdmitting = true;

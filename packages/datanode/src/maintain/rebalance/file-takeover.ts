@@ -94,8 +94,8 @@ export class FileTakeover {
     const { takeover, localBallot, isInOldGroup } = file;
     if (takeover.kind === "unsettled") return this.#transfer(file);
     const comparison = localBallot ? compareBallots(localBallot, takeover.ballot) : -1;
-    // On a node that started empty, a newer value is enough too. It came from such a copy, or from a vote in this
-    // layout, whose promises from the old group already covered all lower ballots.
+    // A node outside the old group started empty, so there a newer value is enough too. It is an earlier copy of a
+    // chosen value, or came from a vote in this layout, whose promises from the old group covered all lower ballots.
     if (comparison === 0 || (comparison > 0 && !isInOldGroup)) return alreadyHeld;
     const value = await this.#fetch(file, takeover);
     if (!value) return this.#transfer(file);

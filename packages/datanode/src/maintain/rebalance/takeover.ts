@@ -108,7 +108,7 @@ export class Takeover {
       return true;
     }
     this.#progress ??= { sinceMs: clock.nowMs(), done: 0 };
-    // The other partitions must first be cleared of old data, which wakes the worker again.
+    // A partition is not held until it has been cleared of old data, which wakes the worker again.
     const heldPartitions = pending.filter(({ partition }) => localPartitions.holds(partition));
     const blocked = new Map<PartitionId, string>();
     await this.#takeRecords(heldPartitions, blocked, signal);

@@ -4,7 +4,10 @@ import { ScanPart } from "@quorumfs/proto";
 import type { StoredRecord } from "../../store/records/record.js";
 import type { WindowRequest } from "../../store/records/window.js";
 
-/** The size of one tally in `ScanWindowResponse.tallies`. */
+/**
+ * The size of one partition's tally in `ScanWindowResponse.tallies`: u32 partition, u32 files, u32 damaged records
+ * (left at 0 here), u64 digest, f64 bytes.
+ */
 const tallyBytes = 28;
 
 /** One bucket's totals by partition; they take 20 KiB. */

@@ -57,7 +57,7 @@ export class DigestLog {
   /** Partitions that have a checkpoint row. */
   readonly #checkpointedPartitions = new Set<number>();
   #isCheckpointDue = false;
-  /** Whether the state row still names the previous run. */
+  /** Whether the state row must be rewritten, because it still names the previous run or epoch. */
   #isStateDue = false;
   #epoch = 0;
   #rowNumber = 0;

@@ -154,7 +154,7 @@ export class RecordCatchUp {
       request: { kind: "read", withContent: true },
       requestId: noRequestId,
     });
-    // The source found damage and is repairing it. Other replicas have the record too.
+    // For example, the source has found damage and is repairing it. Other replicas have the record too.
     if (sourceReply.kind !== "state") throw refusalError(sourceReply);
     if (!sourceReply.value || isZeroBallot(sourceReply.accepted)) return "unneeded";
     if (!contentMatches(sourceReply)) {

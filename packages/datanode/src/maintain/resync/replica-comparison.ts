@@ -100,12 +100,12 @@ export class ReplicaComparison {
       // Compare again at once, since more may be missing.
       if (outcome === "fetched") return 0;
       if (outcome === "inconclusive") {
-        // A difference that persists is not a write in flight, so the next pull scans all records.
+        // If the difference persists, it is not a write in flight, and the next pull scans all records.
         replica.isRecheck = true;
         return recheckDelayMs;
       }
     }
-    // Under load, every comparison sees some other write in flight.
+    // Recheck only once in a row, because under load every comparison sees some other write in flight.
     if (needsRecheck) return recheckDelayMs;
     if (!(await this.#compareChunks(replica, { channel, partitions }, signal))) return recheckDelayMs;
     replica.state = "in-sync";
@@ -146,7 +146,7 @@ export class ReplicaComparison {
     if (!channel)
       throw new QuorumError({ code: "unavailable", message: `DataNode ${node} is no longer in the cluster` });
     const startedAtMs = clock.nowMs();
-    // That flag is set only until the first successful pull after this node has started or returned.
+    // `skipConfirmation` is set only until the first successful pull after this node has started or returned.
     const recentOnly = replica.skipConfirmation;
     const missing = await findMissingRecords({ ...this.#options, differences, channel, store, recentOnly, signal });
     if (missing.count === 0 && missing.damaged === 0) {

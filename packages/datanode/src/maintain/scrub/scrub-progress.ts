@@ -21,7 +21,7 @@ export interface ScrubProgress {
   readonly chunks: number;
   readonly bytes: number;
   readonly bytesTotal: number;
-  /** Index of the current walk. */
+  /** Index of the current walk. A pass has one walk for each kind of item: records, promises and chunks. */
   readonly walk: number;
   /** The last key that the current walk has checked. */
   readonly after: Uint8Array;

@@ -15,12 +15,12 @@ import { IntegrityRow } from "./integrity-row.js";
 export const scrubPeriodMsDefault = 14 * 86_400_000;
 
 /**
- * With this minimum rate, a small store finishes its pass within minutes, instead of being read a byte at a time for
- * two weeks.
+ * The lowest rate that the scrub chooses by itself. A small store thus finishes its pass within minutes, instead of
+ * being read a byte at a time for two weeks.
  */
 export const bytesPerSecondFloor = 1024 * 1024;
 
-/** At a lower rate, one chunk would take more than an hour. */
+/** The lowest rate that an operator may request. At a lower rate, one chunk would take more than an hour. */
 export const bytesPerSecondMin = 1024;
 
 // After a crash, at most five seconds of scrubbing are repeated.

@@ -5,6 +5,7 @@ interface Entry {
   readonly at: number;
   readonly bucket?: string;
   readonly path?: string;
+  /** The name of the caller's access key. */
   readonly key?: string;
   /** Absent from the log's own notes. */
   readonly outcome?: string;

@@ -1,7 +1,7 @@
 /**
- * Reports the head of the audit log to the SuperNode every 10 seconds, which makes any change to earlier entries
- * detectable. Expired entries are deleted only after the SuperNode knows that they expired, so that a deletion cannot
- * be disguised as expiry.
+ * Reports the head of the audit log (its entry count and latest hash) to the SuperNode every 10 seconds, which makes
+ * any change to earlier entries detectable. Expired entries are deleted only after the SuperNode knows that they
+ * expired, so that a deletion cannot be disguised as expiry.
  */
 import { type CancelTimer, type Clock, type Log, QuorumError } from "@quorumfs/core";
 import type { RecordAuditHeadRequest } from "@quorumfs/proto";

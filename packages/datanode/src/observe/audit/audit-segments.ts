@@ -27,6 +27,7 @@ export interface AuditSegment {
   readonly name: string;
   /** The number of entries in the log before this file. */
   readonly entries: number;
+  /** When the file was begun, by the wall clock. */
   readonly atMs: number;
   /** Length of the file up to its last seal, the line that ends a block with its hash. */
   bytes: number;
@@ -34,7 +35,9 @@ export interface AuditSegment {
 
 /** The state in which an earlier run left the log. */
 export interface ExistingAuditLog {
+  /** The log's random name. */
   readonly log: string;
+  /** Where the log ends: its entry count and hash at the last seal. */
   readonly point: AuditPoint;
   /** Whether the node had time to close the log. */
   readonly isClosed: boolean;

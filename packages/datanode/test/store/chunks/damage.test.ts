@@ -250,7 +250,7 @@ describe("damaged rows", () => {
     expect(node.store.usage()).toMatchObject({ reclaimableBytes: size });
   });
 
-  test("notices are ignored if the owner row is lost", async () => {
+  test("KEEP notices are ignored if the owner row is lost, until an identity round", async () => {
     const node = await start();
     await node.put(key, bytes);
     await node.store.keep(owner, { counter: 5, node: 1, incarnation: 1 }, [range(1, 0, 1)]);
@@ -266,7 +266,7 @@ describe("damaged rows", () => {
     expect(node.store.usage()).toMatchObject({ reclaimableBytes: size });
   });
 
-  test("notices are ignored after damage to the owner row, until an identity round", async () => {
+  test("KEEP notices are ignored after damage to the owner row, until an identity round", async () => {
     const node = await start();
     await node.put(key, bytes);
     await node.put(keyOf(2, 0), bytes);
