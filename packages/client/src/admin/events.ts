@@ -68,7 +68,8 @@ async function* follow(options: FollowOptions): AsyncGenerator<WatchEventsRespon
   if (options.after === 0 || after > newestId) {
     // In both cases, list the retained events first, and watch from the newest.
     const { events } = await list(limitMax, filter);
-    after = newestId;
+    // The list may include events that came after `newestId` was read.
+    after = Math.max(newestId, events[0]?.id ?? 0);
     yield { events: events.toReversed() };
     onStartPosition(after);
   }

@@ -86,6 +86,14 @@ describe("watchEvents", () => {
     expect(bench.askedFor.map(({ afterId }) => afterId)).toEqual([8]);
   });
 
+  it("with `after: 0`, does not repeat an event that arrives while the watch starts", async () => {
+    const { bench, fs } = await open(7, 8);
+    bench.onListed = () => (bench.log = [7, 8, 9].map((id) => eventOf(id)));
+    bench.streams.push([told(10)]);
+    expect(idsOf(await bench.settle(take(fs.watchEvents({ after: 0 }), 4)))).toEqual([7, 8, 9, 10]);
+    expect(bench.askedFor.map(({ afterId }) => afterId)).toEqual([9]);
+  });
+
   it("follows a recreated SuperNode store whose event ids start over", async () => {
     const { bench, fs } = await open(40, 41);
     bench.streams.push([told(42), away()], [told(3)]);

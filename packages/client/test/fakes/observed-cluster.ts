@@ -23,6 +23,8 @@ export class ObservedCluster {
   readonly cluster = new FakeCluster();
   readonly asked: unknown[] = [];
   readonly streams: (readonly Told[])[] = [];
+  /** Called after each listing of events. */
+  onListed: (() => void) | undefined;
   /** Past events, oldest first. */
   log: Event[] = [];
 
@@ -34,6 +36,7 @@ export class ObservedCluster {
         if (path !== admin.listEvents.path) throw new Error(`not asked for: ${path}`);
         const { beforeId, limit } = request as ListEventsRequest;
         const older = this.log.filter(({ id }) => beforeId === 0 || id < beforeId).toReversed();
+        this.onListed?.();
         return { events: older.slice(0, limit || 100), more: older.length > limit };
       },
       serverStream: (path, request, options) => {
