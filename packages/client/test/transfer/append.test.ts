@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import { ErrorCode } from "@quorumfs/proto";
-import { decodeManifest } from "@quorumfs/rpc";
+import { decodeManifest, encodeManifest } from "@quorumfs/rpc";
 import { connect, type QuorumFs } from "../../src/index.js";
 import { mergeableTail } from "../../src/transfer/append-tail.js";
 import { errorResult, sha256, superNodeAddress } from "../fakes/fake-cluster.js";
@@ -106,10 +106,10 @@ describe("append", () => {
     const { fs, settle, files } = bench;
     const whole = pattern(200 * kibibyte);
     await settle(fs.append("files/x", whole.subarray(0, 150 * kibibyte)));
-    const state = manifest().hashState;
-    expect(state.length).toBeGreaterThan(32);
-    const stored = files.files.get("x")?.manifest;
-    if (!stored) throw new Error("the file is not in chunks");
+    await settle(fs.append("files/other", pattern(150 * kibibyte, 7)));
+    const { hashState } = decodeManifest(files.files.get("other").manifest);
+    expect(hashState).not.toEqual(manifest().hashState);
+    files.files.set("x", { ...files.files.get("x"), manifest: encodeManifest({ ...manifest(), hashState }) });
     await settle(fs.append("files/x", whole.subarray(150 * kibibyte)));
     await expectContent(whole);
   });
