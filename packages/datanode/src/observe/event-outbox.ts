@@ -88,7 +88,7 @@ export class EventOutbox {
     return this.#pending.slice(0, perHeartbeatMax);
   }
 
-  /** Drops the events up to this confirmed sequence number. @returns whether more are waiting */
+  /** Drops the events up to this confirmed sequence number. @returns whether it dropped any and more are waiting */
   delivered(lastSequence: number): boolean {
     const index = this.#pending.findIndex(({ sequence }) => sequence > lastSequence);
     const confirmedCount = index === -1 ? this.#pending.length : index;

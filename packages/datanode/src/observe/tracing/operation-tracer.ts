@@ -86,7 +86,10 @@ export class OperationTracer {
     this.#steps?.add(TraceKind.TRACE_KIND_ASKED, { node, detail: kind });
   }
 
-  /** @param sent identifies the request; an answer to an earlier round is recorded as too late */
+  /**
+   * @param sent identifies the request; an answer to an earlier round is recorded as too late
+   * @param reason why there is no reply, if `reply` is undefined
+   */
   answered(
     sent: { readonly round: number; readonly node: NodeId; readonly request: ReplicaRequest },
     reply: ReplicaReply | undefined,

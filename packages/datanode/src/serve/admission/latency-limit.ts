@@ -57,7 +57,7 @@ export class LatencyLimit {
     if (nowMs >= this.#windowEndsAtMs) this.#adapt(nowMs);
   }
 
-  /** Records a finished operation. */
+  /** Records a finished operation. `isUnloaded`: the node was nearly idle both when it arrived and when it ended. */
   recordCompletion(operation: { readonly tookMs: number; readonly isUnloaded: boolean; readonly nowMs: number }): void {
     const { tookMs, isUnloaded, nowMs } = operation;
     if (tookMs < this.#fastestMs) this.#fastestMs = tookMs;
@@ -80,8 +80,8 @@ export class LatencyLimit {
       this.#slowWindows = 0;
       // The limit recovers to its starting value even while it is not reached. Otherwise the next burst would be
       // refused because of a past overload.
-      const ceiling = this.#peak >= this.limit ? max : initial;
-      if (this.#limit < ceiling) this.#limit = Math.min(ceiling, this.#limit * growth + growthMin);
+      const growsUpTo = this.#peak >= this.limit ? max : initial;
+      if (this.#limit < growsUpTo) this.#limit = Math.min(growsUpTo, this.#limit * growth + growthMin);
     }
     this.#fastestMs = Infinity;
     this.#peak = 0;

@@ -163,7 +163,11 @@ export class AuditedCaller {
     this.#text = `${principalText(principal)}${this.#from}`;
   }
 
-  /** @param actsFor trusted only from gateways, or when authentication is off */
+  /**
+   * The caller's JSON fields, each followed by a comma, for insertion into an entry.
+   *
+   * @param actsFor trusted only from gateways, or when authentication is off
+   */
   text(actsFor?: string): string {
     const kind = this.#principal?.kind;
     if (actsFor === undefined || (kind !== "gateway" && kind !== "trusted")) return this.#text;

@@ -155,6 +155,8 @@ class ChunkService {
   /**
    * Once a chunk is coded, its replicas no longer have a copy to compare a second upload with, and a CRC is easy to
    * forge. So where older versions must be immutable, a client's chunk is compared with the shards instead.
+   *
+   * @returns "held" if the chunk is already stored, here or as shards
    */
   async #begin(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
     const { store, context, assembler } = this.#options;
@@ -181,7 +183,7 @@ class ChunkService {
   #sourceOf(request: ReadChunkRequest, call: CallContext): ReadSource {
     const { store, assembler, context } = this.#options;
     const key = chunkKeyFromWire(request);
-    this.#requireRights(call, key.owner, ["read"]);
+    this.#requireAnyRight(call, key.owner, ["read"]);
     // `stored` asks for a piece as this node stores it. Nothing is assembled from other nodes.
     if (request.stored) requireNode(call, context);
     const mayAssemble = !request.stored && !key.shard && context.bucket(key.owner.bucket)?.store !== undefined;
@@ -207,7 +209,7 @@ class ChunkService {
     const { fetch } = this.#options;
     const { target } = request;
     const source = chunkKeyFromWire(request);
-    this.#requireRights(call, source.owner, ["read"]);
+    this.#requireAnyRight(call, source.owner, ["read"]);
     if (!target) throw invalidArgument("a copy must have a target");
     const key = this.#keyToWrite(target, call);
     await fetch.copy(source, {
@@ -223,7 +225,7 @@ class ChunkService {
     const { owner, ranges, renew, forVote } = request;
     const { store } = this.#options;
     const file = ownerFromWire(owner);
-    this.#requireRights(call, file, renew ? ["write"] : ["read", "write"]);
+    this.#requireAnyRight(call, file, renew ? ["write"] : ["read", "write"]);
     const chunkRanges = rangesFromWire(ranges);
     checkRanges(chunkRanges, statChunksMax);
     const release = await this.#queries.acquire(
@@ -255,17 +257,17 @@ class ChunkService {
 
   listUploads({ owner, after }: ListUploadsRequest, call: CallContext): ListUploadsResponse {
     const prefix = prefixFromWire(owner);
-    this.#requireRights(call, prefix, ["list"]);
+    this.#requireAnyRight(call, prefix, ["list"]);
     return this.#options.store.listUploads(prefix, after);
   }
 
   async abortUpload({ owner, upload }: AbortUploadRequest, call: CallContext): Promise<AbortUploadResponse> {
     const file = ownerFromWire(owner);
-    this.#requireRights(call, file, ["write"]);
+    this.#requireAnyRight(call, file, ["write"]);
     return this.#options.store.abortUpload(file, uploadFromWire(upload));
   }
 
-  #requireRights(call: CallContext, { bucket, path }: FileOwner, rights: readonly Right[]): void {
+  #requireAnyRight(call: CallContext, { bucket, path }: FileOwner, rights: readonly Right[]): void {
     const { principal } = call;
     if (principal?.kind === "trusted" || principal?.kind === "datanode") return;
     const knownBucket = this.#options.context.bucket(bucket);
@@ -280,7 +282,7 @@ class ChunkService {
   #keyToWrite(header: ChunkHeader, call: CallContext): ChunkKey {
     const { context } = this.#options;
     const key = chunkKeyFromWire(header);
-    this.#requireRights(call, key.owner, ["write"]);
+    this.#requireAnyRight(call, key.owner, ["write"]);
     const bucket = context.bucket(key.owner.bucket);
     if (!bucket) throw unavailable(`this DataNode does not know bucket ${key.owner.bucket} yet`);
     if (bucket.deleting) {

@@ -103,7 +103,7 @@ export class ChunkAssembler {
       }
       if (localRead) return;
     } catch (thrown) {
-      // The piece was dropped while it was being read, or is damaged.
+      // The local copy or shard was dropped while it was being read, or is damaged. The rest is assembled below.
       if (QuorumError.from(thrown).code === "invalid_argument") throw thrown;
     }
     const remainingRange = { offset, length: range.length && range.offset + range.length - offset };
@@ -132,7 +132,7 @@ export class ChunkAssembler {
     return { bytes: data, checksum: checksumOfBlocks(digest), blocks: digest.blocks };
   }
 
-  /** Finds any referenced shard of the chunk on a holder that is up. */
+  /** Finds any kept shard of the chunk on a holder that is up. */
   async findAnyShard(chunk: ChunkKey, signal: CancelSignal): Promise<ReportedPiece | undefined> {
     const { pieces, store } = this.#options;
     const holders = new Set(shardPlacesOf(store.view, chunk).map(({ node }) => node));
@@ -151,6 +151,7 @@ export class ChunkAssembler {
     if (chunks.pieces.readable(chunk)) return chunks.read(chunk, range, pieceBytes);
     for (const { node, shard } of shardPlacesOf(store.view, chunk)) {
       const key = { ...chunk, shard };
+      // Each shard is stored with the size and the block checksums of its whole chunk.
       const whole = isLocal(node) ? chunks.pieces.readable(key)?.whole : undefined;
       if (!shard || !whole) continue;
       // With one data shard, every shard is a full copy. Other parity shards get a span beyond the chunk's end.
@@ -210,7 +211,7 @@ export class ChunkAssembler {
         try {
           return await this.#assembleFrom(triedPieces, range, read);
         } catch (thrown) {
-          // Every piece was delivered, so the request or the result is at fault.
+          // If no read has failed, the request or the result is at fault, and the next attempt starts a new search.
           if (usablePieces === triedPieces) usablePieces = [];
           if (signal.aborted || (searches >= searchesMax && !isReadable(usablePieces))) throw thrown;
         }

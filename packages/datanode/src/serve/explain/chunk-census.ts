@@ -92,8 +92,8 @@ export async function takeChunkCensus(options: CensusOptions, file: CensusFile, 
 
 function* batchesOf(extents: readonly Extent[]): Generator<readonly ChunkPiece[], void, undefined> {
   let batch: ChunkPiece[] = [];
-  for (const piece of chunksOf(extents, { offset: 0, length: extentsBytes(extents) })) {
-    if (batch.push(piece) < batchChunks) continue;
+  for (const chunk of chunksOf(extents, { offset: 0, length: extentsBytes(extents) })) {
+    if (batch.push(chunk) < batchChunks) continue;
     yield batch;
     batch = [];
   }
@@ -102,22 +102,22 @@ function* batchesOf(extents: readonly Extent[]): Generator<readonly ChunkPiece[]
 
 function groupByNode({ view, bucket }: CensusFile, batch: readonly ChunkPiece[]): ReadonlyMap<NodeId, NodeChunks> {
   const chunksByNode = new Map<NodeId, NodeChunks>();
-  for (const piece of batch)
-    for (const node of chunkVoters(view, bucket, piece).members) addTo(chunksByNode, node, piece);
+  for (const chunk of batch)
+    for (const node of chunkVoters(view, bucket, chunk).members) addTo(chunksByNode, node, chunk);
   return chunksByNode;
 }
 
 function addTo(
   chunksByNode: Map<NodeId, NodeChunks>,
   node: NodeId,
-  piece: { readonly upload: Uint8Array; readonly index: number; readonly checksum: number },
+  chunk: { readonly upload: Uint8Array; readonly index: number; readonly checksum: number },
 ): void {
   let nodeChunks = chunksByNode.get(node);
   if (!nodeChunks) chunksByNode.set(node, (nodeChunks = { ranges: [], checksums: [] }));
   const last = nodeChunks.ranges.at(-1);
-  if (last?.upload === piece.upload && last.first + last.count === piece.index) last.count += 1;
-  else nodeChunks.ranges.push({ upload: piece.upload, first: piece.index, count: 1 });
-  nodeChunks.checksums.push(piece.checksum);
+  if (last?.upload === chunk.upload && last.first + last.count === chunk.index) last.count += 1;
+  else nodeChunks.ranges.push({ upload: chunk.upload, first: chunk.index, count: 1 });
+  nodeChunks.checksums.push(chunk.checksum);
 }
 
 async function countOnNodes(

@@ -208,6 +208,7 @@ export function explainRoutes(options: {
   return [
     unaryRoute(FileServiceService.explain, (request, { signal }) => explainer.explain(request, signal)),
     unaryRoute(ReplicaServiceService.inspect, async (request, call) => {
+      // Throws unless the caller is a node of this cluster.
       callerOf(call, context);
       const target = { ...checkTarget(request.bucket, request.path), layout: request.layout };
       return { copy: await inspector.inspect(target) };

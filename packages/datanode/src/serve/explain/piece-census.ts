@@ -38,7 +38,8 @@ export interface PieceCensusOptions {
 }
 
 interface Chunk extends ChunkKey {
-  readonly piece: ChunkPiece;
+  /** The chunk as the manifest describes it. */
+  readonly expected: ChunkPiece;
   readonly askedNodes: Set<NodeId>;
   readonly held: ReportedPiece[];
 }
@@ -58,18 +59,18 @@ export class PieceCensus {
     return this.#protection;
   }
 
-  async count(pieces: readonly ChunkPiece[]): Promise<void> {
+  async count(fileChunks: readonly ChunkPiece[]): Promise<void> {
     const { view, owner } = this.#options;
-    const chunks = pieces.map((piece): Chunk => ({
+    const chunks = fileChunks.map((expected): Chunk => ({
       owner,
-      upload: piece.upload,
-      index: piece.index,
-      piece,
+      upload: expected.upload,
+      index: expected.index,
+      expected,
       askedNodes: new Set(),
       held: [],
     }));
     await this.#ask(chunks, (chunk) =>
-      [...targetsOf(view, chunk, chunk.piece.bytes).copies, ...shardPlacesOf(view, chunk)].map(({ node }) => node),
+      [...targetsOf(view, chunk, chunk.expected.bytes).copies, ...shardPlacesOf(view, chunk)].map(({ node }) => node),
     );
     // Missing pieces may still be on a former holder.
     const upNodes = [...view.nodes.values()].filter(({ state }) => state === "up").map(({ id }) => id);
@@ -103,7 +104,7 @@ export class PieceCensus {
       try {
         for (const reportedPiece of (await pieces.find(node, batch, { signal })).pieces) {
           const chunk = batch[reportedPiece.chunk];
-          if (chunk && matchesContent(reportedPiece, { size: chunk.piece.bytes, checksum: chunk.piece.checksum }))
+          if (chunk && matchesContent(reportedPiece, { size: chunk.expected.bytes, checksum: chunk.expected.checksum }))
             chunk.held.push(reportedPiece);
         }
       } catch (thrown) {
@@ -114,7 +115,7 @@ export class PieceCensus {
 
   /** A chunk that has a scheme counts as copies until its shards could replace them. */
   #wantedPlaces(chunk: Chunk): readonly PiecePlace<NodeId>[] {
-    const { copies, shards } = targetsOf(this.#options.view, chunk, chunk.piece.bytes);
+    const { copies, shards } = targetsOf(this.#options.view, chunk, chunk.expected.bytes);
     const countsAsCopies =
       chunk.held.some(({ shard }) => !shard) &&
       shardsByScheme(chunk.held).every((group) => group.shards.size < group.scheme.data);
@@ -136,7 +137,7 @@ export class PieceCensus {
       });
     }
     for (const { shard } of [...wantedPlaces, ...chunk.held]) if (shard) protection.schemes.add(schemeName(shard));
-    if (!wantedPlaces[0]?.shard && targetsOf(this.#options.view, chunk, chunk.piece.bytes).shards)
+    if (!wantedPlaces[0]?.shard && targetsOf(this.#options.view, chunk, chunk.expected.bytes).shards)
       protection.uncodedChunks += 1;
     const spare = spareOf(chunk.held);
     protection.sparePieces = Math.min(protection.sparePieces, spare.pieces);

@@ -29,7 +29,7 @@ export class LocalLog {
   /** @throws QuorumError `unavailable` */
   async read(request: ReadChangeLogRequest): Promise<ReadChangeLogResponse> {
     const { changeLog, replica, context, store } = this.#options;
-    // The feed may have been turned on a moment ago.
+    // The feed may have been turned on a moment ago, so wait briefly for a view in which it is on.
     await context.newerLayout(() => this.#isLogging(request));
     this.#requireLogging(request);
     const head = changeLog.head(request);

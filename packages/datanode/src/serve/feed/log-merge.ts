@@ -14,6 +14,7 @@ export type LogPages = ReadonlyMap<NodeId, ReadChangeLogResponse>;
 
 /** The entries for each path, oldest path first. */
 export function mergePages(pages: LogPages): ReadonlyMap<string, readonly ChangeLogEntry[]> {
+  // Positions follow the wall clock, so those of different logs are roughly comparable.
   // Cutting all logs at the same position keeps the votes for one write together, so that the file is read only once.
   const horizon = Math.min(...[...pages.values()].map(({ more, through }) => (more ? through : Infinity)));
   const entries = [...pages.values()].flatMap((page) => page.entries).sort((a, b) => a.position - b.position);

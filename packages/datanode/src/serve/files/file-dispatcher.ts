@@ -254,6 +254,7 @@ export function hasOtherWriter(
   write: PutRequest | DeleteRequest,
 ): boolean {
   const bucket = store.view.bucketNamed(write.bucket);
+  // A file counts as in use while the replica has its state in memory.
   const file = bucket && replica.cachedState(bucket.id, write.path);
   if (!file) return false;
   const { record, promise } = file;

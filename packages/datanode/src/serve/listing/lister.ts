@@ -45,7 +45,7 @@ export interface ListerOptions {
   readonly ranges: RangeQuorum;
   readonly coordinator: Coordinator;
   readonly clock: Clock;
-  /** Asks the SuperNode for the newest view. */
+  /** Fetches a newer layout from the SuperNode or a peer. */
   readonly refresh: () => Promise<void>;
 }
 
@@ -82,6 +82,7 @@ export class Lister {
     return { files, commonPrefixes, nextAfter };
   }
 
+  /** @returns the path up to which the listing has been read; undefined if it has reached its end */
   async #addRange(assembly: ListAssembly, request: ListRequest, signal: AbortSignal): Promise<string | undefined> {
     const { query } = request;
     // Ask for one extra entry to find out whether this is the last page.
@@ -89,6 +90,7 @@ export class Lister {
     const { entries, upTo } = await this.#range({ request, after: assembly.cursor, limit, signal });
     const filesByPath = await this.#readUnknown(unknownPaths(entries, query), request, signal);
     for (const entry of entries) {
+      // A replica left out the rest of this path's common prefix, which matters only if the page lacks that prefix.
       if (entry.kind === "skipped") {
         if (assembly.covers(entry.path)) continue;
         // The files reported under this common prefix are deleted; the next range covers the rest of it.

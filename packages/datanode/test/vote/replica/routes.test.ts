@@ -261,7 +261,7 @@ describe("callers", () => {
   });
 });
 
-test("RangeRead with shared votes sends a full entry only for a file that is followed by skipped paths", async () => {
+test("a RangeRead that may omit values still sends that of a file after which a common prefix is skipped", async () => {
   const channel = connect(await serve());
   const ask = voter(channel);
   for (const path of ["a", "x/1"]) await ask(accept(1), path);

@@ -19,7 +19,7 @@ async function pageOf(counters: readonly (readonly [string, number])[], delimite
   return replica.scans.rangeRead({ bucket: files, prefix: "", after: "", delimiter, limit: 1000 });
 }
 
-test("a page of votes without values takes them from the caller's records, and abstains where the ballots differ", async () => {
+test("omitted values come from the caller's records; the peer abstains where the ballots differ", async () => {
   const counter = fc.integer({ min: 0, max: 3 });
   const stores = fc.uniqueArray(fc.tuple(paths, counter, counter), { selector: ([path]) => path, maxLength: 80 });
   const delimiters = fc.constantFrom("", "/", "a");
@@ -50,7 +50,7 @@ test("a page of votes without values takes them from the caller's records, and a
   );
 });
 
-test("truncated shared votes are refused", async () => {
+test("a page is refused if its votes without values are truncated", async () => {
   const page = await pageOf([["path", 1]]);
   const { sharedVotes = new Uint8Array(0), ...rest } = sharedPageToWire(page, all);
   expect(sharedVotes).toHaveLength(2 + 4 + 16);
@@ -60,7 +60,7 @@ test("truncated shared votes are refused", async () => {
   }
 });
 
-test("unrequested shared votes are refused", async () => {
+test("a page with votes without values is refused unless the caller asked for them", async () => {
   const message = sharedPageToWire(await pageOf([["path", 1]]), all);
   expect(() => rangePageFromWire(message)).toThrow("votes without values");
 });

@@ -1,7 +1,7 @@
 /**
  * Schedules the background scans of `owner-walks.ts`. The `lapsed` walk runs every minute. The `owners` walk runs after
  * startup, after this node was considered down, and after a scrub. The `holders` walk runs for a node that has
- * returned, and for all nodes after a scrub.
+ * returned, and for all nodes after a scrub. The `sweep` walk runs shortly after a version was removed from a file.
  *
  * Walks run one at a time in rotation, so a long or failing one cannot starve the others. A walk that is incomplete for
  * lack of a quorum is retried later.
@@ -14,7 +14,7 @@ import type { Recipients, OwnerWalks, WalkResult } from "./owner-walks.js";
 
 /** Each file takes a read or an identity round, so this rate uses a few percent of one core. */
 export const ownersPerSecondDefault = 20;
-/** How often to sweep for uploads with expired leases, unless the lease itself is shorter. */
+/** How often the `lapsed` walk looks for uploads with expired leases, unless the lease itself is shorter. */
 export const sweepEveryMsDefault = 60_000;
 // Delay the first walk, because it needs other nodes, which usually start at the same time.
 const startDelayMs = 5_000;
@@ -31,7 +31,7 @@ export interface OwnerChecksOptions {
   readonly isLocal: (node: NodeId) => boolean;
   readonly clock: Clock;
   readonly log: Log;
-  /** How often to sweep for uploads with expired leases. */
+  /** How often the `lapsed` walk runs. Unrelated to the `sweep` walk. */
   readonly sweepEveryMs: number;
 }
 
