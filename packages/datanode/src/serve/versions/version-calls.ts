@@ -240,6 +240,7 @@ function amendmentOf({ attributes, retention, legalHold }: AmendVersion, bucket:
   };
 }
 
+/** Describes the version that a restore created, a purge removed, or an amendment changed. */
 function changedInfo(
   { path, versionId }: ChangeVersionRequest,
   {
@@ -252,6 +253,7 @@ function changedInfo(
   const block = blockOf(head);
   if (change.kind === "restore") {
     if (block.id === version) return versionInfo(path, head, { isEntry: false });
+    // An earlier attempt made the restore, and the file has changed since, so only the version's number is known.
     return FileInfo.fromPartial({ path, version, versionId: newVersionId(bucket, version) });
   }
   if (!target) return FileInfo.fromPartial({ path, version, versionId });

@@ -172,7 +172,8 @@ export class VersionedChanges {
   async #attempt(run: RunningChange, head: Value | undefined): Promise<VersionChangeResult | undefined> {
     const { coordinator, onChunksRemoved } = this.#options;
     const { bucket, path, condition, signal } = run;
-    // If a recovery rolled the head back, its entry may have a later amendment than the head knows.
+    // A reinstatement goes on even if the pending change cannot be completed: a recovery has rolled the head back, so
+    // the entry may have a later amendment than the head knows.
     if (head && !(await this.#completePending(run, head, signal)) && run.change.kind !== "reinstate") return undefined;
     const { plan, target } = await this.#plan(run, head);
     // Skip the copy if the condition fails at this revision; the vote will report the failure.
@@ -203,12 +204,13 @@ export class VersionedChanges {
     const block = blockOf(head);
     const id = "version" in change ? versionIdOf(change.version, block) : 0;
     const isCurrent = id !== 0 && id === block.id;
-    const withContent = change.kind === "restore";
-    const target = isCurrent ? head : (await history.older(run, { head: block, id }, { withContent, signal }))?.value;
+    const isRestore = change.kind === "restore";
+    const readOptions = { withContent: isRestore, signal };
+    const target = isCurrent ? head : (await history.older(run, { head: block, id }, readOptions))?.value;
     const successor = isCurrent && change.kind === "purge" ? await this.#newestOlder(run, head) : undefined;
     const nowMs = Math.trunc(run.modifiedAtMs ?? clock.wallMs());
     // Confirm with a second clock, so that one fast clock cannot end a retention early.
-    const seemsExpired = !withContent && (blockOf(target).lock?.retention?.untilMs ?? Infinity) <= nowMs;
+    const seemsExpired = !isRestore && (blockOf(target).lock?.retention?.untilMs ?? Infinity) <= nowMs;
     const certainMs = seemsExpired ? Math.min(nowMs, await secondClockMs(this.#options, signal)) : nowMs;
     const isSuspended = bucket.versioning === "suspended";
     return { plan: planChange(change, { head, target, successor, isSuspended, nowMs, certainMs }), target };

@@ -34,7 +34,7 @@ export class LocalPieces {
    * The pieces of each chunk. The lookup is queued like a change to the index, so it reports nothing that is not
    * durable yet, and nothing that an earlier {@link drop} has decided to delete.
    *
-   * @param revision called at the moment of the lookup
+   * @param revision returns the revision of this node's view; called at the moment of the lookup
    */
   find(
     chunks: readonly ChunkKey[],

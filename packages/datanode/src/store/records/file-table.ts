@@ -234,7 +234,7 @@ export class FileTable {
     });
   }
 
-  /** Caches a file that is about to be written. */
+  /** Caches a file even if that evicts others, unless its record is too large. */
   keep(file: FileState): void {
     if (!isLarge(file)) this.#cache.set(file.name, file);
   }

@@ -15,7 +15,7 @@ export interface PartitionDropOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly files: FileTable;
-  /** How many partitions there are. */
+  /** How many partitions there are; undefined for the default number. */
   readonly partitionCount: number | undefined;
   /** The partitions to remove. */
   readonly partitions: ReadonlySet<number>;

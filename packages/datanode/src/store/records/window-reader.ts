@@ -40,9 +40,10 @@ const stepRecordsMax = 512;
 /** A window ends at about this size, a quarter of the message limit, since many nodes' rows form one page. */
 const windowBytesMax = 1024 * 1024;
 
-/** Approximate size of a copy in a message, excluding its path. */
+/** Approximate size in a message, excluding the path, of a _copy_: a record that is sent where the digests differ. */
 const copyBytes = 112;
 
+/** Where the path begins in a key, after the bucket id. */
 const pathStart = 4;
 
 const markerAttributes = withBlock([], { id: 0, revision: 0, isMarker: true });

@@ -240,6 +240,7 @@ export class Coordinator {
     const { self, replica, clock } = this.#options;
     const { intent, condition, requestId, mayBeRepeated, seenVersion, bucket, path } = request;
     const nowMs = request.modifiedAtMs ?? clock.wallMs();
+    // A transfer is the round by which a joining node takes a file over. It is an ordinary one if nothing is moving.
     const isTransfer = intent.kind === "identity" && intent.transfer === true && isJoint(place.voters);
     const counterHint = replica.counterHint(bucket.id, path);
     const kept = this.#keptPromises.take(attempt.file, () => replica.registerHint(bucket.id, path));

@@ -27,6 +27,7 @@ export interface UploadPage {
     readonly path: string;
     readonly upload: Uint8Array;
     readonly storedBytes: number;
+    /** When the upload last got a chunk or was renewed, by the wall clock. */
     readonly activeAtMs: number;
   }[];
   /** Empty on the last page. */

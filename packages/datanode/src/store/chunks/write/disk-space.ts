@@ -16,7 +16,7 @@ export interface DiskSpaceOptions {
   /** Holds the rows and records, possibly on another volume. */
   readonly disk: Pick<Disk, "space">;
   readonly clock: Clock;
-  /** New content is refused when less than this fraction of a volume is free. */
+  /** New content is refused when less than this fraction of a volume, its _reserve_, is free. */
   readonly fullBelow: number;
 }
 
@@ -26,9 +26,11 @@ export interface DiskSpaceOptions {
  */
 export class DiskSpace {
   readonly #options: DiskSpaceOptions;
+  /** Set aside for writes in progress; unrelated to the reserve. */
   #reservedBytes = 0;
   #refusals = 0;
   #sampledAtMs = -Infinity;
+  /** Free bytes beyond the reserve; negative once the reserve is in use. */
   #spareBytes = Infinity;
   #totalBytes = 0;
   #isRecordVolumeFull = false;
@@ -57,8 +59,8 @@ export class DiskSpace {
    */
   check(isShard = false): void {
     if (!this.isFull) return;
-    const reserveBytes = (this.#totalBytes * this.#options.fullBelow) / 2;
-    if (isShard && this.#spareBytes + reserveBytes - this.#reservedBytes >= chunkFileBytesMax) return;
+    const halfReserveBytes = (this.#totalBytes * this.#options.fullBelow) / 2;
+    if (isShard && this.#spareBytes + halfReserveBytes - this.#reservedBytes >= chunkFileBytesMax) return;
     this.#refusals += 1;
     throw diskFullError();
   }
