@@ -86,7 +86,7 @@ describe("two mounts of one folder", () => {
     expect(String(await b.read(await b.fs.files.open(cached, { reads: true, writes: false }, caller)))).toBe("new");
   });
 
-  test("during sequential reads, a file with unreadable content can still be deleted", async () => {
+  test("when files are read one after another, one with unreadable content can still be deleted", async () => {
     const open = (name, options) =>
       name.endsWith("/bad")
         ? Promise.reject(new QuorumError({ code: "unavailable", message: "no copy" }))
