@@ -5,7 +5,7 @@ import { ProcessCluster } from "../../src/processes/process-cluster.js";
 test.each([
   ["127.0.0.1", "127.0.0.1:23000", "127.0.0.1:23001"],
   ["::1", "[::1]:23000", "[::1]:23001"],
-])("a cluster on %s gives its members the right addresses", (host, superNode, dataNode) => {
+])("a cluster on %s has its SuperNode at %s and its DataNode at %s", (host, superNode, dataNode) => {
   const options = { nodes: 1, replicas: 1, host, port: 23_000, dataDir: "unused" };
   const cluster = new ProcessCluster(options, systemClock());
   expect(cluster.members.map(({ address }) => address)).toEqual([superNode, dataNode]);

@@ -111,7 +111,7 @@ test("a process that is killed is restarted", async () => {
   expect(pidsOf(a).map(isAlive)).toEqual([true, false, true]);
 });
 
-test("the child processes exit when the main one is killed, and all restart without --processes", async () => {
+test("killing the main process ends its children; a restart runs them all even without --processes", async () => {
   const machine = generatedName();
   b.signal("SIGKILL");
   // The child processes share the parent's stderr, so this waits for them too.
@@ -134,7 +134,7 @@ test("a drain is refused if only one machine would be left, however many process
   await expect(quorumfs("node", "drain", "a", "--yes")).rejects.toThrow("needs 2 machines, and only 1 would be left");
 });
 
-test("a machine is replaced by a smaller one, and its service exits", async () => {
+test("a machine can be replaced by one with fewer processes, and the old machine's service then exits", async () => {
   await start("c", "--machine", "c");
   await quorumfs("node", "replace", "a", "c", "--yes");
   expect(await a.ended).toMatchObject({ code: 0 });

@@ -91,7 +91,7 @@ describe("a multipart upload", () => {
     }
   });
 
-  test("can be completed again after a crashed gateway left half of its records", async () => {
+  test("can be completed again if a gateway crashed before removing the upload's record", async () => {
     const { target, complete } = await begin("half");
     let record = "";
     for await (const entry of cluster.fs.list(uploadsBucket, { prefix: "uploads/" })) {

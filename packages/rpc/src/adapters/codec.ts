@@ -6,7 +6,7 @@ export interface Codec<Request, Response> {
   readonly decodeRequest: (bytes: Uint8Array) => Request | Undecodable;
   readonly encodeResponse: (message: Response) => Buffer;
   readonly decodeResponse: (bytes: Uint8Array) => Response;
-  /** Encodes a message as a sequence of pieces. */
+  /** Encodes a message as several buffers, so that a stream can send large fields without copying them. */
   readonly requestPieces: (message: Request) => readonly Uint8Array[];
   readonly responsePieces: (message: Response) => readonly Uint8Array[];
 }

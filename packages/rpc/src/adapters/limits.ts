@@ -43,7 +43,7 @@ export const statusGraceMs = 5_000;
 
 /**
  * The ping interval, also on idle connections. A peer that dies silently (power, cable) is noticed within 13 s, except
- * on connections with bulk data.
+ * on connections whose `purpose` is `bulk`.
  */
 export const keepAliveMs = 10_000;
 const keepAliveTimeoutMs = 3_000;
@@ -104,8 +104,8 @@ export function channelOptionsFor({ purpose, server }: Pick<ConnectOptions, "pur
 export const serverOptions: ChannelOptions = {
   ...messageOptions,
   "grpc.keepalive_time_ms": keepAliveMs,
-  // A server cannot tell bulk connections from others, so it uses the long timeout for all. Vote connections get a
-  // shorter one from the client's side.
+  // A server does not know the `purpose` of a gRPC connection, so it uses the long timeout for all. Vote connections
+  // get a shorter one from the client's side.
   "grpc.keepalive_timeout_ms": bulkKeepAliveTimeoutMs,
   "grpc.max_concurrent_streams": concurrentStreamsMax,
 };

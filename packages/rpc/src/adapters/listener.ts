@@ -25,6 +25,7 @@ export async function openListener(
   const standardServices = new StandardServices({ server, services, log });
   const sessions = adaptHttp2Server(server, duplexHandlers, standardServices.loadFor);
   for (const declaredRoute of options.routes) {
+    // "Direct" unary calls bypass grpc-js: they are served as duplex streams with one message each way.
     const route =
       declaredRoute.kind === "unary" && isDirect(declaredRoute.method) ? asDuplexRoute(declaredRoute) : declaredRoute;
     if (route.kind === "duplex") duplexHandlers.set(route.method.path, duplexHandler(route, log));

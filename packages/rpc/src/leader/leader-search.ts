@@ -68,7 +68,7 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
 }
 
 function leaderIn(answer: FindLeaderResponse | QuorumError, address: string): FoundLeader | undefined {
-  // Release 0.1.0 does not implement this call, and always runs a single SuperNode.
+  // Release 0.1.0 does not implement this call, which shows as `internal`. Its only SuperNode is the leader.
   if (answer instanceof QuorumError) return answer.code === "internal" ? { address, term: address } : undefined;
   return answer.leads ? { address, term: `${answer.superNodes?.generation}.${answer.term}` } : undefined;
 }

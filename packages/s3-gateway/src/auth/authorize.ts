@@ -96,8 +96,9 @@ export function checkAcl(file: FileInfo, identity: Identity): void {
 }
 
 function isReadableBy(file: FileInfo, { accessKey }: Identity): boolean {
-  const acl = aclOf(file);
-  return acl === "authenticated-read" ? accessKey !== undefined : acl !== undefined;
+  // Undefined if the object is private.
+  const publicAcl = aclOf(file);
+  return publicAcl === "authenticated-read" ? accessKey !== undefined : publicAcl !== undefined;
 }
 
 export function accessDenied(): S3Error {

@@ -4,6 +4,7 @@ import type { AccessRule } from "@quorumfs/core";
 export interface Identity {
   /** The access key's name, or `anonymous`. */
   readonly name: string;
+  /** The access key id that signed the request; undefined for an anonymous caller. */
   readonly accessKey: string | undefined;
   readonly rules: readonly AccessRule[];
 }

@@ -46,6 +46,7 @@ export class CheckedBody implements RequestBody {
     this.#options = options;
     const checksum = claimed.checksum?.algorithm ?? options.checksum;
     const needsSha256 = signedSha256 !== undefined || checksum === "SHA256";
+    // With `isSha256Given`, the consumer computes the SHA-256 itself and passes it to `check`.
     this.#hashes = contentHashes({ checksum, sha256: needsSha256 && !isSha256Given });
   }
 

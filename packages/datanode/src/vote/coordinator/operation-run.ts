@@ -71,7 +71,7 @@ export class OperationRun<Outcome> {
     this.#perform(this.#options.machine.onDeadline());
   }
 
-  /** Drops the operation without an outcome, provided that it cannot have had an effect. @returns whether it did */
+  /** Drops the operation without an outcome, unless it may have had an effect. @returns whether it was dropped */
   drop(): boolean {
     if (this.#hasSentAccept || this.#ended) return false;
     this.#end();
@@ -107,6 +107,7 @@ export class OperationRun<Outcome> {
     const { links, target, requestId, tracer } = this.#options;
     const { round, to, request } = effect;
     if (tracer && round > 0) tracer.round(round, request);
+    // A later ACCEPT of the same round reuses the value of the first, so that its record is encoded only once.
     const encodedValue = round === this.#acceptRound ? this.#proposedValue : undefined;
     const vote: Vote = {
       target,

@@ -122,10 +122,12 @@ export class LocalReplica {
     const step = this.#decide(file, request);
     const previousRecord = file.record;
     this.#perform(file, step);
+    // `isMove`: the vote only copies a chosen value to a joining node, which is no change for the feed.
     const logEntry = target.isMove ? undefined : this.#options.changeLog?.append(file, previousRecord);
     if (logEntry) this.#state.write(file, [logEntry]);
     // Remember the file's earlier requests, so that their retries can be recognized.
     if (step.store && request.kind === "accept" && request.followsChosen) this.#recentMarks.note(name, request.value);
+    // Without a `lastBatch`, none of the file's writes is waiting for the disk.
     if (file.lastBatch === undefined || this.#answersBeforeCommit(file)) return reply(step.reply);
     const commitSpan = span?.child("disk commit");
     this.#state.batches.onEnd(file.lastBatch, (failure) => {
@@ -312,7 +314,7 @@ export class LocalReplica {
     return { kind: "readable", state: reply, promised: register?.promised ?? zeroBallot, isContentDamaged };
   }
 
-  /** Ballot counters since the last recovery are above this value; 0 if there was none. */
+  /** Ballot counters since the last recovery (see PROTOCOL.md, "Recovery") are above this value; 0 without one. */
   get #counterBase(): number {
     return this.#options.context.layout()?.recovery?.counterBase ?? 0;
   }

@@ -32,9 +32,10 @@ export class RecentMarks {
     const ringSize = ringSizeOf(value);
     // The newest mark is not known to be chosen yet, so only those before it are kept.
     if (ringSize <= 1) return;
-    // A ring that is not full still holds the whole history, so record the start now, before it fills up.
+    // A ring that is not full still holds every mark since the file was created.
     const fromStart = ringSize < ringSizeMax;
     const activity = this.#recordWrite(file);
+    // A file that is not busy gets a history only just before its ring fills up, so that its first marks are kept.
     if (activity.heat >= busyHeat) this.#busy.set(file, activity);
     else if (ringSize !== ringSizeMax - 1 && !activity.history) return;
     (activity.history ??= new MarkHistory()).note({ marks: value.ring.slice(0, -1), fromStart });

@@ -22,7 +22,7 @@ type File = Pick<ReplicaTarget, "bucket" | "path">;
 /**
  * Attaches the encoded record to an ACCEPT whose content fits into one. Other requests are returned unchanged.
  *
- * @param encoded the value of an earlier request of the same round
+ * @param encoded the value that this function returned earlier in the same round; it is reused, not encoded again
  */
 export function withRecord({ bucket, path }: File, request: ReplicaRequest, encoded?: Value): ReplicaRequest {
   if (request.kind !== "accept") return request;
