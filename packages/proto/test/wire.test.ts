@@ -6,7 +6,7 @@ import { Ballot, ChunkServiceService, PutRequest, ReadChunkResponse, WriteChunkR
 
 const safe = fc.oneof(fc.maxSafeNat(), fc.nat(), fc.constantFrom(0, 127, 128, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1));
 
-describe("wire", () => {
+describe("our reader and writer, which replace those of the protobuf library", () => {
   test("64-bit numbers are written as the library writes them", () => {
     fc.assert(
       fc.property(fc.array(safe), (numbers) => {
@@ -57,7 +57,7 @@ describe("wire", () => {
     );
   });
 
-  test("negative and fractional numbers are still rejected", () => {
+  test("a negative or fractional number cannot be written as a uint64", () => {
     expect(() => new BinaryWriter().uint64(-1)).toThrow();
     expect(() => new BinaryWriter().uint64(1.5)).toThrow();
   });

@@ -147,7 +147,7 @@ describe("the certificate authority", () => {
     await after.put("files/kept", "by key");
   }, 180_000);
 
-  test("lets a lost SuperNode be rebuilt; if it is lost too, DataNodes can restart with --insecure", async () => {
+  test("outlives a SuperNode's lost store; if both are lost, DataNodes can restart with --insecure", async () => {
     await using cluster = await SecureCluster.start({ nodes: 1 });
     const before = await cluster.client(await cluster.login());
     await before.put("files/kept", "for ever");

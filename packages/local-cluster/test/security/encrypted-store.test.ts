@@ -45,15 +45,15 @@ test.each([
   ["kept/medium", "m".repeat(5000)],
   ["kept/parts", "a".repeat(70_000) + "b".repeat(70_000)],
   ["files/in-journal", "last"],
-])("%s has the expected content", async (name, content) => {
+])("%s can still be read from a store in the first format", async (name, content) => {
   expect(Buffer.from((await client.get(name)).content).toString()).toBe(content);
 });
 
-test("the access key is preserved", async () => {
+test("the access key can still be read from a store in the first format", async () => {
   expect(await client.keys.list()).toMatchObject([{ name: "reader" }]);
 });
 
-test("the audit log can be read and verified", async () => {
+test("an audit log in the first format can still be read and verified", async () => {
   const paths = [];
   for await (const { operation, path } of client.audit.entries({ bucket: "kept" })) {
     if (operation === "put") paths.push(path);

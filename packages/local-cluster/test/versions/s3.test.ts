@@ -122,7 +122,7 @@ describe("in a versioned bucket", () => {
     expect(await text(object)).toBe("one");
   });
 
-  test("a repeated completion names the same version, even after an overwrite", async () => {
+  test("a repeated CompleteMultipartUpload names the same version, even after an overwrite", async () => {
     const object = { Bucket: "docs", Key: "completed" };
     const completion = await startUpload(object);
     const { VersionId } = await s3("CompleteMultipartUpload", completion);

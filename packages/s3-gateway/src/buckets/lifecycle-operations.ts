@@ -77,6 +77,7 @@ function actionsOf(rule: XmlElement) {
   if (date !== undefined && !/^\d{4}-\d\d-\d\d(T.*(Z|[+-]\d\d:\d\d))?$/.test(date)) throw malformed();
   return {
     expireDays,
+    // An impossible date becomes NaN, which the validation of the rule rejects.
     expireAtMs: date === undefined ? undefined : (secondsOfDate(date) ?? NaN) * 1000,
     expireMarkers: markers === undefined ? undefined : markers === "true",
     expireOlderDays: numberIn(noncurrent, "NoncurrentDays"),
@@ -95,6 +96,7 @@ function filterOf(rule: XmlElement) {
   const groups = and ? [filter, requireOnlyChildren(and, filterElements)] : [filter];
   const all = (name: string) => groups.flatMap((group) => group.all(name));
   const prefixes = all("Prefix").map(({ value }) => value);
+  // A key can match several prefixes only if the longest starts with all the others; that one is then enough.
   const prefix = prefixes.find((longest) => prefixes.every((other) => longest.startsWith(other)));
   if (prefix === undefined && prefixes.length > 0) throw malformed();
   const tags = all("Tag").map((tag) => [tag.text("Key") ?? "", tag.text("Value") ?? ""] as const);

@@ -15,6 +15,7 @@ export async function createMultipartUpload(call: Call): Promise<Answer> {
   const checksum = checksumOf(headers["x-amz-checksum-algorithm"], headers["x-amz-checksum-type"]);
   const attributes = await attributesOfRequest(call);
   // A new id for each attempt, as in S3: parts of two uploads must never mix, and an empty upload costs nothing.
+  // The storage class in `attributes` is encoded in the id, which is how the DataNodes learn it.
   const uploadId = uploadIdFor({ attributes }, call.requestId);
   await context.uploads.open(
     { bucketId, key },

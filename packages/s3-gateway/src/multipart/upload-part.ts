@@ -25,6 +25,7 @@ interface RequestedPart {
 export async function uploadPart(call: Call): Promise<Answer> {
   const { number, upload } = await requestedPart(call);
   const { uploadId, checksum: uploadChecksum } = upload;
+  // `isSha256Given`: the SDK computes the SHA-256 while it stores the part, and `body.check` gets it from there.
   const body = call.openBody({ isSha256Given: true, isRequired: true, checksum: uploadChecksum?.algorithm });
   const { size } = body;
   if (size !== undefined && size > partBytesMax) {

@@ -36,7 +36,7 @@ export interface StoredPart {
   readonly size: number;
   /** MD5 in hex. */
   readonly md5: string;
-  /** Base64, using the upload's algorithm. */
+  /** In base64. The algorithm is the upload's, if it has one. */
   readonly checksum: { readonly algorithm: ChecksumAlgorithm; readonly value: string } | undefined;
   readonly modifiedAt: FileInfo["modifiedAt"];
   readonly content: UploadedPart;

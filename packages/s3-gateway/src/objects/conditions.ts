@@ -8,7 +8,7 @@ import { factsOf } from "./content-facts.js";
 import { headersOfAttributes } from "./metadata.js";
 
 /**
- * Throws 304 or 412 unless the request's conditions allow the read.
+ * Throws 304 or 412 unless the request's conditions allow the read. A condition with an invalid date is ignored.
  *
  * @param options.prefix the prefix of the header names, which is `x-amz-copy-source-` for the source of a copy
  * @param options.overrides requested response headers that replace the object's own
@@ -37,6 +37,7 @@ export function checkReadConditions(
       ? modifiedSince !== undefined && modifiedAt <= (secondsOfDate(modifiedSince) ?? -Infinity)
       : matches(ifNoneMatch, etag);
   if (!isNotModified) return;
+  // A copy fails with 412 where a read gets 304.
   if (prefix !== "") throw preconditionFailed(`${prefix}if-none-match`);
   // A cache refreshes its copy from these headers: RFC 9110, section 15.4.5.
   const { "cache-control": cacheControl, expires } = { ...headersOfAttributes(file), ...overrides };

@@ -24,7 +24,10 @@ export interface PartRun {
 }
 
 export interface ContentFacts {
-  /** The MD5 without quotes. For a multipart object, it ends with a dash and the number of parts. */
+  /**
+   * The MD5 without quotes. For a multipart object, it ends with a dash and the number of parts. For content without
+   * stored facts, it is a part of the cluster's content hash, followed by `-1`.
+   */
   readonly etag: string;
   readonly checksum?: Checksum | undefined;
   /** Set for a multipart object, unless it has too many different part sizes. */

@@ -35,11 +35,11 @@ export async function copyObject(call: Call): Promise<Answer> {
   const replacesMetadata = isReplaceDirective(call, "x-amz-metadata-directive");
   const replacesTags = isReplaceDirective(call, "x-amz-tagging-directive");
   const algorithm = requestedChecksum(call.headers);
-  // As in S3, a copy does not inherit these.
+  // As in S3, a copy does not inherit the source's ACL, storage class or encryption.
   const options = await optionAttributes(call, call);
   const hasOption = (call.header("x-amz-storage-class") ?? call.header(encryptionHeader)) !== undefined;
   const lock = await lockOfRequest(call);
-  // Copying a version onto its own object restores it.
+  // A copy onto the same object is still streamed if it sets a lock, or restores a version by naming it as the source.
   const isInPlace = source.name === call.name && source.versionId === undefined && !lock.lock;
   if (isInPlace && !replacesMetadata && !replacesTags && !algorithm && !hasOption) {
     throw new S3Error(
@@ -49,7 +49,7 @@ export async function copyObject(call: Call): Promise<Answer> {
     );
   }
   const attributesFrom = (file: FileInfo): Record<string, string> => ({
-    ...(replacesMetadata ? attributesOfHeaders(call.headers) : withoutFacts(file)),
+    ...(replacesMetadata ? attributesOfHeaders(call.headers) : withoutReserved(file)),
     ...tagsAttribute(replacesTags ? tagsOfHeader(call.header("x-amz-tagging")) : tagsOf(file)),
     ...options,
   });
@@ -197,6 +197,6 @@ function isReplaceDirective(call: Call, name: string): boolean {
 }
 
 /** Drops all of the gateway's own attributes: ETag, checksum, part sizes, tags, ACL, storage class and encryption. */
-function withoutFacts({ attributes }: FileInfo): Record<string, string> {
+function withoutReserved({ attributes }: FileInfo): Record<string, string> {
   return Object.fromEntries(Object.entries(attributes).filter(([name]) => !name.startsWith("s3:")));
 }

@@ -29,7 +29,8 @@ export function objectHeaders(call: Call, file: FileInfo, facts: ContentFacts = 
 export function expirationHeader({ context, bucket }: Call, file: FileInfo): AnswerHeaders | undefined {
   const expiry = context.settings.peek(context.buckets.find(bucket)).lifecycle.current(file, file.modifiedAt.getTime());
   if (!expiry) return undefined;
-  // A rule id may contain any character, so escape those that a header cannot hold.
+  // A rule id may contain any character, so escape those that a header cannot hold. The detour through a Buffer
+  // replaces lone surrogates, on which `encodeURIComponent` would throw.
   const id = expiry.rule.id.replace(/[^ !#-~]+/g, (unsafeText) =>
     encodeURIComponent(Buffer.from(unsafeText).toString()),
   );

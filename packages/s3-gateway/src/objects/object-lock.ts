@@ -62,7 +62,7 @@ export function bypassesGovernance({ headers, identity, bucket }: Call, path: st
 }
 
 export async function getObjectRetention(call: Call): Promise<Answer> {
-  const file = await statVersion(call, await lockedVersion(call, "read"));
+  const file = await statVersion(call, await lockableVersion(call, "read"));
   const { mode, until } = file.lock?.retention ?? {};
   if (!mode || !until) {
     throw new S3Error("NoSuchObjectLockConfiguration", "The specified object does not have a retention.");
@@ -73,7 +73,7 @@ export async function getObjectRetention(call: Call): Promise<Answer> {
 
 /** An empty document removes the retention. */
 export async function putObjectRetention(call: Call): Promise<Answer> {
-  const version = await lockedVersion(call, "write");
+  const version = await lockableVersion(call, "write");
   const body = await call.readDocument({ bytesMax: documentBytesMax });
   const root = requireOnlyChildren(parseXml(body, "Retention"), ["Mode", "RetainUntilDate"]);
   const [mode, until] = ["Mode", "RetainUntilDate"].map((name) => root.text(name)?.trim() || undefined);
@@ -86,23 +86,24 @@ export async function putObjectRetention(call: Call): Promise<Answer> {
 }
 
 export async function getObjectLegalHold(call: Call): Promise<Answer> {
-  const file = await statVersion(call, await lockedVersion(call, "read"));
+  const file = await statVersion(call, await lockableVersion(call, "read"));
   const body = xmlDocument("LegalHold", text("Status", file.lock?.legalHold ? "ON" : "OFF"));
   return { status: 200, headers: versionHeaders(file), body };
 }
 
 export async function putObjectLegalHold(call: Call): Promise<Answer> {
-  const version = await lockedVersion(call, "write");
+  const version = await lockableVersion(call, "write");
   const root = requireOnlyChildren(parseXml(await call.readDocument({ bytesMax: documentBytesMax }), "LegalHold"), [
     "Status",
   ]);
   const legalHold = isHeld(root.text("Status")?.trim(), malformed);
+  // Lifting a hold can let a lifecycle rule purge the version.
   if (!legalHold) requireKeyRight(call, { right: "purge", bucket: call.bucket, path: call.key });
   await onVersion(version, (name, versionOption) => call.fs.lock(name, { ...versionOption, legalHold }));
   return { status: 200 };
 }
 
-async function lockedVersion(call: Call, right: "read" | "write"): Promise<ObjectVersion> {
+async function lockableVersion(call: Call, right: "read" | "write"): Promise<ObjectVersion> {
   await requireObjectLock(call);
   return requestedVersion(call, right);
 }

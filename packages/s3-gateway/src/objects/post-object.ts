@@ -27,6 +27,7 @@ export async function postObject(call: Call): Promise<Answer> {
     });
     checkHeaders("PostObject", headers);
     await call.bucketInfo();
+    // `isSha256Given`: the SDK computes the SHA-256 while it stores the content, so the body need not compute it too.
     const openBody = () => form.openFile({ isSha256Given: true, sizeRange, checksum: requestedChecksum(headers) });
     const { etag, checksum, headers: objectHeaders } = await storeObject(call, { key, identity, headers, openBody });
     const location = `${call.origin}${call.address.isBucketInHost ? "" : `/${bucket}`}/${encodeURIComponent(key)}`;

@@ -45,6 +45,7 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
   const inlineContent = isSmall ? await body.readAll(inlineBytesMax) : undefined;
   // For chunked content, the cluster itself rejects different chunks under the same id.
   const { requestId, mayHaveRun } = call.mutation(key, inlineContent ? crc32(inlineContent) : size);
+  // The request id also identifies the uploaded content, and has the storage class encoded in it.
   const mutation = { requestId: uploadIdFor({ attributes }, requestId), mayHaveRun };
   let facts: ContentFacts | undefined;
   const { file } = await runConditional(call, {

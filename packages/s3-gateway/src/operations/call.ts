@@ -146,8 +146,9 @@ export class Call {
    * SDKs send the same `amz-sdk-invocation-id` with every attempt of a call. A request id derived from it, the caller
    * and the request lets a retry find the write whose response was lost, instead of mistaking it for a conflict.
    *
-   * @param distinguishers distinguishes this mutation from others, such as its index in the request or its content. Of two
-   * mutations with one id, the second counts as done, so a client that reuses invocation ids would lose data
+   * @param distinguishers values that tell this mutation from others, such as its index in the request or a checksum of
+   * its content. Of two mutations with one id, the second counts as done, so without them a client that reuses
+   * invocation ids would lose data
    */
   mutation(...distinguishers: readonly (string | number | undefined)[]): RepeatableMutation {
     const invocation = this.header("amz-sdk-invocation-id");

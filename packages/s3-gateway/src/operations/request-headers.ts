@@ -30,7 +30,7 @@ function onlyIn(...operations: readonly string[]): Rule {
   return (_value, operation) => (operations.includes(operation) ? undefined : `in ${operation}`);
 }
 
-/** For an HTTP conditional header: ignoring it is harmless on a read, but not on a write. */
+/** Accepts the header in all reads, where ignoring it is harmless, but only in the listed writes, if any. */
 function conditionalHeaderIn(...writeOperations: readonly string[]): Rule {
   const onlyInWrites = onlyIn(...writeOperations);
   return (value, operation) => (/^(Get|Head|List)/.test(operation) ? undefined : onlyInWrites(value, operation));

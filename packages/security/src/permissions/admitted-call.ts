@@ -8,12 +8,12 @@ import {
 } from "@quorumfs/core";
 
 /**
- * The context of a call that the guard has authenticated. It gives the handler the caller's identity, and aborts its
+ * The context of a call that the guard has authenticated. It gives the handler the `principal`, and aborts its
  * signal if the caller loses permission while the call is running.
  */
 export class AdmittedCall implements CallContext {
   readonly #context: CallContext;
-  /** Returns the caller's current identity. Throws once its credentials are no longer valid. */
+  /** Returns the caller with its current rules. Throws once its credentials are no longer valid. */
   readonly #currentPrincipal: () => Principal;
   /** Throws when the caller may not make this call any more. */
   readonly #authorize: (principal: Principal) => void;
@@ -46,10 +46,12 @@ export class AdmittedCall implements CallContext {
     return this.#context.peer;
   }
 
+  /** What the caller claims about itself. Unlike `principal`, it is not verified. */
   get identity(): ReadonlyMap<string, string> {
     return this.#context.identity;
   }
 
+  /** What TLS has verified about the caller; undefined for a plaintext connection. */
   get proved(): ProvedCaller | undefined {
     return this.#context.proved;
   }

@@ -257,6 +257,7 @@ type FileOperation = NonNullable<FileRequest["operation"]>;
  * @throws QuorumError `permission_denied`
  */
 export function requireFileAccess(principal: Principal | undefined, operation: FileOperation): void {
+  // Every caller is `trusted` in a cluster that does not require TLS.
   if (principal?.kind === "trusted") return;
   const { $case } = operation;
   // A public bucket shows only what is current: an overwrite or a delete may have been meant to hide something.

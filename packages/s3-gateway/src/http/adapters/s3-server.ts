@@ -78,6 +78,7 @@ export async function openS3Server(options: S3ServerOptions): Promise<S3Server> 
   server.timeout = idleTimeoutMs;
   const connections = new OpenConnections();
   server.on("connection", (socket) => connections.add(socket));
+  // Tells TLS connections from plaintext ones, so that one port serves both.
   const tlsConnections = tls && sortConnections(server, tls, log);
   let connectionsRefused = 0;
   server.on("drop", () => (connectionsRefused += 1));
