@@ -11,7 +11,7 @@ describe("a cluster error as reported to clients", () => {
     ["unknown_outcome", undefined, "InternalError", 500],
     ["quorum_unavailable", undefined, "ServiceUnavailable", 503],
     ["not_found", undefined, "NoSuchKey", 404],
-  ] as const)("%s", (code, cause, expected, status) => {
+  ] as const)("%s gets its S3 code and status, and a 5xx hides internal addresses", (code, cause, expected, status) => {
     const error = S3Error.from(new QuorumError({ code, message: "at 10.0.0.1:7001", cause }));
     expect(error).toMatchObject({ code: expected, status });
     if (status >= 500) expect(error.message).not.toContain("10.0.0.1");

@@ -35,7 +35,7 @@ test.each([
   ["all:docs", ["read", "list", "restore", "hold", "lift", "purge"]],
   ["purge,bypass:docs", ["purge", "bypass"]],
   ["all,bypass:other", []],
-])("a key with %s may %j", (rule, names) => {
+])("a key with the rule %s is allowed exactly the operations %j", (rule, names) => {
   expect(allowed("key", rule)).toEqual(names);
 });
 

@@ -177,6 +177,7 @@ function feedRoutes({ state, buckets }: AdminServiceOptions): readonly Route[] {
   return [
     unaryRoute(FeedServiceService.startFeed, async ({ bucket }, call) => {
       checkCallersCluster(call, state.clusterId);
+      // `undefined` turns the feed on with the default retention, unless it has been set before, even to off.
       return { bucket: await buckets.setFeed(bucket, undefined, describePrincipal(call.principal)) };
     }),
     unaryRoute(FeedServiceService.setFeed, async ({ name, keepMs }, call) => {

@@ -198,7 +198,7 @@ describe("bounds", () => {
     expect(harness.ended).toEqual(["d: resource_exhausted unsent"]);
   });
 
-  test("the queue releases requests that it has sent", () => {
+  test("calls that have been sent no longer count towards queuedMax", () => {
     const harness = connectedHarness({ inFlightMax: 1, queuedMax: 4 });
     for (let index = 0; index < 100; index += 1) {
       harness.send(`call ${index}`);

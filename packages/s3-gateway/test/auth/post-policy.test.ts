@@ -82,7 +82,7 @@ describe("a POST form's policy", () => {
     ["a size range without a maximum", withConditions(["content-length-range", 0]), {}, 400],
     ["a negative size", withConditions(["content-length-range", -1, 0]), {}, 400],
     ["invalid JSON", "hello", {}, 400],
-  ])("%s", (_, policy, change, status) => {
+  ])("is accepted, or refused with S3's status: %s", (_, policy, change, status) => {
     expect(outcome(policy, change)).toBe(status);
   });
 

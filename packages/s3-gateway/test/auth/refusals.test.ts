@@ -130,7 +130,7 @@ describe("SigV4 canonical request", () => {
   });
 });
 
-describe("presigned", () => {
+describe("a presigned SigV4 URL", () => {
   const query = {
     "X-Amz-Algorithm": "AWS4-HMAC-SHA256",
     "X-Amz-Credential": "AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request",
@@ -158,7 +158,7 @@ describe("presigned", () => {
     ["a date in the wrong format", presign({ "X-Amz-Date": "2013-05-24" }), "AuthorizationQueryParametersError 400"],
     ["no key", presign({ "X-Amz-Credential": "x" }), "AuthorizationQueryParametersError 400"],
     ["another algorithm", presign({ "X-Amz-Algorithm": "AWS4-ECDSA" }), "AuthorizationQueryParametersError 400"],
-  ])("%s", (_, request, expected) => {
+  ])("identifies the caller or gives S3's error code: %s", (_, request, expected) => {
     expect(outcome(request, { host: "h" })).toBe(expected);
   });
 
@@ -223,7 +223,7 @@ describe("SigV2", () => {
       { date, authorization: "AWS AKIAIGR7ZNNBHC5BKSUB:FWeDfwojDSdS2Ztmpfeubhd9isU=" },
       "InvalidAccessKeyId 403",
     ],
-  ])("in the header: %s", (_, headers, expected) => {
+  ])("in the header, identifies the caller or gives S3's error code: %s", (_, headers, expected) => {
     expect(outcome("GET /b/k?prefix=x&acl", headers as unknown as Record<string, string>)).toBe(expected);
   });
 

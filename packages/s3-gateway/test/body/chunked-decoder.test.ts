@@ -93,7 +93,7 @@ describe("chunked bodies", () => {
     ["an endless trailer", `0\r\n${"a:b\r\n".repeat(2000)}`, "InvalidRequest"],
     ["a trailer without a name", "0\r\nhello\r\n\r\n", "InvalidRequest"],
     ["a checksum twice", "0\r\na:1\r\na:2\r\n\r\n", "InvalidRequest"],
-  ])("%s", (_, body, code) => {
+  ])("rejects a body with %s", (_, body, code) => {
     expect(codeOf(() => decode([body]))).toBe(code);
     expect(codeOf(() => decode([...body]))).toBe(code);
   });

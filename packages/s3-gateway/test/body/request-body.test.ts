@@ -154,7 +154,7 @@ describe.each(["whole", "pieces"] as const)("a body, read as %s", (way) => {
       framed(chunkedBody(["hello"]), {}, { hasTrailer: false, signer: exampleSigner() }),
       "SignatureDoesNotMatch",
     ],
-  ])("%s", async (_, sent, expected) => {
+  ])("yields its content or S3's error code: %s", async (_, sent, expected) => {
     expect(await outcome(sent, way)).toBe(expected);
   });
 
@@ -224,7 +224,7 @@ describe("a body", () => {
     expect(await outcome({ headers: { "Content-Length": "0" }, options: { isRequired: true } })).toBe("");
   });
 
-  it("uses the client's checksum instead of the requested one", async () => {
+  it("gets a checksum of the requested algorithm, unless the client has sent its own", async () => {
     const own = (await send({ ...hello, options: { checksum: "CRC64NVME" } })).open();
     await read(own, "pieces");
     expect(own.check().checksum?.algorithm).toBe("CRC64NVME");

@@ -22,7 +22,7 @@ describe("the operation of a request", () => {
     ["GET", "object", "part&uploadId=a&partNumber=1", "GetPart"],
     ["GET", "object", "part=2", "GetObject"],
     ["PATCH", "object", "", undefined],
-  ] as const)("%s of %s?%s: %s", (method, level, query, name) => {
+  ] as const)("a %s of %s?%s is recognized as %s", (method, level, query, name) => {
     expect(chosen(method, level, query)).toBe(name);
   });
 

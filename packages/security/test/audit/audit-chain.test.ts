@@ -62,6 +62,6 @@ test("detects removed and reordered blocks", () => {
   expect(areWhole(a, b)).toEqual([true, true]);
 });
 
-test("a truncated seal does not complete a block", () => {
+test("a block whose closing seal is cut short is not returned", () => {
   expect(read(whole.subarray(0, whole.length - 10)).map(({ isWhole }) => isWhole)).toEqual([true, true, true]);
 });

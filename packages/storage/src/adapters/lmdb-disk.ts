@@ -6,6 +6,9 @@
  * one wait (3 and 12 µs). Its writes are applied to LMDB later, in bulk, and only the newest value of each key. Until
  * then, reads are served from memory.
  *
+ * The journal is two files, its segments, which are written in turn. Each group of commits is one frame in a segment. A
+ * layer holds one segment's writes in memory, until a checkpoint has applied them to LMDB.
+ *
  * A commit is durable once its frame is. A journal segment is reused only when all its frames are durable in LMDB.
  * After a crash at any point, the next start replays the frames that LMDB lacks, in order.
  */

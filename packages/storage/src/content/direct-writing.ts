@@ -24,7 +24,7 @@ export interface DirectWriterOptions {
 export class DirectWriter implements OpenFile {
   readonly #options: DirectWriterOptions;
   /** The file as opened for direct I/O, on first use. Resolves to undefined if it cannot be opened that way. */
-  #directFileBytes: Promise<OpenFile | undefined> | undefined;
+  #directFile: Promise<OpenFile | undefined> | undefined;
   #written = 0;
   #buffer: Uint8Array | undefined;
   #bufferedBytes = 0;
@@ -69,13 +69,13 @@ export class DirectWriter implements OpenFile {
 
   async close(): Promise<void> {
     this.#releaseBuffer();
-    const direct = await this.#directFileBytes;
+    const direct = await this.#directFile;
     await Promise.all([direct?.close(), this.#options.file.close()]);
   }
 
   async #writePages(pages: Uint8Array): Promise<void> {
     const { file, openDirect } = this.#options;
-    const direct = await (this.#directFileBytes ??= openDirect().catch(() => undefined));
+    const direct = await (this.#directFile ??= openDirect().catch(() => undefined));
     let bytesWritten = 0;
     try {
       if (direct) bytesWritten = await direct.write(pages, this.#written);

@@ -9,6 +9,7 @@ export interface FileDraftOptions {
   /** The file's temporary path. */
   readonly path: string;
   readonly fileSystem: FileSystem;
+  /** Remembers a failure of the disk, after which all writes are refused. */
   readonly trust: DiskTrust;
   readonly publisher: Publisher;
   /** Called when the draft has been published or discarded. */

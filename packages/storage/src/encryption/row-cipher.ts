@@ -108,6 +108,7 @@ export class RowCipher {
     if (!text) return undefined;
     const bytes = text.subarray(0, -checksumBytes);
     const difference = crc32(bytes, crc32(id)) ^ text.readUInt32LE(bytes.length);
+    // The content is intact if the checksum matches, or if the wrong bit is in the checksum itself.
     const bit = difference === 0 || isSingleBit(difference) ? undefined : flippedBit(bytes.length, difference);
     if (bit !== undefined) flip(bytes, bit);
     return bytes;

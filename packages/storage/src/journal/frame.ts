@@ -37,7 +37,7 @@ const writeHeaderBytes = 8;
 const kindRemove = 0;
 const kindPut = 1;
 
-/** The position of a value within its frame; `undefined` means that the key is removed. */
+/** The position of a value within its frame. */
 export interface FramedValue {
   readonly frame: Buffer;
   readonly start: number;
@@ -48,6 +48,7 @@ export interface FramedWrite {
   readonly table: string;
   /** The key as a Latin-1 string, which sorts in byte order. */
   readonly key: string;
+  /** Undefined if the key is removed. */
   readonly value: FramedValue | undefined;
 }
 

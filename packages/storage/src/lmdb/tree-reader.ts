@@ -93,7 +93,7 @@ export class TreeReader {
     const { page } = leaf;
     const index = page.search(key);
     if (page.hasAt(index, key)) return this.value(page, index);
-    this.#checkOwner(leaf);
+    this.#checkBelongsToTable(leaf);
     this.#checkEdge(leaf, index);
     const misplaced = this.#findMisplaced(page, key, index);
     return misplaced === undefined ? undefined : this.value(page, misplaced);
@@ -108,7 +108,7 @@ export class TreeReader {
   checkForWrite(key: Buffer, { isRemoval }: { readonly isRemoval: boolean }): Buffer | undefined {
     const leaf = this.#descend((branch) => branch.childFor(key), isRemoval);
     if (!leaf) return undefined;
-    this.#checkOwner(leaf);
+    this.#checkBelongsToTable(leaf);
     const { page } = leaf;
     const index = page.search(key);
     const exists = page.hasAt(index, key);
@@ -125,7 +125,7 @@ export class TreeReader {
     if (end && compareBytes(start, end) >= 0) return;
     let leaf = reverse ? this.#leafBelow(end) : this.#leafOf(start);
     for (let leavesRead = 0; leaf; leavesRead += 1) {
-      this.#checkOwner(leaf);
+      this.#checkBelongsToTable(leaf);
       const { page, bounds } = leaf;
       const hasStart = !bounds.low || compareBytes(bounds.low, start) <= 0;
       const hasEnd = !bounds.high || (end !== undefined && compareBytes(end, bounds.high) <= 0);
@@ -244,7 +244,7 @@ export class TreeReader {
   /**
    * A leaf with no intact row either belongs to another table, or all its rows are damaged. Only a full check can tell.
    */
-  #checkOwner(leaf: CheckedPage): void {
+  #checkBelongsToTable(leaf: CheckedPage): void {
     const { page } = leaf;
     const snapshot = this.#snapshot;
     if (!this.#isIntact || snapshot.isWhollyChecked) return;

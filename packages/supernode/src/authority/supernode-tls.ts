@@ -56,7 +56,11 @@ export class SuperNodeTls implements TlsSource {
     return (this.#opening ??= this.#open(clusterId));
   }
 
-  /** Opens the existing authority, whichever cluster it belongs to. @returns false if there is none */
+  /**
+   * Opens the existing authority, whichever cluster it belongs to.
+   *
+   * @returns false if there is none, or if no cluster has adopted it yet
+   */
   async openKnown(): Promise<boolean> {
     const stored = await this.#options.files.read();
     if (stored?.clusterId === undefined) return false;

@@ -82,7 +82,8 @@ class TrustService {
       const { gateways, clock } = this.#options;
       const wallMs = clock.wallMs();
       const from = call.peer.replace(/:\d+$/, "");
-      // Machines that were cloned from one image may have the same host name.
+      // `place` is the gateway's machine and port; a new gateway at the same place replaces the old one. The caller's
+      // address is added because machines that were cloned from one image may have the same host name.
       const place = request.place ? `${request.place.slice(0, placeCharsMax)} from ${from}` : "";
       const record = { place, certificateExpiresAtMs: wallMs + nodeCertificateDays * dayMs };
       if (isNew) await gateways.add(name.id, record, { by: `a gateway at ${from} with a join token`, wallMs });

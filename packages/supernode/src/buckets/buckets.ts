@@ -1,5 +1,6 @@
 /**
- * Creates and changes buckets. Their quorums never change, because a read with different quorums could miss a write.
+ * Creates and changes buckets. Their quorums are chosen once, and afterwards only follow a change of N, because a read
+ * with different quorums could miss a write.
  */
 import { isDeepStrictEqual } from "node:util";
 import {

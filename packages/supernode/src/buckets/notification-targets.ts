@@ -76,21 +76,21 @@ export class NotificationTargets {
     return this.#table.entries().map(({ value }) => Buffer.from(value).toString());
   }
 
-  async #set({ name, exists }: SetNotificationTargetRequest, by: string): Promise<void> {
+  async #set({ name, exists: shouldExist }: SetNotificationTargetRequest, by: string): Promise<void> {
     const { state, settingsOf, disk, log } = this.#options;
     checkTargetName(name);
     const names = this.#names;
-    if (names.includes(name) === exists) return;
-    if (exists && names.length >= targetsMax) throw invalidArgument(`there can be at most ${targetsMax} targets`);
+    if (names.includes(name) === shouldExist) return;
+    if (shouldExist && names.length >= targetsMax) throw invalidArgument(`there can be at most ${targetsMax} targets`);
     const bucketUsingTarget = state.buckets.find((bucket) =>
       settingsOf(bucket).notifications?.some(({ target }) => target === name),
     );
-    if (bucketUsingTarget && !exists) {
+    if (bucketUsingTarget && !shouldExist) {
       const message = `bucket ${bucketUsingTarget.name} has a rule for target ${name}; remove that first`;
       throw new QuorumError({ code: "precondition_failed", message });
     }
     const key = Buffer.from(name);
-    await disk.commit([this.#table.write(key, exists ? key : undefined)]);
-    log.info(exists ? "notify.target-added" : "notify.target-removed", { target: name, by });
+    await disk.commit([this.#table.write(key, shouldExist ? key : undefined)]);
+    log.info(shouldExist ? "notify.target-added" : "notify.target-removed", { target: name, by });
   }
 }

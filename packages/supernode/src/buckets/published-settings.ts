@@ -7,7 +7,7 @@ import { type Bucket, Durability, RetentionMode, type StoredBucketSettings, Vers
 import { versioningFromWire } from "@quorumfs/rpc";
 
 /**
- * The change that stores a bucket with these settings.
+ * The change that stores a bucket with these settings. Its notification cursors are empty, for the caller to fill in.
  *
  * @throws QuorumError `invalid_argument`
  */

@@ -262,7 +262,10 @@ export class ClusterState {
     if (change.shardTables) this.#shardsRevision = this.#revision;
   }
 
-  /** Adjusts each bucket's R and W to `replicas`, even if the caller read the bucket before they last changed. */
+  /**
+   * Adjusts each bucket's R and W to `replicas`, even if the caller read the bucket before they last changed. They are
+   * derived from `firstQuorums`, the quorums that the bucket was created with.
+   */
   #withQuorums(change: ControlChange, replicas: number): ControlChange {
     const buckets = new Map((replicas === this.#replicas ? [] : this.buckets).map((bucket) => [bucket.id, bucket]));
     for (const bucket of change.buckets ?? []) buckets.set(bucket.id, bucket);

@@ -79,6 +79,7 @@ function shardsShortage(state: ClusterState): string | undefined {
 /** Unreadable chunks may be lost for good, so they get a note but do not keep the cluster from being ready. */
 function unreadableNote(state: ClusterState): readonly string[] {
   const degraded = state.members.flatMap(({ id }) => state.loadOf(id)?.coding?.degraded ?? []);
+  // `spare` is how many more pieces the chunks can lose; it is negative if they have already lost too many.
   const chunks = degraded.reduce((sum, group) => sum + (group.spare < 0 ? group.chunks : 0), 0);
   return chunks === 0 ? [] : [`${countText(chunks, "chunk")} cannot be read, because too few shards are left`];
 }
@@ -147,7 +148,8 @@ function goneNote({ members, healthOf }: MemberHealth, holders: ReadonlySet<Node
 }
 
 /**
- * Counts the partitions without a quorum in the worst affected bucket. In a tie, it prefers one that is not internal.
+ * Finds the worst affected bucket, in which `lost` of `total` partitions have no quorum at the moment. In a tie, it
+ * prefers a bucket that is not internal.
  */
 function partitionsWithoutQuorum(state: ClusterState): { lost: number; total: number; bucket: string } {
   const isAvailable = (id: NodeId): boolean => state.healthOf(id) !== "down";
