@@ -81,7 +81,7 @@ describe("content files in a directory", () => {
     expect((await contentOf(files, at))?.toString()).toBe("whole");
   });
 
-  test("publish syncs a new shelf, the content and the name in a crash-safe order", async () => {
+  test("publish syncs the content, a new directory and the final name in a crash-safe order", async () => {
     const { directory, files, fileSystem } = await opened();
     const at = await publish(files, "aa", Buffer.from("x"));
     const order = fileSystem.steps

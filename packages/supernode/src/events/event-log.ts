@@ -60,7 +60,10 @@ export class EventLog {
   readonly #rates = new EventRates();
   /** The durable events, sorted by id. */
   readonly #events: Event[];
-  /** The cursor of each DataNode, including changes that are not written yet. */
+  /**
+   * The cursor of each DataNode: how far its events have been received, and its last reported health. Includes changes
+   * that are not written yet.
+   */
   readonly #cursors = new Map<number, NodeCursor>();
   /** The cursor of each DataNode, as stored on disk. */
   readonly #durableCursors = new Map<number, NodeCursor>();

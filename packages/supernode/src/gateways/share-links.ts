@@ -24,7 +24,10 @@ import type { GatewayList } from "./gateway-list.js";
 
 /** The limit of Signature Version 4. */
 const validMsMax = 7 * 24 * 60 * 60 * 1000;
-/** The key that signs links for callers without one, as in a cluster without TLS. Created on first use. */
+/**
+ * The key that signs links for `trusted` callers, which need no key because the cluster does not require TLS. Created
+ * on first use; the empty id and secret ask for a random pair.
+ */
 const sharedKey = { name: "share-links", rules: ["read,write:*"], accessKey: "", secretKey: "" };
 
 export interface ShareLinkOptions {

@@ -38,6 +38,7 @@ export function controlRoutes({ voter, participant, gate, tlsMode, clock }: Cont
   return [
     unaryRoute(ControlServiceService.findLeader, async (_request, call): Promise<FindLeaderResponse> => {
       // Callers that have yet to log in or join may make this call, but not in plaintext if TLS is required.
+      // `proved` is the result of the TLS handshake: undefined for plaintext, with a `fault` for a bad certificate.
       if (!call.proved || call.proved.fault !== undefined) identify(call);
       const { group } = voter.state;
       return {

@@ -89,7 +89,7 @@ export class Roster {
     return term.group ?? groupOfOne({ clusterId: state.clusterId, generation: 0, id: 0, address: address() });
   }
 
-  /** Runs one change of the voters at a time, because an earlier leader may have left one half done. */
+  /** Runs a change of the group under the lock, after completing any that an earlier leader has left half done. */
   #change(begin: () => Promise<void>): Promise<void> {
     return this.#options.changes.run(async () => {
       await this.#applyAutomaticChanges();

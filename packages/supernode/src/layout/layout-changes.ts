@@ -100,6 +100,7 @@ export class LayoutChanges {
       // A partition that a recovery gave to its survivors must be taken over, even if its nodes stay the same.
       const hasMoves = plan.moves.length > 0 || assignmentsOf(plan.base).some((one) => one.survivors && !isMoving(one));
       const changesNoPlacement = !hasMoves && !plan.reorders && !this.#withTables(plan.tables).shardTables;
+      // `plan.members` lists only the members whose role changes.
       const isNoOp = !isResize && changesNoPlacement && plan.members.length === 0;
       // The running change may still be making the moves that this plan counts as done. Let it finish.
       if (isNoOp && (!state.change || state.change.state === "moving")) return state.change;
@@ -118,7 +119,7 @@ export class LayoutChanges {
     });
   }
 
-  /** Call this, and the methods below, only inside `changes.run`. */
+  /** Call this, `begin`, `publish`, `end` and `replanTables` only inside `changes.run`. */
   async stopWith(change: Change, reason: string): Promise<Change> {
     const { state, log } = this.#options;
     if (change.state === "stopping") return change;

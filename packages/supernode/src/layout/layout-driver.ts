@@ -247,7 +247,7 @@ export class LayoutDriver {
     notice("layout.obstructed", `${change.reason}: ${first}${more}`, { fields });
   }
 
-  /** Undefined if no change is in progress. */
+  /** Undefined if no change is in progress and no partition is under joint quorums. */
   #nextStep(): Step | undefined {
     const { state, clock } = this.#options;
     const { layout, targets, change } = state;

@@ -67,6 +67,7 @@ export function replacementDue(view: ReplacementView): Replacement {
   const dead = view.dead.filter((id) => targetNodes.has(id) && !replacements.has(id));
   const nodesToReplace = [...dead, ...replacements.keys()];
   if (nodesToReplace.length > 0) {
+    // A successor has the address of the node that it replaces, so only `dead` nodes need the check for separate hosts.
     const shortageReason = shortage(view, dead.length > 0 ? targetNodes : new Set());
     if (shortageReason !== undefined)
       return { kind: "too-few", reason: `${dataNodes(nodesToReplace)} cannot be replaced: ${shortageReason}` };

@@ -56,6 +56,7 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
   const identity = ControlStore.identityOn(disk);
   const stored = identity && ControlStore.peek(disk, identity).read();
   const { members = [], formers = [] } = stored ?? {};
+  // `seedFrom` returns nothing if the store is up to date. A new group still needs a seed, which raises the counters.
   const seed =
     seedFrom(memories, { identity, members, formers, lost, leftAtMs: clock.wallMs() }) ??
     (isNewGroup && identity && stored ? seedFromStore(memories, identity, stored, lost) : undefined);

@@ -12,7 +12,9 @@ export interface FileRow {
   readonly size: number;
   readonly modifiedAtMs: number;
   readonly etag: Uint8Array;
+  /** The nodes that hold the newest version. */
   readonly holders: readonly NodeId[];
+  /** The nodes that hold an older version, or a damaged record. */
   readonly behind: readonly NodeId[];
   readonly isUnderReplicated: boolean;
 }

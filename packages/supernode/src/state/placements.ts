@@ -4,7 +4,9 @@ import type { Placement } from "@quorumfs/proto";
 /** A placement says which nodes hold a file. Many files share one, so a page lists each placement only once. */
 
 interface Place {
+  /** The nodes that hold the newest version. */
   readonly holders: readonly NodeId[];
+  /** The nodes that hold an older version, or a damaged record. */
   readonly behind: readonly NodeId[];
 }
 
@@ -28,7 +30,7 @@ export class Placements {
     return this.#list;
   }
 
-  /** In the format of `FilePage.placement_of`. */
+  /** For `FilePage.placement_of`: each file's index into `list`, in 16 bits. Empty if all files share a placement. */
   encoded(): Uint8Array {
     if (this.#list.length <= 1) return new Uint8Array(0);
     const view = new DataView(new ArrayBuffer(this.#indexes.length * 2));

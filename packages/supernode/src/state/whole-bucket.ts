@@ -60,6 +60,8 @@ export async function wholeBucket(
 /**
  * The request allows a scan of only one record. A node without counters therefore stops at once, and reports that it
  * stopped.
+ *
+ * @param parts for each partition, what the node is to send: a `ScanPart`, such as a digest or a count
  */
 function requestFor(bucket: number, parts: Uint8Array): ScanWindowRequest {
   return { bucket, prefix: "", after: "", until: "", limit: 1, parts, sizeMin: 0, sizeMax: undefined };

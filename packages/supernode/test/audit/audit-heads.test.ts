@@ -29,7 +29,7 @@ test("keeps all heads of the last hour, the first of each minute for a day, and 
   expect(heads.list().heads.map(({ atMs }) => atMs)).toEqual(expected);
 });
 
-test("keeps the last head before a pause, since no other one covers its entries", async () => {
+test("keeps a node's last audit head before a gap in its reports, since no other covers its entries", async () => {
   let nowMs = 1_700_000_040_000;
   const clock = Object.assign(new VirtualClock(), { wallMs: () => nowMs });
   const heads = new AuditHeads({ disk: new MemoryDisk(), clock, log: silentLog });

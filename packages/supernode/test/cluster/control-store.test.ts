@@ -130,7 +130,7 @@ describe("control store", () => {
     expect(after.read().buckets).toEqual([]);
   });
 
-  test("retires a member and drops a change in one commit", async () => {
+  test("retires a member and drops the record of a layout change in one commit", async () => {
     const disk = new MemoryDisk();
     const store = await open(disk);
     await store.commit({ members: [member], changes: [change, { ...change, id: 4 }] });
@@ -142,7 +142,7 @@ describe("control store", () => {
     expect(changes.map((one) => one.id)).toEqual([4]);
   });
 
-  test("refuses to change the number of replicas", async () => {
+  test("refuses to open with another number of replicas than it has stored", async () => {
     const disk = new MemoryDisk();
     await open(disk, 3);
     await expect(open(disk, 5)).rejects.toMatchObject({ code: "invalid_argument" });
