@@ -256,9 +256,10 @@ class Server {
     const identity = ControlStore.identityOn(disk);
     if (identity) checkReplicas(identity, config.replicas);
     const { id, group, accepted } = this.#voter.state;
-    const isOnlyMember = !isZeroBallot(accepted) && group?.members.every((member) => member.id === id);
+    // A SuperNode that has accepted nothing has no copy of the state, so it cannot lead, even as the only member.
+    const willLeadAlone = !isZeroBallot(accepted) && group?.members.every((member) => member.id === id);
     this.#running = this.#participant.run(this.#address);
-    if (isOnlyMember) await Promise.race([this.#tookOver.next(), this.#running]);
+    if (willLeadAlone) await Promise.race([this.#tookOver.next(), this.#running]);
     else log.info("supernode.started", { address: this.#address, cluster: this.#voter.clusterId });
     if (this.#failure) throw this.#failure;
   }

@@ -68,10 +68,12 @@ function onlySourceOf({ differing, reports }: ComparedWindow): FileColumns | und
 
 function wholePage(plan: WindowPlan, columns: FileColumns, { bucket, totals }: PageOptions): FilePage {
   const { count } = columns;
+  // The partition column is for the SuperNode only.
   const files = { ...columns, partitions: noBytes };
   const placements = new Placements();
   const bytes = totalSize(columns);
   if (plan.onlyView) {
+    // All partitions are on the same nodes. An empty `placementOf` means that every file has the first placement.
     placements.add({ holders: plan.onlyView.reachable, behind: [] });
     totals.add({ files: count, bytes, underReplicated: lacksCopies(plan, plan.onlyView) ? count : 0 });
     return { bucket, files, placements: placements.list, placementOf: noBytes };

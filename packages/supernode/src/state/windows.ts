@@ -127,7 +127,7 @@ export class Windows {
   /** @returns `retry` if the window must be requested again, `cut` if a node stopped before its end */
   async #scanWindow(
     range: PathRange,
-    mayRepeat: boolean,
+    retriesIfLayoutChanged: boolean,
   ): Promise<
     | { readonly kind: "retry" }
     | { readonly kind: "cut"; readonly until: string }
@@ -135,6 +135,7 @@ export class Windows {
   > {
     const { layout } = this.#options;
     const plan = this.#currentPlan();
+    // `parts` maps each node to what it must send for each partition, such as a digest or rows.
     const [firstNode, ...others] = plan.parts.keys();
     if (firstNode === undefined) return { kind: "compared", window: emptyWindow(plan), until: "" };
     const first = await this.#firstResponse(plan, firstNode, range);
@@ -155,7 +156,7 @@ export class Windows {
     const mergedFiles = await this.#compare(plan, { after: range.after, until }, differing);
     if (mergedFiles === undefined) return { kind: "retry" };
     if (typeof mergedFiles === "string") return this.#cut(mergedFiles);
-    if (mayRepeat && layout() !== plan.layout) return this.#retry();
+    if (retriesIfLayoutChanged && layout() !== plan.layout) return this.#retry();
     return { kind: "compared", window: { plan, differing, reports, mergedFiles, isLast: until === "" }, until };
   }
 

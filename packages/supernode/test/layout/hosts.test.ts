@@ -108,14 +108,14 @@ test.each([
 test.each([
   ["aaaabc", 1],
   ["aaaabb", 2],
-])("after an upgrade, a plan for the hosts %s separates replicas and says so", (hosts, most) => {
+])("if an old layout ignored the hosts %s, a plan separates replicas and says so", (hosts, most) => {
   const members = on(hosts).map(({ host: _host, ...stored }) => stored);
   const plan = clusterOf(members, oldLayoutOf(members)).plan();
   expect(mostOnOneHost(plan.targets, hosts)).toBe(most);
   expect(plan.warnings).toContainEqual(expect.stringContaining("this plan separates them"));
 });
 
-test("after an upgrade, only the replicas of a dead node move automatically", () => {
+test("if an old layout ignored hosts, only the replicas of a dead node move automatically", () => {
   const members = on("aaaabc");
   const layout = oldLayoutOf(members);
   expect(clusterOf(members, layout).due()).toEqual({ kind: "none" });

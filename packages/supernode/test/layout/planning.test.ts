@@ -82,7 +82,7 @@ describe("the shares of the nodes", () => {
     expect(after(plan({ members, loads: { 4: { full: true } } }))).not.toContain("4:");
   });
 
-  test("uses only nodes that already hold partitions, as long as there are enough", () => {
+  test("with holdersOnly, a plan uses only nodes that already hold partitions, as long as there are enough", () => {
     const overrides = { holdersOnly: true, without: [nodeId(1)], rebalance: false };
     expect(after(plan({ members: spare, holders: [1, 2, 3, 4] }, overrides))).toBe("1:0 2:1024 3:1024 4:1024");
     expect(after(plan({ holders: [1, 2, 3] }, overrides))).toBe("1:0 2:1024 3:1024 4:1024");

@@ -148,7 +148,7 @@ describe("restart of the SuperNode", () => {
     expect(await fixture.health()).toEqual(["1 up", "2 up", "3 down"]);
   });
 
-  test("a rolled-back store is refused, even if only heartbeats reported its commits", async () => {
+  test("a DataNode's rolled-back store is refused, even if only heartbeats reported its commits", async () => {
     await fixture.startNodes(3);
     const node = fixture.node(2);
     node.commits = 500;
