@@ -117,7 +117,7 @@ export class Driver {
       const kind = shuffle.draw();
       // Once time is up, only the kinds that have not run yet are still injected.
       const shouldRun = !this.#isPaused && (!this.#isTimeUp || !this.#kindsInjected.has(kind.name));
-      // Leaders should also be killed during joins and drains, so leader faults do not wait for those to finish.
+      // With `--leader-kills`, no fault waits to run alone, so that leaders are also killed during joins and drains.
       if (shouldRun && tools.leaderKills === 0 && tools.dice.chance(soloShare)) await this.#acquireSolo(lane);
       const plannedFault =
         shouldRun && (this.#soloLane === undefined || this.#soloLane === lane) ? this.#plan(kind) : undefined;

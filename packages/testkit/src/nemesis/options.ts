@@ -154,7 +154,6 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
     encrypt: values.encrypt,
     leaderKills,
     seed: values.seed === undefined ? randomSeed : requireInteger("--seed", values.seed, { min: 0, max: 2 ** 32 - 1 }),
-    // One node may be down at any time, and its data must have somewhere to go.
     nodes: requireInteger("--nodes", nodes, { min: replicas, max: 12 }),
     replicas: requireInteger("--replicas", replicas, { min: 3, max: 7 }),
     zones: parseList(values.zones),

@@ -4,6 +4,7 @@ import type { FaultName } from "./options.js";
 export interface FaultRecord {
   readonly name: FaultName;
   readonly what: string;
+  /** The number of individual faults, such as flipped bits; 1 for most kinds. */
   readonly count: number;
   readonly injectedAt: number;
   /** When the fault was healed; undefined if it could not be injected, or the run ended first. */

@@ -41,7 +41,10 @@ export type PlannedFault = { readonly atMs: number } & (
   | { readonly kind: "partition"; readonly a: number; readonly b: number; readonly forMs: number }
   /** A bit of the stored record flips, and the node starts repairing it `forMs` later. */
   | { readonly kind: "corruption"; readonly node: number; readonly forMs: number; readonly damage: Damage }
-  /** A tombstone of another file in the partition is erased on this node, which raises the floor. */
+  /**
+   * A tombstone of another file in the partition is erased on this node. That raises the floor to the highest counter
+   * that any replica has promised, plus `above`.
+   */
   | { readonly kind: "foreign_floor"; readonly node: number; readonly above: number }
   | { readonly kind: "collection"; readonly node: number }
   /** The SuperNode moves the file to these nodes. */
@@ -49,8 +52,8 @@ export type PlannedFault = { readonly atMs: number } & (
   /** The node is permanently lost, and the operator declares it so. */
   | { readonly kind: "loss"; readonly node: number }
   /**
-   * An identity round that dies after sending one vote. Its ballot is high, so the vote obstructs others for a long
-   * time.
+   * An identity round of `node` that dies after sending its ACCEPT to `to` alone. It starts from the highest promised
+   * counter plus `above`, so that one vote obstructs others for a long time.
    */
   | { readonly kind: "half_round"; readonly node: number; readonly to: number; readonly above: number }
   | { readonly kind: "super_node_crash"; readonly forMs: number }

@@ -246,6 +246,7 @@ class Simulation {
   #checkAvailability(): void {
     this.#runFinalOperation("read", 0, ["found", "absent"]);
     // The first write through a coordinator may fail because it uses a stale kept promise. The second must succeed.
+    // The attempts go to the coordinators in turn, so there may be one more attempt than there are coordinators.
     let index = 0;
     while (this.#runFinalOperation("put", index, ["done", "unknown"]) === "unknown") index += 1;
     this.#runFinalOperation("read", index, ["found"]);

@@ -45,7 +45,7 @@ export class ClusterHealth {
   }
 
   /**
-   * Polls a condition until it holds.
+   * Polls a condition until it holds. A condition that throws is tried again; its error says why it does not hold yet.
    * @throws QuorumError `unavailable` on timeout, or `cancelled` if the run is stopped
    */
   until(description: string, condition: () => Promise<boolean>, timeoutMs = healTimeoutMs): Promise<void> {
@@ -166,9 +166,9 @@ export class ClusterHealth {
   }
 
   /**
-   * Whether all replicas hold the newest version of every file, no shard is missing, and no node is catching up. A file
-   * that is being written may briefly look behind, so it counts only if it is behind twice in a row at the same
-   * version.
+   * A condition for `until`: true if all replicas hold the newest version of every file, no shard is missing, and no
+   * node is catching up. A file that is being written may briefly look behind, so it counts only if it is behind twice
+   * in a row at the same version.
    * @throws QuorumError `unavailable`, saying what is out of sync
    */
   async inSync(): Promise<boolean> {

@@ -2,6 +2,9 @@
  * The cluster under test. SuperNodes and DataNodes run as separate processes, each behind a proxy that injects network
  * faults. S3 gateways are processes too. They are clients of the cluster, so faults on the "client" links also hit
  * them.
+ *
+ * A `Party` names what a fault can hit: a DataNode by its number, the first SuperNode as "supernode", further ones as
+ * "supernode-2" and so on, the gateways as "gateway", and all clients together as "client".
  */
 import { join } from "node:path";
 import { connect, type Login, type QuorumFs } from "@quorumfs/client";

@@ -39,7 +39,7 @@ export interface FaultTools {
   readonly clientPool: ClientPool;
   /** Undefined if there is only one SuperNode. */
   readonly control: ControlLoad | undefined;
-  /** The run continues until this many leaders have been killed. */
+  /** The run continues until this many leaders have been killed. 0 if it lasts for a fixed time instead. */
   readonly leaderKills: number;
   readonly clients: number;
   /** A client for administration and status queries. */

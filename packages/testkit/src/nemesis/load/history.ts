@@ -1,7 +1,7 @@
 import type { MutationOperation, Operation } from "@quorumfs/workload-generator";
 import type { BegunMutation, FromClient } from "./messages.js";
 
-/** Each operation takes about 400 bytes. Operations beyond this limit are not checked. */
+/** Each operation takes about 400 bytes. The run ends early when its history reaches this size. */
 export const operationsMax = 3_000_000;
 
 /** The operations of all clients in a run. A content is represented by its SHA-256. */
