@@ -144,6 +144,10 @@ export class SimulatedReplica {
     return this.#isRecordLost ? zeroBallot : (this.#state.register?.accepted ?? zeroBallot);
   }
 
+  /**
+   * Starts to hold the file if this node is joining. A node in neither group drops the file only some of the time, so
+   * that histories also have nodes with leftover state.
+   */
   #followLayout(): void {
     const { nodes, joining, layout } = this.#options.followedLayout.view;
     const { heldSince } = this.#state;

@@ -40,7 +40,7 @@ test("a process exit after a fault has ended counts as a crash", async () => {
   expect(driver.expectsExitOf(1)).toBe(false);
 });
 
-test("a node may exit shortly after a fault with a delayed effect, but no other node may", async () => {
+test("after a fault with a delayed effect, an exit is expected only of its target, and only briefly", async () => {
   const { driver, time } = await afterFault({ lateExitMs: 3000 });
   expect([driver.expectsExitOf(1), driver.expectsExitOf(2)]).toEqual([true, false]);
   time.nowMs = 3000;

@@ -35,8 +35,8 @@ export function checkLinearizable(history: readonly Operation[]): Verdict {
   return { ok: true };
 }
 
-// The search's memory limit, in characters. Without versions or unique values the problem is NP-complete, so a history
-// that needs more than this would not be decided with ten times as much either.
+// The size limit of the search's cache of dead ends, in characters of its string keys. Without versions or unique
+// values the problem is NP-complete, so a history that needs more would not be decided with ten times as much either.
 const memoryMax = 200_000_000;
 
 // The memory limit for each check during shrinking. It is lower because shrinking runs thousands of checks, and a case

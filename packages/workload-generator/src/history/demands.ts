@@ -93,6 +93,7 @@ function highestVersionBefore(step: Step): number {
   if (step.kind === "observation") {
     const { observation } = step;
     if (observation.kind === "found") return observation.version ?? Infinity;
+    // A `currentVersion` of 0 means that the file was absent, which sets no limit: a delete may have any version.
     if (observation.kind === "refused" && observation.currentVersion !== 0)
       return observation.currentVersion ?? Infinity;
     return Infinity;

@@ -19,7 +19,8 @@ export type Step = Interval &
         readonly kind: "change";
         readonly change: Change;
         /**
-         * Whether this is a write whose version and value were never observed. Such writes differ only in their times.
+         * Whether this is an unconditional write whose version and value were never observed. Such writes differ only
+         * in their times.
          */
         readonly plain: boolean;
       }
@@ -61,6 +62,7 @@ export function makeProblem(operations: readonly Operation[]): Problem | undefin
   const readValues = valuesRead(operations);
 
   const steps: Step[] = [];
+  // Keyed by kind, value and condition. A value that nothing refers to is left out, so that such writes share a group.
   const uncertainGroups = new Map<string, { change: Change; startsAt: number[] }>();
   for (const operation of operations) {
     const { startedAt, endedAt } = operation;

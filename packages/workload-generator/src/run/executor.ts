@@ -13,7 +13,7 @@ const listEntriesMax = 100;
 
 /** The last state of a file that this process saw; conditional writes are based on it. */
 interface KnownFile {
-  /** The content's stamp. */
+  /** The content's stamp: the unique text at its start, which identifies the write. */
   readonly value: string;
   readonly version: number;
   readonly etag: string;

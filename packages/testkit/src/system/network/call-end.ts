@@ -183,6 +183,7 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
     this.#unreadBytes -= bytes;
     if (this.#sendQueue.length === 0) return;
     const { connection, side } = this.#options;
+    // A fresh order: the update need not wait for the frames of any stream.
     connection.send(connection.other(side), { lastDueMs: 0 }, () => this.#flushSendQueue());
   }
 

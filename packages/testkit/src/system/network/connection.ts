@@ -16,7 +16,10 @@ export interface Side {
 /** @param path the path of the RPC method */
 export type Observer = (path: string, message: unknown) => void;
 
-/** Keeps one stream's frames in order: nothing arrives before what was sent earlier. */
+/**
+ * Keeps one stream's frames in order: nothing arrives before what was sent earlier. A send with a fresh
+ * `{ lastDueMs: 0 }` belongs to no stream, and may overtake anything.
+ */
 export interface Order {
   lastDueMs: number;
 }

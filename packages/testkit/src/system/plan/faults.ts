@@ -120,7 +120,7 @@ const crashKinds: ReadonlySet<FaultKind> = new Set([
   ...dataLossKinds,
 ]);
 
-/** Whether the fault can make a DataNode lose data that it has acknowledged. */
+/** Whether the fault can make a DataNode lose writes that it has not synced, which a `memory` bucket acknowledges. */
 export function losesUnsyncedData(fault: Fault): boolean {
   return crashKinds.has(fault.kind) && !("server" in fault && fault.server === -1);
 }

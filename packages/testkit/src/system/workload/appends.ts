@@ -2,6 +2,8 @@
  * Models appends as register writes. An append writes the content it found plus its piece, on condition that this
  * content is still current. Later reads, or their etags, reveal which content that was. A lost, duplicated or misplaced
  * piece therefore shows up as content that no write produced, or as a violated condition.
+ *
+ * A content's name is the ids of its pieces, joined with `+`.
  */
 import type { Operation } from "@quorumfs/workload-generator";
 import type { Contents } from "./contents.js";

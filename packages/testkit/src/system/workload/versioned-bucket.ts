@@ -90,6 +90,7 @@ export class VersionedBucket {
       files,
       largeShare,
       largeBytes,
+      // A user may purge any version, even a file's last one.
       versionsKept: 0,
       timeoutsMs,
       nowMs,

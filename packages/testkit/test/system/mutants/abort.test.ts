@@ -71,7 +71,7 @@ const load = mutantLoader(
 );
 
 test.each(cases)(
-  "a chunk that a coordinator has counted can be lost without this rule: $rule",
+  "an abort can delete a chunk that a coordinator has counted for its vote, without this rule: $rule",
   async ({ patches, schedule }) => {
     const mutant = await load(patches);
     expect(await losesCountedChunk(fixture, schedule)).toBe(false);
