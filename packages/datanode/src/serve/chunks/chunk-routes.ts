@@ -294,7 +294,7 @@ class ChunkService {
       if (bucket.store) return key;
       throw unavailable(`this DataNode does not know yet that bucket ${key.owner.bucket} has shards`);
     }
-    if (!isFromNode(call)) checkQuota(bucket);
+    if (!isNodeCall(call)) checkQuota(bucket);
     const layout = context.layout();
     if (!layout) throw unavailable("this DataNode has no layout yet");
     if (holdsChunk(context, key.upload, key.index)) return key;

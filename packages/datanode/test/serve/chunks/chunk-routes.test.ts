@@ -7,6 +7,7 @@ import {
   type Listener,
   nodeId,
   partitionOfChunk,
+  type Principal,
   QuorumError,
   silentLog,
 } from "@quorumfs/core";
@@ -19,7 +20,7 @@ import {
   type WriteChunkResponse,
 } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { trusted } from "../../support/trusted.js";
+import { calledBy } from "../../support/trusted.js";
 import { chunkRoutes } from "../../../src/serve/chunks/chunk-routes.js";
 import { ClusterView } from "../../../src/cluster/cluster-view.js";
 import { FileAudit } from "../../../src/serve/audit/file-audit.js";
@@ -45,8 +46,13 @@ interface Server {
 }
 
 async function serve(
-  options: { readonly context?: Partial<ReplicaContext>; readonly files?: MemoryContentFiles } = {},
+  options: {
+    readonly context?: Partial<ReplicaContext>;
+    readonly files?: MemoryContentFiles;
+    readonly principal?: Principal;
+  } = {},
 ): Promise<Server> {
+  const { principal = { kind: "trusted" } } = options;
   const node = await TestStore.open(options.files ? { files: options.files } : {});
   const { store, clock } = node;
   const traffic = new ChunkTraffic();
@@ -61,7 +67,7 @@ async function serve(
     fetch,
     log: silentLog,
   });
-  const listener = await network.listen({ host: "127.0.0.1", port: 0, routes: trusted(routes) });
+  const listener = await network.listen({ host: "127.0.0.1", port: 0, routes: calledBy(principal, routes) });
   closing.push(() => store.close());
   closing.push(() => listener.close(0));
   return { node, listener };
@@ -651,4 +657,13 @@ test("at most sixteen concurrent reads get large pieces", async () => {
   for (const messages of reads) {
     expect(Buffer.concat(messages.map(({ data }) => data)).equals(bytes)).toBe(true);
   }
+});
+
+test("a full bucket takes chunks from a DataNode, but not from a client that claims to be one", async () => {
+  const full = { bucket: (id) => ({ ...context.bucket(id), full: true }) };
+  const bytes = new Uint8Array(kib);
+  const writeAs = async (principal) => write(connect(await serve({ context: full, principal }), member), bytes);
+  expect(await writeAs({ kind: "datanode", node: 2 })).toContain("stored");
+  const key = { kind: "key", name: "app", rules: [{ rights: ["write"], bucket: "*", prefix: "" }] };
+  await expect(writeAs(key)).rejects.toMatchObject({ details: { quotaExceeded: true } });
 });
