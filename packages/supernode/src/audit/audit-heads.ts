@@ -86,9 +86,11 @@ export class AuditHeads {
     const storedExpiry = intactRow(this.#expired, key, this.#options.log);
     if (entries === 0 || (storedExpiry && ExpiredAudit.decode(storedExpiry).entries >= entries)) return [];
     const { node, log } = head;
-    const forgetBeforeMs = head.atMs - forgottenAfterMs;
-    const obsoleteHeads = this.list().heads.filter((old) => {
-      if (old.atMs < forgetBeforeMs) return true;
+    const { heads } = this.list();
+    const recentHeads = [...heads, head].filter(({ atMs }) => atMs >= head.atMs - forgottenAfterMs);
+    const logsInUse = new Set(recentHeads.map(logNameOf));
+    const obsoleteHeads = heads.filter((old) => {
+      if (!logsInUse.has(logNameOf(old))) return true;
       return old.node === node && logKeyOf(old).equals(key) && old.entries < entries;
     });
     return [
@@ -141,6 +143,11 @@ function headsToDrop(recent: readonly AuditHead[], nowMs: number): readonly Audi
 export function headOf({ head }: RecordAuditHeadRequest): AuditHead {
   if (head?.log.length === 16 && head.hash.length === 32) return head;
   throw new QuorumError({ code: "invalid_argument", message: "the head of an audit log is incomplete" });
+}
+
+/** A log keeps its name when a recreated node continues it under another id. */
+function logNameOf({ log }: AuditHead): string {
+  return Buffer.from(log).toString("hex");
 }
 
 function logKeyOf({ node, log }: Pick<AuditHead, "node" | "log">): Buffer {

@@ -55,3 +55,16 @@ test("replaces a damaged record of expired entries with the node's next report",
   await heads.record(head, 5);
   expect(heads.list().expired).toMatchObject([{ node: 1, entries: 5 }]);
 });
+
+test("forgets the heads of a log that has been silent for 400 days, but not the old heads of one in use", async () => {
+  let nowMs = 1_700_000_000_000;
+  const clock = Object.assign(new VirtualClock(), { wallMs: () => nowMs });
+  const heads = new AuditHeads({ disk: new MemoryDisk(), clock, log: silentLog });
+  const record = (node: number, entries: number, expired = 0) =>
+    heads.record({ node, log: Buffer.alloc(16, node), entries, hash: Buffer.alloc(32), atMs: 0 }, expired);
+  for (const node of [1, 2, 3]) await record(node, 10);
+  nowMs += 500 * 24 * hourMs;
+  await record(2, 20);
+  await record(3, 20, 5);
+  expect(heads.list().heads.map(({ node, entries }) => `${node}:${entries}`)).toEqual(["2:10", "2:20", "3:10", "3:20"]);
+});
