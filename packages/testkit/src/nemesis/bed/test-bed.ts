@@ -433,7 +433,8 @@ export class TestBed {
   }
 
   #onExit(member: ProcessMember, exit: Exit): void {
-    const isStillMember = () => this.#nodes.has(member.party) || this.#gateways.includes(member);
+    const isStillMember = () =>
+      this.#nodes.has(member.party) || this.#gateways.includes(member) || this.#disksMachines.has(member);
     if (!isStillMember()) return;
     this.#options.onExit(member.party, describeExit(exit));
     const cancel = this.#options.clock.after(restartDelayMs, () => {
