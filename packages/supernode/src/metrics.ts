@@ -63,7 +63,7 @@ export function superNodeInstruments(metrics: Metrics): SuperNodeInstruments {
       .of(),
     joins: metrics.counter({
       name: "quorumfs_supernode_joins_total",
-      help: "DataNodes that asked to join, by outcome: new, restarted, reconnected, or refused.",
+      help: "DataNodes that asked to join, by outcome: new, restarted, again (it reconnected), or refused.",
       labels: ["outcome"],
       known: outcomes("new", "restarted", "again", "refused"),
     }),

@@ -50,7 +50,13 @@ const report = command({
     "old           a newer version was acknowledged, and is gone\n" +
     "possibly old  a newer version, or a delete, may have been acknowledged\n\n" +
     "A file drops out of the report when it is written again.",
-  options: { certain: { type: "boolean", default: false, describe: "Do not list the files that are possibly old; only count them" } },
+  options: {
+    certain: {
+      type: "boolean",
+      default: false,
+      describe: "Do not list the files that are possibly old; only count them",
+    },
+  },
   stopsWhenOutputCloses: true,
   examples: [
     ["$0 recover report --certain", "What is known to be lost"],

@@ -84,7 +84,10 @@ function checkRequest(request: JoinRequest): void {
   checkAddress(address);
   if (metricsAddress !== "") checkAddress(metricsAddress);
   if (!zonePattern.test(zone)) {
-    throw refuse("invalid_argument", `a zone must be 1 to 64 letters, digits, dots or hyphens, got ${quote(zone)}`);
+    throw refuse(
+      "invalid_argument",
+      `a zone must be 1 to 64 letters, digits, dots, hyphens or underscores, got ${quote(zone)}`,
+    );
   }
   if (request.machine !== undefined) checkMachineName(request.machine);
   if (request.disk !== undefined && !diskPattern.test(request.disk)) {

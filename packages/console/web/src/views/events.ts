@@ -21,7 +21,21 @@ const shownMax = 5_000;
 
 const severities: readonly Severity[] = ["info", "warning", "error"];
 /** The filter's choices: prefixes of event kinds, such as `node` for `node.*`. */
-const kinds = ["node", "layout", "bucket", "repair", "damage", "scrub", "overload", "cluster", "supernode", "key", "token", "audit", "lifecycle"] as const;
+const kinds = [
+  "node",
+  "layout",
+  "bucket",
+  "repair",
+  "damage",
+  "scrub",
+  "overload",
+  "cluster",
+  "supernode",
+  "key",
+  "token",
+  "audit",
+  "lifecycle",
+] as const;
 
 /** Kept when the user leaves the view and returns. */
 const severity = signal<Severity>("info");
