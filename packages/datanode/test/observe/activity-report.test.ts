@@ -53,7 +53,7 @@ describe("activity report", () => {
     expect(report.take()).toMatchObject({ operations: [], buckets: [], chunkBytesRead: 0 });
   });
 
-  test("omits activity that was skipped while disconnected", async () => {
+  test("skip() discards the activity that built up while the node was disconnected", async () => {
     for (let count = 0; count < 1000; count += 1) meter.ended(get);
     await clock.pass(600_000);
     report.skip();

@@ -6,7 +6,8 @@
  * A signal would not work: Ctrl-C reaches the child as well, and a second signal ends a process without closing its
  * store.
  *
- * The child for a disk first reports what it found there, and waits until the parent allows it to start.
+ * With `--disks`, each child serves one disk. It first reports what it found there, and waits until the parent allows
+ * it to start. The parent's answer, `Siblings`, says how many disks may start, and how many share the child's volume.
  */
 import { fork } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -27,7 +28,12 @@ export interface Slot {
   readonly count: number;
   readonly machine: string | undefined;
   /** Present with `--disks`. The child fills in the fields that the main process does not know at spawn time. */
-  readonly disk?: { readonly path: string; readonly onVolume?: number; readonly joinToken?: string | undefined };
+  readonly disk?: {
+    readonly path: string;
+    /** How many of the machine's admitted disks, this one included, share its volume and therefore its capacity. */
+    readonly onVolume?: number;
+    readonly joinToken?: string | undefined;
+  };
 }
 
 /** A message from child to parent. A string is the node's address, or `left` once it has left the cluster. */

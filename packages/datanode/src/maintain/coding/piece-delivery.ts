@@ -1,4 +1,9 @@
-/** Builds missing copies and shards, and stores them on their holders. */
+/**
+ * Builds missing copies and shards, and stores them on their holders.
+ *
+ * The input is one `Finding` for each local chunk: the result of asking its holders what they have. `reported` lists
+ * the pieces that exist, and `step.send` those that this node must send, each with the node that should hold it.
+ */
 import {
   type Clock,
   compareBallots,

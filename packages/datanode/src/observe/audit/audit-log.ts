@@ -4,6 +4,9 @@
  * Entries are collected for half a second, then written and fsynced together. Operations therefore never wait, and a
  * crash loses only the latest entries, which the log notes. Nothing else is lost silently: while writes fail, entries
  * stay in memory and `refusal` blocks new operations that would have to be recorded.
+ *
+ * Entries that are written together form a block. It ends with a seal: a line with the hash that continues the chain.
+ * Each file is a segment. The `entries` of a segment, or of a point in the chain, counts the log's entries before it.
  */
 import { type CancelTimer, type Clock, type Log, noop, QuorumError, type Random } from "@quorumfs/core";
 import { AuditChainReader, auditFileStart, type AuditPoint, firstAuditPoint, sealAuditBlock } from "@quorumfs/security";
@@ -116,10 +119,7 @@ export class AuditLog {
     }
   }
 
-  /**
-   * The raw files in pieces, up to their last seal (the line that ends a block with its hash). Only the first piece of
-   * a file carries its name.
-   */
+  /** The raw files in pieces, up to their last seal. Only the first piece of a file carries its name. */
   async *read(): AsyncGenerator<{ readonly file: string; readonly content: Uint8Array }, void, undefined> {
     for (const segment of this.#segments.map(({ name, bytes }) => ({ name, bytes }))) {
       let file = segment.name;

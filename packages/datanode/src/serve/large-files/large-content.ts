@@ -39,7 +39,7 @@ export interface LargeContentOptions {
   readonly isBusy: () => boolean;
   /** Asks the SuperNode for the newest view. */
   readonly refresh: () => Promise<void>;
-  /** Rate of the background checks, in files per second. */
+  /** Rate of the background scans (`ownerWalks`), in files per second. */
   readonly ownersPerSecond: number;
   /** How often to sweep for uploads with expired leases. */
   readonly sweepEveryMs: number;
@@ -53,10 +53,13 @@ export class LargeContent {
   readonly fetch: ChunkFetch;
   readonly pieces: PiecePeers;
   readonly assembler: ChunkAssembler;
+  /** Finds the chunks that a file still needs. */
   readonly needed: NeededChunks;
   readonly changes: FileChanges;
   readonly versions: VersionedChanges;
+  /** Decides when each of the {@link ownerWalks} runs. */
   readonly ownerChecks: OwnerChecks;
+  /** Background scans that make up for lost KEEP notices, by checking which chunks each file still needs. */
   readonly ownerWalks: OwnerWalks;
   readonly notices: KeepNotices;
   readonly #missingChunks: MissingChunks;
