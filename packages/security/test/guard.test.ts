@@ -238,7 +238,7 @@ describe("an open stream", () => {
     return { call: admitted, failures };
   }
 
-  test("picks up changes to its key's rules, even when the proof is an hour old", async () => {
+  test("picks up changes to its key's rules, even an hour after the caller authenticated", async () => {
     const { call, failures } = open(withKey());
     await clock.advance(3_600_000);
     install([credential({ rules: [parseAccessRule("list:builds")] })]);

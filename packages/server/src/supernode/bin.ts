@@ -69,9 +69,9 @@ await runBinary({
       log.warn("tls.name-unused", { reason: "--tls-name has no effect, because this cluster has no TLS" });
     }
     // Set in the modes `optional` and `required`. `security` is also set if TLS was once on and is now off.
-    const requiredTls = demandedTls(security);
+    const activeTls = demandedTls(security);
     const certificate =
-      config.console && (await consoleCertificate(config.console, { ...system, security: requiredTls }));
+      config.console && (await consoleCertificate(config.console, { ...system, security: activeTls }));
     const ports = { ...system, network: grpcNetwork({ log, tls: security?.tls }), version };
     const metrics = new Metrics();
     const superNode = await startSuperNode({
@@ -91,7 +91,7 @@ await runBinary({
         const { runLifecycle } = await import("@quorumfs/connectors");
         const endpoints = [reachable(address)];
         // The network presents this SuperNode's certificate, so the login needs no key.
-        const login = requiredTls ? { endpoints, clusterId, authority: requiredTls.tls.authority } : false;
+        const login = activeTls ? { endpoints, clusterId, authority: activeTls.tls.authority } : false;
         return runLifecycle({ ...ports, endpoints, login }, bucket, pass);
       },
       hostName: hostname(),
@@ -106,7 +106,7 @@ await runBinary({
         ...ports,
         address,
         clusterId,
-        security: requiredTls,
+        security: activeTls,
         certificate,
         metrics,
       }));

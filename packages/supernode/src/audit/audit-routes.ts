@@ -1,3 +1,8 @@
+/**
+ * The SuperNode's part of the audit. Each DataNode's audit log is a hash chain. A _head_ is the log's number of entries
+ * and its hash at one moment; nodes report heads here, so that a log that is altered later no longer matches them.
+ * A _gap_ is a missing or altered part of a log, which an operator can accept as known.
+ */
 import {
   type CallContext,
   describePrincipal,

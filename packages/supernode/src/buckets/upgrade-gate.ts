@@ -1,7 +1,7 @@
 /**
  * Holds back new features until the whole cluster is upgraded. Earlier releases would ignore bucket settings, mistake
  * versioned records for damage, miscount votes while N changes, and not find shards. Using any of these features raises
- * the store's format, after which earlier DataNodes and SuperNodes cannot join.
+ * the format number of the SuperNode's store, after which earlier DataNodes and SuperNodes cannot join.
  */
 import { type Network, QuorumError } from "@quorumfs/core";
 import type { GatewayKeys } from "../access/gateway-keys.js";
@@ -31,7 +31,7 @@ export async function prepareUpgradeCheck(
   options: UpgradeGateOptions,
   refusal = "buckets cannot have settings",
   format = settingsFormat,
-): Promise<(without?: readonly number[]) => void> {
+): Promise<(exemptNodes?: readonly number[]) => void> {
   const { state, roster, gateways } = options;
   const upgradeAdvice = (processName: string) => `upgrade ${processName}, which runs an earlier release`;
   const followers = state.storeFormat >= format ? [] : roster.list().filter(({ leader }) => !leader);
@@ -44,6 +44,7 @@ export async function prepareUpgradeCheck(
   );
   return (exemptNodes = []) => {
     if (state.storeFormat >= format) return;
+    // `fileRules` is the feature level of a DataNode's release; `fileRulesFor` gives the level that a format needs.
     const dataNodes = state.members.filter(
       ({ id, fileRules, role }) => fileRules < fileRulesFor(format) && role !== "lost" && !exemptNodes.includes(id),
     );

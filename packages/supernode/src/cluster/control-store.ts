@@ -1,6 +1,9 @@
 /**
  * The SuperNode's durable state: the cluster's identity, members, current and target layout, shard tables, and buckets
  * with their settings. Each change is one commit, which is durable before the change is published.
+ *
+ * `identity.changes` is a counter that grows with each such change and each start; the revisions of the cluster view
+ * are based on it. The lists named `changes`, and the type `Change`, are something else: the history of layout changes.
  */
 import { type Disk, invalidArgument, type Random, type TableWrite, type Targets } from "@quorumfs/core";
 import { Bucket, Layout, ShardTables, StoredBucketSettings } from "@quorumfs/proto";
@@ -40,6 +43,7 @@ export interface ControlChange {
   readonly targets?: Targets;
   /** Set with every change of a bucket's store, even if the tables are unchanged. */
   readonly shardTables?: ShardTables;
+  /** The layout changes to add to the history, or to update in it. */
   readonly changes?: readonly Change[];
   /** The id of a layout change to remove from the history. */
   readonly droppedChange?: number;
@@ -61,7 +65,7 @@ export class ControlStore {
   readonly #meta: SealedTable;
   readonly #members: SealedTable;
   readonly #formers: SealedTable;
-  readonly #changes: SealedTable;
+  readonly #layoutChanges: SealedTable;
   readonly #buckets: SealedTable;
   readonly #settings: SealedTable;
   #identity: Identity;
@@ -72,7 +76,7 @@ export class ControlStore {
     this.#meta = new SealedTable(disk.table("meta"));
     this.#members = new SealedTable(disk.table("members"));
     this.#formers = new SealedTable(disk.table("former-members"));
-    this.#changes = new SealedTable(disk.table("layout-changes"));
+    this.#layoutChanges = new SealedTable(disk.table("layout-changes"));
     this.#buckets = new SealedTable(disk.table("buckets"));
     this.#settings = new SealedTable(disk.table("bucket-settings"));
     this.#identity = identity;
@@ -143,7 +147,7 @@ export class ControlStore {
       layout: layout && Layout.decode(layout),
       targets: targets && decodeTargets(targets),
       shardTables: shardTables && ShardTables.decode(shardTables),
-      changes: this.#changes.entries().map(({ value }) => decodeChange(value)),
+      changes: this.#layoutChanges.entries().map(({ value }) => decodeChange(value)),
       buckets: this.#buckets.entries().map(({ value }) => Bucket.decode(value)),
     };
   }
@@ -167,10 +171,12 @@ export class ControlStore {
   /** Resolves when the change is durable. @param extraWrites further writes of the same commit */
   async commit(change: ControlChange, extraWrites: readonly TableWrite[] = []): Promise<void> {
     const { settings, shardTables, isReplicated } = change;
+    // "Resized" means that N, the number of replicas, has been changed.
     const isResized = change.layout?.resizedAt !== undefined;
     const requiredFormat = settings || isResized ? settingsFormat : isReplicated ? replicatedFormat : 0;
     const format = Math.max(this.#identity.format, requiredFormat, shardTables ? shardsFormat : 0);
-    // A change counts 2 and a start 1, so that starting a copy that lacks this change does not reach the same count.
+    // The counter grows by 2 here but only by 1 at a start. A SuperNode that starts from an old copy of the store,
+    // without this change, therefore has a lower count, by which the DataNodes notice that its store is out of date.
     this.#identity = {
       ...this.#identity,
       format,
@@ -188,8 +194,12 @@ export class ControlStore {
     if (change.layout) writes.push(this.#meta.write(layoutKey, Layout.encode(change.layout).finish()));
     if (change.targets) writes.push(this.#meta.write(targetsKey, encodeTargets(change.targets)));
     if (shardTables) writes.push(this.#meta.write(shardTablesKey, ShardTables.encode(shardTables).finish()));
-    for (const one of change.changes ?? []) writes.push(this.#changes.write(idKey(one.id), encodeChange(one)));
-    if (change.droppedChange !== undefined) writes.push(this.#changes.write(idKey(change.droppedChange), undefined));
+    for (const layoutChange of change.changes ?? []) {
+      writes.push(this.#layoutChanges.write(idKey(layoutChange.id), encodeChange(layoutChange)));
+    }
+    if (change.droppedChange !== undefined) {
+      writes.push(this.#layoutChanges.write(idKey(change.droppedChange), undefined));
+    }
     for (const bucket of change.buckets ?? []) {
       writes.push(this.#buckets.write(idKey(bucket.id), Bucket.encode(bucket).finish()));
       const bucketsMade = Math.max(this.#identity.bucketsMade, bucket.id);

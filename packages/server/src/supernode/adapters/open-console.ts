@@ -1,3 +1,7 @@
+/**
+ * Starts the console inside the SuperNode's process. `security` is set if the cluster's TLS mode is `optional` or
+ * `required`. People then log in to the console with an access key instead of the console token.
+ */
 import { hostname } from "node:os";
 import { checkConsoleConfig, type Console, type ConsoleOptions, startConsole } from "@quorumfs/console";
 import { addressOf, type Clock, type Log } from "@quorumfs/core";
