@@ -1,4 +1,11 @@
-/** Explains a `Judgement` in sentences, for users who want to know how the replicas vote on their file. */
+/**
+ * Explains a `Judgement`, the prediction of what a read would return now, in sentences. They are for users who want to
+ * know how the replicas vote on their file.
+ *
+ * In a judgement, `counted` are the replicas that reported their state, `finding` is the value with the highest
+ * accepted ballot among them, and `holders` are those of them that have it. `isNewest` means that a read quorum
+ * confirms that nothing newer was chosen. `without` is the result of a read whose quorum includes none of the holders.
+ */
 import { unreachable } from "../assert.js";
 import type { NodeId } from "../ids.js";
 import {
@@ -16,6 +23,7 @@ import type { Judgement, Testimonies } from "./verdict.js";
 
 export interface Explained {
   readonly voters: Electorate;
+  /** Each replica's state of the file, or the reason why it reported none. */
   readonly testimonies: Testimonies;
   readonly judgement: Judgement;
   /** Replicas with an intact record but damaged content: they can vote, but not serve it. */

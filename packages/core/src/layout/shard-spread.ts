@@ -2,6 +2,10 @@
  * How the shards of a chunk spread over failure domains. Zones, hosts, machines and nodes form a tree, and each may
  * hold between `min` and `max` shards of every partition. The bounds are as even as the tree allows. As in the layout,
  * spreading over hosts takes priority: a zone gets no more shards than its hosts can take.
+ *
+ * A machine is the nodes that share a `--machine` name, or a single node that has none. A host is the nodes that
+ * advertise the same address, unless a machine name overrides that (`host.ts`). If there is only one host, each of its
+ * machines counts as a host here.
  */
 import type { NodeId } from "../ids.js";
 import { type Scheme, widthOf } from "../coding/scheme.js";
@@ -21,7 +25,7 @@ export interface Domain extends Bounds {
 
 export interface ShardSpread {
   readonly root: Domain;
-  /** True if the shards would not survive the loss of one machine, although N copies would. */
+  /** True if the shards would not survive the loss of one host, although N copies would. */
   readonly crowded: boolean;
   /** Whether a node may have to hold several shards of a chunk. */
   readonly sharesNodes: boolean;

@@ -36,7 +36,7 @@ export type CollectionOutcome =
   | { readonly kind: "postponed"; readonly reason: string }
   | Extract<CommonOutcome, { kind: "stale_layout" }>;
 
-type Phase = "identity" | "complete" | "done";
+type Phase = "identity" | "remaining_votes" | "done";
 
 export class Collection implements RegisterOperation<CollectionOutcome> {
   readonly #request: CollectionRequest;
@@ -70,7 +70,7 @@ export class Collection implements RegisterOperation<CollectionOutcome> {
     switch (this.#phase) {
       case "identity":
         return this.#fromIdentity(this.#identity.onReply(round, from, reply));
-      case "complete":
+      case "remaining_votes":
         return round === this.#round ? this.#onVote(from, reply) : [];
       case "done":
         return [];
@@ -106,7 +106,7 @@ export class Collection implements RegisterOperation<CollectionOutcome> {
     if (value.kind === "live") return this.#finish({ kind: "nothing_to_collect" });
     // A tombstone with a version block, such as a delete marker, is still part of a versioned file's history.
     if (hasBlock(value)) return this.#finish({ kind: "nothing_to_collect" });
-    this.#phase = "complete";
+    this.#phase = "remaining_votes";
     this.#ballot = ballot;
     this.#voted = new Set(acknowledged);
     this.#round += 1;
@@ -128,6 +128,7 @@ export class Collection implements RegisterOperation<CollectionOutcome> {
     const { members } = this.#request.voters;
     if (this.#voted.size < members.length) return [];
     const ballot = this.#ballot;
+    // Round 0 means that no reply is expected.
     return [
       { kind: "send", round: 0, to: members, request: { kind: "erase", ballot } },
       ...this.#finish({ kind: "erasing", ballot }),

@@ -21,11 +21,13 @@ import type { MutationRequest } from "./mutation.js";
 export function mayCreate(request: MutationRequest, ballot: Ballot): boolean {
   const { voters, self, intent, condition, mayHaveRun, mayBeRepeated, seenVersion } = request;
   if (intent.kind !== "put" && intent.kind !== "update") return false;
-  // Judge the update by the worst case: a replica that votes may have erased anything below the ballot.
+  // An update (a change to a versioned file) must apply to an absent file. `judge` also takes the highest counter that
+  // may have been erased. Assume the worst: a replica that votes may have erased anything below the ballot.
   if (intent.kind === "update" && intent.judge(undefined, ballot.counter - 1) !== "apply") return false;
   if (!conditionHolds(condition, undefined)) return false;
   // A vote proves only that nothing was erased at or above the ballot. Another attempt of this request may have run at
-  // a lower one, and been erased since.
+  // a lower one, and been erased since. Every attempt uses a counter above `seenVersion`, so that is ruled out only if
+  // no counter lies between `seenVersion` and the ballot's.
   if ((mayHaveRun || mayBeRepeated) && seenVersion + 1 < ballot.counter) return false;
   const { members } = voters;
   // If this node alone is a write quorum, the round would still wait for its vote after every other replica has failed.

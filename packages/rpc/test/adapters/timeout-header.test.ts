@@ -13,9 +13,12 @@ test.each([
   expect(timeoutFromHeader(text)).toBeCloseTo(timeoutMs);
 });
 
-test.each([undefined, "", "m", "5", "5x", "-5m", "123456789m", "1m; drop"])("ignores %s", (text) => {
-  expect(timeoutFromHeader(text)).toBeUndefined();
-});
+test.each([undefined, "", "m", "5", "5x", "-5m", "123456789m", "1m; drop"])(
+  "ignores the missing or malformed timeout header %p",
+  (text) => {
+    expect(timeoutFromHeader(text)).toBeUndefined();
+  },
+);
 
 test.each([0.2, 1, 50, 99_999_999, 100_000_000])(
   "a timeout of %d ms survives a round trip, rounded up to a whole millisecond",
