@@ -1,4 +1,7 @@
-/** Buckets as a file declares them: how they are read and written, and which steps make the cluster match. */
+/**
+ * The buckets that a YAML or JSON file for `quorumfs apply` declares: how to parse and generate such a declaration, and
+ * which steps make the cluster match it. An `Entry` is a value in that file, and knows its line for error messages.
+ */
 import { isDeepStrictEqual } from "node:util";
 import type {
   AuditSetting,
@@ -23,7 +26,7 @@ import { declaredStore, type DeclaredStore, exactDuration, readStore, storeChang
 import type { Entry } from "./entry.js";
 import type { PlanContext, Step } from "./step.js";
 
-/** Settings that a file gives in the same form as the SDK. */
+/** Settings that are declared in the same form that the SDK takes. */
 const documentSettings = [
   "policy",
   "acl",
@@ -160,7 +163,11 @@ function protectionIn({ versioning, objectLock, quotaBytes }: BucketSettingsChan
   return { ...(versioning && { versioning }), ...(objectLock && { objectLock }), ...(quotaBytes && { quotaBytes }) };
 }
 
-/** The settings that differ from what the bucket has. */
+/**
+ * The settings that differ from what the bucket has.
+ *
+ * @param prune also remove the quota and the {@link documentSettings}, unless they are declared
+ */
 function settingsChange(
   { name, settings, access }: DeclaredBucket,
   before: BucketSettings,

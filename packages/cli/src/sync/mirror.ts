@@ -73,6 +73,7 @@ export async function mirror(context: Context, job: Mirror): Promise<void> {
     nameGuard: new NameGuard(),
     ...(needsLinkGuard && { linkGuard: new LinkGuard(target.root) }),
   };
+  // The number of files done so far. Each phase passes it to the next, so that the tally covers the whole command.
   let doneBefore = 0;
   const extras = new Extras({
     onSpecial: ({ message }) => context.printer.note(`quorumfs: ${message}; skipped`),

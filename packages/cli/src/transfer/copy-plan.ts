@@ -18,14 +18,15 @@ export interface PlannedCopy {
 }
 
 export interface CopyPlan {
+  /** Whether the sources can match more than one file. */
   readonly isMany: boolean;
   /** Each file, or the reason why it cannot be copied. */
   readonly copies: AsyncIterable<PlannedCopy | QuorumError>;
 }
 
 /**
- * Works out which file gets which name. No target is also a source, and no two files get the same target: either would let a
- * move lose a file.
+ * Works out which file gets which name. No target is also a source, and no two files get the same target: either
+ * would let a move lose a file.
  *
  * @param operands the sources, then the target
  * @throws QuorumError `invalid_argument`
@@ -45,6 +46,8 @@ export async function planCopies(
   const isMany = sources.length > 1 || sources.some((source) => source.isMany);
   const { bucket, rest } = splitRemote(target);
   const directory = `${bucket}/${directoryOf(rest)}`;
+  // Whether the files go into `directory` under their own names. Otherwise the target is the one file's new name.
+  // `rest === directoryOf(rest)` holds if the target is a whole bucket or ends with a slash.
   const keepsNames = isMany || (!options.literal && rest === directoryOf(rest));
   for (const source of sources) {
     if (source.isMany && !source.glob && selects(source, directory)) {
@@ -81,6 +84,7 @@ export async function planCopies(
   return { isMany, copies: copies() };
 }
 
+/** Whether `file` is the source's one file, matches its pattern, or lies below its directory. */
 function selects({ name, glob, isMany }: Selection, file: string): boolean {
   if (!isMany) return name === file;
   const [source, { bucket, rest }] = [splitRemote(name), splitRemote(file)];

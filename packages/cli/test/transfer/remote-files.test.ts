@@ -44,7 +44,7 @@ describe("names with wildcards and backslashes", () => {
     expect(left()).toEqual(["files/ab", "files/b"]);
   });
 
-  it("name a directory with --literal and -r", async () => {
+  it("refer to the directory with exactly that name, if --literal and -r are given", async () => {
     cluster.seed({ "files/a*/1": "1", "files/ab/1": "1" });
     expect(await bench.run(["rm", "-r", "--literal", "files/a*"])).toMatchObject({ code: 0 });
     expect(left()).toEqual(["files/ab/1"]);

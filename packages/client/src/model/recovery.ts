@@ -19,7 +19,8 @@ export interface Recovery {
 
   /**
    * Permanently abandons the plan's lost nodes, along with all writes that only they have. Resolves when the surviving
-   * files are served again; `timeoutMs` does not limit the work on versioned buckets that this includes.
+   * files are served again. In versioned buckets, that includes making each file's newest surviving version current,
+   * a step that `timeoutMs` does not limit.
    *
    * @returns the layout change that makes new copies
    * @throws QuorumError the same errors as {@link plan}, and `precondition_failed` if the layout has changed since
@@ -30,15 +31,17 @@ export interface Recovery {
   status(options?: OperationOptions): Promise<RecoveryRisk | undefined>;
 
   /**
-   * The files that are lost or may be old, each once. A file drops out when it is written again. It lists every bucket,
-   * and looks for every chunk; `timeoutMs` does not limit that. After {@link finish}, only `unreadable` is left.
+   * The files that are lost or may be outdated, each once. A file drops out of the report when it is written again.
+   * The call scans every bucket and looks for every chunk; `timeoutMs` does not limit that. After {@link finish}, only
+   * `unreadable` files are reported.
    *
    * @throws QuorumError `unavailable` if a DataNode does not answer, since the report would be wrong
    */
   report(options?: OperationOptions): AsyncIterable<FileLoss>;
 
   /**
-   * Accepts the losses: the cluster forgets which files may be old, and collects chunks without a record. Idempotent.
+   * Accepts the losses: the cluster forgets which files may be outdated, and garbage-collects the chunks whose file
+   * has no record. Idempotent.
    */
   finish(options?: OperationOptions): Promise<void>;
 }
@@ -48,8 +51,8 @@ export interface RecoveryRisk {
   /** How many partitions there are. */
   readonly partitions: number;
   /**
-   * For each bucket, the partitions in which the lost nodes alone may have acknowledged writes. Files that were created
-   * by such writes can be gone without a trace.
+   * For each bucket, the number of partitions in which the lost nodes alone may have acknowledged writes. Files that
+   * were created by such writes can be gone without a trace.
    */
   readonly buckets: readonly { readonly name: string; readonly partitions: number }[];
 }

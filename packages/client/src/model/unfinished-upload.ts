@@ -7,7 +7,10 @@ export interface UnfinishedUpload {
   readonly name: string;
   /** 32 hexadecimal digits: the `requestId` of a put, or the `uploadId` of an upload in parts. */
   readonly uploadId: string;
-  /** Whether it is an open S3 multipart upload. Always false for a key that may not list the gateways' records. */
+  /**
+   * Whether it is an open S3 multipart upload. Always false if the caller's access key may not list the internal bucket
+   * in which S3 gateways record such uploads.
+   */
   readonly isS3: boolean;
   /** Space used on all DataNodes together. */
   readonly storedBytes: number;
@@ -27,7 +30,10 @@ export interface UnfinishedUploads {
 export interface AbortedUpload {
   /** Summed over all DataNodes. */
   readonly freedBytes: number;
-  /** Bytes that are kept until the upload's lease ends, because a vote on it has begun or DataNodes have moved it. */
+  /**
+   * Bytes that stay until the upload's lease ends, because another DataNode may rely on these chunks: the vote on the
+   * upload has begun, or a layout change has handed them over.
+   */
   readonly keptBytes: number;
   /** Whether it was an open S3 multipart upload, which is now closed. */
   readonly isS3: boolean;

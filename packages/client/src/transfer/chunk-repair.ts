@@ -68,6 +68,7 @@ export function* batchesOf(extents: readonly Extent[]): Generator<readonly Exten
 
 interface UnderReplicatedChunk {
   readonly extent: Extent;
+  /** The whole chunk's index, size and checksum, without its content. */
   readonly piece: ChunkPiece;
   /** No node that answered has the chunk. */
   readonly isLost: boolean;
@@ -84,6 +85,7 @@ async function repairBatch(
   const ranges = batch.map(({ range }) => range);
   const startedAtMs = clock.nowMs();
   for (let round = 1; ; round += 1) {
+    // Also renews the chunks' lease, and counts only the copies that a new version may still reference.
     const inventory = await lifetime.race(fetchInventory(context, owner, ranges, { renew: true, forVote: true }));
     const underReplicated = batch.flatMap((part) => findUnderReplicated(upload, part, inventory));
     // In a later round, a chunk that seemed lost has reappeared, which counts as a repair.
@@ -126,6 +128,7 @@ async function replicateChunks(
   for (const { extent, piece } of underReplicated) {
     upload.sendAgain(piece.index, await downloadChunk(context, upload, { name, owner, extents: [extent] }, piece));
   }
+  // Waits until every chunk is durable on a quorum.
   await upload.settle();
 }
 
@@ -148,7 +151,7 @@ export async function downloadChunk(
     await lifetime.withChild(async (readLifetime) => {
       const range = { offset: fileOffset, length: bytes };
       const download = new Download(context, { ...source, range, timeoutMs, lifetime: readLifetime });
-      for (let piece = await download.next(); piece; piece = await download.next()) buffer.append(piece);
+      for (let data = await download.next(); data; data = await download.next()) buffer.append(data);
     });
     return buffer;
   } catch (thrown) {
