@@ -21,7 +21,8 @@ export interface PruneOptions {
   /** Ids of snapshots to remove. */
   readonly snapshots: readonly string[];
   /**
-   * A snapshot stays if it is among the `last` of its series, or not older than `withinMs`. If undefined, all are kept.
+   * A snapshot stays if it is among the newest `last` of its series, or not older than `withinMs`. A series is all
+   * snapshots of the same cluster and the same selection of buckets. If undefined, all are kept.
    */
   readonly keep: { readonly last: number; readonly withinMs: number } | undefined;
   readonly dryRun: boolean;

@@ -113,6 +113,7 @@ export class Replicator {
     };
   }
 
+  /** All changes before this time have been read from the feed. While a followed feed is idle, that time is now. */
   #readUntilMs(): number {
     const nowMs = this.#options.clock.wallMs();
     return nowMs <= this.#feedIdleUntilMs && !this.#options.once ? nowMs : this.#position.readUntilMs;
@@ -207,7 +208,8 @@ export class Replicator {
       entry.error = error;
       const delayMs = retries.delayMs(error, (entry.failures += 1));
       // Some stores answer 500 to a name that they cannot store. That looks like an outage, but affects only this file.
-      // Test for it only after a few failures: with `once`, when giving up; otherwise after the same number.
+      // To tell the two apart, check whether both sides can still be listed. Do so only when the path has failed
+      // `onceAttemptsMax` times, which is also when a run with `once` gives up on it.
       const affectsOnlyThisFile =
         isOutage(error) &&
         (once ? delayMs === Infinity : entry.failures === onceAttemptsMax) &&

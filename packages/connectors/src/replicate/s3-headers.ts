@@ -93,6 +93,7 @@ export function alteredHeaders(sent: S3Headers, { header }: S3Head): readonly st
 
 /** Encodes a standard header. Browsers read these and do not decode RFC 2047; for file names they use RFC 6266. */
 async function standardValue(name: string, text: string, keepsHeader: KeepsHeader): Promise<string | undefined> {
+  // The store is probed with `content-disposition` only, and the result is assumed to hold for all standard headers.
   const fits = (value: string) => arrivesIntact("content-disposition", value, keepsHeader);
   if (await fits(text)) return text;
   if (name !== "content-disposition") return undefined;
@@ -105,7 +106,9 @@ async function standardValue(name: string, text: string, keepsHeader: KeepsHeade
 
 /**
  * Whether text can be sent unencoded. Amazon S3 reads metadata as Latin-1, and Garage rejects the signature if a header
- * has repeated spaces.
+ * has repeated spaces. For text that is not ASCII or has such spaces, a fixed sample is tried on the store.
+ *
+ * @param sampleHeader the header that carries the sample; it stands for all metadata, or for all standard headers
  */
 async function arrivesIntact(sampleHeader: string, text: string, keepsHeader: KeepsHeader): Promise<boolean> {
   if (invalidInHeader.test(text)) return false;

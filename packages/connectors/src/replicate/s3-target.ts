@@ -8,7 +8,7 @@ import { S3Probe } from "./s3-probe.js";
 import { partBytesOf, uploadObject } from "./s3-upload.js";
 import type { Target } from "./target.js";
 
-// The memory for all uploads together, enough for eight parts. Files above 640 GiB have parts larger than this limit,
+// The memory for all uploads together, enough for eight parts. Files above 625 GiB have parts larger than this limit,
 // and are uploaded one at a time.
 const bufferedBytesMax = 64 * 1024 * 1024;
 // Files up to this size do not wait behind large files; --parallel limits their number.

@@ -50,6 +50,8 @@ export async function removeObject(call: Call, removal: Removal): Promise<Remova
     // `runConditional` has found no object, so there is nothing to delete.
     if (writeOptions.ifAbsent) return {};
     try {
+      // `evenIfAbsent` gives a missing object a delete marker, but only in a versioned bucket. In other buckets, the
+      // delete fails with `not_found`.
       return await call.fs.delete(name, { ...writeOptions, evenIfAbsent: true });
     } catch (thrown) {
       if (QuorumError.from(thrown).code !== "not_found" || ifMatch !== undefined) throw thrown;
