@@ -115,7 +115,8 @@ export class SimulatedClient {
     this.#mutationCount += 1;
     const { condition, recordedCondition } = this.#condition(plan);
     const floor = plan.sendsFloorOf === undefined ? 0 : (this.#options.coordinators[plan.sendsFloorOf]?.floor ?? 0);
-    // The mutation creates a version above this one, so no earlier attempt of it can be in older history.
+    // Every attempt creates a version above `seenVersion`. To find out whether another attempt has taken effect, a
+    // coordinator therefore needs only the marks of later versions. The partition's floor is such a lower bound too.
     let seenVersion = Math.max(floor, plan.sendsSeenVersion ? this.#highestVersion : 0);
     let mayHaveRun = false;
     this.#trace(() => `${id} starts ${plan.kind} if ${condition.kind}`);
@@ -168,7 +169,8 @@ export class SimulatedClient {
               mayHaveRun ||= outcome.mayHaveRun;
               break;
             case "unproven":
-              // The coordinator could not rule out an earlier attempt. The client can, unless one may have run.
+              // The marks no longer reach back to `seenVersion`, so the coordinator could not rule out another attempt,
+              // and changed nothing. If the client knows that none has run, it retries with a newer bound.
               if (mayHaveRun) break;
               coverage.count("attempt repeated with a newer seen version");
               seenVersion = outcome.version;

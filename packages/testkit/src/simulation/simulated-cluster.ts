@@ -36,6 +36,9 @@ const tickMs = 12;
 
 /**
  * The DataNodes, which hold one file and coordinate operations on it, and the SuperNode, which moves it between them.
+ *
+ * There are `plan.coordinators` DataNodes. The first `plan.nodes` of them have a replica and can hold the file; any
+ * others only coordinate. A node's `index` is its id minus one.
  */
 export class SimulatedCluster {
   readonly replicas: readonly SimulatedReplica[];
@@ -162,7 +165,10 @@ export class SimulatedCluster {
     return followedLayout;
   }
 
-  /** Sends the newest layout to a node, which replies with its report. */
+  /**
+   * Sends the newest layout to a node. It reports which layout it `follows`, and the joint layout, if any, under which
+   * it has finished taking over the file (`synced`).
+   */
   #sendLayout(index: number): void {
     const { network } = this.#options;
     const { published } = this.superNode;
@@ -233,6 +239,7 @@ export class SimulatedCluster {
     this.superNode.replaceLost(nodeId(index + 1));
   }
 
+  /** Makes the replica at `index` fetch the vote of the one at `other`, if that is newer than its own. */
   catchUp(index: number, other: number): void {
     this.#takeovers[index]?.catchUp(nodeId(other + 1));
   }

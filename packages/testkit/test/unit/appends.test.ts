@@ -60,7 +60,7 @@ describe("appends in a history", () => {
     expect(history({ seen: ["a", "b", "c"], outcomeOfB: "failed" })).toBe(false);
   });
 
-  test("does not identify content with a truncated piece", () => {
+  test("content whose last piece is truncated is not recognized as written content", () => {
     const contents = new Contents();
     const piece = contents.make("a", 100);
     expect(contents.identify(Buffer.concat([piece, piece.subarray(0, 99)]))).toBeUndefined();

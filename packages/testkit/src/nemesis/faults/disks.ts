@@ -1,4 +1,11 @@
-/** Disk faults: full disks, lost data and corruption. */
+/**
+ * Disk faults: full disks, lost data and corruption.
+ *
+ * A `lane` here is a class of faults, not an RPC stream. `transient` faults touch no durable data. `lasting` ones do,
+ * so they run one at a time, and each is repaired before the next.
+ *
+ * `bed` is the cluster under test, and `dice` the source of random choices. `pace` shortens faults in short runs.
+ */
 import { insertDisk, pullDisk } from "../adapters/node-files.js";
 import { fillVolume, freeVolume } from "../adapters/volumes.js";
 import type { DisksMachine } from "../bed/test-bed.js";
