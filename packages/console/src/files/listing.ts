@@ -11,11 +11,15 @@ export interface FolderQuery {
   readonly delimiter: string;
   readonly after: string;
   readonly pageSize: number;
+  /** `deleted` lists the deleted files, a time in ms the files as they were then, and undefined the current ones. */
   readonly past: PastView | undefined;
   readonly signal: AbortSignal;
 }
 
-/** If the key may list only some prefixes in the folder, yields those, so that the user can navigate to them. */
+/**
+ * Lists a folder. If the access key may list only some prefixes in it, yields the entries that lead to those, so that
+ * the user can navigate to them.
+ */
 export async function* folderEntries(client: QuorumFs, query: FolderQuery): AsyncGenerator<FileEntry> {
   let hasYielded = false;
   try {
@@ -41,6 +45,10 @@ async function allowedPrefixes(client: QuorumFs, { bucket, prefix, signal }: Fol
   return prefixes.filter((candidate, index) => !prefixes.slice(0, index).some((other) => candidate.startsWith(other)));
 }
 
+/**
+ * Lists only the allowed `prefixes`. One that lies in a subfolder yields that subfolder, once. Any other yields its own
+ * entries.
+ */
 async function* entriesWithin(
   client: QuorumFs,
   query: FolderQuery,
@@ -67,7 +75,8 @@ async function* entriesOf(client: QuorumFs, { bucket, past, ...options }: Folder
     return;
   }
   // The versions of a file come newest first. The wanted one is the newest that is no later than the time `past`, or,
-  // for a deleted file, the newest that is not a delete marker. `latest` is set until it has been found.
+  // for a deleted file, the newest that is not a delete marker.
+  // `latest` is the file's newest version while we look for the wanted one, and undefined while we skip the rest.
   let latest: VersionInfo | undefined;
   for await (const entry of client.versions(bucket, options)) {
     if (entry.kind === "prefix") {

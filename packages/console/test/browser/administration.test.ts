@@ -455,7 +455,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await submit("Done");
   });
 
-  soakTest("a key for one prefix creates, tags, renames and restores there", async () => {
+  soakTest("a key limited to a prefix can create folders and tag, rename and restore files in it", async () => {
     const folder = `${bucket}/team/`;
     const { file } = await admin.put(`${folder}todo.txt`, "old");
     await until("the clock has moved on", () => Date.now() > file.modifiedAt.getTime());

@@ -39,6 +39,7 @@ const handlers: Handlers = {
   nodes: (view) => cluster(view),
   layout: (view) => layout(view),
   workload: (view) => workload(view),
+  // The parts of the console that the access key may not see. This is unrelated to a hidden page.
   hidden: (parts) => hiddenParts(parts),
   key: (key) => {
     // The stream resends the key after each reconnect. Skip an unchanged one, since it would rebuild much of the page.
@@ -69,7 +70,7 @@ export function startPolling(): void {
         // If the stream has restarted meanwhile, its data is newer.
         if (!shouldStream) cluster(view);
       },
-      // Ignore the failure: the stream updates the page.
+      // Ignore the failure: the next poll tries again, and the stream resumes when the page becomes visible.
       () => undefined,
     );
   };

@@ -22,6 +22,7 @@ export function commandsOf(state: FolderState): readonly Command[] {
   const allows = (rights: readonly Right[], entries: readonly FileEntry[]): boolean =>
     entries.every(({ path }) => may(rights, { bucket, path }));
   const isOneFile = (entries: readonly FileEntry[]): boolean => entries.length === 1 && entries[0]?.kind === "file";
+  /** @param outcome of the command's dialog: undefined if the user cancelled, else whether all files were changed */
   const refresh = (outcome: boolean | undefined): void => {
     if (outcome === undefined) return;
     state.selectNone();
