@@ -47,14 +47,14 @@ export const doctor = command({
 /** If no SuperNode answers, that is the only finding. */
 async function diagnose(context: Context, withDisks: boolean): Promise<readonly Finding[]> {
   const { config, clock, printer, version } = context;
-  const endpoint = config.endpoints.join(" or ");
+  const { endpoints } = config;
   let pendingChecks: readonly string[] = ["SuperNode"];
   const endDisplay = printer.progress(() => `waiting for: ${pendingChecks.join(", ")}`);
   try {
     const { timeoutMs, signal } = operationOptions(context);
     const facts = await gatherFacts({
       cluster: await context.cluster(),
-      here: { endpoint, version, runtimeVersion: nodeJsVersion(), nowMs: clock.wallMs() },
+      here: { endpoints, version, runtimeVersion: nodeJsVersion(), nowMs: clock.wallMs() },
       withDisks,
       call: { timeoutMs: Math.min(timeoutMs, callTimeoutMs), signal },
       onWaiting: (checks) => (pendingChecks = checks),

@@ -112,7 +112,7 @@ interface Changes {
 function factsOf({ nodes = [1, 2, 3].map((id) => nodeOf(id)), status, layout, facts }: Changes = {}): Facts {
   const share = { partitions: 1024, preferred: 341, idealPartitions: 1024 };
   return {
-    endpoint: "s:7000",
+    endpoints: ["s:7000"],
     version: "1.2.3",
     runtimeVersion: "v22.11.0",
     nowMs,
@@ -237,7 +237,7 @@ describe("doctor: checks", () => {
       {
         status: { tls: "off" },
         nodes: [1, 2, 3].map((id) => nodeOf(id, { address: `127.0.0.1:700${id}` })),
-        facts: { endpoint: "127.0.0.1:7000" },
+        facts: { endpoints: ["localhost:7000", "127.0.0.1:7061"] },
       },
       "tls",
       "ok",

@@ -44,7 +44,7 @@ export function maintenanceRoutes(options: {
       const fields = new Fields(await readJson(request, clock), ["disks"]);
       const facts = await gatherFacts({
         cluster: await client(),
-        here: { endpoint: endpoints.join(" or "), version, runtimeVersion: process.version, nowMs: clock.wallMs() },
+        here: { endpoints, version, runtimeVersion: process.version, nowMs: clock.wallMs() },
         withDisks: fields.flag("disks") ?? false,
         call: { timeoutMs: doctorTimeoutMs, signal },
         onWaiting: () => undefined,

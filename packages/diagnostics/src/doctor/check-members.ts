@@ -4,10 +4,16 @@ import { countText, durationText, formatBytes } from "@quorumfs/core";
 import { activeNodes, type Facts, nodeName } from "./facts.js";
 import { error, type CheckResult, faultsOrOk, ok, warning } from "./finding.js";
 
-export function checkSuperNode({ endpoint, status, superNode, superNodes = [], nowMs }: Facts): readonly CheckResult[] {
+export function checkSuperNode({
+  endpoints,
+  status,
+  superNode,
+  superNodes = [],
+  nowMs,
+}: Facts): readonly CheckResult[] {
   const { version, startedAt, ready, condition } = status;
   const upSeconds = Math.max(0, nowMs + superNode.clockAheadMs - startedAt.getTime()) / 1000;
-  const okMessage = `${endpoint} answers in ${superNode.roundTripMs.toFixed(1)} ms; version ${version}, up for ${durationText(upSeconds)}`;
+  const okMessage = `${endpoints.join(" or ")} answers in ${superNode.roundTripMs.toFixed(1)} ms; version ${version}, up for ${durationText(upSeconds)}`;
   const advice = "start it again, or replace it with quorumfs supernode replace; a majority of them must stay up";
   const downWarnings = superNodes
     .filter(({ state }) => state === "down")

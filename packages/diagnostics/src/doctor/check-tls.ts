@@ -4,10 +4,10 @@ import { activeNodes, type Facts } from "./facts.js";
 import { type CheckResult, faultsOrOk, ok, warning } from "./finding.js";
 
 export function checkTls(facts: Facts): readonly CheckResult[] {
-  const { status, endpoint, plaintextCallers } = facts;
+  const { status, endpoints, plaintextCallers } = facts;
   switch (status.tls) {
     case "off": {
-      const addresses = [endpoint, ...activeNodes(facts).map(({ address }) => address)];
+      const addresses = [...endpoints, ...activeNodes(facts).map(({ address }) => address)];
       if (addresses.every(isOnThisMachine)) return [ok("off; only this machine reaches the cluster")];
       return [
         warning(

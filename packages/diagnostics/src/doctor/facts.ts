@@ -15,7 +15,7 @@ import type {
 
 /** What the doctor has gathered about the cluster. Every check is a pure function of it. */
 export interface Facts {
-  readonly endpoint: string;
+  readonly endpoints: readonly string[];
   /** The versions of this command and of the Node.js that runs it. */
   readonly version: string;
   readonly runtimeVersion: string;
@@ -52,7 +52,7 @@ export function activeNodes({ status }: Facts): readonly NodeInfo[] {
 export interface GatherOptions {
   readonly cluster: QuorumFs;
   /** The facts about the calling process. */
-  readonly here: Pick<Facts, "endpoint" | "version" | "runtimeVersion" | "nowMs">;
+  readonly here: Pick<Facts, "endpoints" | "version" | "runtimeVersion" | "nowMs">;
   /** Whether to measure the DataNodes' disks, which writes to them. */
   readonly withDisks: boolean;
   readonly call: { readonly timeoutMs: number; readonly signal: AbortSignal };
