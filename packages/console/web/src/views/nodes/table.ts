@@ -226,9 +226,8 @@ function chunkLine({ load }: MachineView): string {
 }
 
 export function replicationLine({ sync, load }: MachineView): string {
-  const damaged = load && load.damaged > 0 ? `${formatCount(load.damaged)} damaged; ` : "";
-  if (!sync) return damaged === "" ? noValue : damaged;
-  return damaged + syncText(sync);
+  const damaged = load && load.damaged > 0 ? [`${formatCount(load.damaged)} damaged`] : [];
+  return [...damaged, ...(sync ? [syncText(sync)] : [])].join("; ") || noValue;
 }
 
 function syncText(sync: NonNullable<MachineView["sync"]>): string {
