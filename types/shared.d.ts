@@ -2426,7 +2426,8 @@ interface Recovery {
   plan(lost?: readonly number[], options?: OperationOptions): Promise<RecoveryPlan>;
   /**
    * Permanently abandons the plan's lost nodes, along with all writes that only they have. Resolves when the surviving
-   * files are served again; `timeoutMs` does not limit the work on versioned buckets that this includes.
+   * files are served again. In versioned buckets, that includes making each file's newest surviving version current,
+   * a step that `timeoutMs` does not limit.
    *
    * @returns the layout change that makes new copies
    * @throws QuorumError the same errors as {@link plan}, and `precondition_failed` if the layout has changed since
@@ -2435,14 +2436,16 @@ interface Recovery {
   /** The buckets that may have lost acknowledged writes; undefined if there is no unfinished recovery. */
   status(options?: OperationOptions): Promise<RecoveryRisk | undefined>;
   /**
-   * The files that are lost or may be old, each once. A file drops out when it is written again. It lists every bucket,
-   * and looks for every chunk; `timeoutMs` does not limit that. After {@link finish}, only `unreadable` is left.
+   * The files that are lost or may be outdated, each once. A file drops out of the report when it is written again.
+   * The call scans every bucket and looks for every chunk; `timeoutMs` does not limit that. After {@link finish}, only
+   * `unreadable` files are reported.
    *
    * @throws QuorumError `unavailable` if a DataNode does not answer, since the report would be wrong
    */
   report(options?: OperationOptions): AsyncIterable<FileLoss>;
   /**
-   * Accepts the losses: the cluster forgets which files may be old, and collects chunks without a record. Idempotent.
+   * Accepts the losses: the cluster forgets which files may be outdated, and garbage-collects the chunks whose file
+   * has no record. Idempotent.
    */
   finish(options?: OperationOptions): Promise<void>;
 }
@@ -2451,8 +2454,8 @@ interface RecoveryRisk {
   /** How many partitions there are. */
   readonly partitions: number;
   /**
-   * For each bucket, the partitions in which the lost nodes alone may have acknowledged writes. Files that were created
-   * by such writes can be gone without a trace.
+   * For each bucket, the number of partitions in which the lost nodes alone may have acknowledged writes. Files that
+   * were created by such writes can be gone without a trace.
    */
   readonly buckets: readonly {
     readonly name: string;
@@ -2731,7 +2734,10 @@ interface UnfinishedUpload {
   readonly name: string;
   /** 32 hexadecimal digits: the `requestId` of a put, or the `uploadId` of an upload in parts. */
   readonly uploadId: string;
-  /** Whether it is an open S3 multipart upload. Always false for a key that may not list the gateways' records. */
+  /**
+   * Whether it is an open S3 multipart upload. Always false if the caller's access key may not list the internal bucket
+   * in which S3 gateways record such uploads.
+   */
   readonly isS3: boolean;
   /** Space used on all DataNodes together. */
   readonly storedBytes: number;
@@ -2749,7 +2755,10 @@ interface UnfinishedUploads {
 interface AbortedUpload {
   /** Summed over all DataNodes. */
   readonly freedBytes: number;
-  /** Bytes that are kept until the upload's lease ends, because a vote on it has begun or DataNodes have moved it. */
+  /**
+   * Bytes that stay until the upload's lease ends, because another DataNode may rely on these chunks: the vote on the
+   * upload has begun, or a layout change has handed them over.
+   */
   readonly keptBytes: number;
   /** Whether it was an open S3 multipart upload, which is now closed. */
   readonly isS3: boolean;

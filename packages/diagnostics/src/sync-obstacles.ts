@@ -11,7 +11,7 @@ export interface Obstacle {
 /**
  * The DataNodes that are down and hold no files, like one whose disk was replaced. There is no need to wait for them.
  */
-export async function goneNodes(
+export async function emptyDownNodes(
   cluster: QuorumFs,
   { nodes, change, layout }: ClusterStatus,
   call: OperationOptions,

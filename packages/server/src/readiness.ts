@@ -1,6 +1,6 @@
 /** Decides whether this machine has caught up, so that the next one may be restarted. */
 import type { ClusterStatus, NodeInfo, QuorumFs } from "@quorumfs/client";
-import { goneNodes, obstacleOf } from "@quorumfs/diagnostics";
+import { emptyDownNodes, obstacleOf } from "@quorumfs/diagnostics";
 import { addressAt, type Peer, portOffsets } from "./config.js";
 
 /** Long enough for a busy SuperNode, and short enough to notice a new leader quickly. */
@@ -29,9 +29,8 @@ export async function readinessObstacle(
   }
   if (!hasDataNode) return undefined;
   if (!status.nodes.some((node) => runsOnMachine(self, node))) return "its DataNodes to join";
-  // Nodes that are down and hold no files, such as one whose disk was replaced, are not waited for.
-  const gone = await goneNodes(cluster, status, shortTimeout);
-  const countedNodes = status.nodes.filter((node) => !gone.includes(node));
+  const emptyDown = await emptyDownNodes(cluster, status, shortTimeout);
+  const countedNodes = status.nodes.filter((node) => !emptyDown.includes(node));
   const obstacles = countedNodes
     .filter((node) => runsOnMachine(self, node))
     .flatMap((node) => obstacleOf(node)?.what ?? []);

@@ -1,7 +1,7 @@
 /** A DataNode that joins a running cluster holds no files until the layout changes. */
 import type { QuorumFs } from "@quorumfs/client";
 import { type Clock, type Log, pause, QuorumError } from "@quorumfs/core";
-import { goneNodes } from "@quorumfs/diagnostics";
+import { emptyDownNodes } from "@quorumfs/diagnostics";
 import type { ServerConfig } from "./config.js";
 import { runsOnMachine } from "./readiness.js";
 
@@ -47,8 +47,8 @@ async function tryToRebalance(
   // Wait until all machines are up. Otherwise files would move twice, or away from a machine that is only restarting.
   const missingPeer = config.peers.find((peer) => !status.nodes.some((node) => runsOnMachine(peer, node)));
   if (missingPeer) return `${missingPeer.host} has not joined`;
-  const gone = await goneNodes(cluster, status, { signal });
-  const downNode = status.nodes.find((node) => node.state !== "up" && !gone.includes(node));
+  const emptyDown = await emptyDownNodes(cluster, status, { signal });
+  const downNode = status.nodes.find((node) => node.state !== "up" && !emptyDown.includes(node));
   if (downNode) return `DataNode ${downNode.id} is not up`;
   const { baseLayout } = await cluster.layout.plan([], { replicas, signal });
   await cluster.layout.apply([], { replicas, baseLayout, signal });

@@ -1,6 +1,6 @@
 import { invalidArgument, pause, QuorumError } from "@quorumfs/core";
 import type { ClusterStatus } from "@quorumfs/client";
-import { goneNodes, type Obstacle, obstacleOf } from "@quorumfs/diagnostics";
+import { emptyDownNodes, type Obstacle, obstacleOf } from "@quorumfs/diagnostics";
 import { describeCoding } from "@quorumfs/diagnostics";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
@@ -61,7 +61,7 @@ async function poll(context: Context, timeoutMs: number): Promise<Poll> {
   try {
     const cluster = await context.cluster();
     const status = await cluster.status(call);
-    const goneList = await goneNodes(cluster, status, call);
+    const goneList = await emptyDownNodes(cluster, status, call);
     const countedNodes = status.nodes.filter((node) => !goneList.includes(node));
     const obstacles = [
       ...countedNodes.flatMap((node) => obstacleOf(node) ?? []),

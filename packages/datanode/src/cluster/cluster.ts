@@ -154,8 +154,7 @@ export class Cluster {
   readonly recordAuditHead = (request: RecordAuditHeadRequest, isLast: boolean): Promise<void> =>
     isLast ? this.#superNode.recordLastAuditHead(request) : this.#superNode.recordAuditHead(request);
 
-  /** Sends the next heartbeat now. */
-  hurry(): void {
+  sendHeartbeatNow(): void {
     this.#membership?.sendHeartbeatNow();
   }
 

@@ -99,7 +99,7 @@ export class Maintenance {
       hasPiecesToHandOver: () => coding.hasPiecesToHandOver,
       onSynced: () => {
         // Report the progress in a heartbeat now, and check that the fetched chunks are still needed by their files.
-        cluster.hurry();
+        cluster.sendHeartbeatNow();
         large.ownerChecks.checkHere();
       },
     }));

@@ -91,14 +91,14 @@ export class CachedAccessKeys {
   }
 
   /** Reconnects without waiting out the back-off, for a caller that has just reached a SuperNode. */
-  hurry(): void {
+  reconnectNow(): void {
     this.#skipPause.abort();
   }
 
   /** Stops following the SuperNode. Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort();
-    this.hurry();
+    this.reconnectNow();
     await this.#running;
     this.#becomeReady();
   }

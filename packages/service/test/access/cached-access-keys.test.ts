@@ -140,7 +140,7 @@ test("without a cache file, becomes ready on the SuperNode's first answer", asyn
   expect(logged.at(-1)).toContain("access.followed");
 });
 
-test("reconnects at once on hurry(), however long the SuperNode was down", async () => {
+test("reconnects at once on reconnectNow(), however long the SuperNode was down", async () => {
   const source = new Source();
   const keys = await open(source);
   await until("an attempt has failed", () => logged.length > 0);
@@ -148,7 +148,7 @@ test("reconnects at once on hurry(), however long the SuperNode was down", async
   source.publish(setOf(1, ["A"]));
   await settle();
   expect(keys.find("A")).toBeUndefined();
-  keys.hurry();
+  keys.reconnectNow();
   await until("the keys are there", () => keys.find("A") !== undefined);
 });
 

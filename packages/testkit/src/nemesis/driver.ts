@@ -1,6 +1,6 @@
 /**
- * Injects faults until time is up, in several concurrent loops ("lanes"). The `lasting` lane changes data or
- * membership, one fault at a time, and waits for each repair. The `transient` lanes inject faults of processes, links
+ * Injects faults until time is up, in several concurrent loops. The `lasting` loop changes data or
+ * membership, one fault at a time, and waits for each repair. The `transient` loops inject faults of processes, links
  * and disks, which may overlap. Usually, so few DataNodes are impaired at once that every file keeps its quorums.
  * Occasionally more are impaired, but only while no fault touches durable data.
  */
@@ -22,7 +22,7 @@ export interface DriverOptions {
   readonly onInjected: (fault: Fault) => void;
 }
 
-const transientLanes = 2;
+const transientLoops = 2;
 /** The fraction of faults that may impair so many nodes that some files lose their quorum. */
 const quorumLossShare = 0.08;
 /**
@@ -30,7 +30,7 @@ const quorumLossShare = 0.08;
  * measured.
  */
 const soloShare = 0.35;
-/** The pause between two faults of a lane. */
+/** The pause between two faults of a loop. */
 const gapMs = { least: 200, most: 1_800 } as const;
 const retryMs = 100;
 /** A fault that did not go as planned has tested nothing, so its kind is retried, at most this often per run. */
@@ -57,8 +57,8 @@ export class Driver {
   readonly #kindsInjected = new Set<string>();
   /** For each process, the time until which a fault that has ended still explains its exit. */
   readonly #mayExitUntilMs = new Map<Party, number>();
-  /** The lane whose next fault must run alone. */
-  #soloLane: object | undefined;
+  /** The loop whose next fault must run alone. */
+  #soloLoop: object | undefined;
   /**
    * Set if the cluster has failed to restore lost copies. The run then ends, because one more lost disk could destroy
    * data.
@@ -77,13 +77,13 @@ export class Driver {
   async run(forMs: number): Promise<void> {
     const { clock, kinds } = this.#options;
     this.#untilMs = clock.nowMs() + forMs;
-    const lanes = { transient: transientLanes, lasting: 1 };
+    const loopCounts = { transient: transientLoops, lasting: 1 };
     await Promise.all(
-      (["transient", "lasting"] as const).flatMap((lane) => {
-        const laneKinds = kinds.filter((kind) => kind.lane === lane);
-        if (laneKinds.length === 0) return [];
-        const shuffle = new WeightedShuffle(laneKinds, this.#options.tools.dice);
-        return Array.from({ length: lanes[lane] }, () => this.#runLane(shuffle));
+      (["transient", "lasting"] as const).flatMap((category) => {
+        const kindsInCategory = kinds.filter((kind) => kind.category === category);
+        if (kindsInCategory.length === 0) return [];
+        const shuffle = new WeightedShuffle(kindsInCategory, this.#options.tools.random);
+        return Array.from({ length: loopCounts[category] }, () => this.#runLoop(shuffle));
       }),
     );
   }
@@ -109,51 +109,51 @@ export class Driver {
     return this.#options.signal.aborted || this.#isDegraded || (this.#isTimeUp && this.kindsNotInjected.length === 0);
   }
 
-  async #runLane(shuffle: WeightedShuffle): Promise<void> {
+  async #runLoop(shuffle: WeightedShuffle): Promise<void> {
     const { tools, progress } = this.#options;
-    // A token that identifies this lane in `#soloLane`.
-    const lane = {};
+    // A token that identifies this loop in `#soloLoop`.
+    const loop = {};
     while (!this.#isOver) {
       const kind = shuffle.draw();
       // Once time is up, only the kinds that have not run yet are still injected.
       const shouldRun = !this.#isPaused && (!this.#isTimeUp || !this.#kindsInjected.has(kind.name));
       // With `--leader-kills`, no fault waits to run alone, so that leaders are also killed during joins and drains.
-      if (shouldRun && tools.leaderKills === 0 && tools.dice.chance(soloShare)) await this.#acquireSolo(lane);
+      if (shouldRun && tools.leaderKills === 0 && tools.random.chance(soloShare)) await this.#acquireSolo(loop);
       const plannedFault =
-        shouldRun && (this.#soloLane === undefined || this.#soloLane === lane) ? this.#plan(kind) : undefined;
+        shouldRun && (this.#soloLoop === undefined || this.#soloLoop === loop) ? this.#plan(kind) : undefined;
       if (!plannedFault) {
         if (!this.#kindsInjected.has(kind.name)) shuffle.postpone(kind);
-        this.#releaseSolo(lane);
+        this.#releaseSolo(loop);
         await this.#pause(retryMs);
         continue;
       }
       await progress.waitUntil(`this fault is over: ${plannedFault.fault.what}`, () =>
         this.#runFault(kind, plannedFault),
       );
-      this.#releaseSolo(lane);
-      await this.#pause(tools.pace * tools.dice.between(gapMs.least, gapMs.most));
+      this.#releaseSolo(loop);
+      await this.#pause(tools.timeScale * tools.random.between(gapMs.least, gapMs.most));
     }
   }
 
   /**
-   * Waits until no other fault is active, and blocks new faults until this lane's is over. Gives up after a short wait.
+   * Waits until no other fault is active, and blocks new faults until this loop's is over. Gives up after a short wait.
    */
-  async #acquireSolo(lane: object): Promise<void> {
-    if (this.#soloLane) return;
-    this.#soloLane = lane;
+  async #acquireSolo(loop: object): Promise<void> {
+    if (this.#soloLoop) return;
+    this.#soloLoop = loop;
     const { clock } = this.#options;
     const giveUpAt = clock.nowMs() + soloWaitMs;
     while (this.#activeFaults.size > 0 && clock.nowMs() < giveUpAt && !this.#isOver) await this.#pause(retryMs);
-    if (this.#activeFaults.size > 0) this.#releaseSolo(lane);
+    if (this.#activeFaults.size > 0) this.#releaseSolo(loop);
   }
 
-  #releaseSolo(lane: object): void {
-    if (this.#soloLane === lane) this.#soloLane = undefined;
+  #releaseSolo(loop: object): void {
+    if (this.#soloLoop === loop) this.#soloLoop = undefined;
   }
 
   #plan(kind: FaultKind): { readonly fault: Fault; readonly beyond: boolean } | undefined {
     const { tools } = this.#options;
-    const { bed, dice, replicas } = tools;
+    const { bed, random, replicas } = tools;
     const active = [...this.#activeFaults].map(({ fault }) => fault);
     const impaired = new Set(active.flatMap(({ impairs }) => impairs));
     const mayBeExiting = new Set(active.flatMap(({ mayExit }) => mayExit));
@@ -161,11 +161,11 @@ export class Driver {
       (party) => !impaired.has(party) && !mayBeExiting.has(party) && bed.node(party).member.running,
     );
     const toleratedFailures = toleratedFailuresOf(replicas);
-    const touchesDurableData = kind.lane === "lasting" || active.some(({ name }) => isDestructive(name));
-    const mayLoseQuorum = !touchesDurableData && kind.name !== "disk-full" && dice.chance(quorumLossShare);
+    const touchesDurableData = kind.category === "lasting" || active.some(({ name }) => isDestructive(name));
+    const mayLoseQuorum = !touchesDurableData && kind.name !== "disk-full" && random.chance(quorumLossShare);
     // Normally, a fault may impair one more node, and only if a majority quorum still tolerates that.
     const impairedMax = mayLoseQuorum
-      ? 1 + dice.below(healthy.length)
+      ? 1 + random.below(healthy.length)
       : Math.min(1, Math.max(0, toleratedFailures - impaired.size));
     const fault = kind.plan(tools, { healthy, impairedMax });
     return fault && { fault, beyond: impaired.size + fault.impairs.length > toleratedFailures };
@@ -195,7 +195,7 @@ export class Driver {
       healedAt = clock.nowMs();
       await untilServing();
       servedAt = clock.nowMs();
-      if (kind.lane === "lasting") {
+      if (kind.category === "lasting") {
         await this.#untilInSync();
         syncedAt = clock.nowMs();
       }
@@ -204,7 +204,7 @@ export class Driver {
       if (error.code !== "cancelled") trouble = error.message;
       // Whatever went wrong, this fault must be gone before the next one starts.
       if (!isHealing) await fault.heal().catch(() => undefined);
-      if (kind.lane === "lasting" && trouble !== undefined)
+      if (kind.category === "lasting" && trouble !== undefined)
         await this.#untilInSync().catch(() => (this.#isDegraded = true));
     } finally {
       this.#activeFaults.delete(entry);
@@ -259,21 +259,21 @@ function isDestructive(name: Fault["name"]): boolean {
 /** Yields fault kinds in random order: each once in the first round, then as often as its weight says. */
 class WeightedShuffle {
   readonly #kinds: readonly FaultKind[];
-  readonly #dice: FaultTools["dice"];
+  readonly #random: FaultTools["random"];
   #remainingKinds: FaultKind[];
   #postponed: FaultKind[] = [];
 
-  constructor(kinds: readonly FaultKind[], dice: FaultTools["dice"]) {
+  constructor(kinds: readonly FaultKind[], random: FaultTools["random"]) {
     this.#kinds = kinds;
-    this.#dice = dice;
-    this.#remainingKinds = dice.shuffled(kinds);
+    this.#random = random;
+    this.#remainingKinds = random.shuffled(kinds);
   }
 
   draw(): FaultKind {
     const next = this.#remainingKinds.pop();
     if (next) return next;
     const all = this.#kinds.flatMap((kind) => Array.from({ length: kind.weight }, () => kind));
-    this.#remainingKinds = this.#dice.shuffled([...all, ...this.#postponed]);
+    this.#remainingKinds = this.#random.shuffled([...all, ...this.#postponed]);
     this.#postponed = [];
     return this.draw();
   }

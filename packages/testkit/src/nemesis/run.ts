@@ -9,7 +9,7 @@ import { findViolations, type Violation } from "./audit/violations.js";
 import { ClusterHealth } from "./bed/health.js";
 import { TestBed } from "./bed/test-bed.js";
 import { Driver } from "./driver.js";
-import { Dice } from "./faults/dice.js";
+import { RandomChoices } from "./faults/random-choices.js";
 import { kindsOf } from "./faults/kinds.js";
 import { writeColdFiles } from "./load/cold-files.js";
 import { ControlLoad } from "./load/control-load.js";
@@ -45,9 +45,9 @@ const narrowBucket = "narrow";
 /** A bucket that always keeps N copies, since the fault `scheme` changes only the main bucket. */
 const copiesBucket = "copies";
 const operationTimeoutMs = 10_000;
-/** Runs shorter than this scale their fault durations by `shortRunPace`. */
-const fullPaceMinutes = 3;
-const shortRunPace = 0.4;
+/** Runs shorter than this scale their fault durations by `shortRunTimeScale`. */
+const fullScaleMinutes = 3;
+const shortRunTimeScale = 0.4;
 /** Long enough for upload leases to expire and for the next sweep to find them. */
 const chunksTimeoutMs = 150_000;
 /** Shorter runs skip the check for leaked chunks, and use shorter upload leases. */
@@ -247,8 +247,8 @@ class Run {
   async injectFaults(): Promise<void> {
     const { config, faultNames, machine, printLine } = this.#options;
     const { bed, admin, health, clientPool } = this.#startedComponents();
-    const dice = new Dice(this.#random);
-    const pace = config.minutes < fullPaceMinutes ? shortRunPace : 1;
+    const random = new RandomChoices(this.#random);
+    const timeScale = config.minutes < fullScaleMinutes ? shortRunTimeScale : 1;
     const kinds = kindsOf(faultNames);
     const driver = new Driver({
       kinds,
@@ -262,8 +262,8 @@ class Run {
           admin,
           bucket,
           health,
-          dice,
-          pace,
+          random,
+          timeScale,
           clients: config.clients + config.gateways,
           clock: this.#clock,
           disks: machine.disks,

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "@jest/globals";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { Driver } from "../../src/nemesis/driver.js";
-import { Dice } from "../../src/nemesis/faults/dice.js";
+import { RandomChoices } from "../../src/nemesis/faults/random-choices.js";
 import type { Fault, FaultTools } from "../../src/nemesis/faults/fault.js";
 import { Progress } from "../../src/nemesis/progress.js";
 
@@ -20,9 +20,15 @@ async function afterFault(parts: Partial<Fault>) {
     heal: nothing,
     ...parts,
   };
-  const tools = { bed: { dataNodes: [] }, dice: new Dice(systemRandom()), replicas: 3, leaderKills: 0, pace: 0 };
+  const tools = {
+    bed: { dataNodes: [] },
+    random: new RandomChoices(systemRandom()),
+    replicas: 3,
+    leaderKills: 0,
+    timeScale: 0,
+  };
   const driver = new Driver({
-    kinds: [{ name: "disk-full", lane: "transient", weight: 1, plan: () => fault }],
+    kinds: [{ name: "disk-full", category: "transient", weight: 1, plan: () => fault }],
     tools: tools as unknown as FaultTools,
     clock: { ...systemClock(), nowMs: () => time.nowMs },
     signal: new AbortController().signal,
@@ -60,13 +66,13 @@ test("faults pause until a slow repair has finished, and then resume", async () 
       state.isRepaired = true;
     },
   };
-  const dice = { shuffled: (kinds) => [...kinds], chance: () => false, between: () => 0 };
+  const random = { shuffled: (kinds) => [...kinds], chance: () => false, between: () => 0 };
   const driver = new Driver({
     kinds: [
-      { name: "kill", lane: "transient", weight: 1, plan: () => ({ ...fault, name: "kill" }) },
-      { name: "join", lane: "lasting", weight: 1, plan: () => ({ ...fault, name: "join" }) },
+      { name: "kill", category: "transient", weight: 1, plan: () => ({ ...fault, name: "kill" }) },
+      { name: "join", category: "lasting", weight: 1, plan: () => ({ ...fault, name: "join" }) },
     ],
-    tools: { bed: { dataNodes: [] }, dice, health, replicas: 3, leaderKills: 0, pace: 0 },
+    tools: { bed: { dataNodes: [] }, random, health, replicas: 3, leaderKills: 0, timeScale: 0 },
     // Runs a hundred times as fast.
     clock: { ...clock, after: (ms, callback) => clock.after(ms / 100, callback) },
     signal: stop.signal,

@@ -97,7 +97,7 @@ export class NodeAccess {
 
   /** Fetches the keys at once if the connection to the SuperNode was lost, since they may have changed meanwhile. */
   refreshKeys(): void {
-    this.#keys?.hurry();
+    this.#keys?.reconnectNow();
   }
 
   /** Idempotent. */

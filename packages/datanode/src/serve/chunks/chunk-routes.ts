@@ -52,7 +52,7 @@ import {
 } from "../../store/chunks/chunk-wire.js";
 import { WriteCall } from "./write-call.js";
 import { checkRanges } from "../../store/chunks/retention/chunk-set.js";
-import { tooManyUnderWay } from "../../store/chunks/too-many-under-way.js";
+import { queueFullRefusal } from "../../store/chunks/queue-full-refusal.js";
 import type { ChunkFetch } from "../large-files/fetch/chunk-fetch.js";
 import type { ChunkAssembler } from "../coding/chunk-assembler.js";
 import type { PiecePeers } from "../coding/piece-peers.js";
@@ -131,7 +131,7 @@ class ChunkService {
   readonly #queries = new Semaphore({
     unitsMax: queriedChunksMax,
     waitingMax: queriesWaitingMax,
-    refusal: tooManyUnderWay("chunk queries", retryAfterMs),
+    refusal: queueFullRefusal("chunk queries", retryAfterMs),
   });
 
   constructor(options: ChunkRoutesOptions) {
@@ -322,7 +322,7 @@ function isNodeCall(call: CallContext): boolean {
 }
 
 function readLimit(): Semaphore {
-  const refusal = tooManyUnderWay("chunk reads", retryAfterMs);
+  const refusal = queueFullRefusal("chunk reads", retryAfterMs);
   return new Semaphore({ unitsMax: readsMax, waitingMax: readsWaitingMax, refusal });
 }
 

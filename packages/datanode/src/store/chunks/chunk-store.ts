@@ -292,7 +292,7 @@ export class ChunkStore {
    * Whether this node knows of a chosen version of the file. The node remembers that as long as it has any of the
    * file's chunks.
    */
-  wasNamed(owner: FileOwner): boolean {
+  knowsChosenVersion(owner: FileOwner): boolean {
     return this.knownVersionCounter(owner) > 0;
   }
 

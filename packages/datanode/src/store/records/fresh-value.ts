@@ -19,7 +19,7 @@ export interface AcceptContext {
  * Why a new value is refused, if it is. Deletes and repeated votes for existing values are always allowed, since they
  * need no new space.
  */
-export function refusalOfFresh(request: ReplicaRequest, context: AcceptContext): ReplicaReply | undefined {
+export function refusalOfNewValue(request: ReplicaRequest, context: AcceptContext): ReplicaReply | undefined {
   const { isFull, wallMs, manifestAgeMaxMs } = context;
   // An ACCEPT without `next` (a ballot promised along with the vote) moves an existing value to a new replica group.
   if (request.kind !== "accept" || !request.next || request.value.kind !== "live") return undefined;

@@ -1,6 +1,6 @@
 import type { Clock, ErrorCode, ReplicaReply, ReplicaRequest } from "@quorumfs/core";
 import { assignmentAt } from "@quorumfs/core";
-import { manifestAgeMaxMsDefault, refusalOfFresh } from "../../store/records/fresh-value.js";
+import { manifestAgeMaxMsDefault, refusalOfNewValue } from "../../store/records/fresh-value.js";
 import type { ReplicaTarget } from "../../store/records/messages.js";
 import type { VoteBatches } from "../../store/records/vote-batches.js";
 import type { ReplicaContext } from "./replica-context.js";
@@ -73,7 +73,7 @@ export class VoteAdmission {
   #refusalOfNewValue(request: ReplicaRequest): ReplicaReply | undefined {
     if (request.kind !== "accept") return undefined;
     const { clock, isFull, manifestAgeMaxMs = manifestAgeMaxMsDefault } = this.#options;
-    return refusalOfFresh(request, { isFull: isFull?.() ?? false, wallMs: clock.wallMs(), manifestAgeMaxMs });
+    return refusalOfNewValue(request, { isFull: isFull?.() ?? false, wallMs: clock.wallMs(), manifestAgeMaxMs });
   }
 }
 

@@ -2,34 +2,34 @@
 import { existsSync } from "node:fs";
 import { open, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { Dice } from "../faults/dice.js";
+import type { RandomChoices } from "../faults/random-choices.js";
 
 /** Corrupts files in the data directory of one DataNode. */
 export interface Disks {
   /** Flips bits in chunk files. The node may be running. @returns how many were flipped */
-  flipInChunks(directory: string, bits: number, dice: Dice): Promise<number>;
+  flipInChunks(directory: string, bits: number, random: RandomChoices): Promise<number>;
   /** Flips one bit in a tree page and one in the journal. The node must be stopped. */
-  flipInStore(directory: string, dice: Dice): Promise<number>;
+  flipInStore(directory: string, random: RandomChoices): Promise<number>;
 }
 
 const nonChunkNames = /^(LOCK|quarantine|drafts?)$/;
 
 export const disks: Disks = {
-  flipInChunks: async (directory, bits, dice) => {
+  flipInChunks: async (directory, bits, random) => {
     const files = await filesBelow(join(directory, "chunks"));
     let flipCount = 0;
-    for (const file of dice.shuffled(files).slice(0, bits)) flipCount += await flipRandomBit(file, dice);
+    for (const file of random.shuffled(files).slice(0, bits)) flipCount += await flipRandomBit(file, random);
     return flipCount;
   },
-  flipInStore: async (directory, dice) => {
+  flipInStore: async (directory, random) => {
     // An encrypted store keeps its pages in a subdirectory, and only a notice at the usual path.
     const encryptedDirectory = join(directory, "records", "encrypted");
     let flipCount = await flipRandomBit(
       join(existsSync(encryptedDirectory) ? encryptedDirectory : join(directory, "records"), "data.mdb"),
-      dice,
+      random,
     );
-    const journal = dice.pick(["journal-0", "journal-1"]);
-    if (journal !== undefined) flipCount += await flipRandomBit(join(directory, "records", journal), dice);
+    const journal = random.pick(["journal-0", "journal-1"]);
+    if (journal !== undefined) flipCount += await flipRandomBit(join(directory, "records", journal), random);
     return flipCount;
   },
 };
@@ -42,16 +42,16 @@ async function filesBelow(directory: string): Promise<readonly string[]> {
 }
 
 /** Flips a random bit of a file. Returns the number of flips: 0 if the file is empty or gone. */
-async function flipRandomBit(path: string, dice: Dice): Promise<number> {
+async function flipRandomBit(path: string, random: RandomChoices): Promise<number> {
   try {
     const { size } = await stat(path);
     if (size === 0) return 0;
     const file = await open(path, "r+");
     try {
-      const offset = dice.below(size);
+      const offset = random.below(size);
       const byte = Buffer.alloc(1);
       await file.read(byte, 0, 1, offset);
-      byte.writeUInt8(byte.readUInt8(0) ^ (1 << dice.below(8)));
+      byte.writeUInt8(byte.readUInt8(0) ^ (1 << random.below(8)));
       await file.write(byte, 0, 1, offset);
       return 1;
     } finally {

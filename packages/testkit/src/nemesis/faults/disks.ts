@@ -1,11 +1,4 @@
-/**
- * Disk faults: full disks, lost data and corruption.
- *
- * A `lane` here is a class of faults, not an RPC stream. `transient` faults touch no durable data. `lasting` ones do,
- * so they run one at a time, and each is repaired before the next.
- *
- * `bed` is the cluster under test, and `dice` the source of random choices. `pace` shortens faults in short runs.
- */
+/** Disk faults: full disks, lost data and corruption. */
 import { insertDisk, pullDisk } from "../adapters/node-files.js";
 import { fillVolume, freeVolume } from "../adapters/volumes.js";
 import type { DisksMachine } from "../bed/test-bed.js";
@@ -19,22 +12,22 @@ const lateExitMs = 3000;
 
 export const diskFull: FaultKind = {
   name: "disk-full",
-  lane: "transient",
+  category: "transient",
   weight: 3,
   plan: (tools, targets) => {
-    const { dice, bed, pace } = tools;
+    const { random, bed, timeScale } = tools;
     const node = pickHealthy(tools, targets);
     if (node === undefined || !bed.node(node).hasVolume) return undefined;
     const { directory } = bed.node(node).member;
     // A nearly full node rejects new content. A completely full one rejects every write and may exit.
-    const fillsCompletely = dice.chance(0.6);
+    const fillsCompletely = random.chance(0.6);
     return {
       name: "disk-full",
       what: `disk of DataNode ${node} ${fillsCompletely ? "full to the last byte" : "nearly full"}`,
       impairs: [node],
       mayExit: [node],
       lateExitMs: fillsCompletely ? lateExitMs : 0,
-      holdMs: pace * dice.between(1_000, 5_000),
+      holdMs: timeScale * random.between(1_000, 5_000),
       inject: () => fillVolume(directory, fillsCompletely ? 0 : 4 * 2 ** 20),
       heal: async () => {
         await freeVolume(directory);
@@ -49,14 +42,14 @@ const bitsMax = 120;
 
 export const bitFlip: FaultKind = {
   name: "bit-flip",
-  lane: "lasting",
+  category: "lasting",
   weight: 4,
   plan: (tools, targets) => {
-    const { dice, bed, disks, health, pace } = tools;
+    const { random, bed, disks, health, timeScale } = tools;
     const node = pickHealthy(tools, targets);
     if (node === undefined) return undefined;
     const { directory } = bed.node(node).member;
-    const stopsNode = dice.chance(0.6);
+    const stopsNode = random.chance(0.6);
     let flipCount = 0;
     return {
       name: "bit-flip",
@@ -64,17 +57,17 @@ export const bitFlip: FaultKind = {
       impairs: [node],
       // A node refuses to start with a store that is beyond repair, and is then treated as having lost its disk.
       mayExit: [node],
-      holdMs: pace * dice.between(100, 1_000),
+      holdMs: timeScale * random.between(100, 1_000),
       count: () => flipCount,
       inject: async () => {
-        const bits = 1 + dice.below(bitsMax);
+        const bits = 1 + random.below(bitsMax);
         if (!stopsNode) {
-          flipCount += await disks.flipInChunks(directory, bits, dice);
+          flipCount += await disks.flipInChunks(directory, bits, random);
           return;
         }
         await bed.stop(node);
-        flipCount += await disks.flipInChunks(directory, bits, dice);
-        flipCount += await disks.flipInStore(directory, dice);
+        flipCount += await disks.flipInChunks(directory, bits, random);
+        flipCount += await disks.flipInStore(directory, random);
       },
       heal: async () => {
         if (await startOrWipe(tools, node)) await health.scrubAndRepair(bed.node(node).address);
@@ -85,27 +78,27 @@ export const bitFlip: FaultKind = {
 
 export const loseDisk: FaultKind = {
   name: "lose-disk",
-  lane: "lasting",
+  category: "lasting",
   weight: 2,
   plan: (tools, targets) => {
-    const { dice, bed, clock, health, pace } = tools;
+    const { random, bed, clock, health, timeScale } = tools;
     const node = pickHealthy(tools, targets);
     if (node === undefined) return undefined;
     const { address } = bed.node(node);
-    const rolledBack = dice.chance(0.5);
+    const rolledBack = random.chance(0.5);
     return {
       name: "lose-disk",
       what: rolledBack ? `DataNode ${node} rolled back to an old copy of its disk` : `disk of DataNode ${node} emptied`,
       impairs: [node],
       mayExit: [node],
-      holdMs: pace * dice.between(200, 2_000),
+      holdMs: timeScale * random.between(200, 2_000),
       inject: async () => {
         if (rolledBack) {
           await bed.stop(node);
           const copy = await bed.copyOut(node);
           await bed.start(node);
           // Long enough for the node to accept writes that the copy lacks.
-          await new Promise<void>((resolve) => void clock.after(pace * 4_000, resolve));
+          await new Promise<void>((resolve) => void clock.after(timeScale * 4_000, resolve));
           await bed.kill(node);
           await bed.copyIn(node, copy);
         } else {
@@ -125,10 +118,10 @@ export const loseDisk: FaultKind = {
 /** A machine with `--disks` joins, loses one disk while running, gets a new one as the manual describes, and leaves. */
 export const swapDisk: FaultKind = {
   name: "swap-disk",
-  lane: "lasting",
+  category: "lasting",
   weight: 1,
   plan: (tools, targets) => {
-    const { dice, bed, admin, health, pace } = tools;
+    const { random, bed, admin, health, timeScale } = tools;
     // The disk counts toward the limit on impaired nodes, so reserve a healthy node and keep other faults away from it.
     const reservedNode = pickHealthy(tools, targets);
     if (reservedNode === undefined) return undefined;
@@ -138,7 +131,7 @@ export const swapDisk: FaultKind = {
       what: "a machine with two disks joins, one of them dies and is swapped, and the machine leaves",
       impairs: [reservedNode],
       mayExit: [],
-      holdMs: pace * dice.between(200, 5_000),
+      holdMs: timeScale * random.between(200, 5_000),
       inject: async () => {
         machine = await bed.addDisksMachine();
         await bed.startMember(machine.member);

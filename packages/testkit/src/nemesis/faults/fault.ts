@@ -7,7 +7,7 @@ import type { TestBed } from "../bed/test-bed.js";
 import type { ControlLoad } from "../load/control-load.js";
 import type { ClientPool } from "../load/client-pool.js";
 import type { FaultName } from "../options.js";
-import type { Dice } from "./dice.js";
+import type { RandomChoices } from "./random-choices.js";
 
 /** A planned fault, which can be injected and healed. */
 export interface Fault {
@@ -48,10 +48,10 @@ export interface FaultTools {
   readonly bucket: string;
   readonly health: ClusterHealth;
   readonly disks: Disks;
-  readonly dice: Dice;
+  readonly random: RandomChoices;
   readonly clock: Clock;
   /** Scales durations: below 1 in short runs, otherwise 1. */
-  readonly pace: number;
+  readonly timeScale: number;
   readonly initialNodes: number;
   readonly replicas: number;
 }
@@ -70,8 +70,8 @@ export interface FaultKind {
    * A `transient` fault touches no durable data. `lasting` faults change data or membership, so they run one at a time,
    * and each is repaired before the next.
    */
-  readonly lane: "transient" | "lasting";
-  /** How often this kind is picked, relative to the others in its lane. */
+  readonly category: "transient" | "lasting";
+  /** How often this kind is picked, relative to the others in its category. */
   readonly weight: number;
   /** Returns undefined if the fault is not possible right now. */
   plan(tools: FaultTools, targets: FaultTargets): Fault | undefined;

@@ -7,20 +7,20 @@ const faultyGateways = new WeakSet<ProcessMember>();
 /** Kills or pauses an S3 gateway while it serves requests. */
 export const gateway: FaultKind = {
   name: "gateway",
-  lane: "transient",
+  category: "transient",
   weight: 4,
-  plan: ({ bed, dice, pace }) => {
+  plan: ({ bed, random, timeScale }) => {
     const healthy = bed.gateways.filter((candidate) => candidate.running && !faultyGateways.has(candidate));
-    const member = dice.pick(healthy);
+    const member = random.pick(healthy);
     // With several gateways, keep one up: clients that cannot connect at all test nothing.
     if (!member || (healthy.length === 1 && bed.gateways.length > 1)) return undefined;
-    const kills = dice.chance(0.75);
+    const kills = random.chance(0.75);
     return {
       name: "gateway",
       what: `${kills ? "kill -9" : "SIGSTOP"} of S3 gateway ${bed.gateways.indexOf(member) + 1}`,
       impairs: [],
       mayExit: [],
-      holdMs: pace * dice.between(100, 4_000),
+      holdMs: timeScale * random.between(100, 4_000),
       inject: async () => {
         faultyGateways.add(member);
         if (kills) await bed.killMember(member);

@@ -44,7 +44,7 @@ const leaderFaults = [
 
 /** Cycles through the leader faults, so that even a short run covers them all. */
 export function leaderFault(tools: FaultTools, control: ControlLoad): Fault | undefined {
-  const { bed, admin, health, dice, pace, leaderKills } = tools;
+  const { bed, admin, health, random, timeScale, leaderKills } = tools;
   if (control.isLeaderFaulty) return undefined;
   const chosenFault =
     leaderKills > 0 ? kill : (leaderFaults[control.report.takeoversMs.length % leaderFaults.length] ?? kill);
@@ -54,7 +54,7 @@ export function leaderFault(tools: FaultTools, control: ControlLoad): Fault | un
     what: chosenFault.what,
     impairs: [],
     mayExit: [],
-    holdMs: chosenFault === kill ? 0 : pace * dice.between(0, 3_000),
+    holdMs: chosenFault === kill ? 0 : timeScale * random.between(0, 3_000),
     inject: async () => {
       control.isLeaderFaulty = true;
       let leader: Party = "supernode";

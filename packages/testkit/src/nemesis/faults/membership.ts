@@ -11,7 +11,7 @@ export function fewestNodes({ initialNodes, replicas }: FaultTools): number {
 
 export const join: FaultKind = {
   name: "join",
-  lane: "lasting",
+  category: "lasting",
   weight: 4,
   plan: ({ bed, health, initialNodes }) => {
     if (bed.dataNodes.length >= initialNodes + nodeCountDriftMax) return undefined;
@@ -38,11 +38,11 @@ export const join: FaultKind = {
 
 export const drain: FaultKind = {
   name: "drain",
-  lane: "lasting",
+  category: "lasting",
   weight: 4,
   plan: (tools, targets) => {
-    const { bed, dice, health } = tools;
-    const node = dice.pick(targets.healthy);
+    const { bed, random, health } = tools;
+    const node = random.pick(targets.healthy);
     if (bed.dataNodes.length <= fewestNodes(tools) || node === undefined) return undefined;
     return {
       name: "drain",
@@ -65,7 +65,7 @@ export const drain: FaultKind = {
  */
 export const resize: FaultKind = {
   name: "resize",
-  lane: "lasting",
+  category: "lasting",
   weight: 2,
   plan: ({ bed, health, replicas }) => {
     const largerReplicas = Math.min(replicas + 2, bed.dataNodes.length);

@@ -6,15 +6,15 @@ import { namesOf, pickHealthy } from "./processes.js";
 
 export const partition: FaultKind = {
   name: "partition",
-  lane: "transient",
+  category: "transient",
   weight: 4,
   plan: (tools, targets) => {
-    const { dice, bed } = tools;
-    const isolated = dice.shuffled(targets.healthy).slice(0, targets.impairedMax);
+    const { random, bed } = tools;
+    const isolated = random.shuffled(targets.healthy).slice(0, targets.impairedMax);
     if (isolated.length === 0) return undefined;
     const others = bed.dataNodes.filter((party) => !isolated.includes(party));
     // Cut the node off from the other DataNodes, from everything, from the SuperNodes or from the clients.
-    const from = dice.pick<readonly Party[]>([
+    const from = random.pick<readonly Party[]>([
       others,
       [...others, ...bed.superNodes, "client"],
       [...others, ...bed.superNodes, "client"],
@@ -22,12 +22,12 @@ export const partition: FaultKind = {
       ["client"],
     ]);
     if (!from) return undefined;
-    const passage = dice.chance(0.6) ? ("held" as const) : ("broken" as const);
+    const passage = random.chance(0.6) ? ("held" as const) : ("broken" as const);
     return linkFault(tools, {
       name: "partition",
       what: `${namesOf(isolated)} cut off from ${namesOf(from)}, connections ${passage}`,
       impairs: isolated,
-      holdMs: tools.pace * dice.between(300, 6_000),
+      holdMs: tools.timeScale * random.between(300, 6_000),
       rules: [
         { from: isolated, to: from, passage },
         { from, to: isolated, passage },
@@ -38,26 +38,26 @@ export const partition: FaultKind = {
 
 export const oneWay: FaultKind = {
   name: "one-way",
-  lane: "transient",
+  category: "transient",
   weight: 3,
   plan: (tools, targets) => {
-    const { dice, bed } = tools;
+    const { random, bed } = tools;
     const node = pickHealthy(tools, targets);
     if (node === undefined) return undefined;
     const others = bed.dataNodes.filter((party) => party !== node);
-    const partners = dice.pick<readonly Party[]>([
+    const partners = random.pick<readonly Party[]>([
       others,
       [...others, ...bed.superNodes, "client"],
       ["client"],
       bed.superNodes,
     ]);
     if (!partners) return undefined;
-    const [from, to] = dice.chance(0.5) ? [[node], partners] : [partners, [node]];
+    const [from, to] = random.chance(0.5) ? [[node], partners] : [partners, [node]];
     return linkFault(tools, {
       name: "one-way",
       what: `traffic blocked from ${namesOf(from)} to ${namesOf(to)}`,
       impairs: [node],
-      holdMs: tools.pace * dice.between(300, 6_000),
+      holdMs: tools.timeScale * random.between(300, 6_000),
       rules: [{ from, to, passage: "held" }],
     });
   },
@@ -65,17 +65,17 @@ export const oneWay: FaultKind = {
 
 export const slow: FaultKind = {
   name: "slow",
-  lane: "transient",
+  category: "transient",
   weight: 2,
   plan: (tools, targets: FaultTargets) => {
-    const { dice, bed } = tools;
+    const { random, bed } = tools;
     // A slow node does not count as impaired. Pick a healthy one, since the delay would not show on an impaired one.
-    const node = dice.pick(targets.healthy);
+    const node = random.pick(targets.healthy);
     if (node === undefined) return undefined;
     const peers: readonly Party[] = [...bed.dataNodes.filter((party) => party !== node), ...bed.superNodes, "client"];
-    const slowdown = dice.chance(0.6)
-      ? { delayMs: dice.between(20, 400) }
-      : { bytesPerSecond: Math.round(dice.between(50_000, 1_000_000)) };
+    const slowdown = random.chance(0.6)
+      ? { delayMs: random.between(20, 400) }
+      : { bytesPerSecond: Math.round(random.between(50_000, 1_000_000)) };
     const description =
       "delayMs" in slowdown
         ? `delayed by ${Math.round(slowdown.delayMs)} ms`
@@ -84,7 +84,7 @@ export const slow: FaultKind = {
       name: "slow",
       what: `traffic to and from ${namesOf([node])} ${description}`,
       impairs: [],
-      holdMs: tools.pace * dice.between(1_000, 7_000),
+      holdMs: tools.timeScale * random.between(1_000, 7_000),
       rules: [
         { from: [node], to: peers, ...slowdown },
         { from: peers, to: [node], ...slowdown },

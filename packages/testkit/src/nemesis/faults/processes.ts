@@ -1,10 +1,4 @@
-/**
- * Process faults: kills and pauses. They touch no durable data, so they are scheduled in the `transient` lane. (A lane
- * here is a class of faults, not an RPC stream.)
- *
- * `bed` is the cluster under test, and `dice` the source of random choices. `pace` shortens faults in short runs.
- * `impairedMax` is how many more DataNodes may be made unavailable right now.
- */
+/** Process faults: kills and pauses. They touch no durable data. */
 import { type Party, partyName } from "@quorumfs/local-cluster";
 import type { Fault, FaultKind, FaultTools, FaultTargets } from "./fault.js";
 import { leaderFault } from "./leader.js";
@@ -14,49 +8,49 @@ const clientShare = 0.2;
 
 export const kill: FaultKind = {
   name: "kill",
-  lane: "transient",
+  category: "transient",
   weight: 8,
   plan: (tools, targets) => {
-    const { clientPool, dice, clients, pace } = tools;
-    const holdMs = pace * dice.between(100, 4_000);
-    if (dice.chance(clientShare)) {
-      const slot = dice.below(clients);
+    const { clientPool, random, clients, timeScale } = tools;
+    const holdMs = timeScale * random.between(100, 4_000);
+    if (random.chance(clientShare)) {
+      const slot = random.below(clients);
       return {
         ...{ name: "kill", what: `kill -9 of client ${slot + 1}`, impairs: [], mayExit: [], holdMs },
         inject: () => clientPool.kill(slot),
         heal: async () => clientPool.replace(slot),
       };
     }
-    const victims = dice.shuffled(targets.healthy).slice(0, targets.impairedMax);
+    const victims = random.shuffled(targets.healthy).slice(0, targets.impairedMax);
     return victims.length === 0 ? undefined : killFault(tools, "kill", victims, holdMs);
   },
 };
 
 export const pause: FaultKind = {
   name: "pause",
-  lane: "transient",
+  category: "transient",
   weight: 4,
   plan: (tools, targets) => {
-    const { dice, pace } = tools;
-    const victims = dice.shuffled(targets.healthy).slice(0, targets.impairedMax);
+    const { random, timeScale } = tools;
+    const victims = random.shuffled(targets.healthy).slice(0, targets.impairedMax);
     // Short pauses go unnoticed; long ones exceed every vote and membership timeout.
-    const holdMs = pace * (dice.chance(0.4) ? dice.between(50, 600) : dice.between(600, 7_000));
+    const holdMs = timeScale * (random.chance(0.4) ? random.between(50, 600) : random.between(600, 7_000));
     return victims.length === 0 ? undefined : pauseFault(tools, "pause", victims, holdMs);
   },
 };
 
 export const superNode: FaultKind = {
   name: "supernode",
-  lane: "transient",
+  category: "transient",
   weight: 4,
   plan: (tools) => {
-    const { dice, pace, bed, control } = tools;
+    const { random, timeScale, bed, control } = tools;
     // `control` is set only if there are several SuperNodes.
     if (control) return leaderFault(tools, control);
     const { member } = bed.node("supernode");
     if (!member.running || member.paused) return undefined;
-    const holdMs = pace * dice.between(200, 5_000);
-    return dice.chance(0.75)
+    const holdMs = timeScale * random.between(200, 5_000);
+    return random.chance(0.75)
       ? killFault(tools, "supernode", ["supernode"], holdMs)
       : pauseFault(tools, "supernode", ["supernode"], holdMs);
   },
@@ -94,6 +88,6 @@ export function namesOf(parties: readonly Party[]): string {
   return parties.map(partyName).join(" and ");
 }
 
-export function pickHealthy({ dice }: FaultTools, targets: FaultTargets): number | undefined {
-  return targets.impairedMax === 0 ? undefined : dice.pick(targets.healthy);
+export function pickHealthy({ random }: FaultTools, targets: FaultTargets): number | undefined {
+  return targets.impairedMax === 0 ? undefined : random.pick(targets.healthy);
 }

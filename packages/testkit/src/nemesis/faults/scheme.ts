@@ -7,20 +7,20 @@ import { fewestNodes } from "./membership.js";
 const schemes = ["2x", "2+1", "2+2", "4+2"];
 
 /**
- * Changes the scheme twice, so that the second conversion starts before the first has finished. The fault runs in a
- * `transient` lane and waits for neither conversion, so that they overlap with lost disks and layout changes.
+ * Changes the scheme twice, so that the second conversion starts before the first has finished. The fault counts as
+ * `transient` and waits for neither conversion, so that they overlap with lost disks and layout changes.
  */
 export const scheme: FaultKind = {
   name: "scheme",
-  lane: "transient",
+  category: "transient",
   weight: 2,
   plan: (tools) => {
-    const { admin, bucket, dice, health, pace, initialNodes } = tools;
+    const { admin, bucket, random, health, timeScale, initialNodes } = tools;
     // A scheme needs one DataNode per shard, even after all drains.
     const nodes = Math.min(initialNodes, fewestNodes(tools));
-    const [first, second] = dice.shuffled(schemes.filter((name) => widthOf(parseScheme(name)) <= nodes));
+    const [first, second] = random.shuffled(schemes.filter((name) => widthOf(parseScheme(name)) <= nodes));
     // "default" returns the bucket to N copies.
-    const interimScheme = dice.chance(0.4) ? "default" : first;
+    const interimScheme = random.chance(0.4) ? "default" : first;
     if (interimScheme === undefined || second === undefined) return undefined;
     const setScheme = (to: string) =>
       health.until(`the scheme is ${to}`, async () => {
@@ -32,7 +32,7 @@ export const scheme: FaultKind = {
       what: `large files are converted to ${interimScheme}, and then to ${second}`,
       impairs: [],
       mayExit: [],
-      holdMs: pace * dice.between(100, 5_000),
+      holdMs: timeScale * random.between(100, 5_000),
       inject: () => setScheme(interimScheme),
       heal: () => setScheme(second),
     };

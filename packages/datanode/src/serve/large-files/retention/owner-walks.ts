@@ -36,7 +36,7 @@ const busyPausesMax = 20;
 const pagePauseMs = 10;
 
 export interface OwnerWalksOptions {
-  readonly chunks: Pick<ChunkStore, "keep" | "release" | "lapsedUploads" | "owners" | "wasNamed">;
+  readonly chunks: Pick<ChunkStore, "keep" | "release" | "lapsedUploads" | "owners" | "knowsChosenVersion">;
   readonly replica: Pick<LocalReplica, "scans">;
   /** Finds the chunks that a file needs now: `read` by a quorum read, `settle` by an identity round. */
   readonly current: Pick<NeededChunks, "read" | "settle">;
@@ -110,8 +110,7 @@ export class OwnerWalks {
   /** If a deleted file's tombstone was collected, writes a new one. A file that never existed is left alone. */
   async #renewTombstone(file: FileRequest, signal: AbortSignal): Promise<FileChunks | undefined> {
     const { chunks, current } = this.#options;
-    // `wasNamed`: this node has heard of a chosen version, so the file did exist.
-    if (!chunks.wasNamed({ bucket: file.bucket.id, path: file.path })) return undefined;
+    if (!chunks.knowsChosenVersion({ bucket: file.bucket.id, path: file.path })) return undefined;
     return current.settle({ ...file, orTombstone: true }, signal);
   }
 

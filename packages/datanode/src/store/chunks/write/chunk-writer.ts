@@ -20,7 +20,7 @@ import type { ChunkFileReader } from "../read/chunk-file-reader.js";
 import type { ChunkRow } from "../chunk-rows.js";
 import type { ChunkContent, ChunkWrite } from "../chunk.js";
 import type { DiskSpace } from "./disk-space.js";
-import { tooManyUnderWay } from "../too-many-under-way.js";
+import { queueFullRefusal } from "../queue-full-refusal.js";
 import type { UploadLeases } from "../retention/upload-leases.js";
 
 /**
@@ -34,7 +34,7 @@ const waitingMax = 4096;
 /** Limit on chunks being made durable at once; each holds an open file. */
 const publishingMax = 64;
 
-const refusal = tooManyUnderWay("uploads", 250);
+const refusal = queueFullRefusal("uploads", 250);
 
 export interface ChunkWriterOptions {
   readonly index: ChunkIndex;

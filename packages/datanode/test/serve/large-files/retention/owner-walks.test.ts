@@ -36,7 +36,7 @@ class Subject {
   found: CurrentFile | undefined = live;
   settled: CurrentFile | undefined = deleted;
   failure: QuorumError | undefined;
-  wasNamed = false;
+  knowsChosenVersion = false;
   isAtRisk = false;
   busy = false;
   refreshed = 0;
@@ -55,7 +55,7 @@ class Subject {
         },
         release: async ({ path }) => void this.released.push(path),
         owners: () => stream(this.owners),
-        wasNamed: () => this.wasNamed,
+        knowsChosenVersion: () => this.knowsChosenVersion,
         lapsedUploads: () => stream(this.lapsed.map((file) => ({ owner: file }))),
       },
       replica: { scans: { scan: () => this.#scan() } },
@@ -179,7 +179,7 @@ describe("the walk over files with local chunks", () => {
     subject.owners = [file("a")];
     subject.found = undefined;
     subject.settled = undefined;
-    subject.wasNamed = true;
+    subject.knowsChosenVersion = true;
     await subject.walk("owners");
     expect(subject.asked).toEqual(["read a", "settle a", "settle a or make a tombstone"]);
   });

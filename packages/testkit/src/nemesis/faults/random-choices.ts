@@ -1,7 +1,7 @@
 import type { Random } from "@quorumfs/core";
 
 /** The random choices of a run, all derived from one seed. */
-export class Dice {
+export class RandomChoices {
   readonly #random: Random;
 
   constructor(random: Random) {
