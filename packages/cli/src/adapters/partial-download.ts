@@ -35,7 +35,11 @@ export class PartialDownload {
    * @param etag of the expected content; a part with a different etag is not reused
    * @throws QuorumError `resource_exhausted` while another process is downloading the same file
    */
-  static open(target: string, { etag, size }: { etag: string; size: number }): Promise<PartialDownload> {
+  static open(
+    target: string,
+    { etag, size }: { etag: string; size: number },
+    { mode }: FileMetadata = {},
+  ): Promise<PartialDownload> {
     return withWriteError(target, async () => {
       const path = await resolveLink(target);
       const existing = await statOf(path);
@@ -46,10 +50,12 @@ export class PartialDownload {
       // The etags of files assembled from parts all begin with the same digits, so use the end of those.
       const part = partPathOf(path, isContentHash(etag) ? etag.slice(0, tagDigits) : etag.slice(-tagDigits));
       const unlock = lock(path, `${part}.lock`);
+      // As private as the finished file will be, but writable, so that the next run can continue it.
+      const partMode = (mode ?? existing?.mode ?? 0o666) | 0o600;
       let handle: FileHandle | undefined;
       try {
         // Create the file if it is missing, but do not truncate it.
-        handle = await open(part, "a+");
+        handle = await open(part, "a+", partMode);
         let bytes = (await handle.stat()).size;
         if (bytes > size) {
           await handle.truncate(0);

@@ -52,7 +52,7 @@ export async function writeLocal(
   const targetPath = isUnconditional ? await withWriteError(path, () => resolveLink(path)) : path;
   let draft: LocalDraft;
   try {
-    draft = await LocalDraft.create(targetPath, existing, options.metadata?.mode);
+    draft = await LocalDraft.create(targetPath, existing, options.metadata?.mode ?? existing?.mode);
   } catch (error) {
     if (isUnconditional && existing?.isFile() && isReadOnlyDirectory(error)) return writeInPlace(path, content);
     throw error;

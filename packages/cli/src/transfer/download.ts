@@ -87,13 +87,14 @@ export async function downloadResumably(
   const cluster = await context.cluster();
   for (let attempt = 1; attempt <= attemptsMax; attempt += 1) {
     const { file, ...vote } = await cluster.stat(name, readOptions(context));
-    const part = await PartialDownload.open(path, file);
+    const metadata = preserve ? metadataOf(file.attributes) : {};
+    const part = await PartialDownload.open(path, file, metadata);
     const resumedBytes = part.bytes;
     try {
       if (!(await downloadRest(context, { name, file, part, meter }))) continue;
       // Without a SHA-256, rely on the block checksums, which were verified on arrival.
       if (!isContentHash(file.etag) || (await part.digest()) === file.etag) {
-        await part.publish(preserve ? metadataOf(file.attributes) : {});
+        await part.publish(metadata);
         if (resumedBytes > 0 && !context.config.quiet)
           context.printer.note(`quorumfs: resumed ${name}: ${sizeText(resumedBytes)} had already been downloaded`);
         return infoOf(file, vote);

@@ -1,7 +1,9 @@
-import { stat } from "node:fs/promises";
+import { chmod, readdir, stat } from "node:fs/promises";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
 import { putInPlace } from "../../src/adapters/part-file.js";
+import { PartialDownload } from "../../src/adapters/partial-download.js";
+import { writeLocal } from "../../src/adapters/write-local.js";
 import { CliBench } from "../fakes/cli.js";
 
 let bench: CliBench;
@@ -23,5 +25,33 @@ describe("putInPlace", () => {
     await putInPlace(bench.path("d/.a.part"), bench.path("d/a"), busy);
     expect(await bench.read("d")).toEqual({ a: "new" });
     expect((await stat(bench.path("d/a"))).ino).toBe(ino);
+  });
+});
+
+describe("new content for a private file", () => {
+  beforeEach(async () => {
+    await bench.write({ "d/a": "old" });
+    await chmod(bench.path("d/a"), 0o600);
+  });
+
+  async function modeOfPartFile() {
+    const name = (await readdir(bench.path("d"))).find((entry) => entry.endsWith(".part"));
+    return (await stat(bench.path(`d/${name}`))).mode & 0o777;
+  }
+
+  it("is private while it is downloaded", async () => {
+    let mode;
+    async function* content() {
+      yield Buffer.from("new");
+      mode = await modeOfPartFile();
+    }
+    await writeLocal(bench.path("d/a"), content());
+    expect(mode).toBe(0o600);
+  });
+
+  it("is private while it waits to be resumed", async () => {
+    const part = await PartialDownload.open(bench.path("d/a"), { etag: "ab".repeat(32), size: 3 });
+    await part.close();
+    expect(await modeOfPartFile()).toBe(0o600);
   });
 });
