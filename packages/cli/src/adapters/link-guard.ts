@@ -6,7 +6,7 @@ import { isMissing, localError } from "@quorumfs/platform";
 /** Stops writes below a directory from escaping it through a symbolic link. */
 export class LinkGuard {
   readonly #root: string;
-  #lastCheckedDirectory = ".";
+  #lastCheckedDirectory: string | undefined;
 
   constructor(root: string) {
     this.#root = root;
@@ -15,7 +15,8 @@ export class LinkGuard {
   /** @throws QuorumError if a directory on the way to the file is a symbolic link */
   async check(relative: string): Promise<void> {
     const directory = dirname(relative);
-    if (directory === this.#lastCheckedDirectory) return;
+    // The root itself may be a link, since the user named it.
+    if (directory === "." || directory === this.#lastCheckedDirectory) return;
     let path = this.#root;
     for (const segment of directory.split("/")) {
       path = join(path, segment);

@@ -286,6 +286,14 @@ describe("sync to a directory", () => {
     expect(err).not.toContain("mirror/q");
   });
 
+  it("syncs into a directory that is itself reached through a symbolic link", async () => {
+    await bench.write({ "real/b/old": "old" });
+    await symlink("real", bench.path("mirror"));
+    cluster.seed({ "files/www/z": "z" });
+    expect(await down("--parallel", "1")).toMatchObject({ code: 0, err: "" });
+    expect(await bench.read("real")).toMatchObject({ a: "a", "b/c": "c", z: "z" });
+  });
+
   it("--links follow replaces or deletes the link itself, not its target", async () => {
     await bench.write({ "mirror/b.d": "d", elsewhere: "old" });
     await symlink("../elsewhere", bench.path("mirror/a"));
