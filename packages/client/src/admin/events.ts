@@ -73,6 +73,8 @@ async function* follow(options: FollowOptions): AsyncGenerator<WatchEventsRespon
     yield { events: events.toReversed() };
     onStartPosition(after);
   }
+  // Tells `resumedStream` that the SuperNode has answered, since the watch itself sends nothing until an event matches.
+  yield { events: [] };
   yield* channel.serverStream(AdminServiceService.watchEvents, { filter, afterId: after }, call);
 }
 

@@ -27,7 +27,7 @@ export async function* resumedStream<Message>(
 ): AsyncGenerator<Message, void, undefined> {
   const { control, clock, random, silenceMaxMs, open } = options;
   const { timeoutMs, signal } = toCallOptions(options.call);
-  let lastMessageAtMs = clock.nowMs();
+  let lastContactAtMs = clock.nowMs();
   for (let round = 1; ; round += 1) {
     const { channel } = control;
     const attempt = new AbortController();
@@ -41,9 +41,8 @@ export async function* resumedStream<Message>(
       for await (const message of open(channel, { signal: attempt.signal })) {
         cancelSilenceTimer();
         round = 0;
-        lastMessageAtMs = clock.nowMs();
         yield message;
-        lastMessageAtMs = clock.nowMs();
+        lastContactAtMs = clock.nowMs();
         cancelSilenceTimer = startSilenceTimer();
       }
     } catch (thrown) {
@@ -55,7 +54,9 @@ export async function* resumedStream<Message>(
     if (signal?.aborted === true) throw cancelledError(failure);
     const isSilent = attempt.signal.aborted;
     if (failure && failure.code !== "unavailable" && !isSilent) throw failure;
-    if (clock.nowMs() - lastMessageAtMs >= timeoutMs) throw noSuperNodeError([channel.address], failure);
+    // A stream that has delivered something worked until it broke, however long it was quiet in between.
+    if (round === 0 && !isSilent) lastContactAtMs = clock.nowMs();
+    if (clock.nowMs() - lastContactAtMs >= timeoutMs) throw noSuperNodeError([channel.address], failure);
     await pause(clock, backoffMs(Math.max(1, round), random), signal);
   }
 }

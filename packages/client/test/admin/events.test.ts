@@ -72,6 +72,12 @@ describe("watchEvents", () => {
     expect(bench.askedFor.map(({ afterId }) => afterId)).toEqual([2, 2]);
   });
 
+  it("waits for a SuperNode that restarts after an hour without events", async () => {
+    const { bench, fs } = await open(1, 2);
+    bench.streams.push([3_600_000, away()], [told(3)]);
+    expect(idsOf(await bench.settle(take(fs.watchEvents(), 1)))).toEqual([3]);
+  });
+
   it("repeats nothing if the SuperNode restarts after some events", async () => {
     const { bench, fs } = await open(1, 2, 3, 4, 5);
     bench.streams.push([told(3, 4), away()], [told(5)]);

@@ -1,4 +1,4 @@
-import { QuorumError } from "@quorumfs/core";
+import { pause, QuorumError } from "@quorumfs/core";
 import {
   type Activity,
   AdminServiceService as admin,
@@ -15,7 +15,7 @@ import {
 import type { QuorumFs } from "../../src/index.js";
 import { FakeCluster, superNodeAddress } from "./fake-cluster.js";
 
-/** One message of a stream, or its end: undefined ends it normally, "hang" leaves it open. */
+/** One message of a stream, a pause in ms, or its end: an error breaks it, and "hang" leaves it open. */
 export type Told = unknown;
 
 /** A scripted SuperNode that sends one list of messages per stream. */
@@ -67,7 +67,8 @@ export class ObservedCluster {
         await new Promise<void>((resolve) => signal?.addEventListener("abort", resolve));
         throw new QuorumError({ code: "cancelled", message: "cancelled" });
       }
-      yield message;
+      if (typeof message === "number") await pause(this.cluster.clock, message);
+      else yield message;
     }
   }
 }
