@@ -30,7 +30,7 @@ export function timeText(wallMs: number): string {
  * Runs this command again in the background, and waits until it has mounted.
  *
  * @returns false if this process is already the daemon
- * @throws Reported if it has failed
+ * @throws Reported if the daemon exits before it has mounted
  */
 export async function startDaemon(stateDirectory: string, terminal: Terminal): Promise<boolean> {
   if (process.env[daemonVariable]) return false;
@@ -44,6 +44,7 @@ export async function startDaemon(stateDirectory: string, terminal: Terminal): P
     env: { ...process.env, [daemonVariable]: "1" },
   });
   try {
+    // Undefined once the daemon says that it has mounted; see `announceReady`.
     const exitCode = await new Promise<number | undefined>((resolve, reject) => {
       child.on("message", () => resolve(undefined));
       child.on("exit", (code) => resolve(code || 1));

@@ -118,6 +118,7 @@ export async function restore(
   values: Arguments<"part" | "snapshot" | "to" | "secrets-key", "overwrite" | "dry-run" | "files"> & KeysFlag,
 ): Promise<void> {
   const { snapshot, to, overwrite, keys, files, "dry-run": dryRun } = values;
+  // `part` is the optional BUCKET[/PATH] operand, which limits the restore to that part of the snapshot.
   const remote = values.part === undefined ? undefined : splitRemote(values.part);
   if (to !== undefined && !remote) throw invalidArgument("--to needs the bucket to restore: PLACE BUCKET --to NAME");
   const part = remote && { bucket: remote.bucket, path: remote.rest, to: checkBucketName(to ?? remote.bucket) };

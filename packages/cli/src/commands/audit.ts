@@ -89,6 +89,7 @@ const show = command({
 /** The exit code when only some nodes answered. */
 const partialAnswerExitCode = 9;
 
+/** How many of the newest entries to show; undefined for all. */
 function countOf(limit: number | undefined, since: string | undefined): number | undefined {
   if (limit === undefined) return since === undefined ? countDefault : undefined;
   if (Number.isInteger(limit) && limit >= 1 && limit <= countMax) return limit;
@@ -192,6 +193,7 @@ async function showChecks({ printer }: Context, checks: readonly AuditCheck[]): 
   if (first) throw new Reported(first, completedChecks.length > 0 ? partialAnswerExitCode : undefined);
 }
 
+/** A check without `since` has found no log files at all. */
 function checkTable(completedChecks: readonly CompletedCheck[]): string {
   return tableText(
     ["NODE", "ENTRIES", "SINCE", "PROVED UNTIL", "RESULT"],

@@ -67,6 +67,7 @@ export const set = command({
     const cluster = await context.cluster();
     const currentInfo = await cluster.buckets.settings(name, operationOptions(context));
     const { revision, settings } = currentInfo;
+    // In a change, `null` removes a setting.
     const change: { -readonly [Kind in keyof BucketSettingsChange]: BucketSettingsChange[Kind] } = protectionOf(values);
     if (file !== undefined) change.policy = file === "none" ? null : await readText(file, context.terminal);
     if (access !== undefined) {
@@ -140,6 +141,7 @@ export const settings = command({
 async function print(context: Context, name: string, info: BucketSettingsInfo): Promise<void> {
   const bucket = await (await context.cluster()).buckets.info(name, operationOptions(context));
   const { policy, acl, publicAccessBlock: block, cors, tags = {} } = info.settings;
+  // The `honorsAcls` passed in is only the default for a bucket without a public access block.
   const { grants, honorsAcls } = grantsOf(info.settings, { bucket: name, honorsAcls: false });
   const blockFlags = Object.entries(block ?? {}).flatMap(([flag, isOn]) => (isOn ? [flag] : []));
   const aclStatus = honorsAcls ? "honored" : block ? "ignored" : "ignored, except by gateways with --public-acls honor";

@@ -44,6 +44,7 @@ export const diff = command({
       await forEachFile(sequential, pairs, {
         act: async (pair) => {
           const comparison = await compare(context, places, pair);
+          // Entries that `sync` skips, such as sockets, are not compared.
           if (!comparison) return;
           counts[comparison.status] += 1;
           if (comparison.status !== "same") await rows.add(comparison);

@@ -238,7 +238,10 @@ const rotate = command({
   },
 });
 
-/** This is the only time that a secret is shown. */
+/**
+ * This is the only time that a secret is shown. Empty fields are left out: the key `anonymous` has no pair, and the
+ * secret of an imported key is withheld.
+ */
 async function printNew(context: Context, key: NewAccessKey): Promise<void> {
   const { name, accessKey, secretKey, ...info } = key;
   const pair = { ...(accessKey !== "" && { accessKey }), ...(secretKey !== "" && { secretKey }) };

@@ -126,6 +126,7 @@ async function logInWithSecret(endpoints: readonly string[], file: string, conte
   }
 }
 
+/** @param flags `secretFile` is the value of `--secret-key-file`, not of `--secret-file` */
 async function askForKey(
   flags: { readonly accessKey: string | undefined; readonly secretFile: string | undefined },
   { environment, terminal }: Context,

@@ -11,7 +11,7 @@ it.each([
   ["files/*/x other/n", { "other/n/d/x": "1", "files/d/d/x": "2", "other/n/e/x": "3" }],
   ["-r files other --exclude d", { "files/d/x": "1", "files/d/d/x": "2", "other/e/x": "3" }],
   ["-r files/d other --dry-run", files],
-])("mv %s leaves the expected files", async (line, after) => {
+])("mv %s leaves exactly the files %j", async (line, after) => {
   cluster.seed(files);
   expect(await run(`mv ${line}`)).toMatchObject({ code: 0, err: "" });
   expect(cluster.contents).toEqual(after);

@@ -13,7 +13,7 @@ beforeEach(() => {
 
 afterEach(() => bench.close());
 
-describe("status", () => {
+describe("node list", () => {
   it("shows space and damage per node and in total, and none for a node that is down", async () => {
     const { out } = await bench.run(["node", "list"]);
     const rows = out

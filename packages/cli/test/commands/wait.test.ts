@@ -149,7 +149,7 @@ describe("wait --in-sync", () => {
     expect(await wait()).toMatchObject({ code: 4, err: expect.stringContaining("waiting: no DataNode yet") });
   });
 
-  it("requires a condition", async () => {
+  it("rejects wait without the flag, and suggests it", async () => {
     expect(await bench.run(["wait"])).toMatchObject({ code: 2, err: expect.stringContaining("wait --in-sync") });
   });
 });
