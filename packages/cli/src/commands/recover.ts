@@ -105,7 +105,7 @@ async function confirm({ printer, terminal }: Context, question: string): Promis
   if (!answer) throw new QuorumError({ code: "cancelled", message: "nothing was changed" });
 }
 
-/** @param codedBuckets the names of the erasure-coded buckets */
+/** @param codedBuckets the names of the buckets that have a store, and so may hold erasure-coded files */
 function planText(plan: RecoveryPlan, codedBuckets: readonly string[]): string {
   const { partitions, partitionsWithoutQuorum, partitionsWithoutSurvivor, replicas } = plan;
   const risks = sharesAtRisk(plan);

@@ -35,6 +35,7 @@ export function completionRequest([flag, ...rest]: readonly string[]): Completio
     };
   }
   if (flag !== completeFlag) return undefined;
+  // Only bash passes `replacedText`: the end of the line, which it will replace with the chosen candidate.
   const [line = "", replacedText] = rest;
   const typedLine = splitLine(line);
   // zsh takes whole words and quotes them. bash inserts raw text, and replaces only what follows the last `:`, `=` or quote.
@@ -65,7 +66,7 @@ async function candidates(
   words: readonly string[],
   current: string,
 ): Promise<Candidates> {
-  const { path, choices, operands, options, pendingFlag, takesFlags } = locate(commands, words);
+  const { path, choices: subcommands, operands, options, pendingFlag, takesFlags } = locate(commands, words);
   if (pendingFlag !== undefined) {
     return options[pendingFlag]?.choices?.map(String) ?? candidatesOfKind(context, kindOfFlag(pendingFlag), current);
   }
@@ -75,7 +76,7 @@ async function candidates(
     const values = await candidates(context, commands, [...words, flag], value);
     return values === "files" ? values : values.map((candidate) => `${flag}=${candidate}`);
   }
-  if (choices) return operands.length === 0 ? choices.map(({ names }) => names[0]) : [];
+  if (subcommands) return operands.length === 0 ? subcommands.map(({ names }) => names[0]) : [];
   return candidatesOfKind(context, path.at(-1)?.operandAt?.(operands.length) ?? "text", current);
 }
 

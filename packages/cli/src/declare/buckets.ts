@@ -133,6 +133,7 @@ export async function planBucket(
   // Fails now if the SuperNode is going to refuse the change.
   changeSettings(before, change, name);
   const store = declared.store && storeChange(declared.store, bucket?.store);
+  // Called only for its errors, which are those that `setStore` would throw.
   if (store) await fs.buckets.planStore(name, store, { ...options, ...creation });
   const changedSettings = Object.keys(change).map((kind) => fieldOfSetting[kind] ?? kind);
   const changesAudit = audit !== undefined && audit !== (bucket?.audit ?? "off");
@@ -182,6 +183,7 @@ function settingsChange(
     const publicAccess = { bucket: name, actions: publicActions[access], prefixes: [""] };
     desiredSettings.policy = withPublicAccess(desiredSettings.policy ?? undefined, publicAccess) ?? null;
     desiredSettings.acl = settings.acl ?? null;
+    // Single files may have public ACLs, so `none` also makes the bucket ignore those.
     if (access === "none" && settings.publicAccessBlock === undefined) {
       desiredSettings.publicAccessBlock = {
         ...(desiredSettings.publicAccessBlock ?? publicAccessBlock(false)),

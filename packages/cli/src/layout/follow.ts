@@ -55,7 +55,7 @@ export function checkDone(context: Context, change: LayoutChange): void {
   throw reportPartialSuccess(context, new QuorumError({ code: "precondition_failed", message: endText(change) }));
 }
 
-/** Reports a partial success. */
+/** Prints the error. @returns what to throw, so that the command exits as a partial success */
 export function reportPartialSuccess(context: Context, error: QuorumError): Reported {
   context.printer.problem(error);
   return new Reported(error, partialSuccess);
@@ -64,6 +64,7 @@ export function reportPartialSuccess(context: Context, error: QuorumError): Repo
 /** Estimates the transfer rate of a change from the number of partitions that have moved. */
 class ChangeProgress {
   readonly #meter: TransferMeter;
+  /** The meter counts files, so the whole change is treated as one file of unknown size. */
   #fileMeter: ReturnType<TransferMeter["begin"]> | undefined;
   #change: LayoutChange | undefined;
   #bytesBefore = 0;

@@ -23,7 +23,8 @@ export function roleChanges(
 }
 
 /**
- * Gives each old node a successor. If the two machines differ in size, the plan evens out the new one.
+ * Gives each old node a successor, round robin. If the two machines have different numbers of DataNodes, the layout
+ * plan evens out the partitions among the new ones.
  *
  * @throws QuorumError `invalid_argument`
  */

@@ -16,6 +16,7 @@ export function graphemes(text: string): Intl.Segments {
 export function cut(text: string, columns: number): string {
   if (columns <= 0) return "";
   if (stringWidth(text) <= columns) return text;
+  // Start with the one column that the ellipsis takes.
   let width = 1;
   let keptText = "";
   for (const { segment } of graphemes(text)) {
@@ -62,8 +63,8 @@ export function columnLines<Row>(options: {
     cells
       .map(({ text, style }, index) => {
         const column = visibleColumns[index];
-        const columns = column === last ? Math.min(lastColumnWidthMax, column?.width ?? 0) : (column?.width ?? 0);
-        const cell = fitToWidth(text, columns, column?.align);
+        const cellWidth = column === last ? Math.min(lastColumnWidthMax, column?.width ?? 0) : (column?.width ?? 0);
+        const cell = fitToWidth(text, cellWidth, column?.align);
         return paint(style, column === last ? cell.trimEnd() : cell);
       })
       .join(gap);

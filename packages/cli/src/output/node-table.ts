@@ -64,7 +64,7 @@ function summary(words: readonly string[]): string {
   return (distinct.length === 1 ? distinct : distinct.map(withCount)).join(", ");
 }
 
-/** The nodes that are behind the other replicas, or are taking over or giving up partitions. */
+/** For each row: how far it is behind the other replicas, and how many partitions it is taking over or giving up. */
 function syncTable(rows: readonly Row[]): string {
   return tableText(
     ["NODE", "SYNC", "BEHIND", "LEFT", "JOINING", "LEAVING", "LAST IN SYNC", "BLOCKED BY"],

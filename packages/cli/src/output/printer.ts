@@ -179,7 +179,7 @@ export class Printer {
       while (this.#pendingText !== "") {
         const text = this.#pendingText;
         this.#pendingText = "";
-        // In JSON, these characters occur only inside strings, where escaping them does not change the value.
+        // Safe for JSON too: what `printableLines` escapes occurs only in strings, where an escape keeps the value.
         await (isSilent ? undefined : this.#terminal.write(printableLines(text)));
       }
     } catch (error) {

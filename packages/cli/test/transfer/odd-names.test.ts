@@ -152,7 +152,7 @@ describe("a name that ends with a slash", () => {
 });
 
 describe("on a case-insensitive file system", () => {
-  it("rejects the second file, even if both are written at once", async () => {
+  it("rejects the second of two names that differ only in case, even if both are written at once", async () => {
     const onDisk = new Map<string, string>();
     const guard = new NameGuard(async (path) => onDisk.get(path.toLowerCase()));
     const write = (name: string) =>

@@ -35,7 +35,7 @@ describe("remote pattern", () => {
     expect(literalOf("a\\*b")).toBe("a*b");
   });
 
-  it("matches a backslash literally before any other character", () => {
+  it("matches a backslash literally unless a wildcard or another backslash follows it", () => {
     expect(literalOf("a\\b\\\\c\\?")).toBe("a\\b\\c?");
     expect(remoteGlob("a\\b*")?.matches("a\\bc")).toBe(true);
     expect(remoteGlob("a\\b*")?.matches("abc")).toBe(false);
