@@ -26,6 +26,7 @@ export async function parseTarget(
   const [, hosts, path = ""] = /^quorumfs:\/\/([^/]+)\/(.*)$/s.exec(text) ?? [];
   if (hosts !== undefined)
     return { kind: "cluster", cluster: { endpoints: hosts.split(",").map(parseEndpoint) }, ...parseBucketPrefix(path) };
+  // The pattern matches any other URL (`http://...`), and `HOST:PORT/BUCKET` without a scheme.
   if (isLocalPath(text) || /^[^/]*:(\/|\d+\/)/.test(text)) {
     throw invalidArgument(
       "the target must be CONTEXT:BUCKET, quorumfs://HOST:PORT/BUCKET, s3://BUCKET or BUCKET, each with an optional /PREFIX",

@@ -233,6 +233,7 @@ async function syncDirectory(
 
 interface Copy extends Difference {
   readonly to: string;
+  /** Whether the target is local. */
   readonly isLocal: boolean;
   readonly preserve: boolean;
   readonly meter: FileMeter;

@@ -9,8 +9,9 @@ import { TopFeed } from "./top-feed.js";
 import { initialViewState, type TopData } from "./top-state.js";
 import { tableOf } from "./views.js";
 
-// Without a screen, use a width at which nothing is truncated.
+// Without a screen, use a size at which nothing is truncated.
 const widthMax = 10_000;
+const rowsMax = 10_000;
 const filesMax = 20;
 const summaryWidth = 120;
 
@@ -102,9 +103,9 @@ function withoutCounts<Figures extends ActivitySample["total"]>({ latencyCounts:
 
 function text(data: TopData, events: readonly ClusterEvent[], nowMs: number): string {
   const paint = paintWith(false);
-  const fullRange = { from: 0, count: widthMax, width: widthMax };
+  const fullRange = { from: 0, count: rowsMax, width: widthMax };
   const { sortings } = initialViewState;
-  const table = (view: "nodes" | "buckets" | "files", count = widthMax): readonly string[] => {
+  const table = (view: "nodes" | "buckets" | "files", count = rowsMax): readonly string[] => {
     const { rows, lines } = tableOf(view, data, { sorting: sortings[view], marksSortColumn: false, paint });
     return rows === 0 ? [] : ["", ...lines({ ...fullRange, count })];
   };

@@ -11,7 +11,7 @@ export const manyFiles = 100;
 
 /**
  * @param buckets as typed: `files` or `files/`
- * @throws QuorumError unless emptying them is confirmed
+ * @throws QuorumError if the user declines, or if there is no terminal and a bucket was typed as `files/`
  */
 export async function confirmBuckets(
   context: Context,

@@ -24,7 +24,7 @@ export interface Download {
   readonly meter: FileMeter;
   /** Default: the whole file. */
   readonly range?: ByteRange;
-  /** Replace the target only if it is in this state. Default: replace unconditionally. */
+  /** Replace the target only if it is in this state; with `"nothing"`, it must not exist. Default: always replace. */
   readonly replacing?: LocalState | "nothing";
   /** Restore the mode and modification time, if they were stored. */
   readonly preserve: boolean;

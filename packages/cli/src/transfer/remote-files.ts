@@ -68,6 +68,7 @@ export async function selectRemote(
   const asName = { argument, name: argument, glob: undefined, filter };
   if (literal || !/[*?\\]/.test(argument)) return { ...asName, isMany: recursive };
   const glob = remoteGlob(splitRemote(argument).rest);
+  // If a file has a wildcard in its name, the argument means only that file, even with `recursive`.
   if (await exists(context, argument)) return { ...asName, isMany: recursive && !glob };
   return glob ? { ...asName, glob, isMany: true } : { ...asName, name: literalOf(argument), isMany: recursive };
 }

@@ -79,7 +79,7 @@ export class AuditChecker {
     return this.#gaps;
   }
 
-  /** @param file the file's name if this piece starts a new file */
+  /** @param file the file's name if this piece starts a new file; otherwise empty */
   add(file: string, content: Uint8Array): void {
     if (file !== "") {
       this.#endFile();
@@ -261,6 +261,7 @@ export function newestHeads(heads: readonly AuditHead[]): readonly AuditHead[] {
 }
 
 function covers(gap: AuditGap, { node, log }: Pick<AuditHead, "node" | "log">, [from, to]: Span): boolean {
+  // An empty `log` means that the log's id is unknown, so the nodes must match instead.
   const isSameLog = Buffer.compare(gap.log, log) === 0 && (log.length > 0 || gap.node === node);
   return isSameLog && gap.fromEntries <= from && to <= gap.toEntries;
 }

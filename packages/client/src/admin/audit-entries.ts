@@ -58,6 +58,7 @@ class NodeEntries {
   /** @returns a promise only if the next entry has to be fetched */
   advance(): Promise<void> | undefined {
     this.entry = undefined;
+    // Skips lines that are not valid entries.
     while (!this.entry && this.#index < this.#lines.length) {
       this.entry = toAuditEntry(this.node, this.#lines[this.#index] ?? "");
       this.#index += 1;
@@ -102,7 +103,7 @@ async function lastOf(entries: AsyncIterable<AuditEntry>, count: number): Promis
   return last.slice(-count);
 }
 
-/** @throws QuorumError the error that all nodes agree on, or else `unavailable` */
+/** @throws QuorumError the first error if all nodes failed or if it is `cancelled`; otherwise `unavailable` */
 function throwIfAnyFailed(streams: readonly NodeEntries[]): void {
   const failures = streams.flatMap(({ node, error }) => (error ? [{ node, error }] : []));
   const [first] = failures;

@@ -157,6 +157,7 @@ function monitoringOf(control: ControlPlane): Pick<Buckets, "usage" | "replicati
       return reports.map(({ reportedAtMs, ...report }) => ({ ...report, reportedAt: wallDate(reportedAtMs) }));
     },
     async reportReplication(name, report, options = {}) {
+      // The SuperNode fills in `reportedAtMs`.
       const request = { name, report: { ...report, lagMs: Math.max(0, Math.round(report.lagMs)), reportedAtMs: 0 } };
       await control.ask(AdminServiceService.reportReplication, request, toCallOptions(options));
     },

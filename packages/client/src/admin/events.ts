@@ -64,7 +64,8 @@ async function* follow(options: FollowOptions): AsyncGenerator<WatchEventsRespon
   const newestId = (await list(1)).events[0]?.id ?? 0;
   let after = options.after ?? newestId;
   onStartPosition(after);
-  // On the wire, 0 means "from now on". A SuperNode whose store was recreated restarts its event ids.
+  // The stream cannot start at 0, which means "from now on" on the wire. Nor can it start beyond the newest id, where
+  // `after` lies if the SuperNode's store was recreated and its event ids have started over.
   if (options.after === 0 || after > newestId) {
     // In both cases, list the retained events first, and watch from the newest.
     const { events } = await list(limitMax, filter);

@@ -189,7 +189,7 @@ describe("outcome of a mutation", () => {
     expect(puts.map(({ request }) => mutationOf(request)?.seenVersion)).toEqual([41, 41]);
   });
 
-  it("no seen version is sent for a mutation that an earlier call has sent", async () => {
+  it("a mutation that the caller repeats with mayHaveRun carries no seen version", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = (_node, request) => resultOf(request);

@@ -77,7 +77,7 @@ describe("overload", () => {
     expect(cluster.operations.length).toBeLessThan(count * 10);
   });
 
-  it("refuses an operation that would queue too long at once, with a retry-after hint", async () => {
+  it("immediately refuses an operation that would queue too long, with a retry-after hint", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = (_node, request) => ({ afterMs: 500, result: resultOf(request) });

@@ -94,7 +94,7 @@ test("a pinned put that is declined goes to its first replica as a fresh attempt
   expect(await putAll()).toHaveLength(names.length);
 });
 
-test("a node cannot decline a put that was not pinned", async () => {
+test("a put that was not pinned fails after a few attempts if the nodes decline it", async () => {
   cluster.react = () => "decline";
   await expect(cluster.clock.settle(client.put("files/a", "x"))).rejects.toBeDefined();
   expect(cluster.operations.length).toBeLessThan(10);

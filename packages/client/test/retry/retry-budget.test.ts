@@ -2,7 +2,7 @@ import { describe, expect, it } from "@jest/globals";
 import { RetryBudget } from "../../src/retry/retry-budget.js";
 
 describe("retry budget", () => {
-  it("allows a burst of retries when a node with a full session hangs", () => {
+  it("allows a burst of 512 retries, as when a node hangs with many requests in flight", () => {
     const budget = new RetryBudget(0);
     const granted = Array.from({ length: 512 }, () => budget.withdraw(0));
     expect(granted.every(Boolean)).toBe(true);

@@ -9,7 +9,7 @@ describe("seen versions", () => {
     expect(seen.get("files/x", 1)).toBe(5);
   });
 
-  it("keeps the highest version of a file that was last used long ago", () => {
+  it("keeps the highest version of a file after 40,000 other files have been used", () => {
     const seen = new SeenVersions();
     seen.record("files/x", 1, 5);
     for (let index = 0; index < 40_000; index += 1) seen.record(`files/${index}`, 1, 1);
