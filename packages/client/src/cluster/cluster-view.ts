@@ -23,6 +23,7 @@ import { shardRoute, type ShardRoute } from "./shard-route.js";
 
 /** Nodes that may have a chunk, in the order in which to ask them. */
 export interface ChunkReaders {
+  /** Two groups: the current replicas, then the nodes that are taking over from them, if any. */
   readonly replicas: readonly (readonly number[])[];
   /** These have the chunk only if it arrived late during a partition move. */
   readonly others: readonly number[];

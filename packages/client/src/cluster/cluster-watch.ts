@@ -56,7 +56,8 @@ export class ClusterWatch {
    */
   async start(timeoutMs: number): Promise<ClusterView> {
     this.#cachedCluster = await this.#options.cache?.load();
-    // Only the addresses, not the cluster id: a SuperNode that answers overrides the cache, even from another cluster.
+    // The channel gets the cached SuperNode addresses, but not the cached cluster id: a SuperNode that answers
+    // overrides the cache, even if it belongs to another cluster.
     this.#options.control.channel.learn({ superNodes: this.#cachedCluster?.superNodes });
     this.#running ??= this.#run();
     const waitMs = this.#cachedCluster ? Math.min(timeoutMs, cacheFallbackMs) : timeoutMs;

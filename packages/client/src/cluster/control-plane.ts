@@ -91,7 +91,7 @@ export class ControlPlane {
     }
   }
 
-  /** Sends the request once. If no answer arrives, the outcome is unknown. */
+  /** Retries only while the request has not been sent. If it was sent and no answer arrives, the outcome is unknown. */
   async command<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
@@ -134,7 +134,8 @@ export class ControlPlane {
       const timeoutMs = deadlineMs - clock.nowMs();
       if (QuorumError.from(firstError).code !== "unknown_outcome" || timeoutMs <= 0) throw firstError;
       return this.ask(method, requestWithId, { ...options, timeoutMs }).catch((thrown: unknown) => {
-        // The first attempt is known to have had no effect only if the leader has looked up its id.
+        // These two codes are taken to mean that the leader has looked up the id, and that the first attempt had no
+        // effect. After any other error, the outcome of that attempt is still unknown.
         throw ["precondition_failed", "not_found"].includes(QuorumError.from(thrown).code) ? thrown : firstError;
       });
     }

@@ -34,6 +34,7 @@ export async function explainFile(
   let lastError: QuorumError | undefined;
   for (;;) {
     const nowMs = clock.nowMs();
+    // Nothing is written: `pickWriter` only picks the coordinator, preferring the replicas in their order.
     const target = dataNodes.pickWriter(replicas, tried, nowMs, undefined);
     if (!target || nowMs >= deadlineMs) throw lastError ?? noDataNodesError();
     tried.push(target.id);

@@ -50,7 +50,7 @@ function dueRule({ nowMs, onExamined }: Scan, expiry: Expiry | undefined): Lifec
 async function* dueFiles(scan: Scan, prefix: string): AsyncGenerator<Removal> {
   const { fs, bucket, call, policy } = scan;
   for await (const file of fs.list(bucket, { ...call, prefix })) {
-    // Stop if all rules have been withdrawn during the pass.
+    // Without a delimiter, every entry is a file. Stop if all rules have been withdrawn during the pass.
     if (file.kind !== "file" || policy().rules.length === 0) return;
     const { name, size, version: ifVersion } = file;
     const rule = dueRule(scan, policy().current(file, file.modifiedAt.getTime()));
@@ -73,7 +73,8 @@ interface FileHistory {
 async function* dueVersions(scan: Scan, prefix: string): AsyncGenerator<Removal> {
   const { fs, bucket, call, policy, nowMs } = scan;
   let fileHistory: FileHistory | undefined;
-  // Removing a delete marker that still has versions behind it would bring the file back.
+  // Removing a delete marker that still has versions behind it would bring the file back. It has none if it is both
+  // the last entry listed and the current version (`isLatest`).
   const currentRemovalOf = (history?: FileHistory) =>
     history?.expiry && (history.expiry.kind === "file" || history.last.isLatest) ? [history.expiry] : [];
   for await (const version of fs.versions(bucket, { ...call, prefix })) {
@@ -126,7 +127,7 @@ async function purgeOlder(scan: Scan, history: FileHistory, version: VersionInfo
   }
 }
 
-/** Names the version by its sequence, because the id `null` may pass to a newer version. */
+/** Passes `sequence` as the id. They are equal except for the id `null`, which may pass to a newer version. */
 function purge({ fs, call }: Scan, { name, sequence }: VersionInfo, current: VersionInfo): Promise<unknown> {
   const condition = current.isDeleteMarker ? { ifAbsent: true } : { ifVersion: current.version };
   return fs.delete(name, { ...call, versionId: String(sequence), ...condition });

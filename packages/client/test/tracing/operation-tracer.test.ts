@@ -53,7 +53,7 @@ describe("tracing an operation", () => {
     expect(kindsOf(error.details.trace)).toEqual(expect.arrayContaining(["attempt", "failed", "waited", "decided"]));
   });
 
-  it("places a coordinator's steps at its attempt, labelled with its id", async () => {
+  it("times a coordinator's steps from the start of the attempt, and labels them with its node id", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     const step = {

@@ -184,7 +184,7 @@ describe("upload", () => {
     await expect(put).rejects.toMatchObject({ code: "quorum_unavailable" });
   });
 
-  it("counts buffered data as progress on a slow link", async () => {
+  it("waits beyond its timeout for a chunk that has been sent but is still crossing a slow link", async () => {
     const { fs, settle, cluster, chunks } = bench;
     // The streams take everything at once; the replicas receive it after these delays.
     for (const [id, delayMs] of [

@@ -41,7 +41,7 @@ describe("an upload in parts", () => {
   const first = pattern(5_000_000);
   const second = pattern(300_000).reverse();
 
-  it("accepts parts stored in any order, with descriptions that were serialized", async () => {
+  it("accepts parts stored in any order, even if their UploadedPart objects went through JSON", async () => {
     const late = await store(2, second);
     const early = await store(1, first);
     expect(early).toMatchObject({ number: 1, size: first.length, etag: etagOf(first) });
@@ -106,7 +106,7 @@ describe("an upload in parts", () => {
     expect(bench.files.applied).toBe(1);
   });
 
-  it("stores a part with more chunks than its description can list", async () => {
+  it("stores a part with more chunks than an UploadedPart object can list", async () => {
     const large = pattern(66 * chunkBytesMax + 5);
     const part = await store(10_000, large);
     expect(JSON.stringify(part).length).toBeLessThan(600);
