@@ -52,7 +52,10 @@ export class RetrySchedule {
   }
 }
 
-/** Whether the node refused the attempt because it is overloaded. */
+/**
+ * Whether the node refused the attempt because it is overloaded. That is the only case in which `RetryPolicy` both asks
+ * the same node again and charges the retry to the budget.
+ */
 export function isRefusal(step: NextStep): boolean {
   return step.next === "again" && step.charged;
 }

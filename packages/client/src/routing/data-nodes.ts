@@ -16,7 +16,9 @@ export interface DataNodesOptions {
   readonly pinWrites: boolean;
 }
 
-/** Tracks the cluster's DataNodes, and picks one for each request. */
+/**
+ * Tracks the cluster's DataNodes, and picks one for each request. A lower {@link Rank} is better, and 0 means healthy.
+ */
 export class DataNodes {
   readonly pin: WritePin;
   readonly #options: DataNodesOptions;
@@ -71,7 +73,7 @@ export class DataNodes {
         session,
         bulk,
         clock,
-        peerLatency: (kind, self, nowMs) => this.#peerLatency(kind, self, nowMs),
+        peerLatency: (kind, self, nowMs) => this.#lowestOtherLatency(kind, self, nowMs),
       });
       target.update(node);
       this.#targets.set(node.id, target);
@@ -193,7 +195,7 @@ export class DataNodes {
     return a && b && b.readCost(nowMs) < a.readCost(nowMs) ? b : a;
   }
 
-  #peerLatency(kind: TimedKind, self: Target, nowMs: number): number | undefined {
+  #lowestOtherLatency(kind: TimedKind, self: Target, nowMs: number): number | undefined {
     let best: number | undefined;
     for (const target of this.#targets.values()) {
       const usualMs = target === self ? undefined : target.usualMs(kind, nowMs);

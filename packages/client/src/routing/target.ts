@@ -59,7 +59,8 @@ export class Target {
   readonly latency = { read: new Latency(), write: new Latency(), list: new Latency(listSilenceMinMs) };
   readonly #clock: Clock;
   readonly #waiting = new WaitingList();
-  #waitingLists = 0;
+  /** How many of the waiting requests are listings. */
+  #waitingListings = 0;
   /**
    * When the silence began: requests are pending, and the node has answered neither us nor, as far as we know, others.
    */
@@ -163,7 +164,7 @@ export class Target {
 
   #isSilent(nowMs: number): boolean {
     // Listings are expected to be slow.
-    if (this.#waiting.size === this.#waitingLists) return false;
+    if (this.#waiting.size === this.#waitingListings) return false;
     if (nowMs - this.#silentSinceMs <= this.#silentAfterMs) return false;
     this.#ejection.probe();
     return true;
@@ -192,7 +193,7 @@ export class Target {
   recordSent(request: WaitingRequest, nowMs: number): void {
     if (this.#waiting.size === 0) this.#silentSinceMs = nowMs;
     this.#waiting.add(request);
-    if (request.kind === "list") this.#waitingLists += 1;
+    if (request.kind === "list") this.#waitingListings += 1;
     if (!this.#cancelSilenceCheck) this.#checkSilenceAfter(this.#hungAfterMs);
     this.#lateReads.recordSent(request);
     this.#lateWrites.recordSent(request);
@@ -200,7 +201,7 @@ export class Target {
 
   /** The operation stopped waiting, which says nothing about the target. */
   stopWaitingFor(request: WaitingRequest): void {
-    if (this.#waiting.delete(request) && request.kind === "list") this.#waitingLists -= 1;
+    if (this.#waiting.delete(request) && request.kind === "list") this.#waitingListings -= 1;
   }
 
   recordAnswer(request: WaitingRequest, nowMs: number): void {
@@ -281,7 +282,7 @@ export class Target {
   get #hungAfterMs(): number {
     const { read, write, list } = this.latency;
     const filesMs = Math.max(read.timeoutMs, write.timeoutMs);
-    return this.#waitingLists > 0 ? Math.max(filesMs, list.timeoutMs) : filesMs;
+    return this.#waitingListings > 0 ? Math.max(filesMs, list.timeoutMs) : filesMs;
   }
 
   #checkSilenceAfter(delayMs: number): void {

@@ -90,6 +90,7 @@ export class AppendBase {
     const hash = await SavedSha256.start();
     const source = { extents: await this.extents(owner), offset: 0, length: file.size, owner };
     await readChunks(this.#context, this.#scope, source, (next) => hashAll(next, hash));
+    // The etag of a file uploaded in several parts is not its SHA-256, so there is nothing to compare with.
     if (!isContentHash(file.etag) || toHex(hash.digest()) === file.etag) return hash;
     const message = `the content of ${file.name} does not match its SHA-256; nothing was appended`;
     throw new QuorumError({ code: "corrupt", message });

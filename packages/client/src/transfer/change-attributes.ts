@@ -57,6 +57,7 @@ async function putAgain(context: TransferContext, currentFile: FoundFile, change
   const { version, size, etag: etagText } = currentFile.file;
   const requestId = context.random.bytes(16);
   const condition = { test: { $case: "ifVersion", value: version } } as const;
+  // `mayBeRepeated`: the client may retry while an attempt is still under way. `seenVersion` is set before sending.
   const mutation: Mutation = { requestId, mayHaveRun: false, mayBeRepeated: true, seenVersion: 0, condition };
   const etag = etagOf(etagText);
   const call = { attributes, mutation, timeoutMs, signal };

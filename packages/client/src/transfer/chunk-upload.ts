@@ -121,7 +121,7 @@ export class ChunkUpload implements Straggler {
     this.#cancelTimer = this.#context.clock.after(delayMs, () => this.#advance());
   }
 
-  /** Sends to healthy nodes: to all of them at first, later only to as many as the quorum lacks. */
+  /** Sends to the healthy nodes that lack the chunk. After the first round, only if the quorum is in doubt. */
   #startWrites(placement: ChunkPlacement): void {
     const { clock, dataNodes, buffers } = this.#context;
     const nowMs = clock.nowMs();
@@ -222,6 +222,7 @@ export class ChunkUpload implements Straggler {
     this.#writes.delete(write.peer.id);
   }
 
+  /** Gives up on the stragglers, the writes that still run after the quorum, and so frees the buffer. */
   abandon(): void {
     for (const write of [...this.#writes.values()]) this.#abandonWrite(write);
     this.#releaseIfIdle();

@@ -337,7 +337,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await row("notes.txt").waitFor({ state: "detached" });
   });
 
-  test("creates a key, and shows its secret once with the lines for aws and rclone", async () => {
+  test("creates a key, and shows its secret once with ready-made commands for aws and rclone", async () => {
     await open("keys");
     await press("Create a key");
     await field("Name").fill(keyName);
