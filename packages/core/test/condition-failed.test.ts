@@ -10,7 +10,7 @@ describe("the message for a failed condition", () => {
     [{ kind: "version", counter: 9 }, 0, "a/b does not exist"],
     [{ kind: "etag", etag }, 4, "a/b has a different etag (version 4)"],
     [{ kind: "absent" }, undefined, "a/b already existed at the first attempt"],
-  ] as const)("%j, version %s", (condition, currentVersion, message) => {
+  ] as const)("says why %j failed at current version %s", (condition, currentVersion, message) => {
     const error = conditionFailed({ file: "a/b", condition, currentVersion });
     expect({ ...error, message: error.message }).toMatchObject({
       code: "precondition_failed",

@@ -22,6 +22,7 @@ export function sourcesToDecode(
 ): ShardSources | undefined {
   const shards = holders.map((node, number) => {
     const target = dataNodes.target(node);
+    // Tier 0: the node is neither suspect nor down.
     const isUp = target?.tier === 0 && target.bulk.backoffRemainingMs(clock.nowMs()) === 0;
     return isUp ? { number, peer: target.bulk } : undefined;
   });

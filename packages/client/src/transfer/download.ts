@@ -26,6 +26,7 @@ export interface DownloadOptions {
 }
 
 interface ChunkRemainder {
+  /** Describes the whole chunk; `offset` and `end` are positions in it. */
   readonly piece: ChunkPiece;
   offset: number;
   readonly end: number;
@@ -35,7 +36,7 @@ export class Download {
   readonly #context: TransferContext;
   readonly #options: DownloadOptions;
   readonly #readAhead: ReadAhead;
-  readonly #pieces: Iterator<ChunkPiece, void, undefined>;
+  readonly #chunks: Iterator<ChunkPiece, void, undefined>;
   /** The part of the current chunk that has not been requested yet. */
   #remainder: ChunkRemainder | undefined;
   /** In file order; the first is being read. */
@@ -50,7 +51,7 @@ export class Download {
     this.#context = context;
     this.#options = options;
     this.#readAhead = context.readAhead;
-    this.#pieces = chunksOf(extents, range);
+    this.#chunks = chunksOf(extents, range);
     lifetime.onEnd(() => this.#wake());
     lifetime.finally(() => this.#stop());
     // Start fetching before the first read.
@@ -132,7 +133,7 @@ export class Download {
   }
 
   #nextRemainder(): ChunkRemainder | undefined {
-    const next = this.#pieces.next();
+    const next = this.#chunks.next();
     if (next.done === true) return undefined;
     const { range } = this.#options;
     const piece = next.value;

@@ -155,7 +155,7 @@ function keepsChunksAfter({ code }: QuorumError, { keepOnFailure, resume = false
   return keepOnFailure ?? (resume || code !== "resource_exhausted");
 }
 
-/** Reads until there is more content than fits into a record, or the content ends. */
+/** Reads until it has more than `bytesMax` (by default, what fits into a record), or the content ends. */
 export async function readHead(
   reader: Pick<ContentReader, "next" | "keepsPieces">,
   lifetime: Lifetime,

@@ -25,6 +25,7 @@ export interface SpanReadOptions {
   /** For messages: `files/x`. */
   readonly name: string;
   readonly owner: ChunkOwner;
+  /** Describes the whole chunk; `span` is the part of it to read. */
   readonly piece: ChunkPiece;
   readonly span: ChunkSpan;
   /**
@@ -232,6 +233,7 @@ export class SpanRead {
 
   /** How long to wait without data before asking another replica. */
   get #hedgeDelayMs(): number {
+    // The short delay applies only once, while a single replica has been asked and has sent nothing yet.
     const [first] = this.#streams;
     if (this.#streams.size > 1 || this.#hedgedEarly || first?.hasBegun !== false)
       return stallMs * 2 ** (this.#streams.size - 1);

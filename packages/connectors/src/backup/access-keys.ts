@@ -71,13 +71,13 @@ export async function restoreKeys(
 ): Promise<string[]> {
   const existingKeys = await cluster.keys.list(call);
   const byName = new Map(existingKeys.map((key) => [key.name, key]));
-  const accessKeys = new Set(existingKeys.flatMap(({ pairs }) => pairs.map(({ accessKey }) => accessKey)));
+  const existingIds = new Set(existingKeys.flatMap(({ pairs }) => pairs.map(({ accessKey }) => accessKey)));
   const restoredNames: string[] = [];
   for (const key of keys) {
     const sameNameKey = byName.get(key.name);
     // This is the same key, perhaps rotated or revoked since the backup, so leave it alone.
     if (sameNameKey?.createdAt.getTime() === key.createdAtMs) continue;
-    if (key.pairs.some(({ accessKey }) => accessKeys.has(accessKey))) continue;
+    if (key.pairs.some(({ accessKey }) => existingIds.has(accessKey))) continue;
     // A name has at most 64 characters, including the suffix.
     const name = sameNameKey ? `${key.name.slice(0, 55)}-restored` : key.name;
     if (sameNameKey && (key.pairs.length === 0 || byName.has(name))) {

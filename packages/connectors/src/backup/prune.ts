@@ -73,7 +73,9 @@ export async function pruneSnapshots(run: BackupRun, options: PruneOptions): Pro
     for (const folder of ["index/", "packs/", "tmp/"]) {
       for await (const { name, size } of place.list(folder)) {
         const [, id] = objectPattern.exec(name) ?? [];
-        if (id === undefined ? !draftPattern.test(name) : neededIds.has(id)) continue;
+        // Of the objects that are neither packs nor pages, only leftover temporary files are removed.
+        const isUnused = id === undefined ? draftPattern.test(name) : !neededIds.has(id);
+        if (!isUnused) continue;
         unusedObjects.push(name);
         freedBytes += size;
       }

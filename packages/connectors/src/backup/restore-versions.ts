@@ -29,6 +29,8 @@ export async function restoreProtection(
 ): Promise<void> {
   const { bucket, saved, before, mayChangeSettings } = options;
   const existing = await cluster.buckets.info(bucket, call);
+  // The restore itself may have turned on versioning and Object Lock (`protectionDuringRestore`). So versioning is
+  // judged by `before`, and all that is left to restore of Object Lock is its default retention.
   const isUnset = {
     versioning: !before?.versioning,
     objectLock: existing.objectLock !== undefined && !existing.objectLock.defaultRetention,

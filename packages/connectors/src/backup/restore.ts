@@ -170,6 +170,7 @@ class BucketRestorer {
     const quorums = replicas === saved.replicas ? { readQuorum, writeQuorum } : undefined;
     // "Protection" here is versioning and Object Lock.
     const protection = protectionDuringRestore(saved);
+    // The durability must match, because a bucket with durability `memory` cannot have versions.
     const getsProtection = !existing || (isRebuild && !existing.versioning && existing.durability === durability);
     const target = getsProtection ? protection : existing;
     if (saved.versioning && target.versioning !== "enabled") {

@@ -65,7 +65,7 @@ async function logIn(secretKey: string, accessKey = "KEY1"): Promise<IncomingMes
 }
 
 describe("key login", () => {
-  test("shares one viewer among a key's sessions, and closes it with the last one", async () => {
+  test("a key's sessions share one Viewer (a cluster connection), which closes with the last of them", async () => {
     const [first, second, other] = [await logIn("secret-1"), await logIn("secret-1"), await logIn("secret-2", "KEY2")];
     expect(viewers).toHaveLength(2);
     expect(authentication.sessionOf(second)?.viewer).toBe(viewers[0]);

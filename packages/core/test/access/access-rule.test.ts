@@ -48,7 +48,7 @@ describe("parsing an access rule", () => {
       { rights: ["read", "write", "delete", "list"], bucket: "builds", prefix: "" },
       "read,write,delete,list:builds",
     ],
-  ])("%s", (text, rule, formatted) => {
+  ])("parses %s, and formats it in canonical form", (text, rule, formatted) => {
     expect(parseAccessRule(text)).toEqual(rule);
     expect(formatAccessRule(rule)).toBe(formatted);
   });
@@ -101,7 +101,7 @@ describe("isAllowed", () => {
     ["list", "logs/2026", true],
     ["list", "logs2", false],
     ["read", "logs/2026", false],
-  ])("%s %s: %s", (right, name, expected) => {
+  ])("with read,write:builds/ci/ and list:logs, %s on %s is allowed: %s", (right, name, expected) => {
     expect(allows(["read,write:builds/ci/", "list:logs"], right, name)).toBe(expected);
   });
 
