@@ -25,7 +25,7 @@ export class S3Names {
   readonly #s3: S3Client;
   readonly #prefix: string;
   readonly #probe: S3Probe;
-  /** The paths that workers are creating, each with the result of its conflict check. */
+  /** The paths that workers are creating, each with whether it passed its conflict check. */
   readonly #claims = new Map<string, Promise<boolean>>();
   /** Paths at which the target is known to have no file. */
   readonly #directories = new Set<string>();

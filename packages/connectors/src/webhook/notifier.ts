@@ -15,7 +15,10 @@ import { type Clock, pause, QuorumError, ruleForChange } from "@quorumfs/core";
 import type { Reporter } from "../reporter.js";
 import type { Webhook } from "./webhook.js";
 
-/** The delivery position in each bucket's feed, by bucket id. */
+/**
+ * By bucket id: `cursor` is how far the bucket's feed has been delivered, and `start` is the cursor at which its first
+ * rule for the target was added.
+ */
 export type NotifierProgress = Readonly<Record<string, { readonly start: string; readonly cursor: string }>>;
 
 export interface NotifierOptions {
@@ -79,6 +82,7 @@ export class Notifier {
     await save(this.#savedProgress);
   }
 
+  /** The cursor at which the bucket's first rule for this target was added; undefined if it has no such rules. */
   #startCursorOf(info: BucketSettingsInfo | undefined): string | undefined {
     const { target } = this.#options;
     const cursors = info?.notificationCursors ?? {};
@@ -111,7 +115,7 @@ export class Notifier {
     const advanceTo = (cursor: string): void => {
       if (this.#progress[id]?.cursor !== cursor) this.#progress = { ...this.#progress, [id]: { start, cursor } };
     };
-    // `start` is the cursor at which the rules were added. Progress saved under another one belongs to earlier rules.
+    // Progress that was saved with another `start` belongs to earlier rules.
     const since = this.#progress[id]?.start === start ? this.#progress[id].cursor : start;
     reporter.note(`serving bucket ${name}`);
     try {

@@ -10,6 +10,7 @@ export interface WebhookOptions {
   readonly url: string;
   /** The secret that signs each request; if undefined, requests are not signed. */
   readonly secret: string | undefined;
+  /** The most changes that one request carries. */
   readonly recordsMax: number;
   /** How long one request is retried; may be Infinity. */
   readonly retryForMs: number;

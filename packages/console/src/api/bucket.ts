@@ -99,6 +99,7 @@ export interface LifecyclePreview extends LifecycleCounts {
 export interface StoreRequest {
   /** `4+2`, `2x` or `default`. */
   readonly scheme: string;
+  /** The age from which large files are stored in this scheme. Default: unchanged. */
   readonly afterMs?: number;
 }
 

@@ -35,6 +35,7 @@ export interface BucketView {
   /** How large files are stored once they are `afterMs` old. Null, or the scheme `default`: as N copies. */
   readonly store: { readonly scheme: string; readonly afterMs: number } | null;
   readonly versioning: "enabled" | "suspended" | null;
+  /** It has Object Lock. */
   readonly hasLock: boolean;
   readonly quotaBytes: number | null;
   /** The quota has been reached. */

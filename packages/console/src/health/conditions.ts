@@ -34,7 +34,7 @@ export function clusterConditions(facts: {
 
 function overallCondition({ ready, layout, condition, change, nodes }: ClusterStatus, services: Services): Condition {
   if (layout === undefined) return { level: "error", text: toSentence(condition) };
-  // None of this login's buckets has an outage, so the SuperNode's sentence would name one that it may not see.
+  // None of this login's buckets has an outage, so `condition` would name a bucket that the login may not see.
   if (!ready) return { level: "info", text: "Your buckets can be read and written." };
   if (condition !== "ready" || change) return { level: "info", text: toSentence(condition) };
   const processes = Object.entries({ DataNode: nodes, SuperNode: services.superNodes, gateway: services.gateways })

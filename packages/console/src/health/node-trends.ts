@@ -3,12 +3,18 @@ import type { DiskForecast, LiveSample, NodeSample } from "../api/index.js";
 
 /** Long enough that a node which stalls now and then does not flicker between slow and up. */
 const slowWindowMs = 30_000;
-/** A single pause, at the start or for garbage collection, is not worth a warning. */
+/**
+ * A node is slow if its event loop was delayed by `delayMs` or more in at least `seconds` of the window's one-second
+ * samples. A single pause, at the start or for garbage collection, is not worth a warning.
+ */
 const stallLimits = [
   { delayMs: 250, seconds: 2 },
   { delayMs: 100, seconds: 5 },
 ];
-/** A slow disk or link does not delay the event loop, but shows when the node is compared with the others. */
+/**
+ * A slow disk or link does not delay the event loop. So a node is also slow if, in at least `seconds` samples, its
+ * median latency reached `medianMs` and was over `factor` times that of most other nodes.
+ */
 const lagLimit = { medianMs: 50, factor: 5, seconds: 5 };
 
 const diskSampleEveryMs = 10_000;

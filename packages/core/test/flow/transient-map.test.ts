@@ -32,7 +32,7 @@ test("iteration visits every entry once, even while it deletes most of them", ()
   expect([...map].map(([key]) => key)).toEqual(keys.filter((key) => key % 100 === 0));
 });
 
-test("deleted entries of a long-lived map are freed without a full collection", () => {
+test("deleted entries of a long-lived map are freed without a full garbage collection", () => {
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("gc") as (options?: { type: "minor" }) => void;
   const map = new TransientMap<number, number[]>();

@@ -194,7 +194,7 @@ describe("plan", () => {
     expect(moves(before, after)).toBe(before.filter((list) => list.includes(nodeId(2))).length);
   });
 
-  test("a node that may get no new partitions keeps the ones that it has", () => {
+  test("a node that should get no new partitions gets none, but is not emptied", () => {
     const before = first(nodes(5));
     const noMore = new Set([nodeId(3)]);
     const after = planLayout({ current: before, nodes: nodes(6).slice(1), replicas: 3, noMore });

@@ -47,7 +47,7 @@ test("shares follow capacity", () => {
   ]);
 });
 
-test("a new machine gets its share, and no other slot moves", () => {
+test("a new machine gets its share, and no other shard moves", () => {
   const before = plan("4+2", cluster([1, 1, 1, 1, 1, 1]));
   const after = plan("4+2", cluster([1, 1, 1, 1, 1, 1, 1]), { current: before.nodes });
   expect(tally(after.nodes).get(70)).toBeGreaterThanOrEqual(877);
@@ -55,7 +55,7 @@ test("a new machine gets its share, and no other slot moves", () => {
   expect(plan("4+2", cluster([1, 1, 1, 1, 1, 1, 1]), { current: after.nodes })).toEqual(after);
 });
 
-test("only a lost disk's slots move, and they stay on its machine if the spread requires it", () => {
+test("only a lost disk's shards move, and they stay on its machine if the spread requires it", () => {
   const nodes = cluster([2, 3, 3]);
   const before = plan("4+2", nodes);
   const after = plan("4+2", nodes.slice(1), { current: before.nodes, rebalance: false });
@@ -63,7 +63,7 @@ test("only a lost disk's slots move, and they stay on its machine if the spread 
   expect([tally(after.nodes).get(11), most(after, machineOf), after.crowded]).toEqual([2048, 2, false]);
 });
 
-test("a successor inherits exactly the slots of the node that it replaces", () => {
+test("a successor inherits exactly the shards of the node that it replaces", () => {
   const nodes = cluster([1, 1, 1, 1, 1]);
   const before = plan("2+1", nodes.slice(0, 4));
   const replacements = new Map([[10, 50]]);
@@ -71,7 +71,7 @@ test("a successor inherits exactly the slots of the node that it replaces", () =
   expect(after.nodes).toEqual(before.nodes.map((id) => (id === 10 ? 50 : id)));
 });
 
-test("a node that is down gets no new slots while others can take them", () => {
+test("a node that is down gets no new shards while others can take them", () => {
   const nodes = cluster([1, 1, 1, 1, 1]);
   const before = plan("2+1", nodes);
   const after = plan("2+1", nodes.slice(1), { current: before.nodes, noMore: new Set([20]) });

@@ -41,7 +41,7 @@ describe("quorum", () => {
     [{ replicas: 5, write: 2 }, "5/4/2"],
     [{ replicas: 4, read: 3 }, "4/3/2"],
     [{ replicas: 3, read: 3, write: 3 }, "3/3/3"],
-  ])("completes %j to %s", (given, expected) => {
+  ])("fills in the quorums that %j leaves out, giving N/R/W = %s", (given, expected) => {
     const { replicas, read, write } = completeQuorum(given);
     expect(`${replicas}/${read}/${write}`).toBe(expected);
   });

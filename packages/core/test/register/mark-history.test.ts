@@ -59,7 +59,7 @@ describe("the history of a file's mutations beyond its request ring", () => {
     expect(withEarlier(ring, history)).toEqual(middle(ring));
   });
 
-  test("keeps refusals in order", () => {
+  test("keeps the mark of a mutation whose condition failed in its place among the others", () => {
     const history = new MarkHistory();
     history.note(middle([...marks(1, 7), refusalOf(id(50))]));
     history.note(middle([...marks(3, 7), refusalOf(id(50)), mark(8), mark(9)]));
