@@ -21,9 +21,11 @@ export interface ViewerOptions extends ConnectionOptions {
  */
 export class Viewer {
   readonly connection: Connection;
+  /** Streams the cluster's live state to the open pages of this login. */
   readonly hub: Hub;
   readonly trends = new NodeTrends();
   readonly workload: WorkloadRunner;
+  /** Follows the cluster and feeds the hub, while any page is open. */
   readonly #upstream: Upstream;
 
   constructor(options: ViewerOptions) {

@@ -28,6 +28,7 @@ export const auditRoutes: Routes = {
       for await (const entry of matches) entries.push(entryView(entry));
     } catch (thrown) {
       const error = QuorumError.from(thrown);
+      // If a DataNode does not answer, the loop throws `unavailable` only after the entries of all the others.
       if (error.code !== "unavailable") throw error;
       warning = error.message;
     }

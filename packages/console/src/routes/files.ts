@@ -55,6 +55,7 @@ async function listFolder({ client, query, signal }: RequestContext): Promise<Fi
   const bucket = query.required("bucket");
   const prefix = query.text("prefix") ?? "";
   const limit = query.whole("limit", entriesMax) ?? entriesDefault;
+  // In a versioned bucket, `past` asks for the deleted files ("deleted"), or for the files at an earlier time (in ms).
   const listing = folderEntries(await client(), {
     bucket,
     prefix,
@@ -89,6 +90,7 @@ async function listVersions({ client, query, signal }: RequestContext): Promise<
     if (versions.length === versionsPerPage) return { versions, nextAfter };
     const { versionId, isLatest, isDeleteMarker, sequence } = entry;
     versions.push({ ...fileView(entry), versionId, isLatest, isDeleteMarker });
+    // Unlike the version id "null", the sequence still marks the position after that version has been purged.
     nextAfter = String(sequence);
   }
   return { versions, nextAfter: null };

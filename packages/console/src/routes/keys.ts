@@ -14,6 +14,7 @@ export const keyRoutes: Routes = {
   "GET /api/keys": async (context): Promise<KeyList> => ({ keys: await listKeys(await context.client(), context) }),
   "POST /api/keys": async (context): Promise<KeySecret> => {
     const { name, allow, expiresAt } = await readKeyRequest(context);
+    // "never" is the default for a new key, so only a date is passed on.
     const options = { allow, ...(typeof expiresAt === "object" && { expiresAt }), signal: context.signal };
     const created = await (await context.client()).keys.create(name, options);
     context.response.statusCode = 201;
@@ -21,6 +22,7 @@ export const keyRoutes: Routes = {
   },
   "POST /api/keys/change": async (context) => {
     const { name, allow, expiresAt } = await readKeyRequest(context);
+    // A request without rules leaves the key's rules as they are.
     const change = { ...(allow.length > 0 && { allow }), ...(expiresAt && { expiresAt }) };
     await (await context.client()).keys.set(name, { ...change, signal: context.signal });
     context.response.statusCode = 204;

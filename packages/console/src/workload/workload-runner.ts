@@ -24,7 +24,7 @@ export interface WorkloadSlot {
 export interface WorkloadRunnerOptions {
   readonly connection: Connection;
   readonly endpoints: readonly string[];
-  /** What the generator logs in with. */
+  /** What the generator logs in with; `false` if the cluster has no TLS. */
   readonly login: Login | false;
   readonly slot: WorkloadSlot;
   readonly archive: WorkloadArchive;

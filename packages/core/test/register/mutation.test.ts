@@ -57,7 +57,7 @@ describe("the previous value that an applied mutation reports", () => {
     expect(run(requestOf({ intent: { kind: "delete" } }), holding)).toMatchObject(expected);
   });
 
-  test("is the value kept from the previous write", () => {
+  test("is that of the coordinator's own last write, if it kept a promise from that write", () => {
     const kept = { next: ballot(4), current: before };
     expect(run(requestOf({ kept }), state())).toMatchObject({ kind: "applied", replaced: { size: 700 } });
   });
@@ -71,7 +71,7 @@ describe("the previous value that an applied mutation reports", () => {
     expect(run(requestOf(), state())).toMatchObject({ kind: "applied", replaced: undefined });
   });
 
-  test("is not known if an earlier attempt was applied", () => {
+  test("is undefined when an earlier attempt has already applied the mutation", () => {
     const ring = [{ requestId, counter: 3 }];
     const marked = live({ version: ballot(3), ring });
     for (const committed of [ballot(3), ballot(2)]) {

@@ -42,7 +42,7 @@ test.each(["", "0", "01", "-1", "1e3", "NULL", "9".repeat(16)])("%j is refused a
   expect(() => parseVersionId(text)).toThrow("is not a version id");
 });
 
-test.each(["", "null", '{"id":1}', '{"id":-1,"revision":1}'])("the block %j from another node is refused", (text) => {
+test.each(["", "null", '{"id":1}', '{"id":-1,"revision":1}'])("a peer's version block %j is refused", (text) => {
   expect(() => checkStoredAttributes(new Map([["", text]]))).toThrow("the version block is not valid");
 });
 

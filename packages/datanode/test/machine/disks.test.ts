@@ -45,8 +45,8 @@ describe("which disks may start", () => {
   test.each([
     ["a new mount point", undefined, empty],
     ["a store at a new path", undefined, { ...empty, hasStore: true, isMountPoint: false }],
-    ["a confirmed directory", undefined, { ...empty, isMountPoint: false, hasJoinFile: true }],
-    ["a confirmed swap", "mount", { ...empty, hasJoinFile: true }],
+    ["an ordinary directory with a join file", undefined, { ...empty, isMountPoint: false, hasJoinFile: true }],
+    ["an empty replacement disk with a join file", "mount", { ...empty, hasJoinFile: true }],
   ] as const)("%s starts", async (_what, usedAs, facts) => {
     expect(await admit(usedAs, facts)).toEqual({ count: 2, onVolume: 1 });
   });

@@ -44,7 +44,7 @@ export interface ChartOptions {
   readonly format: (value: number) => string;
   /** `decades`: logarithmic. `bytes`: ticks at powers of two. */
   readonly scale?: "linear" | "decades" | "bytes";
-  /** The minimum height of the axis, so that one small event does not look like a huge spike. */
+  /** The y axis reaches at least this value, so that a small event does not look huge. Ignored for `decades`. */
   readonly maxAtLeast: number;
   readonly data: () => ChartData;
 }

@@ -1,6 +1,6 @@
 /**
- * Lifetimes on top of alien-signals. Calling a signal reads it, and calling it with a value sets it. An effect belongs to
- * the effect or scope that created it, so leaving a view ends everything that the view started.
+ * Lifetimes on top of alien-signals. Calling a signal reads it, and calling it with a value sets it. An effect belongs
+ * to the effect or scope that created it, so leaving a view ends everything that the view started.
  */
 import { effect, effectScope, endBatch, setActiveSub, startBatch } from "alien-signals";
 

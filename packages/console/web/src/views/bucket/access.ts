@@ -37,6 +37,7 @@ export function accessPanel(bucket: EditedBucket): HTMLElement {
 }
 
 function accessList({ grants, keys }: BucketDetails): HTMLElement {
+  // `keys` is null without the `operate` right. We then cannot tell whether the key `anonymous` opens the bucket.
   const isPublic = grants.some((grant) => grant.isPublic);
   return h(
     "div",
