@@ -93,7 +93,7 @@ describe("a partition that moves", () => {
     await expectFilled(cluster, 4);
   });
 
-  test("permanently settles a write that reached only one node", async () => {
+  test("settles a write that reached only one node, so that later reads agree on its outcome", async () => {
     const { cluster, move } = await start();
     await cluster.files(0).put("file", "first");
     cluster.holdVotesFrom(0);

@@ -46,7 +46,7 @@ test("a damaged chunk is replaced, and counts as repaired once the copy has been
   expect(replaced).toEqual([content]);
 });
 
-test("the repair fails if the copy is damaged too", async () => {
+test("the repair fails if the new copy is damaged too when it is read back", async () => {
   expect(await subject("damaged", "damaged").repair.repair(key, never)).toBe("failed");
 });
 

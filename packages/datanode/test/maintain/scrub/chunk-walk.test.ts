@@ -40,7 +40,7 @@ async function stepsOf(walk: ChunkWalk, signal = new AbortController().signal): 
   return steps;
 }
 
-test("verifies every chunk once, large ones in their own step and small ones together", async () => {
+test("verifies every chunk once; small ones share a step, and a large one ends its step", async () => {
   const sizes = [4 * mebibyte, 4 * mebibyte, 1000, 1000, 1000, 4 * mebibyte, 1000];
   const { walk, verified } = subject(sizes);
   expect(await stepsOf(walk)).toEqual([1, 1, 4, 1]);
@@ -52,7 +52,7 @@ test("limits the number of tiny chunks per step", async () => {
   expect(await stepsOf(walk)).toEqual([32, 32, 6]);
 });
 
-test("also verifies a chunk whose row is damaged", async () => {
+test("also verifies a chunk whose index row is damaged", async () => {
   const { walk, verified } = subject([undefined, 5]);
   expect(await stepsOf(walk)).toEqual([2]);
   expect(verified).toEqual([0, 1]);

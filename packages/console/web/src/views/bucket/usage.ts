@@ -25,12 +25,12 @@ export function usagePanels({ name, details }: EditedBucket): Child {
   const { createdAtMs, versioning } = details().bucket;
   const chartData = (...fields: readonly (keyof typeof emptyUsage)[]): ChartData => {
     const history = usage.value() ?? [];
-    // A new bucket has no hourly sample yet, but it is known to have begun empty.
-    const isNew = history[0] !== undefined && history[0].atMs - createdAtMs < 2 * hourMs;
-    const samples = isNew ? [{ ...emptyUsage, atMs: createdAtMs }, ...history] : history;
+    // Samples are hourly. If they reach back to the bucket's creation, begin the chart there, with an empty bucket.
+    const startsAtCreation = history[0] !== undefined && history[0].atMs - createdAtMs < 2 * hourMs;
+    const samples = startsAtCreation ? [{ ...emptyUsage, atMs: createdAtMs }, ...history] : history;
     const endMs = samples.at(-1)?.atMs ?? Date.now();
     return {
-      beginMs: Math.min(samples[0]?.atMs ?? endMs, endMs - (isNew ? 10_000 : hourMs)),
+      beginMs: Math.min(samples[0]?.atMs ?? endMs, endMs - (startsAtCreation ? 10_000 : hourMs)),
       endMs,
       columns: [
         samples.map(({ atMs }) => atMs / 1000),

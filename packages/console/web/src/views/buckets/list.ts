@@ -95,12 +95,13 @@ function redundancyText({ store, replicas }: BucketView): string {
 export function protectionTags(bucket: BucketView, isPublic: () => boolean): HTMLElement {
   const { replicas, readQuorum, writeQuorum, meaning } = bucket;
   const tag = (text: string, tone = "", title?: string): Child => h("span", { class: `tag ${tone}`, title }, text);
-  const hasDefaultQuorums = writeQuorum === Math.floor(replicas / 2) + 1 && readQuorum <= writeQuorum;
+  // W is a majority. So is R or, if N is even, it may be exactly half.
+  const hasUsualQuorums = writeQuorum === Math.floor(replicas / 2) + 1 && readQuorum <= writeQuorum;
   return h(
     "div",
     { class: "tags" },
     tag(redundancyText(bucket), replicas === 1 ? "tone-warning" : "", meaning.summary),
-    !hasDefaultQuorums && tag(`R ${readQuorum}, W ${writeQuorum}`, "", meaning.summary),
+    !hasUsualQuorums && tag(`R ${readQuorum}, W ${writeQuorum}`, "", meaning.summary),
     bucket.durability === "memory" && tag("in memory", "tone-warning", meaning.warning ?? ""),
     bucket.versioning && tag(bucket.versioning === "enabled" ? "versioned" : "versioning suspended"),
     bucket.hasLock && tag("Object Lock"),

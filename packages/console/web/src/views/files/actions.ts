@@ -16,7 +16,10 @@ function subjectOf(entries: readonly FileEntry[]): string {
   return entries[0]?.kind === "file" ? "this file" : "this folder";
 }
 
-/** @param keepsVersions whether the bucket keeps older versions @returns as {@link bulkDialog} */
+/**
+ * @param keepsVersions whether the bucket keeps older versions
+ * @returns undefined if the user cancelled; otherwise whether all files were deleted
+ */
 export function deleteEntries(folder: Folder, entries: readonly FileEntry[], keepsVersions: () => boolean) {
   return bulkDialog({
     folder,
@@ -32,7 +35,10 @@ export function deleteEntries(folder: Folder, entries: readonly FileEntry[], kee
   });
 }
 
-/** @param entries from a view of the past @returns as {@link bulkDialog} */
+/**
+ * @param entries from a listing of the folder's deleted files, or of its files at an earlier time
+ * @returns undefined if the user cancelled; otherwise whether all files were restored
+ */
 export function restoreEntries(folder: Folder, entries: readonly FileEntry[]) {
   return bulkDialog({
     folder,
@@ -54,7 +60,7 @@ export function restoreEntries(folder: Folder, entries: readonly FileEntry[]) {
   });
 }
 
-/** @returns the outcome of {@link bulkDialog}, and the new path */
+/** @returns the new path, and an `outcome`: undefined if the user cancelled, otherwise whether all files were moved */
 export async function renameEntry({ bucket }: Pick<Folder, "bucket">, entry: FileEntry) {
   const isFolder = entry.kind === "directory";
   const typedPath = signal(isFolder ? entry.path.slice(0, -1) : entry.path);

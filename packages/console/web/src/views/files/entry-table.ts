@@ -25,12 +25,12 @@ const rowStepsByKey: Readonly<Record<string, number>> = {
 
 export function entryTable(state: FolderState, commands: readonly Command[]): HTMLElement {
   const { shown, current } = state;
-  let index = 0;
-  // If the current row is deleted, the one that moves up takes its place.
+  let tabStopIndex = 0;
+  // The path of the row that Tab stops at: the one that last had the focus or, if that is deleted, the next one.
   const tabStop = computed(() => {
     const currentIndex = shown().findIndex(({ path }) => path === current());
-    if (currentIndex >= 0 || current() === undefined) index = Math.max(0, currentIndex);
-    return (shown()[index] ?? shown().at(-1))?.path;
+    if (currentIndex >= 0 || current() === undefined) tabStopIndex = Math.max(0, currentIndex);
+    return (shown()[tabStopIndex] ?? shown().at(-1))?.path;
   });
   return h(
     "table",

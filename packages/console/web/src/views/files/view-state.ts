@@ -7,6 +7,7 @@ import type { Folder } from "./listing.js";
 export interface ViewState {
   readonly filter: string;
   readonly order: Order;
+  /** How many rows are shown at most. It grows as the user scrolls down. */
   readonly rows: number;
   /** Path of the row that last had the focus. */
   readonly current: string | undefined;

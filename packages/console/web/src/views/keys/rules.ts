@@ -116,7 +116,10 @@ export function ruleEditor(
   };
 }
 
-/** Adds the right to the rule for `*` if there is one, because that rule covers internal buckets only with `operate`. */
+/**
+ * Adds the cluster right to the rule for `*` if there is one, and otherwise as a rule of its own. A separate rule would
+ * not always do: a rule for `*` covers internal buckets only if that same rule grants `operate`.
+ */
 function withClusterAccess(rules: readonly AccessRule[], access: ClusterAccess): readonly AccessRule[] {
   if (access === "none") return rules;
   const wildcardRule = rules.find(({ bucket }) => bucket === "*");

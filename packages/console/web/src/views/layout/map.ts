@@ -24,6 +24,7 @@ export function mapPanel(): HTMLElement {
   const colouredBy = signal<ColouredBy>("node");
   /** The name of the highlighted group; undefined shows all. */
   const highlighted = signal<string | undefined>(undefined);
+  /** The number of the partition whose details are shown. */
   const selected = signal<number | undefined>(undefined);
   const groups = computed(() => (colouredBy() === "node" ? machineGroups() : zoneGroups()));
   const downNodes = computed(
@@ -64,6 +65,7 @@ export function mapPanel(): HTMLElement {
       build: (item) => {
         const { name, index } = untracked(item);
         const isHighlighted = () => highlighted() === name;
+        const colourClass = nthColour(index).slice("--".length);
         return h(
           "li",
           {},
@@ -75,7 +77,7 @@ export function mapPanel(): HTMLElement {
               "aria-pressed": () => String(isHighlighted()),
               onclick: () => highlighted(isHighlighted() ? undefined : name),
             },
-            h("span", { class: `swatch ${nthColour(index).slice(2)}`, "aria-hidden": "true" }, () => item().label),
+            h("span", { class: `swatch ${colourClass}`, "aria-hidden": "true" }, () => item().label),
             name,
             slot(() => groupState(item())),
           ),

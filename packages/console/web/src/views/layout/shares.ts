@@ -43,6 +43,7 @@ export function sharesPanel(): HTMLElement {
   );
 }
 
+/** Adds up the shares of each machine's DataNodes. In the result, `node` is the id of the machine. */
 function machineShares(): readonly NodeShareView[] {
   return (cluster()?.machines ?? []).map(({ id, members }) => {
     const shares = (layout()?.shares ?? []).filter(({ node }) => members.includes(node));

@@ -67,6 +67,7 @@ function planReview(request: LayoutRequest, { verb, meaning, command }: Wording,
   const isConfirmed = signal(role !== "lost");
   const isApplying = signal(false);
   const refusal = signal("");
+  // A change of role can be applied even if nothing moves. A rebalance cannot, and its plan then has no rows.
   const hasEffect = (): boolean =>
     plan.value() !== undefined && (role !== undefined || plan.value()?.rows.length !== 0);
   const apply = async (): Promise<void> => {

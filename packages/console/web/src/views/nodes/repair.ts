@@ -53,6 +53,7 @@ function codingItems(coding: CodingView): readonly HTMLElement[] {
   const rebuilds = degraded.map(({ spare, chunks, bytes }, index) => {
     const margin = spare < 0 ? "cannot be read" : `can lose ${plural(spare, "more shard")}`;
     const text = `${plural(chunks, "chunk")} (${formatBytes(bytes)}) ${margin}`;
+    // The rate and the time left are totals, so only the last item shows them.
     return listItem(
       h("strong", {}, "Missing shards"),
       index === degraded.length - 1 && rate !== "" ? `${text}; rebuilding${rate}${timeLeft(repairMs)}` : text,
