@@ -8,18 +8,20 @@ export type BucketId = Branded<number, "BucketId">;
 /** A partition: 0 to the layout's number of partitions - 1. */
 export type PartitionId = Branded<number, "PartitionId">;
 
-function isUint32(value: number): boolean {
+function isPositiveUint32(value: number): boolean {
   return Number.isInteger(value) && value >= 1 && value <= 0xffff_ffff;
 }
 
 /** Brands a number as a node id; for decoders and configuration. */
 export function nodeId(value: number): NodeId {
-  if (!isUint32(value)) throw new RangeError(`a node id must be a whole number from 1 to 4294967295, got ${value}`);
+  if (!isPositiveUint32(value))
+    throw new RangeError(`a node id must be a whole number from 1 to 4294967295, got ${value}`);
   return value as NodeId;
 }
 
 export function bucketId(value: number): BucketId {
-  if (!isUint32(value)) throw new RangeError(`a bucket id must be a whole number from 1 to 4294967295, got ${value}`);
+  if (!isPositiveUint32(value))
+    throw new RangeError(`a bucket id must be a whole number from 1 to 4294967295, got ${value}`);
   return value as BucketId;
 }
 

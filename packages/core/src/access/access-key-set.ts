@@ -1,7 +1,7 @@
 import type { KeyPair } from "./access-key.js";
 import type { AccessRule } from "./access-rule.js";
 
-/** An access key and its secret, with the rules that apply to them. */
+/** One pair of an access key: its id (`accessKey`) and its secret, with the key's name and rules. */
 export interface AccessCredential extends KeyPair {
   /** The key's name. Two pairs share a name while the key is being rotated. */
   readonly name: string;

@@ -12,7 +12,7 @@ const changeTypes = {
 export type NotificationEvent = keyof typeof changeTypes;
 
 export interface NotificationRule {
-  /** 1 to 255 characters, unique in the bucket. It is the `configurationId` of the records. */
+  /** 1 to 255 characters, unique in the bucket. It is the `configurationId` in the S3 events that are sent. */
   readonly id: string;
   /** The name of a registered target. */
   readonly target: string;

@@ -21,7 +21,7 @@ export interface ShardTable<Node extends number = number> {
   readonly scheme?: Scheme | undefined;
   /** For each partition in turn, one node per shard. */
   readonly nodes: readonly Node[];
-  /** True if the shards would not survive the loss of one machine, although N copies would. */
+  /** True if the shards would not survive the loss of one host, although N copies would. */
   readonly crowded: boolean;
 }
 

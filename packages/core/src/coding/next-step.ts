@@ -15,10 +15,7 @@ export interface PiecePlace<Node extends number = number> {
 
 export interface ChunkSituation<Node extends number> {
   readonly self: Node;
-  /**
-   * The pieces that their nodes have confirmed as durable, retained, and made from the same content as this node's
-   * piece.
-   */
+  /** The pieces that their nodes report as durable and kept, and that come from the same content as this node's. */
   readonly held: readonly PiecePlace<Node>[];
   /** Where the layout puts the chunk's copies. */
   readonly copies: readonly PiecePlace<Node>[];

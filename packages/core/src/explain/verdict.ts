@@ -49,8 +49,9 @@ export type Proof =
 
 export interface Judgement {
   readonly verdict: VerdictKind;
+  /** The value found: the one with the highest accepted ballot among the counted replicas. */
   readonly finding: Finding;
-  /** Replicas whose answers count. */
+  /** The replicas that reported their state. Only their answers count. */
   readonly counted: readonly NodeId[];
   /** The counted replicas that voted for the value found, and still hold it. */
   readonly holders: readonly NodeId[];

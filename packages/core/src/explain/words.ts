@@ -158,9 +158,7 @@ function proofSentence({
   }
 }
 
-/**
- * Describes replicas that have promised a ballot above all accepted ones, which means that a round was started there.
- */
+/** Names the replicas with the highest promise, if that is above all accepted ballots. */
 function promiseSentences(explained: Explained): readonly string[] {
   const { finding } = explained.judgement;
   const { promised, promisedBy } = highestPromise(explained);

@@ -20,7 +20,7 @@ export interface Exchange {
 }
 
 export interface Step {
-  /** What moves: a partition, or in `shard-plan.ts` a slot. */
+  /** What moves: a partition or, in `shard-plan.ts`, a slot, which is one shard number of one partition. */
   readonly partition: number;
   readonly from: number;
   readonly to: number;

@@ -64,7 +64,7 @@ export function holdings(targets: Targets): ReadonlyMap<NodeId, { readonly held:
 /**
  * The voters of a partition. Callers should cache it per assignment.
  *
- * @param quorums those that the bucket was created with. Default for `replicas`: the number of the partition's nodes
+ * @param quorums those that the bucket was created with; `replicas` defaults to the number of the partition's nodes
  */
 export function votersOf(
   assignment: PartitionAssignment,

@@ -106,7 +106,7 @@ class Draft {
     const successors = current.map((ids) => ids.map((id) => indexes.get(replacements?.get(id) ?? id)));
     this.#stayingNodes = successors.map((list) => {
       const staying = [...new Set(list.filter((index) => index !== undefined))];
-      // Replicas that already share a machine are only separated on request, never as a side effect of a replacement.
+      // Replicas that already share a machine are only separated by a rebalance, never by a mere replacement.
       return (rebalance ? this.#onePerMachine(staying) : staying).slice(0, replicas);
     });
     this.#firstStays = successors.map(([first]) => first !== undefined);
@@ -303,7 +303,7 @@ class Draft {
     return (this.#members[partition] ?? []).some((node) => !stayingNodes.includes(node));
   }
 
-  /** A node that stays keeps its rank. */
+  /** The nodes that stay come first, in their old order; the new ones follow. */
   #inOrder(partition: number, members: readonly number[]): number[] {
     const stays = (this.#stayingNodes[partition] ?? []).filter((node) => members.includes(node));
     return [...stays, ...members.filter((node) => !stays.includes(node))];

@@ -659,7 +659,7 @@ test("at most sixteen concurrent reads get large pieces", async () => {
   }
 });
 
-test("a full bucket takes chunks from a DataNode, but not from a client that claims to be one", async () => {
+test("a bucket at its quota takes chunks from a DataNode, but not from a client that claims to be one", async () => {
   const full = { bucket: (id) => ({ ...context.bucket(id), full: true }) };
   const bytes = new Uint8Array(kib);
   const writeAs = async (principal) => write(connect(await serve({ context: full, principal }), member), bytes);

@@ -68,7 +68,7 @@ describe("inspecting a file on a replica", () => {
     else expect((await asking).kind).toBe("readable");
   });
 
-  test("reports a damaged record as lost, but a record with only damaged content as able to vote", async () => {
+  test("reports a damaged record as forgotten, but a record with only damaged content as able to vote", async () => {
     const first = openReplica(await store.reopen());
     await ask(first.replica, "a", accept(3));
     await ask(first.replica, "b", accept(3));
@@ -121,7 +121,7 @@ describe("encoding a replica's copy", () => {
   });
 
   test.each([CopyState.COPY_STATE_DAMAGED, CopyState.COPY_STATE_FORGOTTEN])(
-    "a copy in state %i without a ballot counts as an abstention",
+    "a damaged or forgotten copy (state %i) without a ballot counts as an abstention",
     (state) => {
       expect(stateFromWire(copyToWire({ kind: "forgotten" }, state))).toBeUndefined();
     },
