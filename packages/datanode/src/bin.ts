@@ -114,7 +114,7 @@ function certificateFor(
   });
 }
 
-/** What a run of the node gets from its process. */
+/** What a run of the node gets from its process. A new run begins whenever `superviseNode` sets the store aside. */
 interface RunContext {
   readonly tracer: Tracer;
   readonly log: Log;

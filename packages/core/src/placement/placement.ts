@@ -101,6 +101,7 @@ export function holds(layout: Maybe<Layout>, node: NodeId | undefined, partition
 
 interface Groups<Node extends number> {
   readonly nodes: readonly Node[];
+  /** While the partition moves: the whole new group, including the nodes that stay. Empty otherwise. */
   readonly joining: readonly Node[];
 }
 

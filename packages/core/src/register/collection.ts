@@ -124,6 +124,7 @@ export class Collection implements RegisterOperation<CollectionOutcome> {
     return this.#erase();
   }
 
+  /** Sends ERASE if all replicas have voted; does nothing until then. */
   #erase(): Effects<CollectionOutcome> {
     const { members } = this.#request.voters;
     if (this.#voted.size < members.length) return [];

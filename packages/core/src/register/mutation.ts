@@ -139,7 +139,7 @@ const retriesMax = 5;
 
 /**
  * For a new file, `prepare_here` and `create` are the first halves of `prepare` and `accept`: not all replicas are
- * asked yet.
+ * asked yet. "Here" means the coordinator's own replica.
  */
 type Phase = "prepare_here" | "prepare" | "backoff" | "fetch" | "create" | "accept" | "done";
 
@@ -484,6 +484,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   /**
    * Whether this attempt might apply the mutation twice: the client may have abandoned it for another attempt, whose
    * mark has since dropped out of the ring. Only history that reaches back before both attempts rules that out.
+   *
+   * False once the mutation may have run: `#decide` then checks the history itself, and answers `unknown` if in doubt.
    */
   #isUnproven(current: Value | undefined, erased: number): boolean {
     const { mayBeRepeated, mayHaveRun, seenVersion } = this.#request;

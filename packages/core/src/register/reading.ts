@@ -343,6 +343,7 @@ function readingOutcomeOf(outcome: MutationOutcome): ReadingOutcome {
         ? { kind: "found", value: outcome.value, holders: outcome.acknowledged }
         : { kind: "not_found", tombstone: outcome.value };
     case "condition_failed":
+      // An identity round has no condition. It ends this way when it finds no value at all.
       return { kind: "not_found" };
     case "unknown":
     case "unproven":

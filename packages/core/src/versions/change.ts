@@ -263,7 +263,10 @@ function isSameRevision(current: Value | undefined, head: Value | undefined): bo
   return blockOf(current).revision === blockOf(head).revision;
 }
 
-/** Not a spread: the fields of a stored value may be getters. */
+/**
+ * Copies a value without its ring and attributes, optionally under a new version. Not a spread: the fields of a stored
+ * value may be getters.
+ */
 function versionOf(value: Value, version: Ballot = value.version): Omit<Value, "ring" | "attributes"> {
   const { kind, size, etag, modifiedAtMs, content } = value;
   return { kind, version, size, etag, modifiedAtMs, content };

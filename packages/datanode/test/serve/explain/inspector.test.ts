@@ -26,19 +26,19 @@ function stateWith(
 }
 
 test.each([
-  ["a replica that stays", { nodes: [n1, n2, n3], joining: [n1, n2, n4] }, false, CopyState.COPY_STATE_GOOD],
+  ["good on a replica that stays", { nodes: [n1, n2, n3], joining: [n1, n2, n4] }, false, CopyState.COPY_STATE_GOOD],
   [
-    "a joining replica that is missing data",
+    "arriving on a joining replica that is missing data",
     { nodes: [n2, n3, n4], joining: [n1, n2, n3] },
     false,
     CopyState.COPY_STATE_ARRIVING,
   ],
   [
-    "a joining replica that has everything",
+    "good on a joining replica that has everything",
     { nodes: [n2, n3, n4], joining: [n1, n2, n3] },
     true,
     CopyState.COPY_STATE_GOOD,
   ],
-] as const)("reports the state of the copy on %s", async (_, groups, isSynced, expected) => {
+] as const)("reports the copy as %s", async (_, groups, isSynced, expected) => {
   expect(await stateWith(groups, isSynced)).toBe(expected);
 });

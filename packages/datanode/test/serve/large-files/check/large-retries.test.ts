@@ -127,7 +127,7 @@ describe("a retried large put whose first attempt may have run", () => {
     await expect(append()).rejects.toMatchObject({ code: "precondition_failed" });
   });
 
-  test("sends the notices on retry if the coordinator died right after the vote", async () => {
+  test("sends the KEEP notices on retry if the coordinator died right after the vote", async () => {
     await start();
     const extent = await client.upload("a", 1, bytes);
     const kept = new Set<string>();

@@ -127,7 +127,7 @@ describe("the walk over uploads with expired leases", () => {
     ]);
   });
 
-  test("keeps and counts files that cannot be settled", async () => {
+  test("leaves the chunks alone, and counts a failure, for each file that cannot be settled", async () => {
     const subject = new Subject();
     subject.lapsed = [file("a"), file("b")];
     subject.failure = new QuorumError({ code: "quorum_unavailable", message: "one answer of two" });
@@ -136,7 +136,7 @@ describe("the walk over uploads with expired leases", () => {
   });
 
   test.each(["lapsed", "owners"] as const)(
-    "%s: releases the chunks of a deleted bucket, after asking the SuperNode",
+    "the %s walk releases the chunks of a deleted bucket, after asking the SuperNode",
     async (walk) => {
       const subject = new Subject();
       subject[walk] = [{ bucket: bucketId(77), path: "a" }];
@@ -263,7 +263,7 @@ describe("the walk that notifies other nodes of large files", () => {
   });
 });
 
-test("sweeping a file whose tombstone has been collected writes a new tombstone, and notifies all nodes", async () => {
+test("a sweep after a version's removal rewrites a collected tombstone, and notifies all nodes", async () => {
   const subject = new Subject();
   subject.owners = [file("a")];
   subject.found = undefined;
