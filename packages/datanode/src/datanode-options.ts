@@ -35,6 +35,7 @@ export interface DataNodeOptions {
   readonly auditFiles?: AuditFiles;
   readonly clock: Clock;
   readonly random: Random;
+  /** Samples this process's CPU use, memory and event loop delay. */
   readonly probe: Probe;
   /** Without it the node reports no machine diagnostics. */
   readonly checkup?: Checkup;

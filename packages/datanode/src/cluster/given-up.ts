@@ -38,6 +38,7 @@ export function refuseGivenUp(routes: readonly Route[], store: { readonly view: 
       if (!wasGivenUp(layout, node) || call.identity.get("quorumfs-cluster") !== clusterId)
         return route.handle(stream, call);
       const message = `the cluster has recovered without DataNode ${node}`;
+      // On a vote lane, the caller takes `retired` to mean that it was given up: it stops, and keeps its store.
       stream.fail(new QuorumError({ code: "permission_denied", message, details: { storeFault: "retired" } }));
     };
     return { ...route, handle };

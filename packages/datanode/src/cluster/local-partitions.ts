@@ -108,6 +108,7 @@ export class LocalPartitions implements ViewCompanion {
     return () => this.#listeners.delete(listener);
   }
 
+  /** Called at startup with the last stored view. */
   resume(view: ClusterView): void {
     this.#view = view;
     if (this.#written.size > 0 || !view.layout) return;
@@ -123,6 +124,7 @@ export class LocalPartitions implements ViewCompanion {
     }
   }
 
+  /** Returns the rows to commit together with a new view, and a callback that puts them into effect once durable. */
   prepare(view: ClusterView): { readonly writes: readonly TableWrite[]; readonly onDurable: () => void } {
     const isFirst = !this.#view?.layout;
     this.#view = view;

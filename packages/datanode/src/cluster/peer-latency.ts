@@ -3,7 +3,7 @@ import { LatencyEstimate } from "@quorumfs/core";
 // One vote in this many is timed, and so is any vote that is sent while no timed vote is pending. This tracks changes
 // promptly at little cost.
 const timedEvery = 8;
-// The assumed latency of a peer that has not answered yet.
+// The mean starts from this sample. It is recorded as infinitely old, so it does not count until the first real one.
 const initialLatencyMs = 1;
 
 /** Start time of a timed vote; undefined if the vote is not timed. */

@@ -128,7 +128,8 @@ export class Refusals {
 
   /**
    * Whether the SuperNode has switched clusters since it accepted this node, because it lost its store or another one
-   * took its address. Its refusal is then ignored: a control plane failure must not stop the cluster.
+   * took its address. Its refusal is then ignored: a control plane failure must not stop the cluster. Also true if
+   * the SuperNode cannot be asked.
    */
   async #hasSuperNodeSwitchedCluster(signal: AbortSignal): Promise<boolean> {
     const { superNode, self, log } = this.#options;

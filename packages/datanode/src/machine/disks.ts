@@ -159,7 +159,7 @@ function refusalOf(disk: InspectedDisk, inspectedDisks: readonly InspectedDisk[]
   const othersOnVolume = inspectedDisks.filter((other) => other !== disk && other.volume === disk.volume);
   const duplicate = othersOnVolume.find((other) => other.inode === disk.inode && other.number < number);
   if (duplicate) return `${path} is the same directory as ${duplicate.path}`;
-  // Neither an existing store nor a join file shows that the operator wants this disk to be used.
+  // An existing store or a join file confirms that the operator wants this disk to be used.
   const isUnconfirmed = !disk.hasStore && !disk.hasJoinFile;
   const confirmHint = `create the file ${path}/${joinFile}`;
   if (isUnconfirmed && usedAs === undefined && !isMountPoint) {

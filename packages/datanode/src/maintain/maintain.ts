@@ -50,6 +50,7 @@ export class Maintenance {
 
   constructor(options: MaintenanceOptions) {
     const { disk, digests, observe, scrubPeriodMs, compareEveryMs, rates, clock, random, log } = options;
+    // `store` holds the cluster view; `options.store` holds the node's chunks.
     const { self, store, localPartitions } = options.local;
     const { chunks } = options.store;
     const { cluster } = options;

@@ -14,7 +14,7 @@ function ask(nodes) {
   return secondClockMs(options, new AbortController().signal);
 }
 
-test("the confirming clock is read from another machine, not from another process on this one", async () => {
+test("the end of a retention is confirmed by another machine's clock, not by a process on this machine", async () => {
   expect(await ask([["a:1"], ["a:2", 1000], ["b:1"], ["c:1", 7]])).toBe(7);
 });
 

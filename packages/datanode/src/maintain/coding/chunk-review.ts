@@ -99,7 +99,7 @@ export class ChunkReview {
     await survey.requestReview(findingsAfterDelivery, holdersOfSurplus, signal);
     await survey.requestReview(findings, lateDriver, signal);
     return findings.flatMap((finding) => {
-      // A drop does nothing if the cluster has changed meanwhile.
+      // The chunk is finished once its surplus is dropped, but a drop does nothing if the cluster has changed since.
       if (finding.step.mayDrop && store.view.revision === finding.view.revision) return [];
       return this.#taskFor(finding, findingsAfterDelivery.includes(finding) ? finding.task.obstacle : undefined) ?? [];
     });

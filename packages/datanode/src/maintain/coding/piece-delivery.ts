@@ -126,6 +126,7 @@ export class PieceDelivery {
     onDelivered(content.size);
   }
 
+  /** @param shards one for each piece to build; undefined stands for a full copy */
   async #build(
     { task, reported, content }: Finding,
     shards: readonly (ShardId | undefined)[],

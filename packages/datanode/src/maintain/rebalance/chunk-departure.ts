@@ -116,6 +116,7 @@ export class ChunkDeparture {
   async #handOver(chunk: OutgoingChunk, holders: Holders, signal: AbortSignal): Promise<void> {
     const { chunks, peers, clock, pace } = this.#options;
     const { key, content, partition } = chunk;
+    // A chunk whose row is damaged cannot be handed over, so it is dropped without the replicas' confirmation.
     if (!content) return;
     for (const node of this.#replicasOf(partition)) {
       const heldChunks = holders.get(node);

@@ -285,7 +285,7 @@ describe("damaged rows", () => {
     for await (const upload of node.store.lapsedUploads()) throw new Error(`still in doubt: ${upload.owner.path}`);
   });
 
-  test("a file whose place row is damaged or lost is identified by its footer and kept", async () => {
+  test("a chunk file is identified by its footer and kept if its file-to-chunk row is damaged or lost", async () => {
     const node = await start();
     for (const index of [0, 1, 2]) await node.put(keyOf(1, index), bytes);
     const table = node.disk.table("chunk-places");

@@ -56,7 +56,7 @@ describe("an abort", () => {
     expect(await abort()).toEqual({ freedBytes: 0, keptBytes: 100 });
   });
 
-  test.each([0, 2000])("keeps a chunk that a coordinator checked after %i ms, just before a crash", async (ageMs) => {
+  test.each([0, 2000])("keeps a %i ms old chunk that a coordinator checked just before a crash", async (ageMs) => {
     await fromClient(keyOf(1, 0));
     await node.clock.pass(ageMs);
     expect(await countForVote(1)).toBe(1);
