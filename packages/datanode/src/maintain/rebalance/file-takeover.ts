@@ -45,7 +45,7 @@ export interface FileToTake {
   readonly isInOldGroup: boolean;
 }
 
-/** `held` means that this node already had the file. */
+/** `held`: nothing had to be moved, because this node already had the file, or the file or its bucket is gone. */
 export type TakeoverResult =
   | { readonly kind: "held" }
   | { readonly kind: "copied" | "settled"; readonly bytes: number };

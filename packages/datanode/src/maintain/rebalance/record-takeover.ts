@@ -114,7 +114,7 @@ export class RecordTakeover {
     const { view } = this.#options.store;
     for (const { partition, sources } of [...pass.remaining.values()]) {
       const readQuorums = view.quorumsAt(sources.length).map(({ read }) => read);
-      // After a recovery, all `survivors` must answer, since any of them may hold the only vote for a value.
+      // If the sources are the survivors of a recovery, all must answer: any may hold the only vote for a value.
       const answersNeeded = assignmentAt(view.layout, partition)?.survivors
         ? sources.length
         : Math.max(1, ...readQuorums);

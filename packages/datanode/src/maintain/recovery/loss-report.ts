@@ -63,8 +63,8 @@ export class LossReport {
       previousOwner = owner;
       const bucket = store.view.buckets.get(owner.bucket);
       if (!bucket || !store.view.isAtRisk(bucket, owner.path)) continue;
-      // Look up the known version before the read. If the read then finds an older one, the known version has been
-      // lost.
+      // The counter of the newest chosen version that this node has heard of. Look it up before the read: if the read
+      // then finds an older version or none, that version has been lost.
       const knownCounter = chunks.knownVersionCounter(owner);
       const read = (deadlineMs: number) =>
         history.read({ bucket, path: owner.path, deadlineMs }, { withContent: false, signal });

@@ -95,6 +95,7 @@ export class Digests implements RecordChanges {
   #totals: BucketTotals | undefined;
   #rebuild: Rebuild | undefined;
   #needsRebuild = false;
+  /** Undefined until {@link start}; no rebuild is scheduled before that. */
   #unsyncedFiles: (() => ReadonlySet<FileState>) | undefined;
   #runningRebuild: Promise<void> | undefined;
   #cancelRebuildTimer: CancelTimer | undefined;

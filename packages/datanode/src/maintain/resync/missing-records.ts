@@ -62,7 +62,7 @@ export async function findMissingRecords(options: {
   let bytes = 0;
   let damaged = 0;
   let isPartial = false;
-  // Called when the peer has sent its recent changes, or pauses. Stopping there makes the result partial.
+  // Called when the peer has sent its recent changes, or a keep-alive. Stopping there makes the result partial.
   const shouldStopEarly = () => (isPartial = recentOnly);
   const floors = await replica.floorsOf(layouts.keys());
 

@@ -55,8 +55,8 @@ export type PulledPage =
  *
  * @param options.channel for bulk data
  * @param options.after resumes after this file
- * @param options.shouldStopEarly called after the recent changes, or when the node is briefly silent; true ends the
- *   call without the floors
+ * @param options.shouldStopEarly called for each empty message, which marks the end of the recent changes or is a
+ *   keep-alive; true ends the call without the floors
  * @throws QuorumError `unavailable`: the node cannot be reached, does not hold a partition, or does not know the layout
  *   yet; `precondition_failed`: it follows a newer layout; `corrupt`: one of its floors is damaged;
  *   `resource_exhausted`: too many concurrent scans; `cancelled` by `signal`

@@ -49,8 +49,8 @@ const settleTimeoutMs = 10_000;
 const noRequestId = new Uint8Array(0);
 
 /**
- * `held`: this node has the record durably. `unneeded`: no replica has it any more, or the bucket is gone. `full`:
- * there is no room here.
+ * `held`: this node has the record durably. `unneeded`: the source no longer has it, an identity round found no value,
+ * or the bucket is gone. `full`: there is no room here.
  */
 export const fetchOutcomes = ["held", "unneeded", "full", "failed"] as const;
 export type FetchOutcome = (typeof fetchOutcomes)[number];

@@ -52,7 +52,8 @@ export interface ReplicaComparisonOptions {
 export interface ComparedReplica {
   readonly node: NodeId;
   /**
-   * `unknown`: not compared since startup, or since it was down. `in-sync`: the peer has nothing that this node lacks.
+   * `unknown`: not compared since this node started or was considered down. `in-sync`: the peer has nothing that this
+   * node lacks.
    */
   state: "unknown" | "lacking" | "in-sync";
   /** Pull differences without confirming them in a second comparison. */

@@ -40,6 +40,7 @@ export class Reencryption {
 
   start(): void {
     const { keyRing, meter } = this.#options;
+    // These are the fractions of each store that are done, not counts.
     meter.encrypted = keyRing.isComplete ? { records: 1, chunks: 1 } : { records: 0, chunks: 0 };
     if (!keyRing.isComplete) this.#running = this.#run();
   }

@@ -83,7 +83,7 @@ describe("collecting a tombstone (N=3 R=2 W=2)", () => {
     expect(await states()).toMatchObject([erased, erased, erased]);
   });
 
-  test("fails as unavailable after three tries if it cannot get that layout", async () => {
+  test("fails as unavailable after three tries if it cannot get the replicas' newer layout", async () => {
     await startDeleted();
     await group.publish({ nodes: voters }, [2, 3]);
     group.superNodeAnswers = false;

@@ -25,7 +25,7 @@ function holding(accepted: Ballot): () => Register {
   return () => ({ promised: accepted, accepted, value });
 }
 
-describe("kept promises", () => {
+describe("promises that a coordinator keeps for its next write of a file", () => {
   it("are handed out once: a ballot is never used twice", () => {
     const promises = new KeptPromises();
     promises.put("f", wrote(1));

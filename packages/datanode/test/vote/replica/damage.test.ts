@@ -125,7 +125,7 @@ describe("a flipped bit in a record", () => {
     expect(openReplica(disk).replica.counterHint(files, "a")).toBe(5 * ceilingStride);
   });
 
-  test("an intact record that a repair has abandoned is served again once it has been checked", async () => {
+  test("an intact record that a repair has treated as lost is served again once it has been checked", async () => {
     const { replica } = openReplica(await store.reopen());
     await ask(replica, "a", accept(3));
     await replica.repair.abandon({ bucket: files, path: "a" });
