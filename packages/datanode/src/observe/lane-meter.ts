@@ -1,6 +1,6 @@
-/** Histogram bounds for the number of messages in a frame. */
 import { exponentialBounds, Histogram } from "@quorumfs/service/metrics";
 
+/** Histogram bounds for the number of messages in a frame. */
 export const frameSizeBounds = exponentialBounds({ from: 1, factor: 2, count: 13 });
 
 /** `votes`: requests to other DataNodes; `answers`: replies to theirs; `sessions`: responses to clients. */

@@ -3,9 +3,9 @@
  * nothing between scrapes, and is absent while no node is running.
  */
 export interface Readings<Sources> {
-  /** For a metric that is read as one value. */
+  /** For a result of any type, such as a number or a list of samples; undefined while no node is running. */
   readonly one: <Read>(read: (sources: Sources) => Read) => () => Read | undefined;
-  /** For a metric that yields any number of samples. */
+  /** For a result that must be a list of samples; empty while no node is running. */
   readonly many: <Read>(read: (sources: Sources) => Iterable<Read>) => () => Iterable<Read>;
 }
 

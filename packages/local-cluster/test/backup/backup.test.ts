@@ -342,7 +342,7 @@ describe("verify", () => {
 });
 
 describe("prune", () => {
-  test("applies retention per set of backed-up buckets and frees the rest, even a mostly unused pack", async () => {
+  test("applies retention to each set of buckets separately, and frees unused data even in a shared pack", async () => {
     await putAll({ kept: "small", big: randomBytes(100_000) });
     const other = await backup("create", ["files"]);
     const first = await create();

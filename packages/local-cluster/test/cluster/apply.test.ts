@@ -101,7 +101,7 @@ test.each([
   await expect(fs.buckets.info("new")).rejects.toMatchObject({ code: "not_found" });
 });
 
-test("only --prune deletes, and it keeps files, administrators' keys and sections that the YAML file omits", async () => {
+test("only --prune deletes, but not buckets with files, administrators' keys or sections the YAML omits", async () => {
   await fs.keys.create("root", { allow: ["operate:*"] });
   await fs.put("vault/a", "kept");
   const keys = 'keys: [{name: app, allow: ["read:uploads"]}]';

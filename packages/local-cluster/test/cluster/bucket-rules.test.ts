@@ -284,7 +284,7 @@ describe("notifications", () => {
     Filter: { Key: { FilterRules: [{ Name: "suffix", Value: ".jpg" }] } },
   };
 
-  test("are sent for every change since the rule was added, even if the target was not being served", async () => {
+  test("are sent for every change since the rule was added, even if `notify serve` was not running", async () => {
     const received = [];
     const receive = async (request, response) => {
       for (const { eventName, s3: about } of (await json(request)).Records) {

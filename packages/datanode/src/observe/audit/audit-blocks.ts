@@ -40,7 +40,7 @@ export class AuditBlocks {
     this.#entries += 1;
   }
 
-  /** Adds an empty block, which only records the log's position. */
+  /** Adds a block without entries. Writing it lets an idle log begin a new file. */
   addEmpty(): void {
     this.#finishedBlocks.push({ text: new Uint8Array(0), entries: 0 });
   }

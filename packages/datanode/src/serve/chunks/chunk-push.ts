@@ -43,6 +43,7 @@ export async function pushChunk(options: ChunkPushOptions): Promise<void> {
   let isStored = false;
   try {
     const { size, checksum: crc32c } = content;
+    // Only a shard has `whole`: the size and block checksums of the chunk that it belongs to.
     const whole = content.whole && { size: content.whole.size, blockCrc32c: [...content.whole.blocks] };
     const pieceBytes = stream.isBulk ? bulkPieceBytesMax : pieceBytesMax;
     watch.wait();

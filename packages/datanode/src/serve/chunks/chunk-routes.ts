@@ -233,6 +233,8 @@ class ChunkService {
       signal,
     );
     try {
+      // `renew` extends the upload's lease. `forVote` omits chunks that a new version may not use. `reliedOn` keeps an
+      // abort of the upload from deleting the chunks that are reported.
       const storedChunks = await store.stat(file, chunkRanges, {
         renew,
         forVote,
@@ -251,6 +253,7 @@ class ChunkService {
     const { store, context } = this.#options;
     votingCaller(call, context);
     if (!version) throw invalidArgument("a notice must have a version");
+    // With `adds`, the file has other versions whose chunks are not listed, so nothing is retired.
     await store.keep(ownerFromWire(owner), version, rangesFromWire(ranges), { adds });
     return {};
   }

@@ -56,6 +56,7 @@ interface Range {
 }
 
 interface AssemblyOptions {
+  /** The chunk's size and checksum, if known. A search ignores pieces that differ. */
   readonly expected?: ChunkContent | undefined;
   /** Pieces that are probably there, which make a search unnecessary. */
   readonly known?: readonly ReportedPiece[];
@@ -171,6 +172,7 @@ export class ChunkAssembler {
     for (const localPlace of places.filter(({ node }) => isLocal(node))) {
       const whole = chunks.pieces.readable({ ...chunk, shard: localPlace.shard })?.whole;
       if (!whole) continue;
+      // `chunk` is the chunk's position in a FindPieces request, here as if it were the only one.
       const sharedFields = {
         chunk: 0,
         size: whole.size,

@@ -32,6 +32,7 @@ export interface ReportedPiece extends FoundPiece {
 }
 
 export interface FindOptions {
+  /** Asks for the block checksums of the whole chunk with each shard. */
   readonly withBlocks?: boolean;
   /** Asks the node to check whether it has work to do on these chunks. */
   readonly review?: boolean;

@@ -70,6 +70,7 @@ export async function takeChunkCensus(options: CensusOptions, file: CensusFile, 
   const { manifest, bucket, path, size } = file;
   const owner = { bucket: bucket.id, path };
   const extents = await options.pages.extentsOf(owner, { manifest, size }, signal);
+  // A long list of extents is itself stored in chunks, the manifest's `pages`. Count those too.
   const allExtents: readonly Extent[] = manifest.pages ? [...extents, manifest.pages] : extents;
   const { view, unreachableNodes } = file;
   const pieceCensus =

@@ -28,6 +28,7 @@ export class Inspector {
 
   #stateOf(target: ReplicaTarget, copy: InspectedCopy): CopyState {
     switch (copy.kind) {
+      // The record was lost. The replica abstains until a ballot exceeds anything that it may have promised.
       case "forgotten":
         return CopyState.COPY_STATE_FORGOTTEN;
       case "damaged":

@@ -9,7 +9,8 @@ import { stateFromWire } from "./wire.js";
 
 // The same timeout as for a vote, in which a slower replica would not count either.
 const inspectTimeoutMs = 1000;
-// Only one move changes a partition at a time, so a few attempts are enough.
+// The replicas are asked again if one has a newer layout. A partition goes through only one move at a time, so a few
+// attempts are enough.
 const attemptsMax = 3;
 
 export interface ReplicaInspectionOptions {

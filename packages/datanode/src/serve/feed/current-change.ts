@@ -16,6 +16,7 @@ export async function currentChange(
   // The cursor is about to pass a vote that could still become part of a quorum. Settle it now, so that it is either
   // chosen or can never be.
   if (entries.some((entry) => isUndecided(entry, value))) {
+    // `orTombstone`: if the file has no value, a tombstone is chosen instead.
     value = await awaitValue((done) => coordinator.settle({ ...file, orTombstone: true }, done));
   }
   if (value) return { file: fileInfo(file.path, value), deleted: value.kind === "tombstone" };

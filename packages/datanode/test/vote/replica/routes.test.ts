@@ -261,7 +261,7 @@ describe("callers", () => {
   });
 });
 
-test("a RangeRead that may omit values still sends that of a file after which a common prefix is skipped", async () => {
+test("a RangeRead that may omit values still sends the value of the file that stands for a common prefix", async () => {
   const channel = connect(await serve());
   const ask = voter(channel);
   for (const path of ["a", "x/1"]) await ask(accept(1), path);

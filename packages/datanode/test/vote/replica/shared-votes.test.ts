@@ -50,7 +50,7 @@ test("omitted values come from the caller's records; the peer abstains where the
   );
 });
 
-test("a page is refused if its votes without values are truncated", async () => {
+test("a page is refused if its list of entries with omitted values is cut off", async () => {
   const page = await pageOf([["path", 1]]);
   const { sharedVotes = new Uint8Array(0), ...rest } = sharedPageToWire(page, all);
   expect(sharedVotes).toHaveLength(2 + 4 + 16);
@@ -60,7 +60,7 @@ test("a page is refused if its votes without values are truncated", async () => 
   }
 });
 
-test("a page with votes without values is refused unless the caller asked for them", async () => {
+test("a page that omits values is refused unless the caller asked for that", async () => {
   const message = sharedPageToWire(await pageOf([["path", 1]]), all);
   expect(() => rangePageFromWire(message)).toThrow("votes without values");
 });

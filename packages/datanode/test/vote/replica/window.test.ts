@@ -140,7 +140,7 @@ describe("scanning a window of records for a state query", () => {
     expect(seen).toEqual(all);
   });
 
-  test("a row has version, SHA-256 and partition; a count has no rows; a scan of copies has tombstones", async () => {
+  test("a row has version, SHA-256 and partition; a count has no rows; a COPIES scan lists tombstones", async () => {
     const { replica } = openReplica(await store.reopen());
     await put(replica, "a", 4, "four");
     await ask(replica, "b", accept(2, tombstoneOf(2)));
@@ -161,7 +161,7 @@ describe("scanning a window of records for a state query", () => {
     ]);
   });
 
-  test("a damaged record is counted as damaged and has no row, but a scan of copies reports it", async () => {
+  test("a damaged record is counted as damaged and has no row, but a COPIES scan lists it", async () => {
     const disk = new MemoryDisk();
     await put(openReplica(disk).replica, "a", 4, "four");
     const table = disk.table("records");
