@@ -222,7 +222,7 @@ describe("requests that our clients never send", () => {
     expect((await errorOf(channel.unary(FileServiceService.list, bad, { timeoutMs }))).code).toBe("invalid_argument");
   });
 
-  test("a session handles empty requests, duplicate ids and cancellations of unknown ids", async () => {
+  test("a session refuses an empty request, and survives duplicate ids and cancellations of unknown ids", async () => {
     const session = channelTo(addressOf(1)).duplex(FileServiceService.session, {});
     const answers: SessionResponse["responses"] = [];
     session.onMessage(({ responses }) => answers.push(...responses));

@@ -163,7 +163,7 @@ describe("listing", () => {
     expect(names(await collect(client.list("listed", { after: "a/2/x", prefix: "a" })))).toEqual(["a/2/y"]);
   });
 
-  test("handles an empty bucket and a missing bucket", async () => {
+  test("is empty for an empty bucket, and fails with not_found for a missing one", async () => {
     await client.buckets.create("without-files");
     expect(await collect(client.list("without-files"))).toEqual([]);
     await expect(collect(client.list("nowhere"))).rejects.toMatchObject({ code: "not_found" });

@@ -113,7 +113,7 @@ test("--all-versions purges the current version only after all older ones are go
   expect(steps.slice(4)).toEqual([`begin ${versionId}`, `end ${versionId}`]);
 });
 
-test("a backup restores versions, markers, locks and settings, and continues a partial history", async () => {
+test("a backup restores versions, markers, locks and settings, also into a partly restored bucket", async () => {
   await run("bucket create kept --lock on");
   for (const content of ["1", "2", "3"]) await fs.put("kept/a", content);
   await run("lock kept/a --until 9d --mode compliance --hold on");

@@ -31,6 +31,7 @@ export class Call implements AdmittedOperation {
   /** Identifies the operation on all nodes. A mutation without a client-supplied id gets one when it starts. */
   requestId: Uint8Array;
   contentBytes = 0;
+  /** Set on admission: the node was nearly idle when the operation arrived. */
   isUnloaded = false;
 
   constructor(kind: OperationKind, atMs: number, { timeoutMs, caller, operationId, tracer }: CallOptions) {

@@ -57,6 +57,7 @@ export class ChunkPeers {
   /**
    * Notifies the node of the chunks that the chosen version of a file references.
    *
+   * @param options.adds the file has other versions, whose chunks are not listed, so the node retires none
    * @throws QuorumError `unavailable`
    */
   async keep(

@@ -1,6 +1,9 @@
 /**
  * Reads the versions of files (PROTOCOL.md, "Versions"). A file's head is the register of its current version, in the
  * bucket itself. Each older version is an entry in the bucket's hidden twin.
+ *
+ * A head's "pending change" is the removal or amendment of one entry, decided but perhaps not yet carried out. The
+ * version id 0 stands for no version.
  */
 import {
   blockOf,

@@ -4,6 +4,8 @@
  *   read the head ─▶ complete its pending change ─▶ plan ─▶ copy the current version ─▶ vote on the head ─▶ complete
  *        ▲                                                              │                      │
  *        └─────────────────────── the head has changed meanwhile ───────┴──────────────────────┘
+ *
+ * A head's "pending change" is the removal or amendment of one entry, decided but perhaps not yet carried out.
  */
 import {
   blockOf,

@@ -70,6 +70,9 @@ export class ChunkIndex {
    * Uploads that are abortable although their row does not say so yet, by key in Latin-1. Most uploads are voted on
    * within milliseconds, and protecting one that is still in this set needs no commit. The others are persisted about
    * once a second. A crash forgets the set, which errs on the safe side: those uploads stay until their lease ends.
+   *
+   * An upload is abortable while an abort may delete its chunks here. It is protected, and so no longer abortable, once
+   * another DataNode relies on these copies.
    */
   readonly newUploads = new Set<string>();
   readonly #options: ChunkIndexOptions;

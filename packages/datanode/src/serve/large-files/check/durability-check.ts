@@ -98,6 +98,7 @@ export interface DurabilityCheckOptions {
 
 /** One chunk and the nodes that hold it. */
 interface CheckedChunk {
+  /** The whole chunk as the manifest describes it, not a copy or a shard. */
   readonly piece: ChunkPiece;
   readonly voters: Electorate;
   readonly holders: NodeId[];

@@ -8,7 +8,11 @@ import type { ChunkPeers } from "../chunk-peers.js";
 import type { ChunkPlaces } from "../chunk-places.js";
 import { uploadName } from "../upload-name.js";
 
-/** Where the bytes go: `ChunkStore.begin` for a chunk that is not there, `ChunkStore.replace` for a damaged one. */
+/**
+ * Where the bytes go: `ChunkStore.begin` for a chunk that is not there, `ChunkStore.replace` for a damaged one.
+ *
+ * @returns "held" if the chunk is already durable here, so that nothing has to be written
+ */
 export type FetchTarget = (content: ChunkContent, signal: CancelSignal) => Promise<"held" | ChunkWrite>;
 
 export interface FetchOptions {
@@ -77,8 +81,8 @@ export class ChunkFetch {
   }
 
   /**
-   * Like {@link restore}, but stores the chunk under another key. Tries the nearest replica first, which may be this
-   * node.
+   * Like {@link restore}, for an `into` that stores the chunk under another key. Tries the nearest replica first, which
+   * may be this node.
    */
   copy(key: ChunkKey, options: Required<Omit<FetchOptions, "from">>): Promise<void> {
     const [from] = this.#places.nearestFirst(key);

@@ -83,6 +83,7 @@ export class NeededChunks {
     if (blockOf(headAfterScan?.value).chunksRemovedAt !== block.chunksRemovedAt) {
       throw new QuorumError({ code: "unavailable", message: "a version was removed while the history was being read" });
     }
+    // Notices are ordered by the head's revision, since removing an older version does not raise the head's version.
     return { value: { version: { ...head.version, counter: block.revision } }, ranges: [...ranges.values()] };
   }
 }

@@ -168,8 +168,8 @@ export class OwnerWalks {
     const { store, isLocal } = this.#options;
     if (entry.kind !== "record" || entry.value.kind !== "live" || entry.value.size <= inlineBytesMax) return false;
     const { buckets, nodes } = store.view;
-    const view = buckets.get(bucket);
-    const voters = view && store.view.place(view, entry.path)?.voters.members;
+    const bucketView = buckets.get(bucket);
+    const voters = bucketView && store.view.place(bucketView, entry.path)?.voters.members;
     const first = voters?.find((node) => isLocal(node) || nodes.get(node)?.state === "up");
     return first !== undefined && isLocal(first);
   }
