@@ -77,20 +77,19 @@ async function download(context: RequestContext): Promise<undefined> {
   }
 }
 
-async function readRange(
+export async function readRange(
   client: QuorumFs,
   name: string,
   { headers }: IncomingMessage,
   call: { readonly versionId: string | undefined; readonly signal: AbortSignal },
 ): Promise<ReadResult & { readonly isPartial: boolean }> {
   const range = parseByteRange(headers.range);
-  if (!range) return { ...(await client.read(name, call)), isPartial: false };
+  const readWhole = async () => ({ ...(await client.read(name, call)), isPartial: false });
+  if (!range) return readWhole();
   const { file } = await client.stat(name, call);
   // The file has changed since the download began, so send all of it.
   const ifRange = headers["if-range"];
-  if (ifRange !== undefined && ifRange !== versionTag(file.version)) {
-    return { ...(await client.read(name, call)), isPartial: false };
-  }
+  if (ifRange !== undefined && ifRange !== versionTag(file.version)) return readWhole();
   const offset = "suffixBytes" in range ? Math.max(0, file.size - range.suffixBytes) : range.from;
   const length = "suffixBytes" in range ? file.size - offset : range.length;
   if (offset >= file.size || length === 0) {
@@ -101,7 +100,10 @@ async function readRange(
     );
   }
   const part = await client.read(name, { offset, ...(length !== undefined && { length }), ...call });
-  return { ...part, isPartial: true };
+  if (part.file.version === file.version) return { ...part, isPartial: true };
+  // The file was overwritten after the stat, so this range would not fit the bytes that the browser has.
+  await part.body.cancel();
+  return readWhole();
 }
 
 async function upload(context: RequestContext): Promise<StoredFile> {

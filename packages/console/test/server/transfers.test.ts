@@ -5,7 +5,7 @@ import { pipeline } from "node:stream/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import type { StoredFile } from "../../src/api/index.js";
-import { downloadsMax, uploadsMax } from "../../src/routes/content.js";
+import { downloadsMax, readRange, uploadsMax } from "../../src/routes/content.js";
 import { ask, openSocket } from "../support/ask.js";
 
 const MiB = 2 ** 20;
@@ -51,6 +51,22 @@ const until = (what: string, condition: () => boolean | Promise<boolean>) => clu
 const exists = async (name: string) => (await ask(url, `/api/files/stat?bucket=files&path=${name}`)).status === 200;
 
 describe("transfers", () => {
+  test("sends the whole file if it is overwritten just as its download is resumed", async () => {
+    const fs = await cluster.client();
+    const { file } = await fs.put("files/resumed", "old content");
+    const racingClient = {
+      async stat(name) {
+        const before = await fs.stat(name);
+        await fs.put(name, "new content");
+        return before;
+      },
+      read: (name, options) => fs.read(name, options),
+    };
+    const headers = { range: "bytes=4-", "if-range": `"${file.version}"` };
+    const { isPartial, body } = await readRange(racingClient, "files/resumed", { headers }, {});
+    expect([isPartial, await new Response(body).text()]).toEqual([false, "new content"]);
+  });
+
   test("streams a large upload and download without buffering them", async () => {
     const piece = randomBytes(MiB);
     const pieces = 160;
