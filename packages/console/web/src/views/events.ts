@@ -67,6 +67,8 @@ function eventPanel(): HTMLElement {
     if (!current || !last) return;
     try {
       const older = await api.events({ ...query(), before: last.id });
+      // The filter may have changed meanwhile.
+      if (page.value() !== current) return;
       page.set({ events: [...current.events, ...older.events], more: older.more });
     } catch (error) {
       toast("error", describeError(error));
