@@ -8,7 +8,7 @@ interface ContentDraft {
    * Makes the file durable under its final name: fsync, rename, fsync of the directory; drafts that are published at
    * the same time share fsyncs where possible. Nothing is ever replaced or truncated.
    *
-   * @returns its location, for {@link ContentFiles.read} and {@link ContentFiles.remove}
+   * @returns its place, for {@link ContentFiles.read} and {@link ContentFiles.remove}
    * @throws QuorumError `internal` if an fsync failed: the state of the disk is then unknown, and the process must exit
    */
   publish(): Promise<string>;
@@ -17,7 +17,7 @@ interface ContentDraft {
 }
 /**
  * Immutable files on one disk, for content that does not fit into records. The caller names each file (by a hash), and
- * later refers to it by the location that `publish` returned.
+ * later refers to it by the place that `publish` returned.
  */
 interface ContentFiles {
   /**

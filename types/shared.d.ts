@@ -662,7 +662,7 @@ interface KeyPair {
   readonly accessKey: string;
   readonly secretKey: string;
 }
-/** An access key and its secret, with the rules that apply to them. */
+/** One pair of an access key: its id (`accessKey`) and its secret, with the key's name and rules. */
 interface AccessCredential extends KeyPair {
   /** The key's name. Two pairs share a name while the key is being rotated. */
   readonly name: string;
@@ -728,7 +728,7 @@ declare const changeTypes: {
 };
 type NotificationEvent = keyof typeof changeTypes;
 interface NotificationRule {
-  /** 1 to 255 characters, unique in the bucket. It is the `configurationId` of the records. */
+  /** 1 to 255 characters, unique in the bucket. It is the `configurationId` in the S3 events that are sent. */
   readonly id: string;
   /** The name of a registered target. */
   readonly target: string;

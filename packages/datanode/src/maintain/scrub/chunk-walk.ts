@@ -1,7 +1,7 @@
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ScrubWalk, WalkStep } from "./scrub-walk.js";
 
-// A full-size chunk takes a step of its own; small chunks share one.
+// A full-size chunk ends its step; small chunks share one.
 const stepBytesMax = 1024 * 1024;
 const stepChunksMax = 32;
 

@@ -19,7 +19,7 @@ export interface ChunkTargets {
   readonly replicas: number;
   /** Undefined if the chunk should be copies. */
   readonly shards: readonly PiecePlace<NodeId>[] | undefined;
-  /** Whether the shards would not survive the loss of one machine, although N copies would. */
+  /** Whether the shards would not survive the loss of one host, although N copies would. */
   readonly isCrowded: boolean;
 }
 

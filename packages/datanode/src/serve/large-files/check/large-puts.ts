@@ -126,6 +126,7 @@ export class LargePuts {
     if (condition.kind === "version" && value && value.version.counter > condition.counter) {
       return { ...(await this.#mutate(request, signal)), ranges: undefined };
     }
+    // An erased mark is not considered here. The client then gets `error`, and reports an unknown outcome all the same.
     const mayHaveRunUnrecorded = request.mayHaveRun && mayBeForgotten({ value, erased: 0, lowest: seenVersion + 1 });
     if (mayHaveRunUnrecorded) throw unknownOutcomeError(request, error);
     throw error;
