@@ -6,7 +6,7 @@ import { changesSince } from "./changes.js";
 
 const patienceMs = 120_000;
 
-test("a backlog that exceeds a page and a message arrives in full, and expires after its retention", async () => {
+test("a backlog too big for one page or message arrives in full, and expires after its retention", async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const client = await cluster.client();
   const since = await client.watchCursor("files");

@@ -391,7 +391,7 @@ describe("the SDK's handle and cache", () => {
   });
 
   test.each([MiB / 4, MiB])(
-    "a handle's sequential reads of %i bytes are not overwritten by later ones",
+    "the buffers from a handle's sequential reads of %i bytes are not overwritten by later reads",
     async (length) => {
       await client.put("files/sequential", content);
       using handle = await client.open("files/sequential");

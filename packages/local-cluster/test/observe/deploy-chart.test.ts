@@ -40,7 +40,7 @@ test("the chart has the package's version", () => {
     expect(peers[0]).toEqual(self);
   });
 
-  test("quorumfs apply accepts the Job's file, and only keys that name no Secret get a generated one", async () => {
+  test("quorumfs apply accepts the Job's file, and a Secret is generated only for keys that name none", async () => {
     const objects = renderChart(everything);
     const { env } = containerOf(objects, "Job");
     const environment = Object.fromEntries(

@@ -190,7 +190,7 @@ export class ChunkStore {
 
   /**
    * The size and checksum of each chunk, in order; undefined if it is not here, or damaged. What is reported is
-   * durable, and so are the renewal and the protection that the options request.
+   * durable, and so are the renewal of the lease and the protection from an abort, if the options request them.
    *
    * @param ranges at most 65,536 chunks
    * @throws QuorumError `invalid_argument`; `unavailable`: the disk failed

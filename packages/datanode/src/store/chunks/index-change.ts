@@ -35,6 +35,7 @@ export interface IndexChangeOptions {
   readonly newLeaseEndMs: () => number;
   /** The timestamp to store when a version first references an upload; undefined if its bucket needs none. */
   readonly keptTimestampOf: (uploadKey: Buffer) => number | undefined;
+  /** Called when a chunk arrives for an upload that is already kept. */
   readonly onLateChunk: (ownerKey: Buffer) => void;
 }
 
@@ -46,6 +47,7 @@ export class IndexChange {
   readonly #options: IndexChangeOptions;
   readonly #tables: ChunkTables;
   readonly #pendingWrites = new Map<Table, Map<string, TableWrite>>();
+  /** What this change adds to the totals of the index; negative for what it removes. */
   readonly #totals: ChunkTotals = { chunks: 0, bytes: 0, shards: 0, shardBytes: 0, retiredBytes: 0, leasedBytes: 0 };
 
   constructor(options: IndexChangeOptions) {
@@ -232,8 +234,9 @@ export class IndexChange {
     this.#addToTotals(key, -1, 0);
   }
 
-  dropRetiredEntry(key: Buffer): void {
-    this.#delete(this.#tables.retired, key);
+  /** @param entryKey as made by {@link retiredKey} */
+  dropRetiredEntry(entryKey: Buffer): void {
+    this.#delete(this.#tables.retired, entryKey);
   }
 
   addPlace(place: string, key: Buffer): void {

@@ -19,6 +19,7 @@ export interface ChangeLogTrimmerOptions {
 const entriesMaxDefault = 20_000_000;
 const trimEveryMs = 5000;
 const rowsPerCommit = 1000;
+/** Replaces the last entry of a log that is trimmed completely. Its empty path identifies it as a marker. */
 const markerRow = { previous: 0, path: "", version: 0, deleted: false, modifiedAtMs: 0 } as const;
 
 export class ChangeLogTrimmer {
@@ -96,6 +97,7 @@ export class ChangeLogTrimmer {
       rows.push({ key: Buffer.from(key), isDue, isMarker: row?.path === "", isDamaged: !row });
       if (!isDue || rows.length > limits.rowsMax) break;
     }
+    // Every row but the last is due. The last is not due, or exceeds `rowsMax`, or is the end of the log.
     const lastRow = rows.pop();
     const writes: TableWrite[] = rows.map(({ key }) => ({ table, key, value: undefined }));
     if (lastRow?.isDue && rows.length < limits.rowsMax) {

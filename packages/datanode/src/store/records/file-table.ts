@@ -187,6 +187,7 @@ export class FileTable {
 
   /** Moves a row back to its `owner`, unless the owner has a newer one. @returns the writes to commit */
   moveToOwner(owner: FileState, row: MisplacedRow): readonly TableWrite[] {
+    // Called only to load `owner.promise`.
     this.registerOf(owner, { withPromise: true });
     const writes: TableWrite[] = [{ table: row.table, key: row.key, value: undefined }];
     if (row.table === this.records) this.#moveRecordToOwner(owner, row, writes);
@@ -265,7 +266,8 @@ export class FileTable {
   }
 
   #movePromiseToOwner(owner: FileState, { value, home }: MisplacedRow, writes: TableWrite[]): void {
-    // Leave the count unchanged: a lookup may have found this row for its owner, and a high count only costs lookups.
+    // `#promiseCount` is not lowered for the deleted row: a lookup may have found this row for its owner, and a high
+    // count only costs lookups.
     const promised = openPromise(home, value);
     const register = this.registerOf(owner, { withPromise: true });
     if (!promised || owner.forgotten) return;

@@ -28,7 +28,8 @@ export function refusalOfNewValue(request: ReplicaRequest, context: AcceptContex
   // A value whose version is not this ballot was proposed earlier, and is only being voted for again.
   if (!sameBallot(value.version, ballot)) return undefined;
   // In a versioned bucket, `id` is the counter of the ballot that created the version. Allow an existing version to be
-  // copied, amended or made current again; otherwise a full disk could never be freed.
+  // copied, amended or made current again; otherwise a full disk could never be freed. Without versioning, `id` is the
+  // counter of `value.version`, so this check exempts nothing.
   if (blockOf(value).id !== ballot.counter) return undefined;
   if (isFull) return { kind: "refused", code: "resource_exhausted", reason: "its disk is nearly full" };
   const ageMs = wallMs - value.modifiedAtMs;

@@ -22,8 +22,8 @@ export type MatchesKey = (key: RecordKey, row: Buffer) => boolean;
 /** Rows that belong to another file, but whose key equals this file's name or decodes to it. */
 export function misplacedRows(table: Table, file: DamagedFile, matches: MatchesKey): readonly MisplacedRow[] {
   const rows: MisplacedRow[] = [];
-  // Decoding replaced the invalid UTF-8 in the name, so only the part before the first replacement matches the stored
-  // key.
+  // A flipped bit may have made the key invalid UTF-8, which decodes to U+FFFD. Only the part of the path before the
+  // first such character matches the stored key.
   let range = prefixRange(file.bucket, file.path.split("\ufffd", 1)[0] ?? "");
   for (let scanned = 0; scanned < scannedKeysMax; scanned += 1) {
     const [entry] = table.range(range);

@@ -90,7 +90,7 @@ export class RangeRows {
    * express that.
    */
   split(
-    partitions: number,
+    partitionCount: number,
     isShared: (partition: PartitionId) => boolean,
   ): { readonly votes: Uint8Array; readonly entries: readonly RangeEntry[] } {
     const bytes = this.#bytes;
@@ -100,8 +100,9 @@ export class RangeRows {
     for (let row = 0; row < this.count; row += 1) {
       const start = this.#startOf(row);
       const end = voteEnd(bytes, start);
-      const path = { start: start + lengthBytes, end: end - ballotBytes, partitions };
-      if (bytes[end] === 0 && isShared(partitionOfUtf8(this.#options.bucket, bytes, path))) {
+      const path = { start: start + lengthBytes, end: end - ballotBytes, partitions: partitionCount };
+      const hasFlags = bytes[end] !== 0;
+      if (!hasFlags && isShared(partitionOfUtf8(this.#options.bucket, bytes, path))) {
         starts.push(start);
         votesBytes += end - start;
       } else entries.push(this.#entryOf(row));

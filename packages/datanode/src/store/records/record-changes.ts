@@ -10,7 +10,7 @@ export interface RecordChanges {
    * @param before the previous record; undefined if there was none or it was unreadable
    */
   changed(file: FileState, before: StoredRecord | undefined): void;
-  /** Called when a record was lost to damage or restored by a repair, without a call to {@link changed}. */
+  /** Called when a record was lost to damage or restored by a repair, whether or not {@link changed} is called too. */
   invalidated(): void;
   /** Called when these partitions have been fully deleted. */
   emptied(partitions: ReadonlySet<number>): void;

@@ -63,7 +63,9 @@ export interface ChunkKeeperOptions {
   readonly hasStore: (bucket: BucketId) => boolean;
   /** Erasure-coded buckets only: called when a copy or shard of this chunk is marked as referenced, or retired. */
   readonly onChanged: (chunk: ChunkKey) => void;
+  /** Called for a referenced chunk that belongs here but is missing. */
   readonly onMissing: (chunk: ChunkKey) => void;
+  /** Called for a referenced chunk that is here although this node is not its replica. */
   readonly onForeign: (chunk: ChunkKey) => void;
 }
 
@@ -123,7 +125,7 @@ export class ChunkKeeper {
     this.#options = options;
   }
 
-  /** Files whose row is damaged or lost. Their notices are ignored until an identity round has found their version. */
+  /** Files whose owner row is damaged or lost. Their notices are ignored until an identity round finds the version. */
   get filesWithUnknownVersion(): readonly FileOwner[] {
     return [...this.#filesWithUnknownVersion.values()];
   }
@@ -201,14 +203,14 @@ export class ChunkKeeper {
     const knownVersion = this.#knownVersion(change, job);
     if (knownVersion === "unknown" || (!job.adds && !isNews(knownVersion, version))) return;
     if (job.adds) this.#lastReferenced.delete(job.mapKey);
-    let isRelevant = false;
+    let hasOrNeedsChunks = false;
     let rows = 0;
     for (const upload of referencedChunks.uploads) {
       const isNew = !job.hasStore || change.keptAtMs(Buffer.concat([ownerKey, upload])) === undefined;
       for (const span of referencedChunks.spansOf(upload)) {
         for (let start = span.first; start < span.end; start += stepRows) {
           const end = Math.min(span.end, start + stepRows);
-          if (this.#protect(change, job, { upload, start, end, isNew })) isRelevant = true;
+          if (this.#protect(change, job, { upload, start, end, isNew })) hasOrNeedsChunks = true;
           rows += end - start;
           if (rows < stepRows) continue;
           rows = 0;
@@ -217,7 +219,7 @@ export class ChunkKeeper {
       }
     }
     // Write no row for a file that has no chunks here and needs none.
-    if (!isRelevant && !knownVersion && !change.hasAny(this.#options.index.tables.leases, ownerKey)) return;
+    if (!hasOrNeedsChunks && !knownVersion && !change.hasAny(this.#options.index.tables.leases, ownerKey)) return;
     if (!isNews(knownVersion, version)) return;
     // Skip the write if the version is already known, as it usually is in the periodic checks.
     if (!knownVersion || isZeroBallot(knownVersion) || !sameBallot(knownVersion, version))
@@ -225,7 +227,7 @@ export class ChunkKeeper {
     if (!job.adds) yield* this.#retireOthers(change, job);
   }
 
-  /** The newest version that this node has heard of; undefined if none, "unknown" if its row is damaged or lost. */
+  /** The newest version known here; undefined if none, "unknown" if the owner row is damaged or lost. */
   #knownVersion(change: IndexChange, job: Job): Ballot | "unknown" | undefined {
     const knownVersion = change.owner(job.ownerKey);
     if (knownVersion !== undefined && knownVersion !== "damaged") return knownVersion;
