@@ -98,7 +98,8 @@ class Supervisor implements SupervisedNode {
       const runEnd = await Promise.race([run.ended, closed]);
       await run.close();
       if (runEnd === "closed" || runEnd.kind === "left") return;
-      // Only a store fault leads to a restart: whether to set the store aside is decided at startup, before it votes.
+      // Only a store fault leads to a restart. `#startRun` then decides whether to set the store aside, before the node
+      // votes again.
       if (runEnd.error.details.storeFault === undefined) throw runEnd.error;
       try {
         run = await this.#startRun();

@@ -74,8 +74,8 @@ export function authenticate(head: RequestHead, options: AuthenticateOptions): A
 }
 
 function authenticatePresigned(head: RequestHead, options: AuthenticateOptions): Authentication {
+  // These override the request's own headers: the signer put them in the URL, and the signature covers them.
   const hoisted = hoistedHeaders(head);
-  // Values in the URL take precedence: the signer chose them, and the signature covers them.
   const isV4 = isPresignedV4(head);
   const signature = isV4 ? verifyPresignedV4(head, options) : undefined;
   const credential =

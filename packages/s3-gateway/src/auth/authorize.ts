@@ -73,6 +73,7 @@ export function isAllowedByKey(request: S3Request): boolean {
   const { bucket } = request.address;
   const { rules } = request.identity;
   // `own`: the operation checks permissions itself. `visible`: any rule for the bucket is enough.
+  // The only supported operation without a bucket is ListBuckets, which lists just those that the caller may see.
   if (permission === "own" || bucket === undefined) return true;
   if (permission === "visible") return isBucketVisible(rules, bucket);
   return isAllowed(rules, { right: permission, bucket, path: pathOf(request) });

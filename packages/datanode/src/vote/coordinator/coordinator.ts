@@ -147,6 +147,7 @@ export class Coordinator {
     });
     const slot = this.#deadlines.watch(operation);
     const isQueued = this.#queues.enter(file, () => {
+      // The operation expired or was cancelled while it waited. Returning false lets the next one start.
       if (operation.ended) return false;
       hasStarted = true;
       tracer?.dequeued();

@@ -18,6 +18,7 @@ import type { VotedOperation, VoteMeter } from "./vote-meter.js";
 
 /** What all operations of a coordinator share. */
 export interface OperationContext {
+  /** Holds this node's view of the cluster, not its files. */
   readonly store: ClusterStore;
   readonly links: VoteLinks;
   readonly pauses: Pauses;

@@ -112,5 +112,5 @@ export interface SettleResult {
 /** The outcome of collecting a tombstone. `erasing`: all N replicas have voted for it, and are asked to erase it. */
 export type CollectResult = Exclude<CollectionOutcome, { kind: "stale_layout" }>;
 
-/** Reads need no request id, because they store nothing. */
+/** For operations that have no request id from a client, such as identity rounds and tombstone collection. */
 export const noRequestId = new Uint8Array(0);

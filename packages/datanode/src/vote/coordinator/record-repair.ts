@@ -51,9 +51,10 @@ export class RecordRepair {
 
   async #repair(file: DamagedFile): Promise<RecordRepaired> {
     const { replica, store, self } = this.#options;
-    const isRescued = await replica.rescue(file);
+    const hasMovedRowsBack = await replica.rescue(file);
     const condition = await replica.check(file);
-    if (condition !== "damaged") return condition === "sound" || isRescued ? "repaired" : "gone";
+    // If the file's rows belonged under another key, moving them back leaves it `absent`, and that is the repair.
+    if (condition !== "damaged") return condition === "sound" || hasMovedRowsBack ? "repaired" : "gone";
     const bucket = store.view.buckets.get(file.bucket);
     // Files of a deleted bucket, or of one that is being deleted, take no votes. A node without a layout cannot tell
     // yet which buckets exist.

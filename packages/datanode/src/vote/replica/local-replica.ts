@@ -304,6 +304,7 @@ export class LocalReplica {
     const floor = this.#floorOf(file);
     const register = this.#state.files.registerOf(file, { withPromise: true });
     if (floor === undefined) return { kind: "damaged" };
+    // If the ceiling is lost too, no vote can replace the record, so the copy counts as damaged.
     if (file.forgotten) return { kind: file.forgotten.ceiling === undefined ? "damaged" : "forgotten" };
     const { reply } = answer(
       { register, floor, committed: this.#committedOf(file.name) },

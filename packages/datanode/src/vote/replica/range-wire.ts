@@ -49,7 +49,8 @@ export function rangePageToWire({ entries, lastPath, truncated, floor }: RangePa
 /**
  * Encodes a page with "shared votes": records that the caller has too are sent as just a path and a ballot.
  *
- * @param caller the partitions that the caller holds itself, for which it needs no values
+ * @param caller.partitions the number of partitions in the layout
+ * @param caller.holds whether the caller holds a partition itself, and so needs no values for it
  */
 export function sharedPageToWire(
   { rows, lastPath, truncated, floor }: StoredPage,

@@ -7,6 +7,8 @@ import type { ReplicaState } from "./replica-state.js";
 /**
  * The local steps of repairing a damaged record. `RecordRepair` combines them with a vote.
  *
+ * A file is `forgotten` while this node abstains from votes on it, because its record is damaged or was abandoned.
+ *
  * Each asynchronous method waits for pending commits first, and throws `unavailable` if the disk has failed.
  */
 export class ReplicaRepair {
@@ -18,7 +20,7 @@ export class ReplicaRepair {
     this.#log = log;
   }
 
-  /** Rereads the file from disk. If it was considered lost and is readable now, the node votes on it again. */
+  /** Rereads the file from disk. If it was forgotten and is readable now, the node votes on it again. */
   async check(file: DamagedFile): Promise<"sound" | "damaged" | "absent"> {
     await this.#state.batches.settled();
     const condition = this.#state.files.check(recordKey(file.bucket, file.path));
@@ -67,7 +69,7 @@ export class ReplicaRepair {
     return true;
   }
 
-  /** Makes the next access to a file that is considered lost read it from disk again. */
+  /** Makes the next access to a forgotten file read it from disk again. */
   reconsider({ bucket, path }: DamagedFile): void {
     const cachedFile = this.#state.files.find(nameOf(bucket, path));
     if (cachedFile?.forgotten && cachedFile.unsynced === 0) this.#state.files.drop(cachedFile);
