@@ -301,7 +301,7 @@ describe.each(modelOperations.filter(({ name }) => name in supported))("$name", 
     expect(await outcome(operation, await prepare(operation))).toMatchObject({ error: "" });
   });
 
-  test("is not confused with a similar future operation or setting", async () => {
+  test("answers 501 to an unknown query parameter, x-id or x-amz- header", async () => {
     const plain = await prepare(operation);
     const additions = [
       { query: { futureThing: "" } },
@@ -340,7 +340,7 @@ describe("all other operations", () => {
     },
   );
 
-  test("a setting in the body of CreateBucket or of an ACL is refused too", async () => {
+  test("an unsupported setting in the body of CreateBucket or PutObjectAcl is refused too", async () => {
     const CreateBucketConfiguration = { Tags: [{ Key: "a", Value: "b" }] };
     await expectRefused("CreateBucket", { ...(await prepare("CreateBucket")), CreateBucketConfiguration });
     const AccessControlPolicy = { Grants: [{ Grantee: { Type: "Group", URI: "all" }, Permission: "READ" }] };

@@ -53,7 +53,7 @@ test("racing writes and tag changes keep the ETag correct, and never bring old c
   await client.send(new GetObjectTaggingCommand({ Bucket, Key }));
 });
 
-test("exactly one of several concurrent self-copies wins, and their metadata is not mixed", async () => {
+test("concurrent self-copies all succeed, and the object ends up with the metadata of just one", async () => {
   const Key = "itself";
   await client.send(new PutObjectCommand({ Bucket, Key, Body: "content" }));
   const copy = (value: string) =>

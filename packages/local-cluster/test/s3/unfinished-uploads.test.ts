@@ -45,7 +45,7 @@ test("AbortMultipartUpload frees the parts at once", async () => {
   expect(await cluster.fs.uploads.list(Bucket)).toEqual({ uploads: [], unreachable: [] });
 });
 
-test("the command lists both native and S3 uploads, and an abort also ends the upload for S3 clients", async () => {
+test("`uploads list` shows native and S3 uploads, and `uploads abort` also ends one for S3 clients", async () => {
   const longKey = "long/".repeat(190);
   const [open] = [await begin("open"), await begin(longKey)];
   await s3.send(new CreateMultipartUploadCommand({ Bucket, Key: "without-parts" }));

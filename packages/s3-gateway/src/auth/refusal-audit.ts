@@ -30,7 +30,10 @@ export const operationByRight: Readonly<Record<Right, string>> = {
   bypass: "delete",
 };
 
-/** A request as the audit log describes it. `key` is empty until the caller is authenticated. */
+/**
+ * A request as the audit log describes it. The object's key is in `path`. `key` is the name of the caller's access key,
+ * and is empty until the caller is authenticated.
+ */
 export type Attempt = Pick<RefusedRequest, "operation" | "bucket" | "path" | "key">;
 
 const operationByMethod: Readonly<Record<string, string>> = { GET: "get", HEAD: "stat", DELETE: "delete" };

@@ -126,10 +126,7 @@ function stringToSign(
   { date, hostBucket }: { readonly date: string; readonly hostBucket: string | undefined },
 ): string {
   const names = Object.keys(head.headers).filter((name) => name.startsWith("x-amz-"));
-  const amzHeaders = names.sort().map(
-    (name) => `${name}:${headerValue(head, name)}
-`,
-  );
+  const amzHeaders = names.sort().map((name) => `${name}:${headerValue(head, name)}\n`);
   const resource = (hostBucket === undefined ? "" : `/${hostBucket}`) + head.path + signedQuery(head);
   return `${head.method}\n${headerValue(head, "content-md5")}\n${headerValue(head, "content-type")}\n${date}\n${amzHeaders.join("")}${resource}`;
 }

@@ -24,14 +24,14 @@ export function combineChecksums(
   type: "FULL_OBJECT" | "COMPOSITE",
   parts: readonly PartChecksum[],
 ): string {
-  const sums = parts.map(({ size, value }) => ({ size, crc: Buffer.from(value, "base64") }));
   if (type === "COMPOSITE" && algorithm !== "CRC64NVME") {
     const checksum = runningChecksum(algorithm);
-    checksum.update(Buffer.concat(sums.map(({ crc }) => crc)));
+    checksum.update(Buffer.concat(parts.map(({ value }) => Buffer.from(value, "base64"))));
     return `${checksum.digest()}-${parts.length}`;
   }
   if (type === "FULL_OBJECT" && (algorithm === "CRC32" || algorithm === "CRC32C" || algorithm === "CRC64NVME")) {
-    return combineCrcs(algorithm, sums).toString("base64");
+    const crcs = parts.map(({ size, value }) => ({ size, crc: Buffer.from(value, "base64") }));
+    return combineCrcs(algorithm, crcs).toString("base64");
   }
   throw new S3Error(
     "InvalidRequest",

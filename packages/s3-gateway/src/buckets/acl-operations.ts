@@ -48,8 +48,8 @@ export async function putObjectAcl(call: Call): Promise<Answer> {
   let file = await statVersion(call, version);
   const acl = await requestedAcl(call);
   if (acl !== undefined) {
-    await checkMayPublish(call, call);
-    // Otherwise a caller that may only write could read any object by publishing it.
+    await checkMayPublish(call, { key: path, identity });
+    // The caller must also be allowed to read. Otherwise, one that may only write could read by publishing.
     if (!(await call.context.authorizer.allows({ identity, action: "GetObject", bucket, path }))) {
       throw call.refuse({ right: "read", bucket, path }, identity);
     }

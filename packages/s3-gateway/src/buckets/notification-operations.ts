@@ -1,6 +1,6 @@
 /**
- * A bucket's notification rules, translated between S3's document and the cluster's. `quorumfs notify serve` sends
- * them.
+ * A bucket's notification rules, translated between S3's document and the cluster's. The notifications themselves
+ * are sent by `quorumfs notify serve`.
  */
 import { mayReadSettings, type NotificationRule, parseTargetArn, targetArn } from "@quorumfs/core";
 import { accessDenied } from "../auth/authorize.js";

@@ -46,7 +46,7 @@ export function operationsFor<Kind extends keyof BucketSettings>(
       const { identity, bucket } = call;
       const document = (await settingsOf(call))[kind];
       if (document === undefined) throw new S3Error(...missing, { elements: { BucketName: bucket } });
-      // Settings reveal key names and prefixes, so it is not enough that the caller can see the bucket.
+      // Settings reveal access key names and path prefixes, so it is not enough that the caller can see the bucket.
       if (identity.accessKey === undefined || !mayReadSettings(identity.rules, bucket)) throw accessDenied();
       return answerWith(document, bucket);
     },

@@ -10,6 +10,7 @@ export async function abortMultipartUpload(call: Call): Promise<Answer> {
   const { uploads } = call.context;
   const uploadId = uploadIdOf(call);
   const target = { bucketId, key: call.key };
+  // Called only to throw `NoSuchUpload` if the upload is not open.
   await uploads.find(target, uploadId);
   await uploads.close(target, uploadId);
   // The upload is closed either way. Chunks that are not freed now are deleted when their lease ends.

@@ -63,6 +63,7 @@ export async function completeMultipartUpload(call: Call): Promise<Answer> {
 interface Completion {
   readonly upload: OpenUpload;
   readonly parts: readonly StoredPart[];
+  /** What S3 clients will see of the object's content: its ETag, checksum and part sizes. */
   readonly facts: ContentFacts;
 }
 

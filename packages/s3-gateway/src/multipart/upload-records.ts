@@ -107,7 +107,7 @@ export class UploadRecords {
     for await (const upload of this.#uploads(options)) if (upload.key.startsWith(prefix)) yield upload;
   }
 
-  /** The uploads of all buckets, including deleted ones. */
+  /** The open uploads of all buckets, even of buckets that have been deleted. */
   all(): AsyncGenerator<ListedUpload> {
     return this.#uploads({ prefix: uploadsFolder });
   }

@@ -1,7 +1,7 @@
 /**
  * DataNodes keep a part for 24 hours unless a file references it. Uploads may take longer, so gateways renew the parts
- * of all open uploads, and abort those that have been idle for a week. Every gateway does this for all uploads:
- * duplicate work is harmless, and any gateway may be the last one running.
+ * of all open uploads, and abort those that have been idle for too long, by default a week. Every gateway does this for
+ * all uploads: duplicate work is harmless, and any gateway may be the last one running.
  */
 import { type Clock, type Log, noop, QuorumError, type Random } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";

@@ -39,6 +39,7 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
   const inlineContent = (body.size ?? Infinity) <= inlineBytesMax ? await body.readAll(inlineBytesMax) : undefined;
   if (inlineContent) body.check();
   const content = inlineContent ?? verifiedContent(body);
+  // The arguments go into the request id, so that different appends with one invocation id are not taken for retries.
   const { requestId, mayHaveRun } = call.mutation(offset, inlineContent ? crc32(inlineContent) : body.size);
   // The appended bytes use the object's storage class. Only buckets that define classes need the lookup.
   const hasClasses = Object.keys((await call.bucketInfo()).store?.classes ?? {}).length > 0;
@@ -61,6 +62,7 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
       });
       return fs.put(name, content, { ...writeOptions, signal, attributes: withFacts });
     }
+    // `runConditional` passes no version if the client is retrying and the conditions do not hold.
     if (!base || writeOptions.ifVersion === undefined) return findEarlierAttempt();
     checkUnchanged(attributes, base);
     try {
