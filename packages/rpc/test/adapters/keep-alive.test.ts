@@ -36,7 +36,7 @@ describe("keepalive", () => {
     expect(looks).toBe(11);
   });
 
-  test("allows a minute for a ping on bulk connections, on either side, but not on vote connections", () => {
+  test("a ping may take a minute on channels for bulk data and at servers, but only 3 s on channels for votes", () => {
     expect(keepAliveTimeoutMsOf("votes")).toBe(3_000);
     expect(keepAliveTimeoutMsOf("bulk")).toBeGreaterThanOrEqual(60_000);
     expect(channelOptionsFor({ purpose: "votes" })["grpc.keepalive_timeout_ms"]).toBe(3_000);

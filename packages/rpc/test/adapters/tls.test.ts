@@ -157,7 +157,7 @@ describe("untrusted callers", () => {
       async () => authority.issue({ role: "client", id: "ci" }, { wallMs: Date.now() + 24 * 3_600_000 }),
       "its certificate is not valid yet",
     ],
-  ])("a certificate from %s is reported as faulty", async (_what, certificateOf, fault) => {
+  ])("the handler is told why a certificate from %s is invalid", async (_what, certificateOf, fault) => {
     const address = await listen(authority.source(serverCertificate));
     const channel = connect(address, authority.source(await certificateOf()));
     expect(await ask(channel)).toContain(fault);

@@ -109,6 +109,7 @@ async function lockableVersion(call: Call, right: "read" | "write"): Promise<Obj
 }
 
 async function requireObjectLock(call: Call): Promise<void> {
+  // The cached bucket may be out of date, so ask the DataNodes before refusing.
   if ((await call.bucketInfo()).objectLock ?? (await call.context.buckets.latest(call.bucket))?.objectLock) return;
   throw new S3Error("InvalidRequest", "Bucket is missing Object Lock Configuration");
 }

@@ -43,7 +43,8 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
   const { size } = body;
   const isSmall = size !== undefined && size <= inlineBytesMax;
   const inlineContent = isSmall ? await body.readAll(inlineBytesMax) : undefined;
-  // For chunked content, the cluster itself rejects different chunks under the same id.
+  // Different content must not share a request id, so small content adds its checksum to the id. For chunked content
+  // the size is enough, because the cluster itself rejects different chunks under the same id.
   const { requestId, mayHaveRun } = call.mutation(key, inlineContent ? crc32(inlineContent) : size);
   // The request id also identifies the uploaded content, and has the storage class encoded in it.
   const mutation = { requestId: uploadIdFor({ attributes }, requestId), mayHaveRun };

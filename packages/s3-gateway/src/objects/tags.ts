@@ -26,7 +26,7 @@ export function tagsOfXml(body: Uint8Array, { countMax = tagsMax } = {}): Tags {
   );
 }
 
-/** Sorted by key, because clients compare the result with the tags they set in any order. */
+/** Sorted by key, because clients expect that order, whatever the order in which they set the tags. */
 export function tagsToXml(tags: Tags): string {
   const sorted = [...tags].sort(([a], [b]) => (a < b ? -1 : 1));
   const set = sorted.map(([key, value]) => element("Tag", text("Key", key), text("Value", value)));

@@ -35,6 +35,7 @@ export interface CallOptions {
   readonly needsAcl: boolean;
   /** Includes headers hoisted into a presigned URL, and omits empty ones that count as absent. */
   readonly headers: RequestHead["headers"];
+  /** Whether the request arrived over TLS. */
   readonly isEncrypted: boolean;
   /** 32 hex digits that identify the request in the response and in logs. */
   readonly requestId: string;

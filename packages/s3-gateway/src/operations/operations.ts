@@ -219,7 +219,7 @@ function indexOperations(): ReadonlyMap<string, readonly Choice[]> {
   return byMethodAndLevel;
 }
 
-/** @returns undefined if S3 has no such operation, or it is not implemented */
+/** @returns undefined if no row of the table matches. An `unsupported` row matches, and throws when it is run */
 export function operationOf(
   method: string,
   level: Level,

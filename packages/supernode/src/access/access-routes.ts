@@ -112,7 +112,8 @@ export function accessRoutes({ keys, gateways, clusterId, clock, stopping }: Acc
       checkCluster(call);
       const isDataNode = call.principal?.kind === "datanode";
       if (call.principal?.kind === "gateway") gateways.markConnected(call.principal.certificateId, call.signal);
-      // A gateway of an earlier release would ignore bucket settings, so it holds back their first use.
+      // A gateway of an earlier release would ignore bucket settings. While one is connected, the SuperNode refuses the
+      // first use of them.
       if (!isDataNode && !knowsBucketSettings) gateways.markOutdatedConnected(call);
       return watchers.track(watchKeys({ keys, clusterId, isDataNode, clock, signals: [call.signal, stopping] }));
     }),

@@ -55,6 +55,7 @@ export class GatewayKeys {
     const namesInUse = new Set([name, ...this.#streams.values()]);
     for (const { name: otherName, enabled, gateway: oldGateway } of keys) {
       if (!oldGateway || namesInUse.has(otherName)) continue;
+      // `place` is the gateway's machine, port and IP address; empty if it did not report them.
       const isReplaced = oldGateway.place !== "" && oldGateway.place === gateway.place;
       if (!isReplaced && wallMs < oldGateway.certificateExpiresAtMs) continue;
       const reason = isReplaced ? `${name} has replaced its gateway` : "its gateway's certificate has expired";

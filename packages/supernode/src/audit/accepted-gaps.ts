@@ -23,12 +23,12 @@ export interface AcceptedGapsOptions {
 export class AcceptedGaps {
   readonly #options: AcceptedGapsOptions;
   readonly #rows: Table;
-  readonly #sealed: SealedTable;
+  readonly #checksummedRows: SealedTable;
 
   constructor(options: AcceptedGapsOptions) {
     this.#options = options;
     this.#rows = options.disk.table("audit-gaps");
-    this.#sealed = new SealedTable(this.#rows);
+    this.#checksummedRows = new SealedTable(this.#rows);
   }
 
   /** The accepted gaps, oldest first. */
@@ -50,7 +50,7 @@ export class AcceptedGaps {
     await disk.commit(
       accepted.map((gap) => {
         const row = AuditGap.encode(gap).finish();
-        return this.#sealed.write(keyOf(gap, row), row);
+        return this.#checksummedRows.write(keyOf(gap, row), row);
       }),
     );
     for (const { node, message } of accepted) {

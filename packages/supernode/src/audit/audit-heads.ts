@@ -106,11 +106,11 @@ export class AuditHeads {
   }
 }
 
-/** The rows of a sealed table, without those that are damaged. */
+/** The rows that a `SealedTable` wrote, without those that fail their checksum. */
 export function intactRows(rows: Table, log: Log): readonly Uint8Array[] {
-  const sealed = new SealedTable(rows);
+  const checksummedRows = new SealedTable(rows);
   const keys = [...rows.range({ start: firstKey })].map(({ key }) => Buffer.from(key));
-  return keys.flatMap((key) => intactRow(sealed, key, log) ?? []);
+  return keys.flatMap((key) => intactRow(checksummedRows, key, log) ?? []);
 }
 
 /** @returns undefined if the row is absent or damaged */
@@ -145,7 +145,7 @@ export function headOf({ head }: RecordAuditHeadRequest): AuditHead {
   throw new QuorumError({ code: "invalid_argument", message: "the head of an audit log is incomplete" });
 }
 
-/** A log keeps its name when a recreated node continues it under another id. */
+/** Leaves out the node, because a recreated node may continue the same log under another node id. */
 function logNameOf({ log }: AuditHead): string {
   return Buffer.from(log).toString("hex");
 }
