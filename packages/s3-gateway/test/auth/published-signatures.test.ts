@@ -51,7 +51,7 @@ describe("published signatures", () => {
       "host;x-amz-content-sha256;x-amz-date",
       "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7",
     ],
-  ])("SigV4: %s", (request, headers, signedHeaders, signature) => {
+  ])("verifies SigV4: %s", (request, headers, signedHeaders, signature) => {
     const head = headOf(request, {
       Host: host,
       "x-amz-date": "20130524T000000Z",
@@ -134,7 +134,7 @@ describe("published signatures", () => {
     ]);
   });
 
-  it("SigV2: GET /photos/puppy.jpg", () => {
+  it("verifies SigV2: GET /photos/puppy.jpg", () => {
     const head = headOf("GET /photos/puppy.jpg", {
       Host: "awsexamplebucket1.us-west-1.s3.amazonaws.com",
       Date: "Tue, 27 Mar 2007 19:36:42 +0000",

@@ -38,10 +38,13 @@ afterAll(async () => {
 });
 
 describe("SDK signatures", () => {
-  it.each(["a.txt", "a b/ü~/(1)'*!.txt", "a//b/../c/./d/", "+%2F%&=?#$,;:@ ", "\u{1F600}"])("key %j", async (Key) => {
-    await client.send(new PutObjectCommand({ Bucket: "b", Key, Body: "hello", Metadata: { a: "1  2, 3" } }));
-    expect(seen).toMatchObject({ ...isExample, isPresigned: false, payload: { kind: "sha256" } });
-  });
+  it.each(["a.txt", "a b/ü~/(1)'*!.txt", "a//b/../c/./d/", "+%2F%&=?#$,;:@ ", "\u{1F600}"])(
+    "verifies a PUT of the key %j",
+    async (Key) => {
+      await client.send(new PutObjectCommand({ Bucket: "b", Key, Body: "hello", Metadata: { a: "1  2, 3" } }));
+      expect(seen).toMatchObject({ ...isExample, isPresigned: false, payload: { kind: "sha256" } });
+    },
+  );
 
   it("verifies non-ASCII parameters and metadata", async () => {
     const Prefix = "a b+ü/*";

@@ -53,7 +53,8 @@ export class NotificationTargets {
    * Where in the bucket's feed the notifications of each target begin. A target that already had rules keeps its
    * cursor.
    *
-   * @param now a cursor from just before the change
+   * @param before the stored cursors, by target
+   * @param now the feed's cursor just before the settings change, at which new targets begin
    * @throws QuorumError `invalid_argument` for a target that is not registered
    */
   cursorsFor(

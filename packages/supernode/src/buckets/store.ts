@@ -23,7 +23,7 @@ import type { ClusterState } from "../cluster/cluster-state.js";
 import { protectionOf } from "../layout/protection.js";
 import { currentTableOptions, planTable, type TableOptions, targetsOf, withTables } from "../layout/shard-tables.js";
 
-/** The default. It waits an hour before coding, since many files are replaced or deleted by then. */
+/** No scheme, so N copies. Once one is set, coding waits an hour, since many files are replaced or deleted by then. */
 export const defaultStore: BucketStore = { afterMs: 3_600_000, classes: [] };
 
 const afterMsMax = 365 * 86_400_000;

@@ -21,6 +21,7 @@ export interface Identity {
   readonly bucketsMade: number;
 }
 
+/** The format of a new store, and the oldest that this release reads. */
 export const identityFormat = 2;
 /**
  * The format of a store that is replicated among SuperNodes. Earlier releases refuse it, since they would ignore the

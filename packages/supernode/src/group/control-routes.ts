@@ -41,6 +41,7 @@ export function controlRoutes({ voter, participant, gate, tlsMode, clock }: Cont
       // `proved` is the result of the TLS handshake: undefined for plaintext, with a `fault` for a bad certificate.
       if (!call.proved || call.proved.fault !== undefined) identify(call);
       const { group } = voter.state;
+      // `storeFormat` is the newest format that this release can open, not the format of this store.
       return {
         clusterId: voter.clusterId,
         superNodes: { generation: group?.generation ?? 0, addresses: addressesOf(group) },

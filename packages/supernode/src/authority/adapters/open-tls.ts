@@ -96,7 +96,8 @@ export function keepAdminLogin(login: Login, dataDirectory: string): Promise<voi
 
 /** The next commands for an operator who has just turned TLS on. */
 export function nextSteps({ address, security }: SuperNode, dataDirectory: string): readonly string[] {
-  // Later, `quorumfs token` creates tokens for authorized callers.
+  // `operatorKey` is set only if this start had to create the administrator's key. After other starts, join tokens
+  // come from `quorumfs token`.
   if (!security?.operatorKey) return [];
   return [`join ${security.joinToken}@${reachableAddress(address)}`, `login ${adminLoginFile(dataDirectory).path}`];
 }
