@@ -2,7 +2,7 @@ import { expect, test } from "@jest/globals";
 import { VirtualClock } from "../../../supernode/test/support/virtual-clock.js";
 import { RefusalLimit } from "../../src/index.js";
 
-test("limits anonymous refusals per minute and counts the rest, without affecting access keys", async () => {
+test("logs 60 anonymous refusals a minute and only counts the rest, but still logs those of a key", async () => {
   const clock = new VirtualClock();
   const omitted: unknown[] = [];
   const limit = new RefusalLimit(clock, (one) => omitted.push(one));

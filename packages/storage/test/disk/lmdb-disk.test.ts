@@ -204,7 +204,7 @@ describe.each([
     await directory.remove();
   });
 
-  test("recovers a commit larger than a segment", async () => {
+  test("recovers a commit larger than a segment of the journal", async () => {
     const { directory, disk } = await started();
     const table = disk.table("t");
     const writes = Array.from({ length: 200 }, (_, index) => ({

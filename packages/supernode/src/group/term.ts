@@ -179,6 +179,8 @@ export class Term {
     // In the control register, a ballot's `incarnation` counts the writes of its term.
     const ballot = (this.#ballot = { ...this.#ballot, incarnation: this.#ballot.incarnation + 1 });
     const base = voter.state.accepted;
+    // The group records the ballot that each member is known to hold, so that a store restored from an old copy can
+    // tell that it has forgotten votes.
     const group = {
       ...withHeld(nextGroup, (id) => (id === ballot.node ? base : this.#followers.get(id)?.held)),
       tables: [...new Set([...nextGroup.tables, ...this.#tables])],

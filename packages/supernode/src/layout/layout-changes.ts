@@ -99,7 +99,7 @@ export class LayoutChanges {
       if (isResize) requireUpgraded();
       // A partition that a recovery gave to its survivors must be taken over, even if its nodes stay the same.
       const hasMoves = plan.moves.length > 0 || assignmentsOf(plan.base).some((one) => one.survivors && !isMoving(one));
-      const changesNoPlacement = !hasMoves && !plan.reorders && !this.#withTables(plan.tables).shardTables;
+      const changesNoPlacement = !hasMoves && !plan.reorders && !this.#tablesIfChanged(plan.tables).shardTables;
       // `plan.members` lists only the members whose role changes.
       const isNoOp = !isResize && changesNoPlacement && plan.members.length === 0;
       // The running change may still be making the moves that this plan counts as done. Let it finish.
@@ -158,7 +158,7 @@ export class LayoutChanges {
       ...(plan.replicas !== plan.base.replicas && { layout: layoutToWire(resized) }),
       members: plan.members,
       targets: plan.targets,
-      ...this.#withTables(plan.tables),
+      ...this.#tablesIfChanged(plan.tables),
       changes: previous ? [this.#asEnded(previous, "superseded"), change] : [change],
       ...(oldest && { droppedChange: oldest.id }),
     });
@@ -207,7 +207,7 @@ export class LayoutChanges {
     const { state, log } = this.#options;
     const tableOptions = { ...currentTableOptions(state, this.requireLayout()), rebalance };
     if (tableOptions.nodes.length === 0) return;
-    const change = this.#withTables(replanTables(tablesInUse(state), tableOptions));
+    const change = this.#tablesIfChanged(replanTables(tablesInUse(state), tableOptions));
     if (!change.shardTables) return;
     await state.apply(change);
     log.info("layout.tables-replanned", { nodes: tableOptions.nodes.length });
@@ -228,7 +228,7 @@ export class LayoutChanges {
   }
 
   /** Omits unchanged tables, because publishing them makes every DataNode scan all its chunks. */
-  #withTables(tables: readonly ShardTable[]): Pick<ControlChange, "shardTables"> {
+  #tablesIfChanged(tables: readonly ShardTable[]): Pick<ControlChange, "shardTables"> {
     const { state } = this.#options;
     return isDeepStrictEqual(tables, tablesInUse(state)) ? {} : { shardTables: withTables(state.shardTables, tables) };
   }

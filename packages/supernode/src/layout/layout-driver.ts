@@ -160,6 +160,7 @@ export class LayoutDriver {
         await layoutChanges.replanTables(true);
         return;
       case "swapped": {
+        // Disks were swapped for new ones. `replacements` maps the DataNode of each old disk to that of the new one.
         const { reason, without, replacements, lost } = decision;
         const changes = lost.map((node) => ({ node, role: "lost" as const, replacedBy: undefined }));
         const request = { changes, without, replacements, from: undefined, rebalance: true, holdersOnly: true };

@@ -5,9 +5,9 @@
  * - A move *begins*: the target set joins, and all votes need both sets.
  * - It *ends* when all nodes of the new set, including those that stay, have taken the partition over, and so many of
  *   the old set know of the move that the rest cannot form a read, write or promise quorum.
- * - It *turns* (is redirected) to a new target if a node of the new set has died and the target has changed. If the new target is the
- *   old set, the move simply ends: every vote since it began had a quorum in the old set too, so there is nothing to
- *   take over.
+ * - It *turns* (is redirected) to a new target if a node of the new set has died and the target has changed. If the
+ *   new target is the old set, the move simply ends: every vote since it began had a quorum in the old set too, so
+ *   there is nothing to take over.
  *
  * Moves that end are published together with those that begin next, under one layout number.
  */

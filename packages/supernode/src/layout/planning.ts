@@ -77,7 +77,7 @@ export interface Plan {
   readonly reorders: boolean;
   /** The shard tables in use, after the change. */
   readonly tables: readonly ShardTable[];
-  /** How many slots of these tables move to another DataNode. */
+  /** How many slots of these tables move to another DataNode. A slot is one shard number of one partition. */
   readonly shardMoves: number;
   /** The transfers of both partitions and shards. */
   readonly transfers: readonly NodeTransfer[];

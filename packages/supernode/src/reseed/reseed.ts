@@ -56,7 +56,8 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
   const identity = ControlStore.identityOn(disk);
   const stored = identity && ControlStore.peek(disk, identity).read();
   const { members = [], formers = [] } = stored ?? {};
-  // `seedFrom` returns nothing if the store is up to date. A new group still needs a seed, which raises the counters.
+  // The seed is the new content of the store; `seedFrom` returns none if the store is up to date. A new group needs one
+  // even then, to skip the revisions, layout numbers and bucket ids that the lost SuperNodes may have used.
   const seed =
     seedFrom(memories, { identity, members, formers, lost, leftAtMs: clock.wallMs() }) ??
     (isNewGroup && identity && stored ? seedFromStore(memories, identity, stored, lost) : undefined);
