@@ -22,7 +22,7 @@ const flipped = (bytes: Uint8Array, bit: number): Buffer => {
   return copy;
 };
 
-describe("a sealed table", () => {
+describe("a sealed table, whose rows have checksums", () => {
   test("returns written rows and omits removed ones", async () => {
     expect(plain(sealed.get(key))).toBe("1234567");
     expect(sealed.entries().map((entry) => [plain(entry.key), plain(entry.value)])).toEqual([

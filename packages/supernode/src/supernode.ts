@@ -218,11 +218,11 @@ class Server {
 
   async #prepareStore(): Promise<void> {
     const { config, disk, random } = this.#options;
-    const { id, group, retired } = this.#voter.state;
+    const { id, group, retired: whyUnusable } = this.#voter.state;
     const identity = ControlStore.identityOn(disk);
     const wantsToJoin = (config.join ?? []).length > 0;
-    if (retired !== "") {
-      const message = `${retired}; to add this one again, start it with an empty data directory and --join`;
+    if (whyUnusable !== "") {
+      const message = `${whyUnusable}; to add this one again, start it with an empty data directory and --join`;
       throw new QuorumError({ code: "precondition_failed", message });
     }
     if (identity) checkReplicas(identity, config.replicas);
@@ -237,7 +237,10 @@ class Server {
     if (id === 0 && wantsToJoin) await this.#voter.begin(voterState({ id: newMemberId(random) }));
   }
 
-  /** A member must keep its address, which also prevents a copy of its store from voting alongside it. */
+  /**
+   * Unless it is the only one, a member must keep its address. That also prevents a copy of its store from voting
+   * alongside it.
+   */
   #advertisedAddress(listening: string): string {
     const { config, hostName = "localhost" } = this.#options;
     const address = config.advertise || listening.replace(/^(0\.0\.0\.0|\[::\])(?=:)/, hostName);

@@ -54,7 +54,7 @@ await runBinary({
 function start(config: NemesisConfig): Running {
   const stop = new AbortController();
   const ended = run(config, stop.signal);
-  // `close` reports the failure; until then, it must not be an unhandled rejection.
+  // `runBinary` learns of a failure through `ended`. Until it waits for that, it must not be an unhandled rejection.
   ended.catch(() => undefined);
   return {
     ended,

@@ -21,7 +21,7 @@ async function append(options: JournalOptions, sizes: readonly number[]): Promis
   return Buffer.concat(frames);
 }
 
-describe.each([true, false])("direct I/O, mayBlock %s", (mayBlock) => {
+describe.each([true, false])("direct I/O (blocking writes allowed: %s)", (mayBlock) => {
   const options = { directIo: true, mayBlock };
 
   test("small and large frames overwrite the segment's old contents", async () => {

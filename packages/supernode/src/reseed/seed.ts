@@ -53,6 +53,7 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
   if (identity && identity.changes >= changes) return undefined;
   checkMajoritiesAnswered(newest, memories, lost);
   const bucketsMade = Math.max(0, ...memories.flatMap(({ cluster }) => cluster.buckets.map(({ id }) => id)));
+  // Earlier releases would ignore a changed N or bucket settings, so either needs `settingsFormat`, which they refuse.
   const isResized = newest.layout?.resizedAt !== undefined;
   return {
     identity: {

@@ -46,7 +46,7 @@ export function differingPartitions(plan: WindowPlan, reports: readonly NodeTall
 /** Iterates over a node's counts of files and bytes, by partition. */
 export function eachCount(
   tallies: Uint8Array,
-  onCount: (track: { readonly partition: number; readonly files: number; readonly bytes: number }) => void,
+  onCount: (count: { readonly partition: number; readonly files: number; readonly bytes: number }) => void,
 ): void {
   const view = viewOf(tallies);
   for (let at = 0; at + tallyBytes <= tallies.length; at += tallyBytes) {

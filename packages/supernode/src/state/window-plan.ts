@@ -52,6 +52,7 @@ export function windowPlan({ layout, canAsk, query, turn, only }: PlanOptions): 
   }
   const part = query.totalsOnly ? ScanPart.SCAN_PART_COUNT : ScanPart.SCAN_PART_ROWS;
   const order = assign(views, matchingPartitions, rotated, (node, partition) => setPart(parts, node, partition, part));
+  // Part 0 means "report nothing". A node that has no other part is left out of the plan.
   const nodeOrder = [...order, ...rotated.filter((node) => !order.includes(node))];
   return {
     layout,
@@ -68,10 +69,10 @@ export function windowPlan({ layout, canAsk, query, turn, only }: PlanOptions): 
 }
 
 /** Whether files on these holders have fewer copies than the layout asks for. Joining nodes do not count yet. */
-export function isUnderReplicated(view: PartitionView, holders: readonly NodeId[], replicas: number): boolean {
+export function isUnderReplicated(view: PartitionView, holders: readonly NodeId[], copiesWanted: number): boolean {
   let count = 0;
   for (const node of view.voters) if (holders.includes(node)) count += 1;
-  return count < replicas;
+  return count < copiesWanted;
 }
 
 function viewsOf(layout: Layout, canAsk: (node: NodeId) => boolean): readonly PartitionView[] {
@@ -96,9 +97,9 @@ function mayMatch({ replicas, reachable }: PartitionView, { heldBy, assignedTo }
 }
 
 /** Whether a partition's files match the query, provided that its replicas are equal. */
-function matchesWhenEqual(view: PartitionView, replicas: number, { health }: PlanOptions["query"]): boolean {
+function matchesWhenEqual(view: PartitionView, copiesWanted: number, { health }: PlanOptions["query"]): boolean {
   if (health === "any") return true;
-  return isUnderReplicated(view, view.reachable, replicas) === (health === "under_replicated");
+  return isUnderReplicated(view, view.reachable, copiesWanted) === (health === "under_replicated");
 }
 
 /**

@@ -44,7 +44,7 @@ test("keeps a node's last audit head before a gap in its reports, since no other
   expect(heads.list().heads.map(({ entries }) => entries)).toEqual([1, 3, 4, 5, 6]);
 });
 
-test("replaces a damaged record of expired entries with the node's next report", async () => {
+test("replaces a damaged count of a log's expired entries with the node's next report", async () => {
   const disk = new MemoryDisk();
   const heads = new AuditHeads({ disk, clock: new VirtualClock(), log: silentLog });
   const head = { node: 1, log: Buffer.alloc(16), entries: 9, hash: Buffer.alloc(32), atMs: 0 };

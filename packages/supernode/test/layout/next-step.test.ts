@@ -68,7 +68,7 @@ describe("beginning moves", () => {
     expect(next?.partitions.map(({ joining }) => joining.length)).toEqual([0, 3]);
   });
 
-  test("begins no move while stopping, and reorders a partition's nodes without moving it", () => {
+  test("begins no move while the change is stopping, and needs no move to reorder a partition's nodes", () => {
     const layout = layoutOf([{}, {}]);
     const targets = [ids(1, 2, 4), ids(3, 1, 2)];
     expect(step(layout, targets, { stopping: true }).layout).toBeUndefined();
@@ -81,7 +81,7 @@ describe("ending moves", () => {
   const targets = [ids(4, 1, 2)];
   const everybody = { hasSynced: () => true, hasLearned: () => true };
 
-  test("publishes the target order under a new layout number", () => {
+  test("gives the partition to its target nodes, in their order, under a new layout number", () => {
     expect(step(joint, targets, everybody).layout).toMatchObject({
       number: 10,
       partitions: [{ nodes: ids(4, 1, 2), joining: [], layout: 10 }],

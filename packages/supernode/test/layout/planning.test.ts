@@ -188,7 +188,7 @@ test("a node that is already taking over from a lost one can be named as its rep
   expect(made.moves).toEqual([]);
 });
 
-describe("reasons", () => {
+describe("the stated reason for a layout change", () => {
   test("names the nodes that get their share, and the requested role changes", () => {
     const changes = [
       { node: nodeId(1), role: "draining" as const, replacedBy: undefined },

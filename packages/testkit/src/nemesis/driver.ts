@@ -102,6 +102,7 @@ export class Driver {
   get #isTimeUp(): boolean {
     const { clock, tools } = this.#options;
     if (tools.leaderKills === 0) return clock.nowMs() >= this.#untilMs;
+    // With `--leader-kills`, the run ends after that many kills instead. Each one records a takeover time.
     return (tools.control?.report.takeoversMs.length ?? 0) >= tools.leaderKills;
   }
 

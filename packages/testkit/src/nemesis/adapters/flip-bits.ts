@@ -8,7 +8,7 @@ import type { RandomChoices } from "../faults/random-choices.js";
 export interface Disks {
   /** Flips bits in chunk files. The node may be running. @returns how many were flipped */
   flipInChunks(directory: string, bits: number, random: RandomChoices): Promise<number>;
-  /** Flips one bit in a tree page and one in the journal. The node must be stopped. */
+  /** Flips one bit in LMDB's data file and one in the journal. The node must be stopped. */
   flipInStore(directory: string, random: RandomChoices): Promise<number>;
 }
 

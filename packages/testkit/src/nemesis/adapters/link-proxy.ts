@@ -126,7 +126,10 @@ class ProxiedConnection {
     return { passage: links.affects(to) ? "held" : "open", delayMs: 0, bytesPerSecond: Infinity };
   }
 
-  /** The close reaches the other side after the data in flight, and not at all while the link is held. */
+  /**
+   * Does nothing while one socket is still open: the pipe passes the close on after the data in flight, and not at all
+   * while the link is held.
+   */
   #onSocketClosed(): void {
     if (this.#options.incoming.destroyed && this.#options.upstream.destroyed) this.end();
   }

@@ -99,6 +99,7 @@ export class S3Api implements FileApi {
       const command = new ListObjectsV2Command({ Bucket, Prefix, MaxKeys: pageSize, ContinuationToken });
       const page = await this.#client.send(this.#withRoundRobin(command), options);
       for (const { Key, ETag } of page.Contents ?? []) {
+        // A listing has no content to hash, so the ETag stands in for the value.
         entries.set(`${Bucket}/${Key}`, { value: unquoted(ETag), etag: unquoted(ETag) });
       }
       ContinuationToken = page.NextContinuationToken;
@@ -162,7 +163,10 @@ export class S3Api implements FileApi {
     }
   }
 
-  /** Most errors leave the outcome unknown: S3 promises nothing about a 5xx or a broken connection. */
+  /**
+   * Returns the outcome of the last attempt only. Most errors leave it unknown: S3 promises nothing about a 5xx or a
+   * broken connection.
+   */
   async #runMutation(isConditional: boolean, mutate: () => Promise<unknown>): Promise<MutationResult> {
     try {
       await mutate();

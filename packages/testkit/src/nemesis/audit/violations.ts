@@ -100,6 +100,7 @@ function findOutdatedReads(file: string, operations: readonly Operation[], final
     }
     if (outcome.kind !== "found") return undefined;
     if ((outcome.version ?? Infinity) < (highestVersionSoFar[index]?.version ?? 0)) return highestVersionSoFar[index];
+    // By time alone: the content is outdated if a change began after its write had ended, and ended before this read.
     const write = writes.get(outcome.value);
     const change = latestChangeSoFar[lastIndexBefore(changes, startedAt)];
     return write?.outcome.kind === "done" && change && write.endedAt < change.fromMs ? change : undefined;
@@ -158,6 +159,7 @@ function lastIndexBefore(knownStates: readonly KnownState[], atMs: number): numb
   return low - 1;
 }
 
+/** Whether a delete may have taken effect after the state `before`, and by `untilMs`. */
 function mayHaveDeleted(
   { outcome, startedAt, endedAt }: DeleteOperation,
   before: KnownState,
@@ -177,6 +179,7 @@ function findDoubleWinners(file: string, operations: readonly Operation[]): read
     if (operation.kind === "read" || operation.outcome.kind !== "done") return [];
     const { condition, client, endedAt } = operation;
     if (!condition || condition.kind === "absent") return [];
+    // Content that was written more than once can also be replaced more than once.
     if (condition.kind === "value" && !writes.get(condition.value)) return [];
     const replaced = condition.kind === "version" ? `version ${condition.version}` : `the content ${condition.value}`;
     const earlierWinner = winners.get(replaced);

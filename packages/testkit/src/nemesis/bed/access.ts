@@ -16,7 +16,7 @@ interface TlsAccess {
   readonly nodeJoin: string;
 }
 
-/** Join tokens must stay valid until the end of a run, which lasts a day at most. */
+/** DataNodes may join until the end of a run, which lasts a day at most. */
 const tokenValidMs = 48 * 3_600_000;
 const timeoutMs = 20_000;
 

@@ -61,7 +61,7 @@ interface BedNode {
   readonly hasVolume: boolean;
 }
 
-/** A service that runs with `--disks`. It has no proxies, so it is affected only by the fault that added it. */
+/** A service that runs with `--disks`. Its DataNodes are not behind proxies, and other faults never pick them. */
 export interface DisksMachine {
   readonly member: ProcessMember;
   readonly disks: readonly [BedDisk, BedDisk];

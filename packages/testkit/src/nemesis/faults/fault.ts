@@ -37,10 +37,11 @@ export interface Fault {
 export interface FaultTools {
   readonly bed: TestBed;
   readonly clientPool: ClientPool;
-  /** Undefined if there is only one SuperNode. */
+  /** The load on the SuperNodes, which also times their takeovers. Undefined if there is only one SuperNode. */
   readonly control: ControlLoad | undefined;
   /** The run continues until this many leaders have been killed. 0 if it lasts for a fixed time instead. */
   readonly leaderKills: number;
+  /** The number of client processes. */
   readonly clients: number;
   /** A client for administration and status queries. */
   readonly admin: QuorumFs;

@@ -46,8 +46,8 @@ const leaderFaults = [
 export function leaderFault(tools: FaultTools, control: ControlLoad): Fault | undefined {
   const { bed, admin, health, random, timeScale, leaderKills } = tools;
   if (control.isLeaderFaulty) return undefined;
-  const chosenFault =
-    leaderKills > 0 ? kill : (leaderFaults[control.report.takeoversMs.length % leaderFaults.length] ?? kill);
+  const faultsSoFar = control.report.takeoversMs.length;
+  const chosenFault = leaderKills > 0 ? kill : (leaderFaults[faultsSoFar % leaderFaults.length] ?? kill);
   let undo: (() => unknown) | undefined;
   return {
     name: "supernode",

@@ -33,7 +33,7 @@ export const pause: FaultKind = {
   plan: (tools, targets) => {
     const { random, timeScale } = tools;
     const victims = random.shuffled(targets.healthy).slice(0, targets.impairedMax);
-    // Short pauses go unnoticed; long ones exceed every vote and membership timeout.
+    // Short pauses go unnoticed; the longest exceed every vote and membership timeout.
     const holdMs = timeScale * (random.chance(0.4) ? random.between(50, 600) : random.between(600, 7_000));
     return victims.length === 0 ? undefined : pauseFault(tools, "pause", victims, holdMs);
   },
