@@ -31,7 +31,7 @@ describe("create", () => {
       { read: 3, write: 3, durability: 2 as const },
       { readQuorum: 3, writeQuorum: 3, durability: 2 },
     ],
-  ])("%j becomes %j", async (given, made) => {
+  ])("given the options %j, makes a bucket with %j", async (given, made) => {
     expect(await fixture.createBucket("more", given)).toMatchObject({ id: 2, name: "more", ...made });
     expect(fixture.node(1).cluster?.buckets.map(({ name }) => name)).toBeDefined();
   });

@@ -68,7 +68,7 @@ test("a change leaves the other settings alone, takes effect only once, and can 
   expect(await get()).toEqual({ tags });
 });
 
-test("a store with outdated settings blocks public access instead of using them", async () => {
+test("if a bucket's stored settings are outdated, they are ignored and public access is blocked", async () => {
   await set({ acl: "public-read" });
   const outdated = table().get(rowKey);
   await set({ acl: null });

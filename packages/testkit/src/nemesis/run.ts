@@ -52,7 +52,7 @@ const shortRunTimeScale = 0.4;
 const chunksTimeoutMs = 150_000;
 /** Shorter runs skip the check for leaked chunks, and use shorter upload leases. */
 const leakCheckMinutesMin = 1;
-/** After a failure, anything that has not stopped within this time is left to the watchdog. */
+/** After a failure, anything that has not stopped within this time is left for the watchdog process to clean up. */
 const closeTimeoutMs = 20_000;
 /**
  * The pause between bucket changes in runs that test leaders. Other runs make fewer changes, since each sends the whole
@@ -130,6 +130,7 @@ async function supportedFaults({ config, machine }: RunOptions) {
       message: "this needs Linux: it uses /proc to find out which process owns a connection",
     });
   }
+  // Only disk-full needs small volumes. Undefined means that they are both needed and available.
   const whyNoVolumes = config.faults.includes("disk-full") ? await machine.whyNoVolumes() : "not wanted";
   if (whyNoVolumes !== undefined) skipFaults(["disk-full"], `no small volume can be mounted here (${whyNoVolumes})`);
   const kinds = config.faults.filter((name) => !skipped.some((other) => other.name === name));
@@ -165,6 +166,7 @@ class Run {
   #driver: Driver | undefined;
   #copies: Copies | undefined;
   #startedAt = 0;
+  /** When the final reads of the healed cluster began; Infinity until then. */
   #healedAt = Infinity;
   #endedAt = 0;
   #finalChecksRan = false;

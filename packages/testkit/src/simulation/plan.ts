@@ -112,7 +112,10 @@ export interface MoveRanges {
   readonly loss: number;
 }
 
-/** The ranges that a plan is drawn from. A profile that targets one kind of bug narrows them. */
+/**
+ * The ranges that a plan is drawn from. A profile that targets one kind of bug narrows them. A single duration is the
+ * upper end of its range, as are `loss`, `duplication` and `reordering`.
+ */
 export interface PlanRanges {
   readonly quorum: QuorumSettings;
   readonly clients: readonly [low: number, high: number];

@@ -199,7 +199,7 @@ class Simulation {
   }
 
   /** Keeps trying to repair a node's damaged record until it is intact. */
-  #repair(node: number, restMs: number): void {
+  #repair(node: number, retryAfterMs: number): void {
     const replica = this.#cluster.replicas[node];
     const coordinator = this.#cluster.coordinators[node];
     if (!replica || !coordinator || replica.damage === undefined) return;
@@ -207,7 +207,7 @@ class Simulation {
     const scheduleRetry = () => {
       if (isRetryScheduled) return;
       isRetryScheduled = true;
-      this.#queue.after(restMs + 1, () => this.#repair(node, restMs));
+      this.#queue.after(retryAfterMs + 1, () => this.#repair(node, retryAfterMs));
     };
     // A round never completes if its coordinator crashes.
     this.#queue.after(3 * repairTimeoutMs, scheduleRetry);
@@ -247,20 +247,20 @@ class Simulation {
     this.#runFinalOperation("read", 0, ["found", "absent"]);
     // The first write through a coordinator may fail because it uses a stale kept promise. The second must succeed.
     // The attempts go to the coordinators in turn, so there may be one more attempt than there are coordinators.
-    let index = 0;
-    while (this.#runFinalOperation("put", index, ["done", "unknown"]) === "unknown") index += 1;
-    this.#runFinalOperation("read", index, ["found"]);
+    let attempt = 0;
+    while (this.#runFinalOperation("put", attempt, ["done", "unknown"]) === "unknown") attempt += 1;
+    this.#runFinalOperation("read", attempt, ["found"]);
   }
 
-  #runFinalOperation(kind: "read" | "put", index: number, allowedOutcomes: readonly string[]): string | undefined {
+  #runFinalOperation(kind: "read" | "put", attempt: number, allowedOutcomes: readonly string[]): string | undefined {
     const { coordinators } = this.#plan;
-    let coordinatorIndex = (index + 1) % coordinators;
+    let coordinatorIndex = (attempt + 1) % coordinators;
     while (this.#cluster.isLost(coordinatorIndex)) coordinatorIndex = (coordinatorIndex + 1) % coordinators;
-    const client = this.#createClient(`final ${kind} ${index}`, firstClientIndex + 10 + index);
+    const client = this.#createClient(`final ${kind} ${attempt}`, firstClientIndex + 10 + attempt);
     client.run({ operations: [{ ...finalOperationDefaults, kind, coordinators: [coordinatorIndex] }] });
     this.#runUntil(() => client.isDone, `a ${kind} after healing has ended`, settlingMs);
     const outcome = this.operations.at(-1)?.outcome.kind;
-    if (outcome !== undefined && allowedOutcomes.includes(outcome) && index <= coordinators) return outcome;
+    if (outcome !== undefined && allowedOutcomes.includes(outcome) && attempt <= coordinators) return outcome;
     throw new Violation(`a ${kind} after healing had the outcome ${outcome}`);
   }
 

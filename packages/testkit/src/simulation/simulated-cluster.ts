@@ -166,8 +166,8 @@ export class SimulatedCluster {
   }
 
   /**
-   * Sends the newest layout to a node. It reports which layout it `follows`, and the joint layout, if any, under which
-   * it has finished taking over the file (`synced`).
+   * Sends the newest layout to a node. The node reports which layout it `follows`, and the joint layout, if any, under
+   * which it has finished taking over the file (`synced`).
    */
   #sendLayout(index: number): void {
     const { network } = this.#options;
@@ -197,6 +197,7 @@ export class SimulatedCluster {
     return this.#lostNodes.has(index);
   }
 
+  /** Whether any node is permanently lost. */
   get hasLost(): boolean {
     return this.#lostNodes.size > 0;
   }

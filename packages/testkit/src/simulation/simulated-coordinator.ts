@@ -71,7 +71,7 @@ export interface MutateRequest {
   readonly deadlineMs: number;
 }
 
-/** Called when the caller's connection to the coordinator breaks. */
+/** Called when the caller's connection to the coordinator breaks, or its request expires before it starts. */
 export type OnDisconnect = () => void;
 
 /** One attempt at an operation, under one layout. */
@@ -259,8 +259,8 @@ export class SimulatedCoordinator {
   }
 
   /**
-   * Runs an identity round, which rewrites the current value unchanged under a new ballot. Calls `end` unless the
-   * coordinator crashes first.
+   * Runs an identity round, which rewrites the current value unchanged under a new ballot. `end` may never be called,
+   * for example if the coordinator crashes, or stays paused until the deadline has passed.
    */
   settle(options: SettleOptions, end: (outcome: MutationOutcome) => void): void {
     const { what, deadlineMs, orTombstone = false } = options;
@@ -500,6 +500,7 @@ export class SimulatedCoordinator {
     return `node ${this.#options.node}.${this.#incarnation}`;
   }
 
+  /** Runs `action` now, or after a pause. Drops it if the node is down, or has crashed since `crashes` was read. */
   #whenRunning(crashes: number, action: () => void): void {
     if (crashes !== this.#crashes || !this.#up) return;
     if (this.#paused) this.#backlog.push(() => this.#whenRunning(crashes, action));

@@ -26,6 +26,7 @@ export interface TakeoverRules {
   readonly staysAndTakesOver: boolean;
   /** A node that was in the old group counts its own record among the answers. */
   readonly countsOwnRecord: boolean;
+  /** A node raises its floor to the highest one that the old group reported. */
   readonly carriesFloor: boolean;
   /** Missed votes are replayed only while the partition is not moving. */
   readonly catchesUpOnlyOutsideMoves: boolean;
@@ -75,6 +76,7 @@ export class SimulatedTakeover {
     return this.#syncedLayout;
   }
 
+  /** Called on a crash: abandons the attempt in progress, and forgets a finished takeover. */
   forget(): void {
     this.#attempt += 1;
     this.#syncedLayout = undefined;

@@ -12,7 +12,7 @@ export interface ClientImpact {
   readonly failed: number;
   /** The duration of the slowest operation, whether it was answered or not. */
   readonly slowestMs: number;
-  /** The longest period in which no client got an answer. */
+  /** The longest period in which no client got an answer. Here, answers for files with W = N count too. */
   readonly silentMs: number;
 }
 

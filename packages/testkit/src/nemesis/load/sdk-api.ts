@@ -49,6 +49,7 @@ export class SdkApi implements FileApi {
     const { bucket, path: prefix } = splitName(directory);
     const entries = new Map<string, SeenFile>();
     for await (const entry of this.#client.list(bucket, { prefix, timeoutMs, pageSize })) {
+      // Unlike the S3 ETag, the SDK's `etag` of these files is the SHA-256 of their content, and so is their `value`.
       if (entry.kind === "file") entries.set(entry.name, seenFileOf(entry.etag, entry.version));
     }
     return entries;

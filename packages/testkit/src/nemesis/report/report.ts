@@ -77,6 +77,7 @@ export function rowsOf(options: {
 }): readonly FaultRow[] {
   const { records, violations, samples, wholeRun } = options;
   const rows = faultNames.flatMap((name): readonly FaultRow[] => {
+    // Every kind that was tried gets a row, but the row counts only the faults that went as planned.
     const faultRecords = records.filter((record) => record.name === name && record.trouble === undefined);
     if (!records.some((record) => record.name === name)) return [];
     return [
