@@ -1,7 +1,7 @@
 /** A browser upload: a form whose last field is the file, and whose other fields take the place of headers. */
 import type { IncomingMessage } from "node:http";
 import { Busboy, type BusboyFileStream, type BusboyInstance } from "@fastify/busboy";
-import type { Clock } from "@quorumfs/core";
+import { type Clock, noop } from "@quorumfs/core";
 import { latin1OfUtf8 } from "../auth/hoisted-headers.js";
 import type { RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
@@ -53,6 +53,8 @@ export async function readForm(
     parser.on("file", (_, stream, filename) => {
       // Otherwise, the reader of the file would wait forever.
       parser.on("error", (cause) => stream.destroy(refusalOf(cause)));
+      // Without a listener, an error before the first read would end the process. That read still gets the error.
+      stream.on("error", noop);
       resolve({ stream, filename });
     });
     parser.on("finish", () =>

@@ -1,3 +1,6 @@
+import type { IncomingMessage } from "node:http";
+import { finished } from "node:stream/promises";
+import { setImmediate } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "@jest/globals";
 import { systemClock } from "@quorumfs/platform";
 import { type FileOptions, readForm } from "../../src/body/form.js";
@@ -9,11 +12,14 @@ let server: LocalServer;
 let options: FileOptions = {};
 let outcome: Promise<unknown> = Promise.resolve();
 let onPiece: () => void = () => undefined;
+/** Stands for the checks that the gateway runs between the fields and the file. */
+let beforeFile: (request: IncomingMessage) => Promise<unknown> = async () => undefined;
 
 beforeAll(async () => {
   server = await startLocalServer((request, response) => {
     const read = async () => {
       const form = await readForm(request, requestHeadOf(request), { clock });
+      await beforeFile(request);
       const file = form.openFile(options);
       let size = 0;
       for await (const piece of file) {
@@ -99,6 +105,16 @@ describe("a form", () => {
     const init = { method: "POST", body: endless(), headers, signal: controller.signal, duplex: "half" };
     await expect(fetch(server.endpoint, init as RequestInit)).rejects.toThrow();
     await expect(outcome).rejects.toMatchObject({ code: "IncompleteBody" });
+  });
+
+  it("rejects a truncated file, without crashing, if it ends before the gateway has begun to read it", async () => {
+    beforeFile = async (request) => {
+      await finished(request);
+      await setImmediate();
+    };
+    const body = '--x\r\nContent-Disposition: form-data; name="file"\r\n\r\nhello';
+    expect(await post(body, { "Content-Type": "multipart/form-data; boundary=x" })).toBe("MalformedPOSTRequest");
+    beforeFile = async () => undefined;
   });
 
   it("rejects a missing file, a body that is not a form, and oversized fields", async () => {
