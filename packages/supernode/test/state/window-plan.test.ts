@@ -69,7 +69,7 @@ describe("plan of a state query", () => {
     expect(lacking.parts.has(nodeId(2))).toBe(false);
   });
 
-  test("a query for one node covers only its partitions, and none if it asks what a node that is down holds", () => {
+  test("a query for one node covers only its partitions; asking what a down node holds covers none", () => {
     const layout = layoutOf(5);
     const own = layout.partitions.filter(({ nodes }) => nodes.includes(nodeId(2))).length;
     const partitionsQueried = ({ parts }: WindowPlan): number =>

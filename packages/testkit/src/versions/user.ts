@@ -131,7 +131,7 @@ export class VersionUser {
 
   #purge(file: string, target: SeenVersion): Promise<void> {
     const id = target.isNull ? "null" : target.id;
-    // Sometimes targets a version that this user has already purged.
+    // One time in ten, the target stays in the known versions, so that later requests may name a purged version.
     const others = (this.#knownVersions.get(file) ?? []).filter((version) => version !== target);
     if (this.#options.random.chance(0.9)) this.#knownVersions.set(file, others);
     return this.#perform(file, { kind: "purge", id }, async (callOptions) => {
@@ -210,6 +210,7 @@ export class VersionUser {
         // A retry that had no effect says nothing about the earlier attempts.
         if (!retryOptions || outcome.kind !== "failed") operation.outcome = outcome;
         const { requestId } = error.details;
+        // An amendment cannot be repeated, since `setAttributes` takes no request id.
         const isRepeatable = error.code === "unknown_outcome" && request.kind !== "amend";
         if (!isRepeatable || requestId === undefined || random.chance(0.5)) break;
         retryOptions = { requestId, mayHaveRun: true };

@@ -27,6 +27,7 @@ export interface ChunkCheckOptions {
   readonly coverage: Coverage;
   /** Every file that may exist. */
   readonly files: readonly string[];
+  /** The newest cluster view that the SuperNode has published. */
   readonly published: () => Cluster | undefined;
   /** The number of chunks that a versioned bucket's versions reference. `explain` covers only current versions. */
   readonly versionChunks: number | undefined;
@@ -60,7 +61,7 @@ export async function untilOnlyReferencedChunks(options: ChunkCheckOptions): Pro
   const { cluster, coverage, admin, skipsDays, withinMs } = options;
   const { world } = cluster;
   const endMs = world.nowMs + withinMs;
-  let hasScrubbed = !skipsDays;
+  let needsScrub = skipsDays;
   for (let polls = 1; ; polls += 1) {
     const stores = cluster.dataNodes.flatMap(({ machine, latest, volume, hasLeft }): readonly Store[] =>
       latest && !hasLeft ? [{ name: machine.name, nodeId: latest.nodeId, volume }] : [],
@@ -78,9 +79,9 @@ export async function untilOnlyReferencedChunks(options: ChunkCheckOptions): Pro
     if (skipsDays) for (const machine of cluster.machines) machine.jump(dayMs);
     // Any mismatch that remains is caused by missing or damaged data. Start a scrub, since the next scheduled one is
     // weeks away.
-    if (!hasScrubbed && polls > 1) {
+    if (needsScrub && polls > 1) {
       await admin.scrub.start({ bytesPerSecond: scrubBytesPerSecond, restart: true });
-      hasScrubbed = true;
+      needsScrub = false;
     }
     await world.sleep(Math.min(longestPauseMs, firstPauseMs * 1.2 ** polls));
   }

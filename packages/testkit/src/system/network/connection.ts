@@ -80,7 +80,8 @@ export class Connection {
         order.lastDueMs = dueMs;
         // The OS receives the data, and the process handles it when it runs. An unknown connection gets a reset.
         world.after(dueMs - world.nowMs, () => {
-          if (!to.broken && to.process && !to.process.isDead) to.process.perform(arrive, () => to.broken);
+          const isCancelled = () => to.broken;
+          if (!to.broken && to.process && !to.process.isDead) to.process.perform(arrive, isCancelled);
           else if (to.machine.isOn) this.#replyWithReset(to, from);
         });
       });

@@ -56,7 +56,7 @@ export type Change =
   | (OnServer & { readonly kind: "replace" })
   /** N is changed. Only `withResizes` plans this. */
   | (Timed & { readonly kind: "resize"; readonly replicas: number })
-  /** All buckets get this scheme. Only `withSchemes` plans this. */
+  /** All buckets get this scheme, for chunks that are at least `afterMs` old. Only `withSchemes` plans this. */
   | (Timed & { readonly kind: "scheme"; readonly scheme: string; readonly afterMs: number })
   /** The layout change in progress is stopped. */
   | (Timed & { readonly kind: "stop change" })
@@ -133,7 +133,7 @@ const durationsMs: readonly (readonly [number, number])[] = [
 
 /**
  * Adds changes of N. N drops as low as 1 only if no fault destroys votes. Otherwise it stays at 3 or more, since a
- * smaller group cannot lose a copy.
+ * smaller group cannot afford to lose a copy.
  */
 export function withResizes(
   random: Prng,

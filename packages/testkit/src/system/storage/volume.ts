@@ -94,8 +94,10 @@ export class Volume {
    * Flips one bit in a row's value, also for a process that has the store open. Returns the table's name, or undefined
    * if there is no such row.
    */
-  flipRow(isTable: (name: string) => boolean): string | undefined {
-    const names = [...this.tables].filter(([name, rows]) => rows.size > 0 && isTable(name)).map(([name]) => name);
+  flipRow(mayDamageTable: (name: string) => boolean): string | undefined {
+    const names = [...this.tables]
+      .filter(([name, rows]) => rows.size > 0 && mayDamageTable(name))
+      .map(([name]) => name);
     if (names.length === 0) return undefined;
     const table = this.random.pick(names);
     const rows = this.rows(table);
