@@ -60,7 +60,8 @@ function start(config: NemesisConfig): Running {
     ended,
     close: async () => {
       stop.abort();
-      await ended.catch(() => undefined);
+      // Violations found before Ctrl-C still set the exit code.
+      await ended;
     },
   };
 }

@@ -68,20 +68,18 @@ const coldFiles = [
   ...numberedNames(`${copiesBucket}/nemesis/cold/`, 8),
 ];
 
-const filesOf = (replicas: number): FileSet => {
-  const mainFiles = numberedNames(`${bucket}/nemesis/small/`, 36);
-  const narrowFiles = numberedNames(`${narrowBucket}/nemesis/small/`, 8);
-  return {
-    small: [...mainFiles, ...narrowFiles],
-    big: numberedNames(`${bucket}/nemesis/big/`, 8),
-    narrowBucket,
-    // The largest file takes about two and a half chunks.
-    bigBytesMax: 10 * 2 ** 20 + replicas,
-    directories: [
-      { name: `${bucket}/nemesis/small/`, files: mainFiles },
-      { name: `${narrowBucket}/nemesis/small/`, files: narrowFiles },
-    ],
-  };
+const mainFiles = numberedNames(`${bucket}/nemesis/small/`, 36);
+const narrowFiles = numberedNames(`${narrowBucket}/nemesis/small/`, 8);
+const loadFiles: FileSet = {
+  small: [...mainFiles, ...narrowFiles],
+  big: numberedNames(`${bucket}/nemesis/big/`, 8),
+  narrowBucket,
+  // The largest file takes two and a half chunks.
+  bigBytesMax: 10 * 2 ** 20,
+  directories: [
+    { name: `${bucket}/nemesis/small/`, files: mainFiles },
+    { name: `${narrowBucket}/nemesis/small/`, files: narrowFiles },
+  ],
 };
 
 /** The clients that use the SDK, then one S3 client for each gateway. Each S3 client uses all gateways. */
@@ -150,7 +148,6 @@ class Run {
   readonly #options: RunSetup;
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #files: FileSet;
   readonly #samples = new Samples();
   readonly #records: FaultRecord[] = [];
   readonly #notes: Note[] = [];
@@ -175,7 +172,6 @@ class Run {
     this.#options = options;
     this.#clock = options.machine.clock;
     this.#random = options.machine.seededRandom(options.config.seed);
-    this.#files = filesOf(options.config.replicas);
     this.progress = new Progress({
       clock: this.#clock,
       printLine: (line) => options.printLine(`${this.#elapsed()}  ${line}`),
@@ -219,7 +215,7 @@ class Run {
     await admin.buckets.create(copiesBucket);
     await admin.buckets.create(versionedBucket, { versioning: "enabled" });
     const clientPool = new ClientPool({
-      ...{ targets: targetsOf(bed, config), operationsPerSecond: config.operationsPerSecond, files: this.#files },
+      ...{ targets: targetsOf(bed, config), operationsPerSecond: config.operationsPerSecond, files: loadFiles },
       ...{ timeoutMs: operationTimeoutMs, random: this.#random, clock: this.#clock },
       samples: this.#samples,
       startChild: (task, onMessage) => machine.startClient(task, onMessage),
@@ -307,7 +303,7 @@ class Run {
     if (stopSignal.aborted) return;
     printLine(`${this.#elapsed()}  healed; reading everything`);
     this.#healedAt = this.#clock.nowMs();
-    const files = [...this.#files.small, ...this.#files.big, ...coldFiles];
+    const files = [...loadFiles.small, ...loadFiles.big, ...coldFiles];
     const { reads, unreadable } = await progress.waitUntil("all files are read", () =>
       readAll({ client: admin, files, clock: this.#clock }),
     );
