@@ -220,8 +220,8 @@ interface SuperNodeConfig {
   /** With `reseedFrom`, after a majority of several SuperNodes was lost: the generation of the new group. */
   readonly generation?: number;
   /**
-   * N, the number of DataNodes that hold each file; fixed at creation. 0 means the stored value, or 3 for a new
-   * cluster.
+   * N, the number of DataNodes that hold each file, for a new cluster; later only a layout change alters it. 0 means
+   * the stored value, or 3 for a new cluster.
    */
   readonly replicas: number;
   /** The number of partitions; fixed at creation. Fewer are cheaper, but spread the files less evenly. */

@@ -33,7 +33,8 @@ describe("create", () => {
     ],
   ])("given the options %j, makes a bucket with %j", async (given, made) => {
     expect(await fixture.createBucket("more", given)).toMatchObject({ id: 2, name: "more", ...made });
-    expect(fixture.node(1).cluster?.buckets.map(({ name }) => name)).toBeDefined();
+    await fixture.clock.advance(1000);
+    expect(fixture.node(1).cluster?.buckets.map(({ name }) => name)).toContain("more");
   });
 
   test.each([
