@@ -1,4 +1,10 @@
-/** Runs `--disks`, as the main process or as the child for one disk. */
+/**
+ * Runs `--disks`, as the main process or as the child for one disk.
+ *
+ * Each child inspects its disk (is it mounted and writable, does it hold a store?) and reports these facts to the main
+ * process, which admits or refuses the disk. The main process keeps a roster in its data directory: each disk's path,
+ * the number that determines its ports, and whether it has been used before.
+ */
 import { type Log, QuorumError } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import type { ProcessLog } from "@quorumfs/service/log";
@@ -101,6 +107,7 @@ export async function startOnDisk(
 ): Promise<Running> {
   try {
     const facts = await inspectDisk(path);
+    // How many disks may start, and how many of them share this disk's volume and therefore its capacity.
     const { count, onVolume } = await askToStart(facts);
     void waitForDiskFailure(() => probeDisk(path, facts), systemClock()).then((reason) =>
       reportFailure(new QuorumError({ code: "unavailable", message: `the disk has failed: ${reason}` })),

@@ -28,6 +28,7 @@ export interface RunOptions<Outcome> {
   readonly links: VoteLinks;
   readonly clock: Clock;
   readonly pauses: Pauses;
+  /** Runs fallbacks after a short delay: asking more replicas, or sending a COMMIT hint. */
   readonly hedges: Hedges;
   readonly voters: Electorate;
   /** Undefined if the operation is not traced. */
@@ -48,6 +49,10 @@ export class OperationRun<Outcome> {
   #rounds = 0;
   /** Rounds that involved only the local replica. */
   #localRounds = 0;
+  /**
+   * Which nodes the current read round has asked, and which it has deferred. The deferred ones are asked only if the
+   * first answers are late, or if they have all arrived ("exhausted") without deciding the round.
+   */
   #wave: ReadWave | undefined;
   /** The round of the last ACCEPT, its value, and how many have voted for it. */
   #acceptRound = 0;

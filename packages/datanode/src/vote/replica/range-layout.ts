@@ -2,8 +2,9 @@ import { QuorumError } from "@quorumfs/core";
 import type { ReplicaContext } from "./replica-context.js";
 
 /**
- * Resolves when this node has the caller's layout. The whole layout must match, because the coordinator counts a page
- * as a vote on every partition that it covers.
+ * The layout check for a range read, which returns one page of a listing. Resolves when this node has the caller's
+ * layout. The whole layout must match, not just one partition's entry: a page has files of many partitions, and the
+ * coordinator counts it as this node's vote on each of them.
  *
  * @throws QuorumError `precondition_failed`: this node has a newer layout; `unavailable`: it does not know the
  * caller's, or does not yet hold a partition on which it must vote

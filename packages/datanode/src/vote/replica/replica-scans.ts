@@ -17,7 +17,10 @@ import type { ReplicaState } from "./replica-state.js";
 export interface ReplicaScansOptions {
   readonly context: ReplicaContext;
   readonly clock: Clock;
-  /** Returns {@link Window.tallies} if they are known without reading the bucket. */
+  /**
+   * Returns {@link Window.tallies} (each partition's file count, bytes and digest) if they answer the request and are
+   * known without reading the bucket.
+   */
   readonly talliesOf?: (request: WindowRequest) => Buffer | undefined;
 }
 
@@ -83,6 +86,7 @@ export class ReplicaScans {
     const parts = request.parts.map((part, partition) => (context.holds(partition) ? part : 0));
     const tallies = this.#options.talliesOf?.({ ...request, parts });
     if (!tallies) return await this.#windows.read({ ...request, parts });
+    // The request asks only for totals, and those of the whole bucket are known, so no record is read.
     await this.#state.batches.settled();
     return { lastPath: undefined, tallies, rows: noRows, copies: [] };
   }

@@ -15,6 +15,9 @@ export const extentsMax = 65_536;
  * upload can never be needed again after it has been retired. If the mutation is conditional on a version, it may also
  * use that version's uploads.
  *
+ * A long manifest stores its list of extents in extra chunks, its `pages`. These must belong to the mutation's own
+ * upload, and are numbered from `firstPageIndex` so that they cannot collide with the chunks of the file's content.
+ *
  * @throws QuorumError `invalid_argument`
  */
 export function checkUploads(
