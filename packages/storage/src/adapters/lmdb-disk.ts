@@ -43,6 +43,7 @@ const settleMsEncrypted = 5000;
 /** Writes per LMDB batch. Submitting this many blocks the event loop for about a millisecond. */
 const writesPerBatch = 512;
 
+/** The journal's metadata. It is used as a `SealedTable`, which adds a checksum to each row; it does not encrypt. */
 const journalTable = "quorumfs.journal";
 const saltKey = Buffer.from("salt");
 const appliedKey = Buffer.from("applied");

@@ -1,7 +1,7 @@
 /**
  * Makes written files durable and visible. Files that arrive together are synced concurrently, so that the file
  * system's journal can batch them. Those that are ready then get their final names together, and share one fsync of the
- * shelf. The busier the disk, the more files share each fsync.
+ * shelf, the directory that currently receives new files. The busier the disk, the more files share each fsync.
  */
 import { QuorumError } from "@quorumfs/core";
 import type { DiskTrust } from "./disk-trust.js";
@@ -21,6 +21,7 @@ interface SyncedFile {
 
 export class Publisher {
   readonly #fileSystem: FileSystem;
+  /** Remembers a disk failure, such as a failed fsync. From then on, its `check` and `sync` always throw. */
   readonly #trust: DiskTrust;
   readonly #shelves: Shelves;
   readonly #syncsMax: number;
@@ -45,6 +46,7 @@ export class Publisher {
   /**
    * @param file always closed, even on failure
    * @param path the temporary path; removed on success, left in place on failure
+   * @returns the file's place, `shelf/name`
    * @throws QuorumError `internal`, `resource_exhausted`
    */
   async publish(file: OpenFile, path: string, name: string): Promise<string> {

@@ -83,7 +83,7 @@ describe("key ring", () => {
     }
   });
 
-  test("with both files lost, an encrypted store does not get a new data key", async () => {
+  test("if both key files are lost, an encrypted store is reported as corrupt, not given a new key", async () => {
     ringWith(firstKey);
     for (const name of files) await rm(join(directory.path, name));
     expect(() => ringWith(firstKey, { isEncrypted: true })).toThrow(
