@@ -18,12 +18,14 @@ export interface KeyCommit {
 }
 
 const revisionKey = Buffer.from("revision");
-const firstKey = new Uint8Array(1);
+const lowestRowKey = new Uint8Array(1);
 
 export class KeyStore {
   readonly #disk: Disk;
   readonly #log: Log;
+  /** The raw table under `#keys`. Used only to list the names, so that each row can be read, and fail, by itself. */
   readonly #rows: Table;
+  /** The access keys, by name. A `SealedTable` adds a checksum to each row; it does not encrypt. */
   readonly #keys: SealedTable;
   readonly #meta: SealedTable;
 
@@ -37,7 +39,7 @@ export class KeyStore {
 
   /** Skips damaged keys: their clients are refused from then on, but the cluster keeps running. */
   read(): StoredKeys {
-    const names = [...this.#rows.range({ start: firstKey })].map(({ key }) => Buffer.from(key));
+    const names = [...this.#rows.range({ start: lowestRowKey })].map(({ key }) => Buffer.from(key));
     const keys = names.flatMap((name) => {
       const row = this.#rowOf(this.#keys, name);
       return row ? [AccessKeySecrets.decode(row)] : [];

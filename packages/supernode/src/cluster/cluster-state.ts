@@ -2,8 +2,9 @@
  * The cluster as this process knows it: the stored state, and the health of the nodes. Every change is stored before it
  * is applied here.
  *
- * Changes of health are published too, but are not worth an fsync, so revisions are not stored. A revision combines two
- * counters: stored changes and SuperNode starts, and views published since the last of those. It never decreases.
+ * Changes of health are published too, but are not worth an fsync, so revisions are not stored. Instead, a revision has
+ * two parts. The high part is a durable counter, which grows with each stored change and each start of a SuperNode. The
+ * low part counts the views that were published since the high part last grew. So a revision never decreases.
  */
 import {
   assignmentsOf,
@@ -74,7 +75,7 @@ export class ClusterState {
   readonly #members = new Map<NodeId, Member>();
   readonly #observations = new Map<NodeId, Observation>();
   readonly #formers = new Map<NodeId, FormerNode>();
-  readonly #changes = new Map<number, Change>();
+  readonly #layoutChanges = new Map<number, Change>();
   readonly #buckets = new Map<string, Bucket>();
   /** The revision that published each layout. Covers only layouts published by this leader that are still in use. */
   readonly #layoutRevisions = new Map<number, number>();
@@ -105,7 +106,7 @@ export class ClusterState {
       this.#observations.set(member.id, { ...noHeartbeatYet, health: "suspect", sinceMs: wallMs });
     }
     for (const former of formers) this.#formers.set(former.id, former);
-    for (const change of changes) this.#changes.set(change.id, change);
+    for (const change of changes) this.#layoutChanges.set(change.id, change);
     this.#targets = targets;
     this.#shardTables = shardTables;
     this.#shardsRevision = this.#firstRevision;
@@ -151,7 +152,7 @@ export class ClusterState {
 
   /** The layout changes, sorted by id. */
   get changes(): readonly Change[] {
-    return [...this.#changes.values()].sort((a, b) => a.id - b.id);
+    return [...this.#layoutChanges.values()].sort((a, b) => a.id - b.id);
   }
 
   /** The layout change in progress. */
@@ -249,8 +250,8 @@ export class ClusterState {
     }
     if (change.targets) this.#targets = change.targets;
     if (change.shardTables) this.#shardTables = change.shardTables;
-    for (const one of change.changes ?? []) this.#changes.set(one.id, one);
-    if (change.droppedChange !== undefined) this.#changes.delete(change.droppedChange);
+    for (const layoutChange of change.changes ?? []) this.#layoutChanges.set(layoutChange.id, layoutChange);
+    if (change.droppedChange !== undefined) this.#layoutChanges.delete(change.droppedChange);
     for (const bucket of change.buckets ?? []) this.#buckets.set(bucket.name, bucket);
     for (const { name } of change.removedBuckets ?? []) this.#buckets.delete(name);
     if (change.layout) {

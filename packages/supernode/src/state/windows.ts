@@ -1,7 +1,10 @@
 /**
- * Scans a bucket in windows: consecutive ranges of paths. The plan's first node scans a number of records and reports
- * the last path. The others then scan the same range, while the first starts on the next. For partitions that differ,
- * all replicas send all their copies. A node that fails is left out from then on, and the window is requested again.
+ * Scans a bucket in windows: consecutive ranges of paths. A _plan_ says which nodes to ask, and for what. Its `views`
+ * are not cluster views: there is one for each partition, which lists that partition's replicas.
+ *
+ * The plan's first node scans a number of records and reports the last path. The others then scan the same range, while
+ * the first starts on the next. For partitions that differ, all replicas send all their copies. A node that fails is
+ * left out from then on, and the window is requested again.
  */
 import {
   bucketId,
@@ -45,6 +48,7 @@ export interface ComparedWindow {
   readonly differing: ReadonlySet<number>;
   readonly reports: readonly {
     readonly node: NodeId;
+    /** The node's digest and counts for each partition, packed. */
     readonly tallies: Uint8Array;
     readonly rows: FileColumns | undefined;
   }[];

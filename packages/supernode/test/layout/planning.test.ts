@@ -149,23 +149,23 @@ describe("warnings", () => {
   });
 
   test.each<[string, Given, Partial<PlanRequest>, string]>([
-    ["no spare", {}, leaving(1), "if one fails, it cannot be replaced"],
+    ["no spare DataNode would be left", {}, leaving(1), "if one fails, it cannot be replaced"],
     [
-      "too few zones",
+      "there are too few zones",
       { members: [1, 2, 3, 4].map((id) => member(id, { zone: id < 3 ? "a" : "b" })) },
       {},
       "3 replicas in 2 zones",
     ],
     ["a node is down", { down: [2] }, {}, "DataNode 2 is down: it keeps its files"],
     ["a bucket needs all replicas", { bucket: { name: "strict", read: 1, write: 3 } }, {}, "can only be written while"],
-    ["too little space", { loads: { 1: { chunkBytes: 2 ** 41 }, 4: { diskFreeBytes: 2 ** 30 } } }, {}, "1.0 GiB free"],
+    ["space is short", { loads: { 1: { chunkBytes: 2 ** 41 }, 4: { diskFreeBytes: 2 ** 30 } } }, {}, "1.0 GiB free"],
     [
       "a node is lost",
       { down: [2] },
       { changes: [{ node: nodeId(2), role: "lost", replacedBy: undefined }] },
       "can never join again",
     ],
-  ])("%s", (_what, given, overrides, warning) => {
+  ])("a plan warns if %s", (_what, given, overrides, warning) => {
     expect(plan(given, overrides).warnings).toContainEqual(expect.stringContaining(warning));
   });
 

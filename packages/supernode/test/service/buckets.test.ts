@@ -91,7 +91,7 @@ describe("delete", () => {
     expect((await fixture.createBucket("more")).id).toBe(3);
   });
 
-  test("refuses a bucket that has a file, and makes it usable again", async () => {
+  test("refuses to delete a bucket that has a file, and keeps the bucket", async () => {
     await fixture.createBucket("more");
     fixture.node(3).files = [{ bucket: 2, path: "a/kept", counter: 3 }];
     const deleted = deleteBucket("more");
