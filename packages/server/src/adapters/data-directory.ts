@@ -65,7 +65,10 @@ export class DataDirectory {
     this.#hasBegunFounding = true;
   }
 
-  /** True until the cluster's id is stored, so that a SuperNode that later loses its directory founds no new cluster. */
+  /**
+   * True from {@link beginFounding} until the cluster's id is stored. It must end there: otherwise a SuperNode that
+   * later loses its directory would found a second cluster.
+   */
   get isFounding(): boolean {
     return this.#hasBegunFounding && this.#clusterId === "";
   }
