@@ -6,6 +6,9 @@
  * Only chosen values count. No two chosen versions of a file have the same counter, so a mark that appears in two of
  * them denotes the same version, with the same history. In a value that was never chosen, the mark may stem from
  * another attempt that built on something else. (No simulated history has actually failed because of that.)
+ *
+ * A *refusal* is the mark of a mutation whose condition failed. It made no version and its counter is 0, so it cannot
+ * show where in the history a ring begins or ends.
  */
 import { sameBytes } from "./condition.js";
 import { isRefusal } from "./request-ring.js";

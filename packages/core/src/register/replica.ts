@@ -33,9 +33,9 @@ export interface ReplicaView {
   readonly register: Register | undefined;
   /** Set if there is a record, but it is damaged. */
   readonly forgotten?: Forgotten | undefined;
-  /** The partition's floor on this node; see `ReplicaState.floor`. */
+  /** The partition's floor on this node: without a record, the replica refuses counters at or below it. */
   readonly floor: number;
-  /** See `ReplicaState.erased`. */
+  /** The highest counter that an erased record of this file can have had. Reported only if it is below the floor. */
   readonly erased?: number | undefined;
   /** Since the cluster's last recovery, all new ballots are above this counter, so any file's may jump to it. */
   readonly counterBase?: number | undefined;
@@ -98,6 +98,11 @@ function prepare(view: ReplicaView, ballot: Ballot): ReplicaStep {
   return { reply: stateOf({ ...view, register }, false), store: register };
 }
 
+/**
+ * Votes for a value. If the request has a `next` ballot, the replica also promises that one, so that the coordinator
+ * can skip its next PREPARE. `creates` marks a CREATE: an ACCEPT for a new file, whose ballot only the sender has
+ * promised, and which a replica with any record of the file must therefore refuse.
+ */
 function accept(view: ReplicaView, request: Extract<ReplicaRequest, { kind: "accept" }>): ReplicaStep {
   const { ballot, value, next } = request;
   const { promised, accepted } = view.register ?? { promised: zeroBallot, accepted: zeroBallot };
@@ -106,9 +111,9 @@ function accept(view: ReplicaView, request: Extract<ReplicaRequest, { kind: "acc
   if (next && next.counter > ballot.counter + 1) return refuseJump(view, next);
   if (isBelowFloor(view, ballot)) return nack(view);
   if (request.creates && view.register) return nack(view);
-  // This replica has already voted for the ballot, and later promises do not revoke that vote, so a write-back
-  // succeeds. That does not hold with `next`: the reply would also be a promise, which another coordinator may hold by
-  // now.
+  // This replica has already voted for the ballot, and later promises do not revoke that vote, so a read that writes
+  // the value back at that ballot succeeds. That does not hold with `next`: the reply would also be a promise, which
+  // another coordinator may hold by now.
   if (!next && sameBallot(ballot, accepted)) return { reply: ok };
   if (compareBallots(ballot, promised) < 0 || compareBallots(ballot, accepted) < 0) return nack(view);
   const promise = maxBallot(promised, next ? maxBallot(ballot, next) : ballot);

@@ -17,7 +17,11 @@ export function withMark(value: Value | undefined, mark: RequestMark): readonly 
   return [...ring.slice(Math.max(0, ring.length - ringSizeMax + 1)), mark];
 }
 
-/** The mark of a mutation that was answered "condition failed" while another attempt of it may be running. */
+/**
+ * A *refusal* is the mark of a mutation that was answered "condition failed" while another attempt of it may be
+ * running. It keeps that attempt from taking effect if the condition holds again later. Its counter is 0, because the
+ * mutation made no version.
+ */
 export function refusalOf(requestId: Uint8Array): RequestMark {
   return { requestId, counter: 0 };
 }

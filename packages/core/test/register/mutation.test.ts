@@ -86,7 +86,7 @@ describe("the previous value that an applied mutation reports", () => {
   });
 });
 
-describe("a transfer round", () => {
+describe("a transfer round, which moves a value to the new replicas during a layout change", () => {
   const [n1, n2, n3, n4, n5] = [nodeId(1), nodeId(2), nodeId(3), nodeId(4), nodeId(5)];
   const joint = electorate([
     { members: [n1, n2, n3], read: 2, write: 2 },
