@@ -106,7 +106,7 @@ describe("a grpc-js client calling our server", () => {
 });
 
 describe("our client calling a grpc-js server", () => {
-  test("supports messages of any size, identity and half-close", async () => {
+  test("sends the caller's identity and messages of any size, and still gets replies after a half-close", async () => {
     const channel = await theirServer((call) => {
       call.on("data", ({ text }: Text) => call.write({ text: `${text.length}` }));
       call.on("end", () => {

@@ -70,6 +70,7 @@ class ServedConnection implements FrameHandler {
   readonly closed: Promise<void>;
   readonly #routes: ReadonlyMap<string, BulkRoute>;
   readonly #frames: FramedSocket;
+  /** The client's address (`peer`), and its identity as verified by TLS (`proved`; undefined for plaintext). */
   readonly #caller: Pick<CallContext, "peer" | "proved">;
   readonly #idleTimer = setTimeout(() => this.#closeIfIdle(), idleMs);
   /** The latest call. */
@@ -95,6 +96,7 @@ class ServedConnection implements FrameHandler {
     return this.closed;
   }
 
+  /** Returns false to skip a message for a call that has already ended. A frame out of order closes the connection. */
   acceptsFrame(kind: FrameKind): boolean {
     const isInOrder = kind === frameKinds.call ? !this.#isReceiving && !this.#call?.isOpen : this.#isReceiving;
     if (!isInOrder) throw invalidArgument("a bulk connection carries one call at a time");
