@@ -7,6 +7,7 @@ import type { OperationSpec, Request } from "./operation-spec.js";
  */
 const pinnedBytesMax = 4096;
 
+/** `turns` queues this client's mutations of each file, and remembers which node is coordinating them. */
 type Deps = Pick<OperationDeps, "dataNodes" | "turns">;
 
 /**
@@ -37,6 +38,7 @@ function pickWriter(
     currentCoordinator !== undefined && turns.isShared(name) ? dataNodes.target(currentCoordinator) : undefined;
   // Other mutations of the file are running there. Stay with them while the node is up (tier 0), even if it is slow.
   if (sharedTarget?.tier === 0 && !tried.includes(sharedTarget.id)) {
+    // If it is slow, later mutations wait until the running ones have ended, and then pick a node afresh.
     if (sharedTarget.isSlow(nowMs)) turns.leaveCoordinator(name);
     return sharedTarget;
   }

@@ -25,7 +25,7 @@ const silentFactor = 4;
 // Long enough for another refusal to arrive if the overload persists.
 const overloadedForMs = 1000;
 
-/** A target's health: 0 up, 1 suspected by the SuperNode, 2 down or failing. */
+/** A target's health: 0 up, 1 suspected by the SuperNode, 2 down or failing. Unlike {@link Rank}, it ignores speed. */
 export type Tier = 0 | 1 | 2;
 
 /** An operation that waits for a target's answer. */
@@ -35,7 +35,11 @@ export interface WaitingRequest {
   readonly sentAtMs: number;
   /** The answer is later than nearly all others. Called for reads, possibly more than once. */
   onLate(): void;
-  /** The target has been silent for longer than usual. An operation that has waited long enough fails over. */
+  /**
+   * The target has been silent for so long that it counts as hung. An operation that has waited long enough fails over.
+   *
+   * @param usualMs the usual timeout at this target, which the silence has reached
+   */
   onSilence(silentMs: number, usualMs: number): void;
 }
 
@@ -73,6 +77,7 @@ export class Target {
   /** Whether the node was unreachable or did not answer, and has shown no sign of life since. */
   #isFailing = false;
   #isProbing = false;
+  /** Ejects a slow node: for a while it ranks as slow, so that new operations prefer other nodes. */
   readonly #ejection: OutlierEjection;
   readonly #lateReads: LateRequestDetector;
   readonly #lateWrites: LateRequestDetector;
@@ -162,6 +167,7 @@ export class Target {
     this.#recordResponse(request, nowMs);
   }
 
+  /** Also probes a silent node, and ejects it if the answer to the probe is slow too. */
   #isSilent(nowMs: number): boolean {
     // Listings are expected to be slow.
     if (this.#waiting.size === this.#waitingListings) return false;

@@ -45,7 +45,8 @@ export async function copyFile(
     ...origin,
     extents: await extentsOf(context, { ...origin, size, manifest }, { timeoutMs, lifetime }),
   };
-  const renewal = new LeaseRenewal(context, { ...source, lifetime });
+  // Keeps the source's chunks readable, even if the file is overwritten during the copy.
+  const sourceLease = new LeaseRenewal(context, { ...source, lifetime });
   const progress = new Progress(context.clock, { onProgress: options.onProgress, totalBytes: size, lifetime });
   const target = { name, bucket: parseFileName(name).bucket, owner: await ownerOf(context, name, lifetime) };
   const upload = new Upload(context, {
@@ -59,14 +60,16 @@ export async function copyFile(
 
   const sinceMs = context.clock.nowMs();
   const remainingChunks = withIndices(chunksOf(source.extents, { offset: 0, length: size }));
+  // The concurrent loops share this one iterator. The semaphore `chunkCopies` limits all of the client's copies.
   const copyRemaining = async (): Promise<void> => {
     for (const chunk of remainingChunks) {
       await lifetime.within(context.chunkCopies, () => copyChunk(context, upload, { source, ...chunk }));
-      renewal.onRead();
+      sourceLease.onRead();
     }
   };
   try {
     await Promise.all(Array.from({ length: chunkCopiesMax }, copyRemaining));
+    // Waits until every chunk is durable on a quorum. The vote follows in `commit`.
     await upload.settle();
     tracer?.recordTransfer(sinceMs, `${size} bytes were copied from ${from}`);
 
