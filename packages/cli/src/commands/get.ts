@@ -75,7 +75,8 @@ export const get = command({
     const targetOf = local === "-" ? () => "-" : await localTargets(selection, local);
     if (isDryRun) return printDownloads(context, { selection, files, targetOf, range });
     const rows = context.printer.rows({ line: lineOf });
-    const guard = new NameGuard();
+    // On a file system that ignores case, this stops `Readme` and `README` from overwriting each other.
+    const caseGuard = new NameGuard();
     try {
       await forEachFile(context, files, {
         bytesOf: ({ size }) => size,
@@ -83,12 +84,13 @@ export const get = command({
           const path = targetOf(file);
           const fileContext = { ...context, versionId: file.versionId };
           const fetch = (): Promise<FileInfo> => {
+            // A directory marker is an empty file whose name ends with a slash. It becomes a local directory.
             if (isMany && isDirectoryMarker(file.relative))
               return makeMarkedDirectory(fileContext, { name: file.name, path });
             const downloadFile = resume ? downloadResumably : download;
             return downloadFile(fileContext, { name: file.name, path, meter, preserve, ...(range ? { range } : {}) });
           };
-          const info = await (isMany ? guard.write(path, fetch) : fetch());
+          const info = await (isMany ? caseGuard.write(path, fetch) : fetch());
           await rows.add({ ...info, local: path });
         },
       });

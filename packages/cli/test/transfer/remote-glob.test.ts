@@ -14,7 +14,7 @@ describe("remote pattern", () => {
     ["a.b(c)*", "", "a.b(c)d", true],
     ["a.b(c)*", "", "axb(c)d", false],
     ["\u{1f600}?", "", "\u{1f600}\u{1f600}", true],
-  ])("%s has base %j, and matching %s gives %s", (pattern, base, path, matches) => {
+  ])("%s has the base directory %j; matches %s: %s", (pattern, base, path, matches) => {
     const glob = remoteGlob(pattern);
     expect(glob?.base).toBe(base);
     expect(glob?.matches(path)).toBe(matches);
