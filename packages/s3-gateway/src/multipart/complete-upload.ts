@@ -51,7 +51,7 @@ export async function completeMultipartUpload(call: Call): Promise<Answer> {
   }
   return slowAnswer(call, async () => {
     const file = await commitObject(call, completion);
-    // The object exists now, even if this fails. Upkeep removes any leftover records.
+    // The object exists now, even if this fails. In the background, `UploadUpkeep` removes leftover records.
     await uploads.close(target, uploadId).catch((thrown: unknown) => {
       log.warn("s3.upload-not-forgotten", { uploadId, error: QuorumError.from(thrown) });
     });
@@ -79,8 +79,9 @@ async function findEarlierCompletion(
   const file = await currentFile(fs, name);
   const facts = file && factsOf(file);
   if (file && facts?.upload === uploadId) return { file, facts };
-  // The upload may have completed, and its object been overwritten since. `findEarlierWrite` detects that, but would
-  // block a later completion, so call it only if the upload is already gone.
+  // The upload may have completed, and its object been overwritten since. `findEarlierWrite` detects that by sending a
+  // dummy write with the upload's request id. That may keep a real completion, which has the same id, from ever taking
+  // effect, so call it only if the upload is already gone.
   const replaced = refusal.code === "NoSuchUpload" ? await findEarlierWrite(fs, name, uploadId) : undefined;
   if (!replaced) return undefined;
   return {

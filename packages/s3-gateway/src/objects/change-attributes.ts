@@ -1,4 +1,7 @@
-/** Changes an object's attributes without copying its content. */
+/**
+ * Changes an object's attributes without copying its content. One attribute holds the object's "facts": its S3 ETag,
+ * checksum and part sizes. A change replaces all attributes, so it must write that one again.
+ */
 import type { ConditionOptions, FileInfo } from "@quorumfs/client";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";

@@ -45,7 +45,7 @@ describe("a slow response", () => {
     await expect(answered(4_000, refuse)).rejects.toMatchObject({ code: "InvalidPart" });
   });
 
-  test("starts later in a versioned bucket, whose responses have the version id in a header", async () => {
+  test("waits longer for the result in a versioned bucket, to send the version id as a header", async () => {
     const { answer } = await answered(40_000, () => result, { versioning: "enabled" });
     expect(answer).toEqual({ status: 200, body: result });
   });
