@@ -44,8 +44,9 @@ export async function restoreProtection(
 }
 
 /**
- * Whether the cluster has no versions of the file, or only the oldest ones from an interrupted restore. A restored
- * version differs from its original by its timestamp.
+ * Whether the file's saved history can be written, or continued: the cluster has no versions of the file, or only those
+ * that an earlier restore wrote, starting with the oldest. A restore gives each version a new timestamp, so a version
+ * that still has the saved timestamp is the original, and the result is false.
  */
 export function isPartlyRestored(
   { saved, existing }: { readonly saved: readonly Entry[]; readonly existing: readonly ListedFile[] },

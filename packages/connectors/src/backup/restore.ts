@@ -1,6 +1,11 @@
 /**
  * Writes a snapshot, or a part of it, to a cluster. Every write is conditional on what the listing showed, so
  * concurrent writes are never lost. Equal files are skipped, which is also how an interrupted restore continues.
+ *
+ * A snapshot lists each bucket's files in index `pages`, with an `Entry` for each version. It stores the bucket's
+ * configuration in two parts: `settings` (quorums, durability, versioning and so on) and `documents` (policy, ACL, CORS
+ * rules, lifecycle rules and so on). The SDK's `buckets.settings` and `buckets.setSettings` call the documents
+ * "settings" too.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { BucketSettings as SettingsDocuments, BucketInfo, QuorumFs } from "@quorumfs/client";
@@ -127,6 +132,7 @@ async function chooseSnapshot(
   throw notFound(`${id === undefined ? "the backup" : `snapshot ${id}`} has no bucket ${part.bucket}`);
 }
 
+/** The settings of the target bucket that decide whether versions and locks can be restored. */
 type Target = Pick<BucketInfo, "versioning" | "objectLock">;
 
 /** The versions of one file that are to be written, oldest first. */
@@ -379,8 +385,9 @@ class BucketRestorer {
 }
 
 /**
- * A file that was uploaded in parts is restored in one piece and gets a new etag, so its S3 ETag and checksums must be
- * tied to the new etag.
+ * The attributes to restore. The gateway keeps a file's S3 ETag and checksums (its "facts") in an attribute that is
+ * valid only while its field `of` equals the last digits of the cluster's etag. A file that was uploaded in parts is
+ * restored in one piece, so its etag becomes its SHA-256, and `of` must be updated to match.
  */
 function attributesOf(entry: Entry): Entry["attributes"] {
   if (entry.etag === entry.sha256) return entry.attributes;
