@@ -191,11 +191,13 @@ export class SimulatedClient {
   /** One attempt, which ends when the answer arrives, the connection breaks or the client times out. */
   #sendAttempt<Outcome>(options: {
     readonly coordinator: number;
+    /** How long the client waits for the answer. */
     readonly timeoutMs: number;
+    /** How long the coordinator may work, from the request's arrival. It may go on after the client has given up. */
     readonly deadlineMs: number;
     readonly call: (
       target: SimulatedCoordinator,
-      deadlineMs: number,
+      deadlineAtMs: number,
       reply: (outcome: Outcome) => void,
       onDisconnect: () => void,
     ) => void;

@@ -117,7 +117,7 @@ export class SimulatedReplica {
    */
   #erased = 0;
   #markHistory = new MarkHistory();
-  /** Whether the record is treated as lost although it is readable. */
+  /** Whether a repair has given up on the damaged content, so that the whole record is treated as lost. */
   #abandoned = false;
   #up = true;
   /** Counts crashes, so that callbacks from before a crash are ignored. */
@@ -362,7 +362,8 @@ export class SimulatedReplica {
   }
 
   /**
-   * Treats a record with damaged content as lost.
+   * Treats a record with damaged content as lost. A repair does this if an identity round could not bring the content
+   * back, so that the next round can succeed without this replica's value.
    * @returns false if the content is intact, the record is already abandoned, or the replica is down
    */
   abandon(): boolean {
@@ -376,7 +377,10 @@ export class SimulatedReplica {
     this.#abandoned = false;
   }
 
-  /** @param erasedFile which file's erasure raised the floor; "any file" includes the simulated one */
+  /**
+   * @param erasedFile whose erased record the floor comes from. "any file" means that this is unknown, as in a
+   * takeover; it may then be the simulated file, so `erased` rises too.
+   */
   raiseFloor(floor: number, erasedFile: "another file" | "any file"): void {
     if (!this.#up) return;
     if (erasedFile === "any file") this.#erased = Math.max(this.#erased, floor);

@@ -29,6 +29,7 @@ export function asWrites(history: {
   const { appends, contents } = history;
   const operations = history.operations.map((operation) => withResolvedName(operation, contents));
   const names = namesByFile(operations, appends, contents);
+  // If more etags have names now, start again: those names may help to identify further ones.
   if (resolveEtags(operations, { names, appends, contents })) return asWrites({ operations, appends, contents });
   return [...operations, ...appends.map((append) => asWrite(append, names.get(append.file) ?? new Set(), contents))];
 }
@@ -107,6 +108,7 @@ function resolveEtags(
     const pieces = appends.filter((append) => append.file === file).map(({ piece }) => piece);
     let candidateNames = [...(names.get(file) ?? []), ...pieces];
     for (let added = 0; added < unobservedAppendsMax && etags.size > 0; added += 1) {
+      // `contents.append` also records the etag of each candidate, so `nameByEtag` finds those that match.
       candidateNames = candidateNames.flatMap((name) => {
         const ids = name.split("+");
         return pieces.filter((piece) => !ids.includes(piece)).map((piece) => contents.append(name, piece));
