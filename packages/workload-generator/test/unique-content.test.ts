@@ -28,7 +28,7 @@ describe("unique content", () => {
     expect(content.identify(new Uint8Array(0))).toBe("foreign content of 0 bytes");
   });
 
-  test("truncates the stamp if the content is smaller", () => {
+  test("truncates the stamp that identifies the write if the content is too small to hold it", () => {
     expect(content.make("0badcafe.0.1", 3)).toEqual(Buffer.from("0ba"));
     expect(content.make("0badcafe.0.1", 0)).toHaveLength(0);
   });

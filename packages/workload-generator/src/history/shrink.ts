@@ -103,8 +103,9 @@ function withoutOperations({ strict, relaxed }: Candidate, dropped: ReadonlySet<
 }
 
 /**
- * An unobserved change matters only if a remaining operation sees its state before the next change. So there is no
- * point in keeping more unobserved changes than there are remaining operations.
+ * Drops relaxed mutations that cannot matter. One whose value and version no strict operation mentions is unobserved,
+ * but it may still explain an outcome, such as an absent file or a failed condition. Each strict operation needs at
+ * most one such explanation, so only that many unobserved writes and deletes are kept: the earliest of each kind.
  */
 function pruneRelaxed(
   relaxed: readonly MutationOperation[],

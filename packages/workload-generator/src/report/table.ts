@@ -57,6 +57,7 @@ function latencyCells({ meanMs, p50Ms, p90Ms, p95Ms, p99Ms, p999Ms, maxMs }: Lat
   return [meanMs, p50Ms, p90Ms, p95Ms, p99Ms, p999Ms, maxMs].map(formatMs);
 }
 
+/** One row for each kind of operation. `missed` counts negative answers: no such file, or condition not met. */
 function kindTable({ kinds }: Report): string {
   const table = plainTable(["operation", "count", "missed", "failed", "p50", "p99", "max"]);
   for (const { name, missed, failed, latency } of kinds) {
