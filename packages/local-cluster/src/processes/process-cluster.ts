@@ -15,7 +15,7 @@ import type { ProcessEvent } from "./progress.js";
 export interface ProcessClusterOptions {
   /** Number of DataNodes. */
   readonly nodes: number;
-  /** SuperNodes: 1, 3 or 5; default 1. The second one listens on `port` plus 61, the third on `port` plus 62, and so on. */
+  /** SuperNodes: 1, 3 or 5; default 1. The second listens on `port` plus 61, the third on `port` plus 62, and so on. */
   readonly superNodes?: number;
   /** The replication factor N. */
   readonly replicas: number;
@@ -329,6 +329,7 @@ export class ProcessCluster implements AsyncDisposable {
   #onExit(member: ProcessMember, error: QuorumError, inMs: number | undefined): void {
     if (this.#closing) return;
     if (this.#onExitDuringStart) return this.#onExitDuringStart(startError(member, error));
+    // Without a restart delay, the failure is permanent, and the process is "left" stopped.
     const next =
       inMs === undefined ? ({ kind: "left", command: member.command } as const) : ({ kind: "restart", inMs } as const);
     this.#emit({ kind: "ended", member: member.party, how: error.message, next });
