@@ -144,11 +144,15 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
   return { url: serving.url, address: serving.address, close: closeOnce, [Symbol.asyncDispose]: closeOnce };
 }
 
-/** All authorised users share one view of the cluster. */
+/**
+ * For a cluster without TLS. All authorised users share one {@link Viewer}: a connection to the cluster, and the state
+ * that the console keeps from it.
+ */
 function tokenAuthentication(options: ConsoleOptions, token: string | undefined): Authentication {
   return new TokenAuthentication(token, new Viewer({ ...options, login: false, workloadSlot: { isTaken: false } }));
 }
 
+/** For a cluster with TLS. Each access key gets its own {@link Viewer}, so that the cluster enforces its rights. */
 function keyAuthentication(options: ConsoleOptions, security: ConsoleSecurity): Authentication {
   const { endpoints, clock, random, log } = options;
   // Shared by all keys, so that only one workload runs at a time.
