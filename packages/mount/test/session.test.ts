@@ -46,7 +46,7 @@ describe("a FUSE session", () => {
   test.each([
     [false, 0x402],
     [true, 0],
-  ])("with localLocks %s, INIT sets the lock flags to %d", async (localLocks, flags) => {
+  ])("INIT asks the kernel for lock requests unless locks are local (localLocks: %s)", async (localLocks, flags) => {
     const { body } = await start({ localLocks }).send(opcodes.init, struct(7, 40, 131_072, -1));
     expect([body.length, body.readUInt32LE(0), body.readUInt32LE(12) & 0x402]).toEqual([64, 7, flags]);
   });

@@ -80,6 +80,7 @@ function createFile(directory: string, content?: Uint8Array): ScratchFile {
   };
 }
 
+/** Durably saves changes that could not be stored in the cluster, for the user to recover. @returns the local path */
 async function keep(directory: string, name: string, content: AsyncIterable<Uint8Array>): Promise<string> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const time = new Date().toISOString().replace(/[-:]|\..*/g, "");
