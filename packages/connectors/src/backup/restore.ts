@@ -213,8 +213,8 @@ class BucketRestorer {
   }
 
   /**
-   * Restores the policy, ACL, public access block, CORS rules and tags. This runs before the files are written, so that
-   * the block protects them. A copy under another name stays private.
+   * Restores the policy, ACL, public access block, CORS rules, default encryption and tags. This runs before the files
+   * are written, so that the block protects them. A copy under another name stays private.
    */
   async restoreDocuments(
     documents: SettingsDocuments,
@@ -234,6 +234,9 @@ class BucketRestorer {
       return reporter.note(`${bucket} keeps its settings; the backup has its own ${Object.keys(saved).join(", ")}`);
     }
     if (from !== bucket && (policy ?? acl)) reporter.note(`${bucket} does not get the policy and ACL of ${from}`);
+    if (saved.encryption && !cluster.buckets.areEncrypted()) {
+      reporter.note(`${bucket} asks for encryption, so it refuses writes through S3 until all DataNodes encrypt`);
+    }
     // The public access block may be newer than a public policy or ACL, and would refuse them if it were set first.
     const unblocked = desiredSettings.publicAccessBlock && {
       ...desiredSettings.publicAccessBlock,
@@ -403,12 +406,14 @@ function attributesOf(entry: Entry): Entry["attributes"] {
 }
 
 /** The settings that are restored before the files. */
-function gatewaySettings({ policy, acl, publicAccessBlock: block, cors, tags }: SettingsDocuments): SettingsDocuments {
+function gatewaySettings(documents: SettingsDocuments): SettingsDocuments {
+  const { policy, acl, publicAccessBlock: block, cors, encryption, tags } = documents;
   return {
     ...(policy && { policy }),
     ...(acl && { acl }),
     ...(block && { publicAccessBlock: block }),
     ...(cors && { cors }),
+    ...(encryption && { encryption }),
     ...(tags && { tags }),
   };
 }

@@ -140,3 +140,12 @@ test("a backup restores versions, markers, locks and settings, also into a partl
   expect((await attempt(`backup restore ${place} kept --to plain`)).err).toContain("only current versions");
   expect(await historyOf("plain")).toEqual(["a=3"]);
 });
+
+test("a restored bucket still asks for encryption, with a warning if the DataNodes do not encrypt", async () => {
+  await run("bucket create secret");
+  await fs.buckets.setSettings("secret", { encryption: "AES256" });
+  const place = bench.path("secret-backup");
+  await run(`backup create ${place} secret`);
+  expect((await attempt(`backup restore ${place} secret --to restored`)).err).toContain("until all DataNodes encrypt");
+  expect((await fs.buckets.settings("restored")).settings).toMatchObject({ encryption: "AES256" });
+});
