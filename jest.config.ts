@@ -34,7 +34,10 @@ const virtual = ["core", "client", "datanode", "supernode", "workload-generator"
     .map((file) => folder + file.replace(/\.test\.ts$/, "(?=\\.test)"));
 });
 
-/** A test file belongs to the first project that has a pattern for its path. scripts/test.mjs says which command runs which. */
+/**
+ * A test file belongs to the first project that has a pattern for its path. scripts/test.mjs says which command runs
+ * which.
+ */
 const patterns = {
   // Minutes of load and of faults, exhaustive searches, and the benchmarks.
   soak: ["\\.soak", "/bench/test/"],

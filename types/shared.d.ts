@@ -421,8 +421,9 @@ interface Clock {
   endOfTurn(action: () => void): void;
 }
 /**
- * The rights that `all` includes. `read`: get files and their attributes. `write`: create and overwrite files. `delete`:
- * delete files. `list`: see which files there are. `admin`: create and delete buckets. `purge`: delete versions for good.
+ * The rights that `all` includes. `read`: get files and their attributes. `write`: create and overwrite files.
+ * `delete`: delete files. `list`: see which files there are. `admin`: create and delete buckets. `purge`: delete
+ * versions for good.
  */
 declare const rights: readonly ["read", "write", "delete", "list", "admin", "purge"];
 /** `bypass` overrides a retention in governance mode. It must be given by name. */
@@ -719,7 +720,10 @@ interface LifecycleRule {
   /** How an S3 client wrote the filter, so that it reads back the same: as a bare `Prefix`, or inside `And`. */
   readonly s3Form?: "prefix" | "and";
 }
-/** The change feed shows only that a file was written or deleted, so every write is a `Put`, and every delete a `Delete`. */
+/**
+ * The change feed shows only that a file was written or deleted, so every write is a `Put`, and every delete a
+ * `Delete`.
+ */
 declare const changeTypes: {
   readonly "s3:ObjectCreated:*": "put";
   readonly "s3:ObjectCreated:Put": "put";
@@ -2049,7 +2053,10 @@ interface ActivityFigures extends OperationFigures {
   readonly bytesReadPerSecond: number;
   readonly bytesWrittenPerSecond: number;
 }
-/** Operations that have ended, as DataNodes count them. Each attempt counts, unless it only led to a routine retry. */
+/**
+ * Operations that have ended, as DataNodes count them. Each attempt counts, unless the DataNode only asked for a
+ * routine retry, as after write contention.
+ */
 interface OperationFigures {
   /** Includes "no such file" and "condition failed" answers. */
   readonly answered: number;

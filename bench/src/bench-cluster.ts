@@ -22,7 +22,9 @@ export interface BenchClusterOptions {
   readonly tls?: boolean;
 }
 
-/** One SuperNode and three DataNodes, N/R/W 3/2/2, on free ports of loopback, with their data in a temporary directory. */
+/**
+ * One SuperNode and three DataNodes, N/R/W 3/2/2, on free ports of loopback, with their data in a temporary directory.
+ */
 export class BenchCluster implements AsyncDisposable {
   readonly directory: string;
   readonly superNode: ServerProcess;

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls|versions|mount|coding`: measures the performance and
- * resource use of the smallest real cluster. See docs/BENCHMARKS.md.
+ * `npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls|versions|mount|coding`: measures the
+ * performance and resource use of the smallest real cluster. See docs/BENCHMARKS.md.
  */
 import { benchCores } from "./cores/cores.js";
 import { benchCatalog } from "./catalog.js";

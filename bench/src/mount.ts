@@ -165,7 +165,9 @@ async function mounted(
   };
 }
 
-/** The ways take turns, since the machine's speed drifts. Each reads through a second mount, which has cached nothing. */
+/**
+ * The ways take turns, since the machine's speed drifts. Each reads through a second mount, which has cached nothing.
+ */
 async function compare(ways: ReadonlyMap<string, Way>, sizes: Sizes, rounds: number): Promise<object[]> {
   const results = new Map([...ways.keys()].map((name) => [name, [] as Figures[]]));
   for (let round = 0; round < rounds; round += 1) {

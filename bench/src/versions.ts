@@ -1,4 +1,6 @@
-/** `npm run bench -- versions`: what an overwrite costs in a versioned bucket, and whether a long history adds to it. */
+/**
+ * `npm run bench -- versions`: what an overwrite costs in a versioned bucket, and whether a long history adds to it.
+ */
 import { parseArgs } from "node:util";
 import type { QuorumFs } from "@quorumfs/client";
 import { BenchCluster } from "./bench-cluster.js";

@@ -1,4 +1,6 @@
-/** The dashboard of the PostgreSQL catalog. It is not provisioned with the others, since it needs its own data source. */
+/**
+ * The dashboard of the PostgreSQL catalog. It is not provisioned with the others, since it needs its own data source.
+ */
 
 interface SqlPanel {
   readonly title: string;

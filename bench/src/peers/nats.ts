@@ -1,6 +1,6 @@
 /**
- * A key-value bucket of NATS JetStream with three replicas, set up as its clients do by default. Writes are acknowledged
- * without an fsync, and any replica answers a read, so reads may be stale.
+ * A key-value bucket of NATS JetStream with three replicas, set up as its clients do by default. Writes are
+ * acknowledged without an fsync, and any replica answers a read, so reads may be stale.
  */
 import { NatsConnection } from "./nats-connection.js";
 import { type Member, type Peer, roundRobin } from "./peer-servers.js";

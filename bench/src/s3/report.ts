@@ -70,7 +70,9 @@ export function labelOf(row: Measurement): string {
   return `${operation}${isTransfer(row) ? ` ${size}` : ""} × ${inFlight}, ${unit}`;
 }
 
-/** The rate, and in parentheses the servers' CPU time: µs per unit for small objects, seconds per GiB for large ones. */
+/**
+ * The rate, and in parentheses the servers' CPU time: µs per unit for small objects, seconds per GiB for large ones.
+ */
 export function cellOf(turns: readonly Turn[], store: StoreName, row: Measurement): string {
   const rate = medianOf(turns, store, row, "unitsPerSecond");
   const microseconds = medianOf(turns, store, row, "serverMicroseconds");

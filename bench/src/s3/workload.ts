@@ -113,8 +113,8 @@ interface RunOptions extends Load {
 }
 
 /**
- * Starts requests for the duration, and stops the clock when the last one has ended. A fixed window would miscount large
- * objects, of which only a few complete in it.
+ * Starts requests for the duration, and stops the clock when the last one has ended. A fixed window would miscount
+ * large objects, of which only a few complete in it.
  */
 async function run(store: Store, operation: Operation, options: RunOptions): Promise<Omit<Measurement, "operation">> {
   const { kib, inFlight, durationMs, requestsMax = Infinity } = options;

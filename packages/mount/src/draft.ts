@@ -1,6 +1,6 @@
 /**
- * The unsaved changes to a file's content: the written ranges, in a sparse scratch file, on top of the stored version. So
- * opening a large file for writing downloads nothing, and scratch space is used only for what was written.
+ * The unsaved changes to a file's content: the written ranges, in a sparse scratch file, on top of the stored version.
+ * So opening a large file for writing downloads nothing, and scratch space is used only for what was written.
  */
 
 /** Local space for unsaved changes. */

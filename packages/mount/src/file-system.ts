@@ -1,8 +1,8 @@
 /**
  * The namespace of a mount: lookups, creation, deletion, renaming and metadata. It is independent of FUSE's messages.
  *
- * A directory is a prefix. It exists while it has a marker (an empty file `name/`, which holds its metadata) or any file
- * below it. A file hides a directory of the same name.
+ * A directory is a prefix. It exists while it has a marker (an empty file `name/`, which holds its metadata) or any
+ * file below it. A file hides a directory of the same name.
  */
 import type { FileHandle, FileInfo } from "@quorumfs/client";
 import { comparePaths, costOf, type Log, pathBytesMax } from "@quorumfs/core";

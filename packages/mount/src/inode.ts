@@ -1,8 +1,9 @@
 /**
  * A file, link or directory that the kernel knows, with its unsaved changes.
  *
- * The kernel has one page cache per inode. So while a file is open, its inode is *pinned* to one version, and a version from
- * another machine gets a new inode, as if it had been renamed over the old one. No reader ever sees a mix of two versions.
+ * The kernel has one page cache per inode. So while a file is open, its inode is *pinned* to one version, and a version
+ * from another machine gets a new inode, as if it had been renamed over the old one. No reader ever sees a mix of two
+ * versions.
  */
 import type { FileHandle, FileInfo } from "@quorumfs/client";
 import { assert, chunkBytesMax, type Clock, inlineBytesMax, type Log, noop, Semaphore } from "@quorumfs/core";

@@ -1,6 +1,7 @@
 /**
  * Modes, owners, times and extended attributes, stored as attributes of the file. `mode` (octal: `100644`) and `mtime`
- * (seconds since 1970) are written as `quorumfs put --preserve` and rclone write them. Values in other formats are ignored.
+ * (seconds since 1970) are written as `quorumfs put --preserve` and rclone write them. Values in other formats are
+ * ignored.
  */
 import { checkAttributes } from "@quorumfs/core";
 import { SystemError } from "./errno.js";

@@ -65,7 +65,9 @@ export class OpenFiles {
     setMaxListeners(0, this.#shutdown.signal);
   }
 
-  /** @throws SystemError `ESTALE` if the path has another inode by now; the kernel then looks it up and tries once more */
+  /**
+   * @throws SystemError `ESTALE` if the path has another inode by now; the kernel then looks it up and tries once more
+   */
   open(inode: Inode, mode: OpenMode, caller: Caller): Promise<OpenFile> {
     return inode.exclusive(caller, async () => {
       if (!inode.isRemoved) await this.#validate(inode, caller);

@@ -28,7 +28,9 @@ await runBinary({
   start,
 });
 
-/** Does not wait until the machine is ready, so that a signal stops it gracefully while it still waits for its peers. */
+/**
+ * Does not wait until the machine is ready, so that a signal stops it gracefully while it still waits for its peers.
+ */
 async function start(config: ServerConfig): Promise<Running> {
   const { self, listen, logDirectory, logLevel, logFormat } = config;
   const directory = await DataDirectory.open(config);

@@ -6,8 +6,8 @@ import type { ServerConfig } from "./config.js";
 const keyName = "default";
 
 /**
- * Creates the buckets and the key if they are missing, and updates the key's secret unless the key was revoked. If several
- * machines do this at once, all but one fail, and succeed on retry.
+ * Creates the buckets and the key if they are missing, and updates the key's secret unless the key was revoked. If
+ * several machines do this at once, all but one fail, and succeed on retry.
  */
 export async function createKeyAndBuckets(
   cluster: QuorumFs,

@@ -14,7 +14,9 @@ export interface RebalanceOptions {
   readonly log: Log;
 }
 
-/** With `--rebalance`, gives this machine's DataNodes their share of the files. Without it, logs the command for that. */
+/**
+ * With `--rebalance`, gives this machine's DataNodes their share of the files. Without it, logs the command for that.
+ */
 export async function rebalanceIfNew(cluster: QuorumFs, options: RebalanceOptions): Promise<void> {
   const { config, signal, clock, log } = options;
   for (let lastReason = ""; !signal.aborted; await pause(clock, pollMs, signal)) {

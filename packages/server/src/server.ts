@@ -33,7 +33,9 @@ export interface ServerOptions {
 const roleNames = { supernode: "SuperNode", datanode: "DataNode", s3: "S3 gateway" } as const;
 
 const retryMs = 500;
-/** Readiness is checked twice: a restarted DataNode shows its old state until its next heartbeat, half a second later. */
+/**
+ * Readiness is checked twice: a restarted DataNode shows its old state until its next heartbeat, half a second later.
+ */
 const confirmAfterMs = 1000;
 const remindEveryMs = 30_000;
 

@@ -43,9 +43,9 @@ export function loadPatched(entry: string, patches: Patches): Promise<unknown> {
 }
 
 /**
- * Like {@link loadPatched}, for many mutants. They share one build, which V8 has to compile and optimize only once: each
- * patched function gets one body per mutant, and chooses among them when it is called. A mutant that changes anything else,
- * such as a constant, gets a build of its own.
+ * Like {@link loadPatched}, for many mutants. They share one build, which V8 has to compile and optimize only once:
+ * each patched function gets one body per mutant, and chooses among them when it is called. A mutant that changes
+ * anything else, such as a constant, gets a build of its own.
  *
  * @returns a function that switches to the mutant with these patches, and returns the module's exports
  */

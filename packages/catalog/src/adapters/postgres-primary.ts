@@ -10,7 +10,8 @@ const keepAliveMs = 10_000;
 /**
  * Connects to the first server that accepts writes.
  *
- * @throws QuorumError `unavailable`, with the reason for each server; `invalid_argument`, `permission_denied`, `not_found`
+ * @throws QuorumError `unavailable`, with the reason for each server; `invalid_argument`, `permission_denied`,
+ * `not_found`
  */
 export async function connectToPrimary(servers: readonly PostgresServer[]): Promise<pg.Client> {
   const reasons: string[] = [];

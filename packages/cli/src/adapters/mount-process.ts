@@ -82,8 +82,8 @@ const ignoredOptions =
   /^(defaults|rw|auto|noauto|nofail|_netdev|nouser|users?|user=.*|nosuid|nodev|noatime|nodiratime|relatime|exec|async|x-.*|comment=.*)$/;
 
 /**
- * Turns the arguments that mount(8) gives to a helper, `SOURCE DIR -o a,b=c`, into those of `quorumfs mount`. Options are
- * named like the flags. Unknown ones become unknown flags, which the parser refuses.
+ * Turns the arguments that mount(8) gives to a helper, `SOURCE DIR -o a,b=c`, into those of `quorumfs mount`. Options
+ * are named like the flags. Unknown ones become unknown flags, which the parser refuses.
  */
 export function mountHelperArguments(args: readonly string[]): readonly string[] {
   const translated = args.flatMap((argument, index) => {

@@ -80,8 +80,7 @@ const restore = command({
     keys: {
       type: "boolean",
       describe: "Restore missing access keys",
-      // On by default only when a whole snapshot is restored into a cluster other than the one that it was taken of.
-      defaultDescription: "with all of another cluster",
+      defaultDescription: "only in a full restore into another cluster",
     },
     files: { ...toggle, default: true, describe: "Restore files; --no-files leaves only buckets and keys" },
     "secrets-key": { ...text, describe: "File with the key that the secrets were encrypted with" },

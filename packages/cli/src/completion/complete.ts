@@ -38,7 +38,8 @@ export function completionRequest([flag, ...rest]: readonly string[]): Completio
   // Only bash passes `replacedText`: the end of the line, which it will replace with the chosen candidate.
   const [line = "", replacedText] = rest;
   const typedLine = splitLine(line);
-  // zsh takes whole words and quotes them. bash inserts raw text, and replaces only what follows the last `:`, `=` or quote.
+  // zsh takes whole words and quotes them. bash inserts raw text, and replaces only what follows the last `:`, `=` or
+  // quote.
   const keptPrefix = splitLine(line.slice(0, line.length - (replacedText?.length ?? 0))).current;
   const insertion = (word: string): string =>
     replacedText === undefined ? word : escapeWord(word.slice(keptPrefix.length), typedLine.openQuote);

@@ -1,6 +1,6 @@
 /**
- * The scripts list no commands, so they stay valid across upgrades. They pass the line up to the cursor to `quorumfs`, which
- * answers `files` (the shell completes local files) or `words`, followed by one candidate per line.
+ * The scripts list no commands, so they stay valid across upgrades. They pass the line up to the cursor to `quorumfs`,
+ * which answers `files` (the shell completes local files) or `words`, followed by one candidate per line.
  */
 export const completeFlag = "--complete-line";
 

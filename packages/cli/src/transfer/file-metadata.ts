@@ -1,6 +1,6 @@
 /**
- * The mode and modification time of a local file, stored as the attributes `mode` (octal: `100644`) and `mtime` (seconds since
- * 1970). rclone uses the same names and formats on S3.
+ * The mode and modification time of a local file, stored as the attributes `mode` (octal: `100644`) and `mtime`
+ * (seconds since 1970). rclone uses the same names and formats on S3.
  */
 import type { Settings } from "@quorumfs/service/settings";
 

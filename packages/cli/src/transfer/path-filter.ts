@@ -18,7 +18,10 @@ export interface FilterRules {
 // The `ignore` library caches every path that it checks, so the matcher is rebuilt after this many.
 const cachedPathsMax = 10_000;
 
-/** A file passes if it is not excluded and, where there are patterns to include, matches one. Their order does not matter. */
+/**
+ * A file passes if it is not excluded and, where there are patterns to include, matches one. Their order does not
+ * matter.
+ */
 export function pathFilter({ include, exclude, ignoreFiles, onSkip }: FilterRules): PathFilter {
   // Users of the AWS CLI write `--exclude '*' --include '*.jpg'` to mean "only these files".
   const excluded = include.length > 0 ? exclude.filter((pattern) => pattern !== "*") : exclude;

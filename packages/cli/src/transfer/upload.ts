@@ -127,7 +127,9 @@ async function keepOrRemoveCheckpoint(
   context.advise(`the uploaded part is kept for 24 hours; ${howToResume} to continue`);
 }
 
-/** Whether a failed upload can be resumed. One that has filled the disks is kept only if the user asked for `resume`. */
+/**
+ * Whether a failed upload can be resumed. One that has filled the disks is kept only if the user asked for `resume`.
+ */
 export function isResumable({ retryable, code }: QuorumError, { resume }: { readonly resume: boolean }): boolean {
   if (code === "resource_exhausted") return resume;
   return retryable || code === "cancelled" || code === "unknown_outcome" || code === "internal";

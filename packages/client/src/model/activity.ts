@@ -48,10 +48,11 @@ export interface ActivityFigures extends OperationFigures {
   readonly bytesWrittenPerSecond: number;
 }
 
-/** Operations that have ended, as DataNodes count them. Each attempt counts, unless it only led to a routine retry. */
+/**
+ * Operations that have ended, as DataNodes count them. Each attempt counts, unless the DataNode only asked for a
+ * routine retry, as after write contention.
+ */
 export interface OperationFigures {
-  // A routine retry is one that the DataNode asks for although it is not overloaded, as after write contention.
-
   /** Includes "no such file" and "condition failed" answers. */
   readonly answered: number;
   /** Failed because of a missing quorum, corruption or a node fault. */

@@ -1,7 +1,7 @@
 /**
  * Runs a cluster from the console: keys, buckets, file history, share links and the audit log. CI tests each feature
- * once, on the small screen. The soak run tests them on both screens by keyboard, also with limited keys, and checks each
- * page in both colour schemes.
+ * once, on the small screen. The soak run tests them on both screens by keyboard, also with limited keys, and checks
+ * each page in both colour schemes.
  */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -102,7 +102,8 @@ const limitUploads = (uploadThroughput: number): Promise<unknown> =>
     uploadThroughput,
   });
 
-// The phone's screen is the harder one, so the desktop's is left to the soak tests. Accessibility is always checked on both.
+// The phone's screen is the harder one, so the desktop's is left to the soak tests. Accessibility is always checked on
+// both.
 const [desktop, phone] = screens;
 const screen = isSoak ? desktop : phone;
 

@@ -196,7 +196,8 @@ test("after a restart of the SuperNode, failed panels reload and the charts keep
 });
 
 test("the headline names the affected buckets, and is red only if the cluster as a whole fails", async () => {
-  // One replica can answer alone only if it knows that its value was chosen. A layout change may leave it without that hint.
+  // One replica can answer alone only if it knows that its value was chosen. A layout change may leave it without that
+  // hint.
   await client.put("trial/one", "1");
   await open("buckets");
   await kill("3");

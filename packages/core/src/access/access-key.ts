@@ -69,7 +69,8 @@ export function checkKeyPair({ accessKey, secretKey }: KeyPair): KeyPair {
 }
 
 /**
- * Anonymous callers may at most read and list, and only in named buckets, so that a new bucket is never public by default.
+ * Anonymous callers may at most read and list, and only in named buckets, so that a new bucket is never public by
+ * default.
  *
  * @throws QuorumError `invalid_argument`
  */

@@ -1,15 +1,16 @@
 /**
- * What a key may do, as rules that only allow: `read,write:builds/ci/` is reading and writing all files of bucket `builds` whose
- * paths begin with `ci/`. Everything else is refused, so rules cannot contradict each other and their order does not
- * matter.
+ * What a key may do, as rules that only allow: `read,write:builds/ci/` is reading and writing all files of bucket
+ * `builds` whose paths begin with `ci/`. Everything else is refused, so rules cannot contradict each other and their
+ * order does not matter.
  */
 import { invalidArgument } from "../errors/invalid-argument.js";
 import { checkBucketName, isInternalBucket } from "../file/bucket-name.js";
 import { checkPrefix } from "../file/path.js";
 
 /**
- * The rights that `all` includes. `read`: get files and their attributes. `write`: create and overwrite files. `delete`:
- * delete files. `list`: see which files there are. `admin`: create and delete buckets. `purge`: delete versions for good.
+ * The rights that `all` includes. `read`: get files and their attributes. `write`: create and overwrite files.
+ * `delete`: delete files. `list`: see which files there are. `admin`: create and delete buckets. `purge`: delete
+ * versions for good.
  */
 export const rights = ["read", "write", "delete", "list", "admin", "purge"] as const;
 /** `bypass` overrides a retention in governance mode. It must be given by name. */

@@ -1,7 +1,7 @@
 /**
  * Bucket policies: the part of S3's policy language that can be enforced exactly. Statements only allow, so they cannot
- * contradict each other or a key's rules. Anything else is refused, because a policy with an ignored `Deny` or condition
- * would open more than its author meant to.
+ * contradict each other or a key's rules. Anything else is refused, because a policy with an ignored `Deny` or
+ * condition would open more than its author meant to.
  */
 import { invalidArgument } from "../errors/invalid-argument.js";
 import { anonymousName } from "./access-key.js";

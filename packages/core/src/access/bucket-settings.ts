@@ -1,6 +1,6 @@
 /**
- * A bucket's settings: independent documents, which the SuperNode stores and S3 gateways enforce. A new kind of document
- * needs a field in {@link BucketSettings} and a check in `checks`.
+ * A bucket's settings: independent documents, which the SuperNode stores and S3 gateways enforce. A new kind of
+ * document needs a field in {@link BucketSettings} and a check in `checks`.
  */
 import { checkLifecycleRules, type LifecycleRule } from "../bucket-rules/lifecycle.js";
 import { checkNotificationRules, type NotificationRule } from "../bucket-rules/notifications.js";

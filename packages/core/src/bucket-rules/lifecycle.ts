@@ -1,4 +1,6 @@
-/** Lifecycle rules, and what they decide about a file's versions and about unfinished uploads. The semantics are S3's. */
+/**
+ * Lifecycle rules, and what they decide about a file's versions and about unfinished uploads. The semantics are S3's.
+ */
 import { checkRules, checkTags, ensure } from "../access/document-checks.js";
 import { s3TagsAttribute } from "../content/s3-facts.js";
 import { checkPrefix } from "../file/path.js";

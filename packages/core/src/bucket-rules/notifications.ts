@@ -1,7 +1,10 @@
 /** Notification rules: which changes of a bucket go to which target. `quorumfs notify serve` sends them. */
 import { checkRules, ensure, isListOf } from "../access/document-checks.js";
 
-/** The change feed shows only that a file was written or deleted, so every write is a `Put`, and every delete a `Delete`. */
+/**
+ * The change feed shows only that a file was written or deleted, so every write is a `Put`, and every delete a
+ * `Delete`.
+ */
 const changeTypes = {
   "s3:ObjectCreated:*": "put",
   "s3:ObjectCreated:Put": "put",

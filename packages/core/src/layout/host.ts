@@ -1,8 +1,8 @@
 /**
  * DataNodes on one host, such as one for each disk, fail together even if they were given no machine name.
  *
- * A host is identified by the address that its DataNodes advertise. Every release reports that, it survives a reboot, and
- * it differs between cloned virtual machines, which share their host name and machine id. `--machine` overrides it.
+ * A host is identified by the address that its DataNodes advertise. Every release reports that, it survives a reboot,
+ * and it differs between cloned virtual machines, which share their host name and machine id. `--machine` overrides it.
  *
  * A machine name is a strict rule, but a host is a preference: a cluster with fewer hosts than replicas still works.
  */

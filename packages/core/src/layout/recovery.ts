@@ -23,7 +23,8 @@ export interface GroupLoss {
 }
 
 /**
- * The partitions in which the lost nodes alone were a write quorum of a bucket, so that acknowledged writes may be gone.
+ * The partitions in which the lost nodes alone were a write quorum of a bucket, so that acknowledged writes may be
+ * gone.
  *
  * @param first the quorums that the bucket was created with
  */

@@ -99,7 +99,9 @@ export type MutationOutcome =
        * attempt.
        */
       readonly version: number;
-      /** What the mutation found and replaced, without content; undefined if there was nothing, or if it is not known. */
+      /**
+       * What the mutation found and replaced, without content; undefined if there was nothing, or if it is not known.
+       */
       readonly replaced: Value | undefined;
       readonly acknowledged: readonly NodeId[];
       /**

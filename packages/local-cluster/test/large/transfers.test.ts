@@ -188,7 +188,8 @@ describe("download", () => {
     const content = sample(24 * mebibyte, 30);
     await client.put(name, content);
     const reading = await startDownload(client, name);
-    // Several chunks are read at a time, from the least busy replicas, so one of these two is asked for a remaining chunk.
+    // Several chunks are read at a time, from the least busy replicas, so one of these two is asked for a remaining
+    // chunk.
     const faults = [2, 3].map((from) => cluster.dropMessages({ from, to: "client", fraction: 1 }));
     expect(same(await reading.rest(), content)).toBe("same");
     expect(faults.reduce((hits, fault) => hits + fault.hits, 0)).toBeGreaterThan(0);

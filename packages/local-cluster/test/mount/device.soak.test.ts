@@ -14,7 +14,8 @@ import { commandScript } from "@quorumfs/platform";
 import { startCluster } from "../../src/index.js";
 
 const timeoutMs = 300_000;
-// A mount namespace needs root, and containers often lack the device. file-system.test.ts covers the logic without them.
+// A mount namespace needs root, and containers often lack the device. file-system.test.ts covers the logic without
+// them.
 const canMount = process.getuid?.() === 0 && existsSync("/dev/fuse");
 const hasProgram = (name) => process.env.PATH.split(":").some((folder) => existsSync(join(folder, name)));
 // These tests run third-party programs on the mount, and are skipped if the program is not installed.

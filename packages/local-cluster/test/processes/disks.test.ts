@@ -1,4 +1,6 @@
-/** `quorumfs-datanode --disks` with real processes, TLS and encryption. Each test continues where the last one ended. */
+/**
+ * `quorumfs-datanode --disks` with real processes, TLS and encryption. Each test continues where the last one ended.
+ */
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,7 @@
-/** `quorumfs-datanode --processes` with real processes, TLS and encryption. Each test continues where the last one ended. */
+/**
+ * `quorumfs-datanode --processes` with real processes, TLS and encryption. Each test continues where the last one
+ * ended.
+ */
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -4,7 +4,9 @@ import { waitUntil } from "../../src/cluster/wait-until.js";
 import { binary } from "./built.js";
 import { Program } from "./program.js";
 
-/** A workload generator that reads and writes until it is stopped, so that it spans a fault however slow the machine is. */
+/**
+ * A workload generator that reads and writes until it is stopped, so that it spans a fault however slow the machine is.
+ */
 export class VerifiedWorkload extends Program {
   constructor(endpoint: string, flags: readonly string[], environment: Readonly<Record<string, string>> = {}) {
     const endless = ["--mode", "balanced", "--duration", "10m", "--verify", "--progress", "json", "-o", "json"];

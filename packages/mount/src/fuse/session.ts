@@ -31,8 +31,8 @@ export interface SessionOptions extends Omit<FileSystemOptions, "kernel"> {
   readonly localLocks: boolean;
 }
 
-// The kernel reports every signal, even a timer's, and few programs expect EINTR from a file. So a call is interrupted only
-// once it has made no progress for this long.
+// The kernel reports every signal, even a timer's, and few programs expect EINTR from a file. So a call is interrupted
+// only once it has made no progress for this long.
 const stalledMs = 3000;
 
 class PendingCall implements Caller {

@@ -1,6 +1,6 @@
 /**
- * Unary calls without grpc-js. They take less CPU, and reach a restarted peer without waiting out a back-off. On the wire a
- * unary call is a duplex stream with one message each way, so the other side may be any gRPC implementation.
+ * Unary calls without grpc-js. They take less CPU, and reach a restarted peer without waiting out a back-off. On the
+ * wire a unary call is a duplex stream with one message each way, so the other side may be any gRPC implementation.
  */
 import { type CancelSignal, type Duplex, duplexRoute, invalidArgument, QuorumError, type Route } from "@quorumfs/core";
 import { ChunkServiceService, ControlServiceService } from "@quorumfs/proto";

@@ -46,9 +46,10 @@ export class OpenSessions {
  *
  * - **Receive windows.** grpc-js lets a client raise its window (`grpc-node.flow_control_window`) but leaves its server
  *   at HTTP/2's 64 KiB (grpc-node, pull request 3058), which makes an upload several times slower even on loopback.
- * - **Duplex streams.** grpc-js passes a message of a stream through some ten layers, which cost over 20 microseconds on
- *   each side; where operations travel in many small frames, that is most of what an operation costs. Frames are simple, so
- *   the streams of `handlers` are served straight from the HTTP/2 stream. Everything else stays with grpc-js.
+ * - **Duplex streams.** grpc-js passes a message of a stream through some ten layers, which cost over 20 microseconds
+ *   on each side; where operations travel in many small frames, that is most of what an operation costs. Frames are
+ *   simple, so the streams of `handlers` are served straight from the HTTP/2 stream. Everything else stays with
+ *   grpc-js.
  *
  * @param handlers by path, `/package.Service/Method`
  * @param loadFor loads the service for a path if that is done on first use (health, reflection). Its promise, if any,

@@ -59,8 +59,8 @@ function serviceOf(path: string): string {
 }
 
 /**
- * Accepts connections and hands them to the gRPC server or the bulk server. Owning the sockets lets us report a port in use
- * by its error code, bound the connections, and cut whatever is still connected at the end of a shutdown.
+ * Accepts connections and hands them to the gRPC server or the bulk server. Owning the sockets lets us report a port in
+ * use by its error code, bound the connections, and cut whatever is still connected at the end of a shutdown.
  */
 class Acceptor {
   readonly #server: Server;

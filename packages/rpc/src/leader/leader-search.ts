@@ -26,7 +26,8 @@ export interface LeaderSearchOptions {
 /**
  * Polls all SuperNodes until one says that it is the leader.
  *
- * @throws QuorumError `unavailable` at once if none can be reached, and after some seconds if none leads; `permission_denied`
+ * @throws QuorumError `unavailable` at once if none can be reached, and after some seconds if none leads;
+ * `permission_denied`
  */
 export async function searchLeader(options: LeaderSearchOptions): Promise<FoundLeader> {
   const { likelyLeader, addresses, query, clock } = options;

@@ -1,4 +1,6 @@
-/** The server's data directory: one directory for each of its processes, and the id of the cluster that it belongs to. */
+/**
+ * The server's data directory: one directory for each of its processes, and the id of the cluster that it belongs to.
+ */
 import { existsSync, mkdirSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { join } from "node:path";

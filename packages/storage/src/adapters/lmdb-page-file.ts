@@ -24,8 +24,8 @@ const warmReadBytes = 1024 * 1024;
 const markerPathOf = (path: string): string => `${path}.damaged`;
 
 /**
- * Checks all trees of a store that is small, or in which the last run found damage. Corrects a single flipped bit if it can be
- * identified. The store must not be in use.
+ * Checks all trees of a store that is small, or in which the last run found damage. Corrects a single flipped bit if it
+ * can be identified. The store must not be in use.
  *
  * @throws QuorumError `corrupt`
  */

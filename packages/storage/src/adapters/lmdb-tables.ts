@@ -32,11 +32,14 @@ export interface DamageOptions {
   /** Receives a warning when a damaged store has been corrected. */
   readonly log?: Log | undefined;
   /**
-   * For tables whose rows have a checksum that covers their key. A row of such a table is found even if its stored key is
-   * damaged, and a `get` that meets a damaged page returns an empty row instead of throwing.
+   * For tables whose rows have a checksum that covers their key. A row of such a table is found even if its stored key
+   * is damaged, and a `get` that meets a damaged page returns an empty row instead of throwing.
    */
   readonly rowChecks?: Readonly<Record<string, RowCheck>> | undefined;
-  /** Called once if a damaged page is found while the store is open. The process should stop; the next start may correct it. */
+  /**
+   * Called once if a damaged page is found while the store is open. The process should stop; the next start may correct
+   * it.
+   */
   readonly onDamage?: ((error: QuorumError) => void) | undefined;
 }
 

@@ -22,8 +22,8 @@ import {
 import { type Bounds, compareBytes, type Tree, TreeDamage, TreePage } from "./tree-page.js";
 
 /**
- * Whether a row matches a checksum that covers its key. It reveals two kinds of damage that leave the pages well-formed: a
- * changed key that is still in order, and a pointer to a page of another table with similar keys.
+ * Whether a row matches a checksum that covers its key. It reveals two kinds of damage that leave the pages
+ * well-formed: a changed key that is still in order, and a pointer to a page of another table with similar keys.
  */
 export type RowCheck = (key: Buffer, row: Buffer) => boolean;
 
@@ -68,7 +68,10 @@ export interface LeafRows {
   readonly endIndex: number;
 }
 
-/** One table. Keys and values are views of pages, and must not be changed. All methods throw `TreeDamage` or `RangeError`. */
+/**
+ * One table. Keys and values are views of pages, and must not be changed. All methods throw `TreeDamage` or
+ * `RangeError`.
+ */
 export class TreeReader {
   readonly #snapshot: Snapshot;
   readonly #tree: Tree;
@@ -258,8 +261,8 @@ export class TreeReader {
   }
 
   /**
-   * Finds a row with a damaged key whose checksum matches `key`. It is next to `insertionIndex`, where the key would be, unless
-   * rows were inserted since the damage.
+   * Finds a row with a damaged key whose checksum matches `key`. It is next to `insertionIndex`, where the key would
+   * be, unless rows were inserted since the damage.
    */
   #findMisplaced(leaf: TreePage, key: Buffer, insertionIndex: number): number | undefined {
     if (!this.#isIntact) return undefined;

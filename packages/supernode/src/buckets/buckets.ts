@@ -142,7 +142,8 @@ export class Buckets {
   }
 
   /**
-   * @param requestedKeepMs how long changes are kept; 0 turns the feed off; undefined turns it on unless it has been set
+   * @param requestedKeepMs how long changes are kept; 0 turns the feed off; undefined turns it on unless it has been
+   * set
    *   before
    * @param by the caller, for the event
    * @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed`

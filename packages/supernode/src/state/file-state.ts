@@ -27,8 +27,8 @@ const noEtag = new Uint8Array(32);
  * The newest version is the value of the highest accepted ballot. A node with the same version at a lower ballot still
  * counts as a holder, because a reader that settles a value accepts it again.
  *
- * @param earlierVersion a version that was seen a moment ago: a node that holds it is not behind, since a newer one may still be
- *   on its way. Default: the newest version
+ * @param earlierVersion a version that was seen a moment ago: a node that holds it is not behind, since a newer one may
+ *   still be on its way. Default: the newest version
  * @returns undefined for a file that is deleted, or that has no copies
  */
 export function fileOf(path: string, copies: readonly Copy[], earlierVersion?: CoreBallot): MergedFile | undefined {

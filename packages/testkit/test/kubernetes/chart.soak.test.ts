@@ -1,7 +1,7 @@
 /**
- * The Helm chart against a real API server and real controllers, under a verified workload. kubelet.mjs stands in for the rest
- * of Kubernetes. It needs Linux, root, and the programs of conda-forge's etcd, kubernetes-server, kubernetes-client and
- * kubernetes-helm on the PATH. Each test continues where the last one ended.
+ * The Helm chart against a real API server and real controllers, under a verified workload. kubelet.mjs stands in for
+ * the rest of Kubernetes. It needs Linux, root, and the programs of conda-forge's etcd, kubernetes-server,
+ * kubernetes-client and kubernetes-helm on the PATH. Each test continues where the last one ended.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -89,8 +89,8 @@ export class PiecePeers {
   }
 
   /**
-   * Fills `target` from a stored piece, beginning at `offset`. The bytes are verified on their node, but not again after
-   * the network: the caller checks what it assembles.
+   * Fills `target` from a stored piece, beginning at `offset`. The bytes are verified on their node, but not again
+   * after the network: the caller checks what it assembles.
    *
    * @returns the checksums of all blocks of that piece
    * @throws QuorumError `not_found`, `corrupt`, `unavailable`; `cancelled` by `signal`

@@ -160,8 +160,8 @@ export class LocalReplica {
   }
 
   /**
-   * Highest ballot counter that this node knows of the file; 0 if none. It may be ahead of the disk. After a recovery, it
-   * is also above all counters that were lost.
+   * Highest ballot counter that this node knows of the file; 0 if none. It may be ahead of the disk. After a recovery,
+   * it is also above all counters that were lost.
    */
   counterHint(bucket: BucketId, path: string): number {
     const name = nameOf(bucket, path);
@@ -177,7 +177,10 @@ export class LocalReplica {
     return Math.max(highestPromised, this.#floorOf(file) ?? 0, this.#counterBase);
   }
 
-  /** This node's record of the file, without content; undefined if it has none to vote with. It may be ahead of the disk. */
+  /**
+   * This node's record of the file, without content; undefined if it has none to vote with. It may be ahead of the
+   * disk.
+   */
   registerHint(bucket: BucketId, path: string): Register | undefined {
     if (!this.#state.holds(bucket, path)) return undefined;
     return this.#state.fileOf(bucket, path).record?.decode();

@@ -55,8 +55,8 @@ export class ReplicaRepair {
   }
 
   /**
-   * Abstains from votes on a file as if its record were unreadable, until a vote above the ceiling replaces the record or
-   * {@link reconsider} is called.
+   * Abstains from votes on a file as if its record were unreadable, until a vote above the ceiling replaces the record
+   * or {@link reconsider} is called.
    *
    * @returns false if nothing changed, for example because the node abstains already
    */

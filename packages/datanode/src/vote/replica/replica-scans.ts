@@ -62,7 +62,8 @@ export class ReplicaScans {
   }
 
   /**
-   * All files that this node holds, ordered by bucket id and path. Pages have a few hundred entries and are read on demand.
+   * All files that this node holds, ordered by bucket id and path. Pages have a few hundred entries and are read on
+   * demand.
    */
   async *scan(): AsyncIterable<readonly ScannedEntry[]> {
     await this.#state.batches.settled();

@@ -1,6 +1,7 @@
 /**
- * Test hosts with the addresses that the manual uses. Each has its own network, files, processes and name (see host.sh). They are
- * connected by a bridge in one more namespace, and have no route to anywhere else. Everything ends when the test's process does.
+ * Test hosts with the addresses that the manual uses. Each has its own network, files, processes and name (see
+ * host.sh). They are connected by a bridge in one more namespace, and have no route to anywhere else. Everything ends
+ * when the test's process does.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
@@ -90,8 +91,8 @@ export class Host {
 }
 
 /**
- * Declares tests that share hosts, in order: each continues where the last one ended. After a step has failed, the later steps
- * fail at once.
+ * Declares tests that share hosts, in order: each continues where the last one ended. After a step has failed, the
+ * later steps fail at once.
  *
  * @param numbers `11` is the host 10.0.0.11
  */

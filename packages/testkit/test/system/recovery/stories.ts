@@ -3,7 +3,9 @@ import assert from "node:assert/strict";
 import { partitionOf, twinBucketId, entryPath } from "@quorumfs/core";
 import { all, large, play } from "./disaster.js";
 
-/** Node 3 misses the last writes. Then nodes 1 and 2 are lost with the SuperNode, and a new one is seeded from node 3. */
+/**
+ * Node 3 misses the last writes. Then nodes 1 and 2 are lost with the SuperNode, and a new one is seeded from node 3.
+ */
 async function loseTwoMachines(disaster) {
   const { cluster, fs } = disaster;
   await fs.buckets.create("box");
