@@ -96,8 +96,10 @@ export class PieceDelivery {
     );
     if (!file || receivers.size === 0) return;
     // Send the KEEP notice too: a piece counts only once its holder knows that a version references it.
+    // During a recovery, it must not retire chunks of versions that the file may have lost.
+    const adds = findings.some(({ view }) => view.isAtRisk(bucket, owner.path));
     await Promise.allSettled(
-      [...receivers].map((node) => large.peers.keep(node, owner, file.value.version, file.ranges)),
+      [...receivers].map((node) => large.peers.keep(node, owner, file.value.version, file.ranges, { adds })),
     );
     // The notice of a newer version may have reached the receivers before the pieces did.
     const currentFile = await readFile();
