@@ -84,6 +84,8 @@ export class PartitionCleanup {
     }
     // Their old records are gone, so this node may hold these partitions again.
     await localPartitions.begin(rejoined);
+    // They get records again now, which have to go if the node loses them once more.
+    for (const { partition } of rejoined) this.#clearedOfRecords.delete(partition);
     for (const partition of this.#withForeignData) {
       if (localPartitions.holds(partition)) this.#withForeignData.delete(partition);
       else departed.add(partition);
