@@ -45,7 +45,7 @@ export interface FileToTake {
   readonly isInOldGroup: boolean;
 }
 
-/** `held`: nothing had to be moved, because this node already had the file, or the file or its bucket is gone. */
+/** `held`: nothing had to be moved, because this node already had the file, or there is none. */
 export type TakeoverResult =
   | { readonly kind: "held" }
   | { readonly kind: "copied" | "settled"; readonly bytes: number };
@@ -107,8 +107,6 @@ export class FileTakeover {
       case "corrupt":
         return this.#transfer(file);
       case "refused":
-        // The file's bucket is being deleted.
-        if (reply.code === "not_found") return alreadyHeld;
         throw new QuorumError({ code: "unavailable", message: reply.reason });
       case "stale_layout":
       case "state":
@@ -161,7 +159,6 @@ export class FileTakeover {
         return await this.#transferOnce(file);
       } catch (thrown) {
         const error = QuorumError.from(thrown);
-        if (error.code === "not_found") return alreadyHeld;
         if (round >= roundsMax || !error.retryable) throw error;
       }
     }

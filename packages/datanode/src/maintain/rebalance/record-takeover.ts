@@ -168,8 +168,9 @@ export class RecordTakeover {
     const survivors = assignmentAt(this.#options.store.view.layout, partition.partition)?.survivors;
     let states = file.held;
     const bucket = await this.#bucketOf(pass, file);
-    // The bucket is deleted or being deleted, so its files take no votes.
-    if (!bucket || bucket.deleting) return nothingToTake;
+    if (!bucket) return nothingToTake;
+    // Its files take no votes now, but must not be skipped: the deletion is called off if the bucket is not empty.
+    if (bucket.deleting) throw new QuorumError({ code: "unavailable", message: "its bucket is being deleted" });
     const oldGroup = holderGroup({ nodes: sources, survivors }, bucket.quorums);
     const answeredSources = sources.filter((node) => respondents.has(node));
     const listedStates = new Map(

@@ -56,9 +56,10 @@ export class RecordRepair {
     // If the file's rows belonged under another key, moving them back leaves it `absent`, and that is the repair.
     if (condition !== "damaged") return condition === "sound" || hasMovedRowsBack ? "repaired" : "gone";
     const bucket = store.view.buckets.get(file.bucket);
-    // Files of a deleted bucket, or of one that is being deleted, take no votes. A node without a layout cannot tell
-    // yet which buckets exist.
-    if (!bucket || bucket.deleting) return store.view.layout ? "gone" : "failed";
+    // A node without a layout cannot tell yet which buckets exist.
+    if (!bucket) return store.view.layout ? "gone" : "failed";
+    // Its files take no votes now, but the deletion may still be called off.
+    if (bucket.deleting) return "failed";
     const place = store.view.place(bucket, file.path);
     if (place && !place.voters.members.includes(self.id)) return "gone";
     try {

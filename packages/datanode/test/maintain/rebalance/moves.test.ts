@@ -210,6 +210,42 @@ describe("a partition that moves", () => {
     await expectFilled(cluster, 3);
   });
 
+  test("is deleted from a node that joined it twice and is then left out", async () => {
+    const { cluster, move } = await start({ nodes: 5 });
+    await fill(cluster);
+    for (const group of [
+      [3, 4, 5],
+      [2, 3, 4],
+      [1, 2, 5],
+    ]) {
+      await move.join(...group);
+      await move.synced(...group);
+    }
+    await move.until("node 4 has dropped its records", () => move.rows(3, "records") === 0);
+  });
+
+  test("keeps the files of a bucket whose deletion is attempted and refused during the move", async () => {
+    const { cluster, move } = await start({ nodes: 6 });
+    await fill(cluster);
+    cluster.superNode.publish({ buckets: [{ ...filesBucket, deleting: true }] });
+    await move.join(4, 5, 6);
+    await cluster.clock.pass(2000);
+    cluster.superNode.publish({ buckets: [filesBucket] });
+    await move.synced(4, 5, 6);
+    await move.complete();
+    await expectFilled(cluster, 4);
+  });
+
+  test("finishes its move once a bucket that was being deleted is gone", async () => {
+    const { cluster, move } = await start({ buckets: [filesBucket, memory] });
+    await cluster.files(0).put("left over", "x", { bucket: "memory" });
+    cluster.superNode.publish({ buckets: [filesBucket, { ...memory, deleting: true }] });
+    await move.join(2, 3, 4);
+    await move.until("node 4 waits", () => (move.status(4)?.obstacle ?? "").includes("being deleted"));
+    cluster.superNode.publish({ buckets: [filesBucket] });
+    await move.synced(2, 3, 4);
+  });
+
   test("moves with its chunks: the old node hands over those that arrive late, and keeps none", async () => {
     const { cluster, move } = await start();
     const client = new LargeClient(cluster);
