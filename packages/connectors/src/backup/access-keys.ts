@@ -60,7 +60,8 @@ export function openKeys(saved: SavedKeys, key: Uint8Array | undefined): readonl
 
 /**
  * Creates the keys that the cluster lacks, and leaves existing ones unchanged. A new cluster has its own `admin`, so a
- * key whose name is taken gets the suffix `-restored`.
+ * key whose name is taken gets the suffix `-restored`, or `-restored-2` and so on if the cluster or the backup has that
+ * name too.
  *
  * @returns the names of the new keys
  */
@@ -72,18 +73,24 @@ export async function restoreKeys(
   const existingKeys = await cluster.keys.list(call);
   const byName = new Map(existingKeys.map((key) => [key.name, key]));
   const existingIds = new Set(existingKeys.flatMap(({ pairs }) => pairs.map(({ accessKey }) => accessKey)));
+  const takenNames = new Set([...existingKeys, ...keys].map(({ name }) => name));
   const restoredNames: string[] = [];
   for (const key of keys) {
     const sameNameKey = byName.get(key.name);
     // This is the same key, perhaps rotated or revoked since the backup, so leave it alone.
     if (sameNameKey?.createdAt.getTime() === key.createdAtMs) continue;
     if (key.pairs.some(({ accessKey }) => existingIds.has(accessKey))) continue;
-    // A name has at most 64 characters, including the suffix.
-    const name = sameNameKey ? `${key.name.slice(0, 55)}-restored` : key.name;
-    if (sameNameKey && (key.pairs.length === 0 || byName.has(name))) {
+    // An earlier run has renamed it, and it has been rotated or revoked since.
+    const wasRenamed = existingKeys.some(
+      ({ name, createdAt }) => createdAt.getTime() === key.createdAtMs && isReplacementName(name, key.name),
+    );
+    if (sameNameKey && (key.pairs.length === 0 || wasRenamed)) {
       reporter.note(`access key ${key.name} exists already, and stays as it is`);
       continue;
     }
+    let name = key.name;
+    if (sameNameKey) for (let count = 1; takenNames.has(name); count += 1) name = replacementName(key.name, count);
+    takenNames.add(name);
     if (!dryRun) await cluster.keys.import({ ...key, name }, call);
     if (sameNameKey)
       reporter.note(`another access key is named ${key.name}, so the one from the backup becomes ${name}`);
@@ -94,4 +101,14 @@ export async function restoreKeys(
     restoredNames.push(name);
   }
   return restoredNames;
+}
+
+function replacementName(original: string, count: number): string {
+  const suffix = count === 1 ? "-restored" : `-restored-${count}`;
+  // A name has at most 64 characters, including the suffix.
+  return original.slice(0, 64 - suffix.length) + suffix;
+}
+
+function isReplacementName(name: string, original: string): boolean {
+  return name === replacementName(original, Number(/-(\d+)$/.exec(name)?.[1] ?? 1));
 }

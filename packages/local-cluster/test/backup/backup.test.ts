@@ -272,6 +272,17 @@ describe("access keys", () => {
     });
     expect(await fs.keys.list()).toMatchObject([{}, { allow: ["read:files/a"], enabled: false, pairs: [] }]);
   });
+
+  test("get a name that neither the cluster nor the backup has if theirs is taken, and only once", async () => {
+    for (const name of ["ops", "ops-restored"]) await fs.keys.create(name, { allow: ["read:files"] });
+    await restored.keys.create("ops", { allow: ["list:files"] });
+    await backup("create", [bucket, "--plain-secrets"]);
+    const restore = () => backup("restore", [], { on: target });
+    expect(await restore()).toMatchObject({ code: 0, keys: ["ops-restored-2", "ops-restored"] });
+    expect(await restore()).toMatchObject({ code: 0, keys: [] });
+    await restored.keys.revoke("ops-restored-2");
+    expect(await restore()).toMatchObject({ code: 0, keys: [] });
+  });
 });
 
 describe("verify", () => {
