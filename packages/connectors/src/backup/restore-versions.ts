@@ -45,8 +45,8 @@ export async function restoreProtection(
 
 /**
  * Whether the file's saved history can be written, or continued: the cluster has no versions of the file, or only those
- * that an earlier restore wrote, starting with the oldest. A restore gives each version a new timestamp, so a version
- * that still has the saved timestamp is the original, and the result is false.
+ * that an earlier restore may have written, starting with the oldest. A restore gives each version a new timestamp, so
+ * a version that still has the saved timestamp is the original, and the result is false.
  */
 export function isPartlyRestored(
   { saved, existing }: { readonly saved: readonly Entry[]; readonly existing: readonly ListedFile[] },

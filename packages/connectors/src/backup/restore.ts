@@ -107,7 +107,8 @@ export async function restoreSnapshot(
     const mayChangeSettings = !before || isRebuild;
     const target = await restorer.restoreSettings(settings, { existing: before, replicas, isRebuild });
     await restorer.restoreDocuments(documents, { from: name, mayChangeSettings });
-    await restorer.restoreFiles(pages, { target, isAbsent: !before && dryRun });
+    const isNewerThanSnapshot = !before || before.createdAt.toISOString() > snapshot.startedAt;
+    await restorer.restoreFiles(pages, { target, isAbsent: !before && dryRun, isNewerThanSnapshot });
     if (dryRun) continue;
     await restoreProtection(run, cluster, { bucket, saved: settings, before, mayChangeSettings });
     const { lifecycle, notifications } = documents;
@@ -253,8 +254,9 @@ class BucketRestorer {
 
   async restoreFiles(
     pages: readonly Page[],
-    { target, isAbsent }: { readonly target: Target; readonly isAbsent: boolean },
+    state: { readonly target: Target; readonly isAbsent: boolean; readonly isNewerThanSnapshot: boolean },
   ): Promise<void> {
+    const { target, isAbsent } = state;
     const { run, cluster, repository, options, result, bucket } = this.#deps;
     const prefix = options.part?.path ?? "";
     const directory = prefix === "" || prefix.endsWith("/") ? prefix : `${prefix}/`;
@@ -276,7 +278,7 @@ class BucketRestorer {
         const files: FileWrites[] = [];
         const selectedEntries = entries.filter(({ path }) => path === prefix || path.startsWith(directory));
         for await (const { path, versions: saved } of historiesOf(selectedEntries)) {
-          const file = this.#planHistory({ saved, existing: (await listing?.find(path))?.versions ?? [] }, target);
+          const file = this.#planHistory({ saved, existing: (await listing?.find(path))?.versions ?? [] }, state);
           if (file.entries.length > 0) files.push(file);
         }
         await this.#writeInOrder(files, target);
@@ -289,17 +291,28 @@ class BucketRestorer {
   /**
    * If the file already has other versions in the cluster, restores at most the current one: older ones cannot be
    * inserted.
+   *
+   * A file that a user has uploaded again can look partly restored. So the remaining versions replace a current one
+   * only with `overwrite`, or in a bucket that was created after the snapshot, as a bucket that a restore creates is.
    */
-  #planHistory(history: { saved: readonly Entry[]; existing: readonly ListedFile[] }, target: Target): FileWrites {
+  #planHistory(
+    history: { saved: readonly Entry[]; existing: readonly ListedFile[] },
+    { target, isNewerThanSnapshot }: { readonly target: Target; readonly isNewerThanSnapshot: boolean },
+  ): FileWrites {
+    const { run, options, bucket } = this.#deps;
     const { saved, existing } = history;
     const current = existing.at(-1)?.isDeleteMarker ? undefined : existing.at(-1);
-    const getsHistory = target.versioning === "enabled" && isPartlyRestored(history, isSame);
+    const canContinue = target.versioning === "enabled" && isPartlyRestored(history, isSame);
+    const getsHistory = canContinue && (!current || options.overwrite || isNewerThanSnapshot);
+    if (canContinue && !getsHistory && existing.length < saved.length) {
+      run.reporter.note(`${bucket}/${current?.path} may be partly restored; --overwrite adds its later versions`);
+    }
     const entries = saved.filter((entry, index) => {
       const isCurrent = index === saved.length - 1 && !entry.deleteMarker;
       const isWritten = getsHistory
         ? this.#shouldWrite(entry, existing[index])
         : isCurrent && this.#shouldWrite(entry, current);
-      if (!isWritten) countSkipped(this.#deps.run, entry.size);
+      if (!isWritten) countSkipped(run, entry.size);
       return isWritten;
     });
     return { entries, version: current?.version };

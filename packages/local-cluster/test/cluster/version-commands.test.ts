@@ -141,6 +141,24 @@ test("a backup restores versions, markers, locks and settings, also into a partl
   expect(await historyOf("plain")).toEqual(["a=3"]);
 });
 
+test("a backup needs --overwrite to replace a file that was uploaded again and equals its oldest version", async () => {
+  await run("bucket create again --versioning on");
+  for (const path of ["changed", "deleted"]) await fs.put(`again/${path}`, "A");
+  await fs.put("again/changed", "B");
+  await fs.delete("again/deleted");
+  const place = bench.path("again-backup");
+  await run(`backup create ${place} again`);
+  await run("rm -r again --all-versions");
+  for (const path of ["changed", "deleted"]) await fs.put(`again/${path}`, "A");
+
+  const { code, err } = await attempt(`backup restore ${place} again`);
+  expect(await historyOf("again")).toEqual(["changed=A", "deleted=A"]);
+  expect(code).toBe(4);
+  expect(err).toContain("again/deleted may be partly restored");
+  await run(`backup restore ${place} again --overwrite`);
+  expect(await historyOf("again")).toEqual(["changed=B", "changed=A", "deleted=", "deleted=A"]);
+});
+
 test("a restored bucket still asks for encryption, with a warning if the DataNodes do not encrypt", async () => {
   await run("bucket create secret");
   await fs.buckets.setSettings("secret", { encryption: "AES256" });
