@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import type { BucketInfo, BucketSettings, FileLock, QuorumFs } from "@quorumfs/client";
+import { QuorumError } from "@quorumfs/core";
 import { dateOf } from "./adapters/host.js";
 import type { Entry } from "./format.js";
 import type { ListedFile } from "./listing.js";
@@ -56,6 +57,34 @@ export function isPartlyRestored(
     const entry = saved[index];
     return entry !== undefined && isSame(entry, version) && entry.modifiedAt !== version.modifiedAt.toISOString();
   });
+}
+
+/**
+ * Adds a delete marker to a file that should be absent. A delete cannot have that condition, so this checks afterwards
+ * which version lies under the marker, and purges the marker again if it hides a file.
+ *
+ * @throws QuorumError `precondition_failed` if the file existed
+ */
+export async function addMarkerIfAbsent(
+  { call, reporter }: BackupRun,
+  cluster: QuorumFs,
+  { bucket, path }: { readonly bucket: string; readonly path: string },
+): Promise<void> {
+  const name = `${bucket}/${path}`;
+  const { versionId } = await cluster.delete(name, { ...call, evenIfAbsent: true });
+  // There is no marker if the DataNode does not know yet that the bucket is versioned.
+  if (versionId === undefined) throw new QuorumError({ code: "precondition_failed", message: `${name} existed` });
+  const listOptions = { ...call, prefix: path, after: path, afterVersionId: versionId, pageSize: 1 };
+  for await (const older of cluster.versions(bucket, listOptions)) {
+    if (older.kind === "prefix" || older.path !== path || older.isDeleteMarker) return;
+    await cluster.delete(name, { ...call, versionId }).catch((thrown: unknown) => {
+      const { code } = QuorumError.from(thrown);
+      const message = `cannot purge the marker that hides ${name}; \`quorumfs undelete ${name}\` brings the file back`;
+      reporter.problem(new QuorumError({ code, message, cause: thrown }));
+      if (code !== "permission_denied") throw thrown;
+    });
+    throw new QuorumError({ code: "precondition_failed", message: `${name} exists` });
+  }
 }
 
 /**

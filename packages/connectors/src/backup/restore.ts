@@ -1,6 +1,7 @@
 /**
- * Writes a snapshot, or a part of it, to a cluster. Every write is conditional on what the listing showed, so
- * concurrent writes are never lost. Equal files are skipped, which is also how an interrupted restore continues.
+ * Writes a snapshot, or a part of it, to a cluster. Every write is conditional on what the listing showed (for delete
+ * markers, see `addMarkerIfAbsent`), so concurrent writes are never lost. Equal files are skipped, which is also how an
+ * interrupted restore continues.
  *
  * A snapshot lists each bucket's files in index `pages`, with an `Entry` for each version. It stores the bucket's
  * configuration in two parts: `settings` (quorums, durability, versioning and so on) and `documents` (policy, ACL, CORS
@@ -25,7 +26,13 @@ import { type BucketSettings, type Entry, historiesOf, type Page, type Snapshot,
 import { type ListedFile, listHistories } from "./listing.js";
 import { corruptError, rethrowUnlessCorrupt, Repository } from "./repository.js";
 import { restoreRules } from "./restore-rules.js";
-import { isPartlyRestored, lockOf, restoreProtection, protectionDuringRestore } from "./restore-versions.js";
+import {
+  addMarkerIfAbsent,
+  isPartlyRestored,
+  lockOf,
+  restoreProtection,
+  protectionDuringRestore,
+} from "./restore-versions.js";
 import { type BackupRun, countSkipped, Cursor } from "./run.js";
 
 export interface RestoreOptions {
@@ -356,22 +363,20 @@ class BucketRestorer {
   ): Promise<void> {
     const { version } = file;
     const { run, cluster, bucket } = this.#deps;
-    // A delete marker is written unconditionally, because a delete cannot be conditional on the file being absent.
-    const condition = version === undefined ? { ifAbsent: !entry.deleteMarker } : { ifVersion: version };
+    const condition = version === undefined ? { ifAbsent: true } : { ifVersion: version };
     const lock = target.objectLock && lockOf(entry, run);
     const name = `${bucket}/${entry.path}`;
     const callOptions = { ...run.call, ...condition };
     try {
-      const result = entry.deleteMarker
-        ? await cluster.delete(name, { ...callOptions, evenIfAbsent: true })
-        : await cluster.put(name, content, {
-            ...callOptions,
-            ...(lock && { lock }),
-            size: entry.size,
-            attributes: attributesOf(entry),
-          });
+      if (entry.deleteMarker) {
+        if (version === undefined) await addMarkerIfAbsent(run, cluster, { bucket, path: entry.path });
+        else await cluster.delete(name, { ...callOptions, evenIfAbsent: true });
+        file.version = undefined;
+      } else {
+        const details = { ...(lock && { lock }), size: entry.size, attributes: attributesOf(entry) };
+        file.version = (await cluster.put(name, content, { ...callOptions, ...details })).file.version;
+      }
       this.#countRestored(entry, "restored");
-      file.version = "file" in result ? result.file.version : undefined;
     } catch (thrown) {
       const { code, cause } = QuorumError.from(thrown);
       if (code === "precondition_failed") {

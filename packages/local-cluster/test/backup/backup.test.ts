@@ -47,18 +47,22 @@ interface RunOptions {
   readonly on?: LocalCluster;
   /** Runs before each read and put of the command. */
   readonly before?: (name: string) => unknown;
+  /** Runs before each delete and purge of the command. */
+  readonly beforeDelete?: (...call: Parameters<QuorumFs["delete"]>) => unknown;
 }
 
 /** Runs `quorumfs backup COMMAND PLACE ...`. The clock advances by a second for each run. */
-async function backup(command: string, args: readonly string[] = [], { on = source, before }: RunOptions = {}) {
+async function backup(command: string, args: readonly string[] = [], options: RunOptions = {}) {
+  const { on = source, before, beforeDelete } = options;
   nowMs += 1000;
   const clock = Object.assign(new VirtualClock(), { wallMs: () => nowMs });
   const connectTo = async (): Promise<QuorumFs> => {
     const client = await on.client();
-    const [read, put] = [client.read.bind(client), client.put.bind(client)];
+    const [read, put, remove] = [client.read.bind(client), client.put.bind(client), client.delete.bind(client)];
     return Object.assign(client, {
       read: async (...call: Parameters<typeof read>) => (await before?.(call[0]), read(...call)),
       put: async (...call: Parameters<typeof put>) => (await before?.(call[0]), put(...call)),
+      delete: async (...call: Parameters<typeof remove>) => (await beforeDelete?.(...call), remove(...call)),
     });
   };
   const { code, out, err } = await bench.run(["backup", command, place, ...args, "-o", "json"], { clock, connectTo });
@@ -212,6 +216,27 @@ describe("restore", () => {
     expect(await backup("restore", ["--overwrite"], { before })).toMatchObject({ code: 9, restored: 2, conflicts: 2 });
     const texts = await Promise.all(["changed", "deleted", "added", "raced", "recreated"].map(textOf));
     expect(texts).toEqual(["old", "old", "new", "newest", "newest"]);
+  });
+
+  test("does not let a delete marker hide a file that is written during the restore", async () => {
+    await fs.buckets.setSettings(bucket, { versioning: "enabled" });
+    for (const path of ["calm", "calm", "denied", "late"]) {
+      await fs.delete(`${bucket}/${path}`, { evenIfAbsent: true });
+    }
+    await putAll({ "calm-2": "old", late: "old" });
+    await create();
+    const beforeDelete: RunOptions["beforeDelete"] = async (name, options) => {
+      if (options?.versionId === undefined) {
+        if (/denied|late/.test(name)) await restored.put(name, "new");
+      } else if (name.endsWith("denied")) throw new QuorumError({ code: "permission_denied", message: "no purge" });
+    };
+    const outcome = await backup("restore", [], { on: target, beforeDelete });
+    const versions = [];
+    for await (const entry of restored.versions(bucket)) {
+      if (entry.kind !== "prefix") versions.push(`${entry.path}${entry.isDeleteMarker ? " marker" : ""}`);
+    }
+    expect(versions).toEqual(["calm marker", "calm marker", "calm-2", "denied marker", "denied", "late"]);
+    expect(outcome).toMatchObject({ code: 9, conflicts: 2, err: expect.stringContaining(`undelete ${bucket}/denied`) });
   });
 
   test("restores one directory or file from a chosen snapshot", async () => {
