@@ -13,6 +13,7 @@ import type { BucketSettings as SettingsDocuments, BucketInfo, QuorumFs } from "
 import {
   checkAttributes,
   comparePaths,
+  isInternalBucket,
   publicAccessBlock,
   QuorumError,
   s3FactsAttribute,
@@ -231,7 +232,11 @@ class BucketRestorer {
     const { run, cluster, options, bucket } = this.#deps;
     const { call, reporter } = run;
     const saved = gatewaySettings(documents);
-    if (Object.keys(saved).length === 0 || options.dryRun) return;
+    if (options.dryRun) return;
+    if (Object.keys(saved).length === 0) {
+      if (from !== bucket && mayChangeSettings && !isInternalBucket(bucket)) await this.#ignorePublicAcls();
+      return;
+    }
     const { policy, acl, ...others } = saved;
     const block = { ...(others.publicAccessBlock ?? publicAccessBlock(false)), ignorePublicAcls: true };
     const desiredSettings = from === bucket ? saved : { ...others, publicAccessBlock: block };
@@ -257,6 +262,18 @@ class BucketRestorer {
       { ...call, ifRevision: revision },
     );
     await cluster.buckets.setSettings(bucket, { publicAccessBlock: desiredSettings.publicAccessBlock ?? null }, call);
+  }
+
+  /** Keeps a new copy private when the original has no settings: its files may still have public ACLs. */
+  async #ignorePublicAcls(): Promise<void> {
+    const { run, cluster, bucket } = this.#deps;
+    const block = { ...publicAccessBlock(false), ignorePublicAcls: true };
+    await cluster.buckets.setSettings(bucket, { publicAccessBlock: block }, run.call).catch((thrown: unknown) => {
+      // The block needs the right `all` and a fully upgraded cluster, which the rest of this restore does not.
+      const { code, message } = QuorumError.from(thrown);
+      if (code !== "permission_denied" && code !== "precondition_failed") throw thrown;
+      run.reporter.note(`files with a public ACL are public in ${bucket} too, because it got no block: ${message}`);
+    });
   }
 
   async restoreFiles(

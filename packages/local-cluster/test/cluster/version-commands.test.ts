@@ -1,5 +1,6 @@
 /** The commands for versions and locks, and backups of them, against a cluster in this process. */
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { publicAccessBlock } from "@quorumfs/core";
 import { CliBench } from "../../../cli/test/fakes/cli.js";
 import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
 import { startCluster } from "../../src/index.js";
@@ -134,7 +135,11 @@ test("a backup restores versions, markers, locks and settings, also into a partl
   }
   const locksOf = async (bucket) => JSON.parse(await run(`ls ${bucket} --versions -o json`)).map(({ lock }) => lock);
   expect(await locksOf("copy")).toEqual(await locksOf("kept"));
-  expect((await fs.buckets.settings("copy")).settings).toEqual((await fs.buckets.settings("kept")).settings);
+  expect((await fs.buckets.settings("copy")).settings).toEqual({
+    ...(await fs.buckets.settings("kept")).settings,
+    publicAccessBlock: { ...publicAccessBlock(false), ignorePublicAcls: true },
+  });
+  expect((await fs.buckets.settings("resumed")).settings.publicAccessBlock).toBeUndefined();
 
   await run("bucket create plain");
   expect((await attempt(`backup restore ${place} kept --to plain`)).err).toContain("only current versions");
