@@ -16,7 +16,7 @@ export interface Update {
   judge(current: Value | undefined, erased: number): "apply" | "refuse" | "outdated";
   /**
    * The new value, if it is proposed at `ballot`. Called only after `judge` has returned `apply`. The coordinator adds
-   * `ring`, the list of the file's most recent requests.
+   * `ring`, the list of the file's most recent requests. It runs in the middle of a vote, and must not throw.
    */
   make(ballot: Ballot): Omit<Value, "ring">;
 }

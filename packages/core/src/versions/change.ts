@@ -90,6 +90,7 @@ export function versionIdOf(name: VersionName, head: VersionBlock): number {
   return name === "null" ? (head.nullId ?? 0) : name;
 }
 
+/** @throws QuorumError `invalid_argument` if the attributes of an amended older version do not fit the head's block */
 export function planChange(change: VersionChange, history: History): ChangePlan {
   if (change.kind === "put") return newVersion(history, { body: change, lock: change.lock });
   if (change.kind === "delete") return newVersion(history, {});
@@ -229,6 +230,8 @@ function amend(history: History, target: Value, change: Amendment): ChangePlan {
     const current = change.attributes ? versionOf(head, ballot) : versionOf(head);
     return { ...current, attributes: withBlock(attributes, { ...before, lock, revision, pending: undefined }) };
   });
+  // `make` must not throw during the vote, so try it now. The highest counter gives the longest block.
+  update.make({ ...head.version, counter: Number.MAX_SAFE_INTEGER });
   return { update, copiesHead: false };
 }
 

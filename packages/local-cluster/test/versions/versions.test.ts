@@ -79,6 +79,18 @@ test("changing an older version does not fail a condition on the current one", a
   expect(await idsOf("docs/c")).toEqual([fourth, file.versionId, second]);
 });
 
+test("a change to an older version is refused if its attributes are too large as JSON", async () => {
+  const attributes = { text: "\u0001".repeat(7000) };
+  const versionId = await put("vault/escaped", "one", { attributes });
+  await put("vault/escaped", "two");
+
+  const refusal = { code: "invalid_argument", message: expect.stringContaining("too large") };
+  const options = { versionId, timeoutMs: 2000 };
+  await expect(client.setAttributes("vault/escaped", attributes, options)).rejects.toMatchObject(refusal);
+  await expect(client.lock("vault/escaped", { ...options, legalHold: true })).rejects.toMatchObject(refusal);
+  expect((await client.setAttributes("vault/escaped", {}, options)).file.attributes).toEqual({});
+});
+
 test("a repeated request creates one version, and a repeated purge reports success", async () => {
   const requestId = "ab".repeat(16);
   const first = await put("docs/d", "one", { requestId });
