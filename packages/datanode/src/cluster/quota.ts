@@ -7,8 +7,11 @@ import { QuorumError } from "@quorumfs/core";
  * @throws QuorumError `permission_denied`
  */
 export function checkQuota({ name, full }: { readonly name: string; readonly full?: boolean | undefined }): void {
-  if (!full) return;
-  throw new QuorumError({
+  if (full) throw quotaError(name);
+}
+
+export function quotaError(name: string): QuorumError {
+  return new QuorumError({
     code: "permission_denied",
     message: `bucket ${name} has reached its quota; delete files or older versions, or raise the quota`,
     details: { quotaExceeded: true },

@@ -337,6 +337,22 @@ test("a full bucket refuses small and large files at once, and still allows dele
   await put();
 });
 
+test("a full bucket confirms a repeated write that took effect, and refuses one that did not", async () => {
+  const Bucket = await newBucket();
+  const upload = async (name, uploadId) => {
+    const parts = [await fs.uploads.part(name, { uploadId, number: 1, content: new Uint8Array(200_000) })];
+    return () => fs.uploads.complete(name, { uploadId, parts, mayHaveRun: true });
+  };
+  const put = (name, requestId) => () => fs.put(name, "x", { requestId, mayHaveRun: true });
+  const applied = [await upload(`${Bucket}/a`, "a1".repeat(16)), put(`${Bucket}/b`, "b1".repeat(16))];
+  const refused = [await upload(`${Bucket}/a`, "a2".repeat(16)), put(`${Bucket}/c`, "c1".repeat(16))];
+  const files = await Promise.all(applied.map(async (run) => (await run()).file));
+  await fs.buckets.setSettings(Bucket, { quotaBytes: 10 });
+
+  for (const run of refused) await expect(run()).rejects.toThrow("has reached its quota");
+  for (const [index, run] of applied.entries()) expect((await run()).file).toEqual(files[index]);
+});
+
 async function removeBucket(bucket) {
   for (const path of ["open/a", "secret"]) await fs.delete(`${bucket}/${path}`);
   await fs.buckets.delete(bucket);

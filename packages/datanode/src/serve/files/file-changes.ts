@@ -1,4 +1,5 @@
 import { type ChunkRange, hasBlock, inlineBytesMax, type Manifest, noop, QuorumError } from "@quorumfs/core";
+import { quotaError } from "../../cluster/quota.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CancelOperation, Done, MutateResult, MutateRequest } from "../../vote/coordinator/operations.js";
@@ -25,15 +26,17 @@ export class FileChanges {
 
   /**
    * Works like {@link Coordinator.mutate}; a put may be refused as `resource_exhausted` for lack of space on this node.
+   * In a full bucket, a put succeeds only if an earlier attempt has taken effect.
    */
   change(request: ChangeRequest, done: Done<MutateResult>): CancelOperation {
     const { mutate, largePuts, chunks } = this.#options;
-    const { intent, manifest } = request;
+    const { bucket, intent, manifest } = request;
     const finish: Done<ChangeResult> = (error, result) => {
       if (result) this.#sendKeepNotices(request, result);
       done(error, result);
     };
     if (intent.kind === "delete") return mutate(request, finish);
+    if (bucket.full) return largePuts.refuseUnlessApplied(request, quotaError(bucket.name), finish);
     if (chunks.isFull) {
       finish(nearlyFull(), undefined);
       return noop;

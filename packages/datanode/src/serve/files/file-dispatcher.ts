@@ -106,7 +106,9 @@ export class FileDispatcher {
     call.contentBytes = content.byteLength + request.manifest.byteLength;
     const subject = { kind: "put", bucket: request.bucket, path, mayHaveRun: request.mutation?.mayHaveRun } as const;
     return this.#calls.run(subject, call, done, (bucket, finish) => {
-      checkQuota(bucket);
+      // A put that may be a repeat is refused later, unless it took effect before the bucket became full. The completion
+      // of an upload may be one even without `mayHaveRun`.
+      if (request.manifest.byteLength === 0 && !request.mutation?.mayHaveRun) checkQuota(bucket);
       const params = parsePut(request, this.#options.random);
       checkFileRules(this.#options.store.view, { path, attributes: params.intent.attributes });
       call.requestId = params.requestId;

@@ -49,12 +49,12 @@ export class LargePuts {
   }
 
   put(request: LargePutRequest, done: Done<LargePut>): CancelOperation {
-    const cancelSource = new CancelSource();
-    this.#put(request, cancelSource).then(
-      (result) => done(undefined, result),
-      (thrown: unknown) => done(QuorumError.from(thrown), undefined),
-    );
-    return () => cancelSource.abort(undefined);
+    return start((signal) => this.#put(request, signal), done);
+  }
+
+  /** For a put of any size that must not run now: reports the outcome of an earlier attempt, or else `error`. */
+  refuseUnlessApplied(request: MutateRequest, error: QuorumError, done: Done<LargePut>): CancelOperation {
+    return start((signal) => this.#outcomeOfOtherAttempt(request, error, signal), done);
   }
 
   async #put(request: LargePutRequest, signal: CancelSignal): Promise<LargePut> {
@@ -111,7 +111,7 @@ export class LargePuts {
    *
    * @param error why it cannot run; thrown if no attempt has run so far
    */
-  async #outcomeOfOtherAttempt(request: LargePutRequest, error: QuorumError, signal: CancelSignal): Promise<LargePut> {
+  async #outcomeOfOtherAttempt(request: MutateRequest, error: QuorumError, signal: CancelSignal): Promise<LargePut> {
     const { requestId, condition, bucket, path, seenVersion } = request;
     const settled = await asPromise<SettleResult>((done) => this.#options.coordinator.settle(request, done), signal);
     const { value } = settled;
@@ -140,6 +140,15 @@ export interface LargePutsOptions {
   readonly clock: Clock;
 }
 
+function start(run: (signal: CancelSignal) => Promise<LargePut>, done: Done<LargePut>): CancelOperation {
+  const cancelSource = new CancelSource();
+  run(cancelSource).then(
+    (result) => done(undefined, result),
+    (thrown: unknown) => done(QuorumError.from(thrown), undefined),
+  );
+  return () => cancelSource.abort(undefined);
+}
+
 function missingBaseError(
   { condition, bucket, path, mayHaveRun }: LargePutRequest,
   currentVersion: number,
@@ -152,7 +161,7 @@ function missingBaseError(
   });
 }
 
-function unknownOutcomeError({ bucket, path }: LargePutRequest, cause: QuorumError): QuorumError {
+function unknownOutcomeError({ bucket, path }: MutateRequest, cause: QuorumError): QuorumError {
   return new QuorumError({
     code: "unknown_outcome",
     message:
