@@ -104,6 +104,21 @@ test("a repeated request creates one version, and a repeated purge reports succe
   });
 });
 
+test("a repeated lock of the current version does not name another version", async () => {
+  const hold = { legalHold: true, requestId: "ef".repeat(16) };
+  const repeat = async () => (await client.lock("vault/repeated", { ...hold, mayHaveRun: true })).file;
+  await put("vault/repeated", "one");
+  const locked = await put("vault/repeated", "two");
+  await client.lock("vault/repeated", hold);
+  expect(await repeat()).toMatchObject({ versionId: locked, lock: { legalHold: true } });
+
+  const newer = await put("vault/repeated", "three");
+  expect((await repeat()).versionId).toBeUndefined();
+  await client.lock("vault/repeated", { versionId: locked, legalHold: false });
+  for (const versionId of [newer, locked]) await purge("vault/repeated", versionId);
+  expect((await repeat()).versionId).toBeUndefined();
+});
+
 test("a file that predates versioning is the null version, which is replaced only while versioning is suspended", async () => {
   await client.buckets.create("late");
   await client.put("late/a", "before");

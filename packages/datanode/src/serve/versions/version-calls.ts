@@ -256,7 +256,7 @@ function changedInfo(
     // An earlier attempt made the restore, and the file has changed since, so only the version's number is known.
     return FileInfo.fromPartial({ path, version, versionId: newVersionId(bucket, version) });
   }
-  if (!target) return FileInfo.fromPartial({ path, version, versionId });
+  if (!target) return FileInfo.fromPartial({ path, version, versionId: versionId || undefined });
   if (change.kind === "purge") return versionInfo(path, target, { isEntry: true });
   if (blockOf(target).id === block.id) return versionInfo(path, head, { isEntry: false });
   return versionInfo(path, visibleEntry(block, target) ?? target, { isEntry: true });

@@ -64,7 +64,10 @@ export interface VersionedChangesOptions extends SecondClockOptions {
 export type ChangeRequest = Omit<MutateRequest, "intent" | "lock"> & { readonly change: VersionChange };
 
 export interface VersionChangeResult extends MutateResult {
-  /** The version that the change targets, in its previous state; undefined if an earlier attempt has removed it. */
+  /**
+   * The version that the change targets, in its previous state. If an earlier attempt made the change: in its present
+   * state, or undefined if it is gone or cannot be identified any more.
+   */
   readonly target: Value | undefined;
 }
 
@@ -197,7 +200,8 @@ export class VersionedChanges {
     // After an earlier attempt, the file may have changed again, or have lost its block with its last version.
     const { id, chunksRemovedAt = 0 } = blockOf(value);
     if (chunksRemovedAt >= version || (id === 0 && !replaced)) onChunksRemoved({ bucket: bucket.id, path });
-    return { value, version, replaced, acknowledged, place, target };
+    const changed = replaced ? target : targetOfEarlierAttempt(run.change, target, outcome);
+    return { value, version, replaced, acknowledged, place, target: changed };
   }
 
   async #plan(run: RunningChange, head: Value | undefined): Promise<{ plan: ChangePlan; target: Value | undefined }> {
@@ -310,6 +314,19 @@ async function asPreparatoryRound<Result>(round: Promise<Result>): Promise<Resul
     if (error.code !== "unknown_outcome") throw error;
     throw unavailable("too few replicas answered while the change was being prepared; try again", error);
   }
+}
+
+/** `current` and `null` may stand for another version now than when an earlier attempt made the change. */
+function targetOfEarlierAttempt(
+  change: VersionChange,
+  plannedTarget: Value | undefined,
+  { value: head, version }: Pick<MutateResult, "value" | "version">,
+): Value | undefined {
+  if ("version" in change && change.version === "current") {
+    // Whichever version became current since then has given the head a higher counter.
+    return change.kind === "amend" && head.version.counter <= version ? head : undefined;
+  }
+  return blockOf(plannedTarget).id < version ? plannedTarget : undefined;
 }
 
 function refusalError(

@@ -368,7 +368,8 @@ export interface VersionAttributes_AttributesEntry {
 export interface ChangeVersionResponse {
   /**
    * The new version after a restore, the amended one, or the one that was purged. If an earlier attempt has made the
-   * change and that version has gone since, only path, version and version_id are set.
+   * change and that version has gone since, only path, version and version_id are set. If an amendment or purge
+   * named no version and the current one has changed since, only path and version are set.
    */
   file: FileInfo | undefined;
   vote: Vote | undefined;
