@@ -68,6 +68,8 @@ export class Inode {
   handles = 0;
   /** Open handles, except those that only append. */
   pins = 0;
+  /** Handles that were opened without O_APPEND. Not even a local append may show them another machine's writes. */
+  nonAppenders = 0;
   /** `file` counts as current until this time. */
   freshUntilMs = 0;
   /**
@@ -91,6 +93,8 @@ export class Inode {
   #reader: Reader | undefined;
   /** After an append, reads use the latest version, so that they include the appends of other machines. */
   #readsLatest = false;
+  /** The result of the last append. It is later than `file` if the inode had to keep its version. */
+  #appended: FileInfo | undefined;
 
   constructor(context: InodeContext, { id, kind, path }: Pick<Inode, "id" | "kind" | "path">) {
     this.#context = context;
@@ -111,6 +115,11 @@ export class Inode {
   /** Whether it must keep its content when another machine changes the file. */
   get isPinned(): boolean {
     return this.pins > 0 || this.isDirty;
+  }
+
+  /** Whether it has kept its version for its open handles, although an append has stored a later one. */
+  get isBehind(): boolean {
+    return (this.#appended?.version ?? 0) > (this.file?.version ?? 0);
   }
 
   get isBusy(): boolean {
@@ -156,6 +165,8 @@ export class Inode {
 
   /** Records that a rename has copied the file to this inode's new path. */
   renamed(copy: FileInfo): void {
+    // Each path counts its own versions.
+    this.#appended = undefined;
     if (copy.etag === this.file?.etag || !this.isPinned) {
       if (copy.etag !== this.file?.etag) this.closeReader();
       this.file = copy;
@@ -244,14 +255,34 @@ export class Inode {
   async append(bytes: Uint8Array, call: Call): Promise<void> {
     const { remote } = this.#context;
     if (this.isDirty || this.isRemoved) return this.write(this.size, bytes, call);
+    let latest = this.isBehind ? this.#appended : this.file;
     // An append leaves the attributes unchanged, so remove `mtime`: the file then shows the time of its latest version.
     const edits = { mtime: undefined, ...this.withoutPrivileges() };
-    if (Object.keys(edits).some((name) => name in this.attributes))
-      await remote.edit(this.path, edits, this.file, call);
-    const file = await remote.append(this.path, bytes, call);
-    if (file.version > (this.file?.version ?? 0)) this.file = file;
+    if (Object.keys(edits).some((name) => name in (latest?.attributes ?? {})))
+      latest = await remote.edit(this.path, edits, latest, call);
+    // Versions have gaps, so only a conditional append can tell that it continues the content that is open here.
+    while (this.nonAppenders > 0 && latest && latest.etag === this.file?.etag) {
+      const extending = remote.extend(this.path, { base: latest, content: () => bytes }, call);
+      const grown = await extending.catch(ignore("precondition_failed"));
+      if (grown) return this.#follow(grown, call);
+      latest = await remote.stat(this.path, call);
+    }
+    this.#appended = await remote.append(this.path, bytes, call);
+    if (this.nonAppenders > 0) return;
+    if (this.isBehind) this.file = this.#appended;
     this.closeReader();
     this.#readsLatest = true;
+    this.cachedEtag = undefined;
+  }
+
+  /** Moves the open handles to `grown`, which continues their version. If it cannot be opened, they keep theirs. */
+  async #follow(grown: FileInfo, call: Call): Promise<void> {
+    this.#appended = grown;
+    const handle = await this.#context.remote.open(this.path, call).catch(() => undefined);
+    if (handle?.file.etag !== grown.etag) return handle?.close();
+    this.closeReader();
+    this.file = grown;
+    this.#reader = handle;
     this.cachedEtag = undefined;
   }
 

@@ -119,6 +119,7 @@ export class OpenFiles {
     if (!keepsCache) this.#options.kernel.expireAttributes(inode.id);
     inode.handles += 1;
     if (pinsVersion(mode)) inode.pins += 1;
+    if (!mode.appends) inode.nonAppenders += 1;
     // Appends bypass the page cache, because the kernel does not know at which offset they will land. So do writes to a
     // file that nobody reads, where the cache would only cost a copy.
     const isDirect = mode.appends === true || (!mode.reads && !inode.usesPageCache);
@@ -134,6 +135,10 @@ export class OpenFiles {
     await inode.exclusive(call, () =>
       offset === undefined ? inode.append(bytes, call) : inode.write(offset, bytes, call),
     );
+    if (inode.isBehind && this.#inodes.at(inode.path) === inode) {
+      // The next lookup gives the later version a new inode, unless this one is no longer pinned by then.
+      this.#inodes.expire(inode);
+    }
     // Drop the pages that a direct write made stale. Older kernels do not, and newer ones do so only before the write.
     if (isDirect && inode.usesPageCache) await this.#options.kernel.expirePages(inode.id, start);
   }
@@ -211,6 +216,7 @@ export class OpenFiles {
     const { inode } = file;
     inode.handles -= 1;
     if (pinsVersion(file)) inode.pins -= 1;
+    if (!file.appends) inode.nonAppenders -= 1;
     if (inode.pins > 0) return;
     await inode.exclusive(neverInterrupted, async () => {
       if (inode.pins > 0) return;

@@ -184,6 +184,44 @@ describe("two mounts of one folder", () => {
     expect((await a.text("log")).split(/(?<=\n)/).sort()).toEqual([...lines("a"), ...lines("b")]);
   });
 
+  describe("a file that is open for editing while a logger on the same mount appends", () => {
+    const begin = async () => {
+      const { a, b } = share();
+      await a.writeFile("f", "one");
+      const [log, editor] = [await a.open("f", "a"), await a.open("f", "r+")];
+      return { a, b, log, editor };
+    };
+
+    test.each([
+      ["replaced it with as many bytes", "w", "two+!"],
+      ["appended to it", "a", "onetwo+!"],
+    ])("keeps its version if another machine has %s", async (_what, flags, expected) => {
+      const { a, b, log, editor } = await begin();
+      await b.writeFile("f", "two", flags);
+      for (const text of "+!") await a.write(log, undefined, text);
+      expect([String(await a.read(editor)), await a.text("f")]).toEqual(["one", expected]);
+      await a.write(editor, 0, "ONE");
+      expect([await outcome(a.close(editor)), await b.text("f")]).toEqual(["ESTALE", expected]);
+    });
+
+    test("follows those appends after a rename", async () => {
+      const { a, log, editor } = await begin();
+      await a.write(log, undefined, "+");
+      await a.rename("f", "g");
+      await a.write(log, undefined, "!");
+      expect([String(await a.read(editor)), editor.inode.isBehind]).toEqual(["one+!", false]);
+    });
+
+    test("follows those appends, even after a chmod, but not a later write of another machine", async () => {
+      const { a, b, log, editor } = await begin();
+      await a.write(log, undefined, "+");
+      await b.fs.setMetadata(await b.inode("f"), { mode: 0o600 }, caller);
+      await a.write(log, undefined, "!");
+      await b.writeFile("f", "two");
+      expect(String(await a.read(editor))).toBe("one+!");
+    });
+  });
+
   test.each([
     ["an existing file", "r+", "B-text"],
     ["a new file", "w", "B"],
