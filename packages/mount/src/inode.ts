@@ -70,6 +70,8 @@ export class Inode {
   pins = 0;
   /** Handles that were opened without O_APPEND. Not even a local append may show them another machine's writes. */
   nonAppenders = 0;
+  /** Those of `nonAppenders` that can write. Unsaved changes are stored at the latest when the last one goes. */
+  editors = 0;
   /** `file` counts as current until this time. */
   freshUntilMs = 0;
   /**

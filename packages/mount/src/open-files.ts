@@ -120,6 +120,7 @@ export class OpenFiles {
     inode.handles += 1;
     if (pinsVersion(mode)) inode.pins += 1;
     if (!mode.appends) inode.nonAppenders += 1;
+    if (mode.writes && !mode.appends) inode.editors += 1;
     // Appends bypass the page cache, because the kernel does not know at which offset they will land. So do writes to a
     // file that nobody reads, where the cache would only cost a copy.
     const isDirect = mode.appends === true || (!mode.reads && !inode.usesPageCache);
@@ -217,9 +218,10 @@ export class OpenFiles {
     inode.handles -= 1;
     if (pinsVersion(file)) inode.pins -= 1;
     if (!file.appends) inode.nonAppenders -= 1;
-    if (inode.pins > 0) return;
+    if (file.writes && !file.appends) inode.editors -= 1;
+    if (inode.editors > 0) return;
     await inode.exclusive(neverInterrupted, async () => {
-      if (inode.pins > 0) return;
+      if (inode.editors > 0) return;
       await this.#storeOrKeep(inode);
       if (inode.handles === 0) inode.closeReader();
     });

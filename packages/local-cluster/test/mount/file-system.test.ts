@@ -350,6 +350,16 @@ describe("one mount", () => {
     expect(await b.text("f")).toBe("");
   });
 
+  test("changes after the close, as through a mapping, are stored while a reader has the file open", async () => {
+    const { a, b } = share();
+    await a.writeFile("f", "old");
+    const [reader, mapped] = [await a.open("f", "r"), await a.open("f", "r+")];
+    await a.fs.files.flush(mapped, caller);
+    await a.write(mapped, 0, "new");
+    await a.fs.files.release(mapped);
+    expect([await b.text("f"), String(await a.read(reader))]).toEqual(["new", "new"]);
+  });
+
   test("a log that is deleted while open stays deleted, and its writer can keep writing", async () => {
     const { a } = share();
     const log = await a.open("log", "a+");
