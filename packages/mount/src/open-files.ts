@@ -133,6 +133,13 @@ export class OpenFiles {
     const start = offset ?? inode.size;
     checkSize(start + bytes.length);
     await this.#freeScratchSpace(inode, call);
+    // An append is stored at once, so earlier changes, such as a truncation, must be stored before it.
+    if (offset === undefined && inode.isDirty) {
+      await this.sync(inode, call).catch((thrown: unknown) => {
+        // A conflict does not stop the append. It is reported when the file is closed.
+        if (!inode.hasConflict) throw thrown;
+      });
+    }
     await inode.exclusive(call, () =>
       offset === undefined ? inode.append(bytes, call) : inode.write(offset, bytes, call),
     );

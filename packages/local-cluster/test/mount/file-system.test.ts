@@ -184,6 +184,19 @@ describe("two mounts of one folder", () => {
     expect((await a.text("log")).split(/(?<=\n)/).sort()).toEqual([...lines("a"), ...lines("b")]);
   });
 
+  test.each([
+    ["is stored at once", "", "new", "ok"],
+    ["arrives even if the truncation conflicts", "+", "old+new", "ESTALE"],
+  ])("an append after ftruncate %s", async (_what, other, expected, closed) => {
+    const { a, b } = share();
+    await a.writeFile("log", "old");
+    const log = await a.open("log", "a");
+    await a.fs.files.truncate(log.inode, { size: 0, isOpen: true }, caller);
+    if (other) await b.writeFile("log", other, "a");
+    await a.write(log, undefined, "new");
+    expect([await b.text("log"), await outcome(a.close(log))]).toEqual([expected, closed]);
+  });
+
   describe("a file that is open for editing while a logger on the same mount appends", () => {
     const begin = async () => {
       const { a, b } = share();
