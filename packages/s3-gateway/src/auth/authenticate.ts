@@ -24,6 +24,8 @@ export interface AuthenticateOptions {
   readonly credentials: Credentials;
   /** Wall-clock time. */
   readonly nowMs: number;
+  /** In lower case; `BUCKET.DOMAIN` names a bucket. */
+  readonly domains: readonly string[];
   /** The bucket of a virtual-hosted request, which SigV2 needs. */
   readonly hostBucket?: string | undefined;
 }

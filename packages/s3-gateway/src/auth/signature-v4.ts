@@ -1,6 +1,7 @@
 /** Signature Version 4, in the `Authorization` header or in the URL. */
 import { createHmac, hash } from "node:crypto";
 import type { AccessCredential } from "@quorumfs/core";
+import { bucketOfHost } from "../http/address.js";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
 import { basicTimeOf, isoTimeOf } from "./adapters/time-text.js";
@@ -65,6 +66,11 @@ export interface VerifyOptions {
   readonly nowMs: number;
 }
 
+export interface VerifyV4Options extends VerifyOptions {
+  /** In lower case; `BUCKET.DOMAIN` names a bucket. */
+  readonly domains: readonly string[];
+}
+
 export function isSignedV4(authorization: string): boolean {
   return authorization.startsWith(algorithm);
 }
@@ -76,7 +82,7 @@ export function isPresignedV4(head: RequestHead): boolean {
 }
 
 /** @throws S3Error */
-export function verifyHeaderV4(head: RequestHead, authorization: string, options: VerifyOptions): VerifiedSignature {
+export function verifyHeaderV4(head: RequestHead, authorization: string, options: VerifyV4Options): VerifiedSignature {
   const signature = parseAuthorization(authorization);
   const payload = head.headers[payloadHeader];
   if (payload === undefined) {
@@ -93,7 +99,7 @@ export function verifyHeaderV4(head: RequestHead, authorization: string, options
 }
 
 /** @throws S3Error */
-export function verifyPresignedV4(head: RequestHead, options: VerifyOptions): VerifiedSignature {
+export function verifyPresignedV4(head: RequestHead, options: VerifyV4Options): VerifiedSignature {
   const [name, credential, signature, time, signedHeaders, expires] = signatureParameters.map((parameter) =>
     parameterOf(head, parameter),
   );
@@ -135,7 +141,7 @@ function verify(
   head: RequestHead,
   { signer: { accessKey, scope }, signedHeaders, signature }: SignatureV4,
   { time, payload }: SignedFacts,
-  { credentials, nowMs }: VerifyOptions,
+  { credentials, nowMs, domains }: VerifyV4Options,
 ): VerifiedSignature {
   const credential = credentials.find(accessKey, nowMs);
   if (!credential) throw unknownAccessKey(accessKey);
@@ -152,7 +158,8 @@ function verify(
     // Try the other forms that a client may have signed: with the host name from before a proxy rewrote it, and with
     // the values of a repeated query parameter left unsorted, as MinIO's clients do.
     const isValidFor = (host?: string): boolean => isValid(stringToSign(host)) || isValid(stringToSign(host, true));
-    if (![undefined, ...forwardedHosts(head)].some(isValidFor)) throw wrongSignature(accessKey, defaultStringToSign);
+    const hosts = [undefined, ...forwardedHosts(head, domains)];
+    if (!hosts.some(isValidFor)) throw wrongSignature(accessKey, defaultStringToSign);
   }
   cacheSigningKey(credential, scope, key);
   return { credential, scope, key, time, signature };
@@ -177,12 +184,17 @@ function checkSignedHeaders({ headers }: RequestHead, signedHeaders: readonly st
   });
 }
 
-/** Host names that the client may have used before a proxy rewrote the header. */
-function forwardedHosts({ headers }: RequestHead): readonly string[] {
+/**
+ * Host names that the client may have used before a proxy rewrote the header. The request goes to the bucket in `Host`,
+ * and anybody can set these headers, so a name counts only if it has the same bucket as `Host`, or neither has one.
+ */
+function forwardedHosts({ headers }: RequestHead, domains: readonly string[]): readonly string[] {
   const host = headers["x-forwarded-host"];
   if (host === undefined) return [];
   const port = headers["x-forwarded-port"];
-  return port === undefined ? [host] : [host, `${host}:${port}`];
+  const hosts = port === undefined ? [host] : [host, `${host}:${port}`];
+  const bucket = bucketOfHost(headers["host"] ?? "", domains);
+  return hosts.filter((name) => bucketOfHost(name, domains) === bucket);
 }
 
 const authorizationPattern =

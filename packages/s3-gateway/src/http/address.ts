@@ -57,7 +57,7 @@ export function checkKey(key: string): string {
  * The longest domain wins: given `s3.example.com` and `example.com`, `photos.s3.example.com` is the bucket `photos`,
  * and `s3.example.com` is not a bucket.
  */
-function bucketOfHost(host: string, domains: readonly string[]): string | undefined {
+export function bucketOfHost(host: string, domains: readonly string[]): string | undefined {
   const name = host.replace(/:\d+$/, "").toLowerCase();
   if (domains.includes(name)) return undefined;
   let bucket: string | undefined;

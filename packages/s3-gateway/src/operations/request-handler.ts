@@ -154,7 +154,8 @@ export class RequestHandler {
       state.headers["Vary"] = "Origin";
     const attempt = (state.attempt = attemptOf(head, address));
     const nowMs = context.clock.wallMs();
-    const authentication = authenticate(head, { credentials, nowMs, ...(isBucketInHost && { hostBucket: bucket }) });
+    const hostBucket = isBucketInHost ? bucket : undefined;
+    const authentication = authenticate(head, { credentials, nowMs, domains: config.domains, hostBucket });
     const headers = withoutEmptyHeaders(authentication.headers);
     const operation = chosenOperation(head, address, headers);
     state.operation = operation.name;

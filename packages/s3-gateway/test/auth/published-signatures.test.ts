@@ -59,7 +59,7 @@ describe("published signatures", () => {
       ...headers,
       Authorization: authorization(signedHeaders, signature),
     });
-    expect(authenticate(head, { credentials, nowMs })).toMatchObject({
+    expect(authenticate(head, { credentials, nowMs, domains: [] })).toMatchObject({
       identity: { name: "example", accessKey: exampleKey.accessKey, rules: exampleKey.rules },
       isPresigned: false,
     });
@@ -72,7 +72,7 @@ describe("published signatures", () => {
         "&X-Amz-Signature=aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404",
       { Host: host },
     );
-    expect(authenticate(head, { credentials, nowMs })).toMatchObject({
+    expect(authenticate(head, { credentials, nowMs, domains: [] })).toMatchObject({
       identity: { name: "example" },
       isPresigned: true,
       payload: { kind: "unsigned" },
@@ -93,7 +93,7 @@ describe("published signatures", () => {
       "x-amz-decoded-content-length": "66560",
       "Content-Length": "66824",
     });
-    const { payload } = authenticate(head, { credentials, nowMs });
+    const { payload } = authenticate(head, { credentials, nowMs, domains: [] });
     if (payload.kind !== "chunked") throw new Error(payload.kind);
     const sign = (bytes: number): string | undefined =>
       payload.signer?.signChunk(createHash("sha256").update("a".repeat(bytes)).digest("hex"));
@@ -118,7 +118,7 @@ describe("published signatures", () => {
       "x-amz-decoded-content-length": "66560",
       "x-amz-trailer": "x-amz-checksum-crc32c",
     });
-    const { payload } = authenticate(head, { credentials, nowMs });
+    const { payload } = authenticate(head, { credentials, nowMs, domains: [] });
     if (payload.kind !== "chunked") throw new Error(payload.kind);
     const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
     expect([
@@ -140,7 +140,7 @@ describe("published signatures", () => {
       Date: "Tue, 27 Mar 2007 19:36:42 +0000",
       Authorization: "AWS AKIAIOSFODNN7EXAMPLE:qgk2+6Sv9/oM7G3qLEjTH1a1l1g=",
     });
-    const options = { credentials, nowMs: Date.UTC(2007, 2, 27, 19, 37) };
+    const options = { credentials, nowMs: Date.UTC(2007, 2, 27, 19, 37), domains: [] };
     expect(authenticate(head, { ...options, hostBucket: "awsexamplebucket1" }).identity.name).toBe("example");
     expect(() => authenticate(head, options)).toThrow("signature");
   });

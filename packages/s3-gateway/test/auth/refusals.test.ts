@@ -7,7 +7,7 @@ import { headOf } from "./head.js";
 import { signV4 } from "./sign.js";
 
 const nowMs = Date.UTC(2013, 4, 24, 0, 1);
-const options = { credentials: keysOf(exampleKey), nowMs };
+const options = { credentials: keysOf(exampleKey), nowMs, domains: ["s3.example.com", "localhost"] };
 const signed = {
   Host: "h:9000",
   "x-amz-date": "20130524T000000Z",
@@ -89,7 +89,7 @@ describe("SigV4 in the header", () => {
     const head = headOf("GET /b/k", signed);
     for (const change of [{ isEnabled: false }, { expiresAtMs: nowMs }]) {
       const credentials = keysOf({ ...exampleKey, ...change });
-      expect(() => authenticate(head, { credentials, nowMs })).toThrow("does not exist");
+      expect(() => authenticate(head, { credentials, nowMs, domains: [] })).toThrow("does not exist");
     }
   });
 
@@ -139,10 +139,10 @@ describe("a presigned SigV4 URL", () => {
     "X-Amz-SignedHeaders": "host",
   };
 
-  function presign(change: Readonly<Record<string, string>> = {}): string {
+  function presign(change: Readonly<Record<string, string>> = {}, host = "h"): string {
     const parameters = Object.entries({ ...query, ...change });
     const text = parameters.map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&");
-    const signature = signV4(`GET\n/b/k\n${text}\nhost:h\n\nhost\nUNSIGNED-PAYLOAD`).split("Signature=")[1];
+    const signature = signV4(`GET\n/b/k\n${text}\nhost:${host}\n\nhost\nUNSIGNED-PAYLOAD`).split("Signature=")[1];
     return `GET /b/k?${text}&X-Amz-Signature=${signature}`;
   }
 
@@ -160,6 +160,18 @@ describe("a presigned SigV4 URL", () => {
     ["another algorithm", presign({ "X-Amz-Algorithm": "AWS4-ECDSA" }), "AuthorizationQueryParametersError 400"],
   ])("identifies the caller or gives S3's error code: %s", (_, request, expected) => {
     expect(outcome(request, { host: "h" })).toBe(expected);
+  });
+
+  it.each([
+    ["photos.s3.example.com", "photos.localhost:9000", "example"],
+    ["s3.example.com", "localhost:9000", "example"],
+    ["photos.s3.example.com", "private.localhost", "SignatureDoesNotMatch 403"],
+    ["photos.s3.example.com", "localhost", "SignatureDoesNotMatch 403"],
+    ["s3.example.com", "private.localhost", "SignatureDoesNotMatch 403"],
+  ])("is valid for a forwarded host only if Host names the same bucket: %s as %s", (signedHost, host, expected) => {
+    expect(outcome(presign({}, signedHost), { host, "x-forwarded-host": signedHost })).toBe(expected);
+    const forwarded = { host, "x-forwarded-host": signedHost, "x-forwarded-port": "8443" };
+    expect(outcome(presign({}, `${signedHost}:8443`), forwarded)).toBe(expected);
   });
 
   it("is valid only from signing until expiry, and is refused together with an Authorization header", () => {

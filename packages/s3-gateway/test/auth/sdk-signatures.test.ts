@@ -23,7 +23,7 @@ let client: S3Client;
 beforeAll(async () => {
   server = await startLocalServer((request, response) => {
     try {
-      seen = authenticate(requestHeadOf(request), { credentials, nowMs: Date.now() });
+      seen = authenticate(requestHeadOf(request), { credentials, nowMs: Date.now(), domains: [] });
     } catch (thrown) {
       seen = thrown;
     }

@@ -20,7 +20,7 @@ beforeAll(async () => {
   server = await startLocalServer((request, response) => {
     const read = async (): Promise<void> => {
       const head = requestHeadOf(request);
-      const authentication = authenticate(head, { credentials, nowMs: clock.wallMs() });
+      const authentication = authenticate(head, { credentials, nowMs: clock.wallMs(), domains: [] });
       const body = openBody(request, head, authentication, { clock });
       const pieces: Uint8Array[] = [];
       if (head.path.endsWith("/whole")) pieces.push(await body.readAll(1 << 20));
