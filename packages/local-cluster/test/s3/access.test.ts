@@ -133,6 +133,17 @@ describe("a browser form upload", () => {
   });
 });
 
+test("a presigned SigV2 URL for an upload cannot set the object's retention", async () => {
+  const { accessKey, secretKey } = await guestKey;
+  const Expires = String(Date.UTC(2100, 0) / 1000);
+  const path = `/${Bucket}/mine/linked`;
+  const Signature = createHmac("sha1", secretKey).update(`PUT\n\n\n${Expires}\n${path}`).digest("base64");
+  const query = new URLSearchParams({ AWSAccessKeyId: accessKey, Expires, Signature }).toString();
+  const url = `${cluster.url}${path}?${query}`;
+  expect((await fetch(url, { method: "PUT" })).status).toBe(200);
+  expect((await fetch(`${url}&retention`, { method: "PUT" })).status).toBe(403);
+});
+
 describe("the gateways' internal bucket", () => {
   test("is inaccessible, whatever the key's permissions", async () => {
     const inside = await cluster.clientThatMay("inside", "all:*", "read,write,delete,list:.s3-uploads");

@@ -4,7 +4,7 @@ import { S3Error } from "../s3-error.js";
 import { chunkSignerOf, type PayloadSignature } from "./payload-signature.js";
 import { hoistedHeaders } from "./hoisted-headers.js";
 import type { Identity } from "./identity.js";
-import { isPresignedV2, isSignedV2, verifyHeaderV2, verifyPresignedV2 } from "./signature-v2.js";
+import { checkSelectorV2, isPresignedV2, isSignedV2, verifyHeaderV2, verifyPresignedV2 } from "./signature-v2.js";
 import {
   isPresignedV4,
   isSignedV4,
@@ -73,6 +73,16 @@ export function authenticate(head: RequestHead, options: AuthenticateOptions): A
   const { anonymousRules } = options.credentials;
   const identity = { name: anonymousName, accessKey: undefined, rules: anonymousRules };
   return { identity, isPresigned, payload: payloadOf(), headers };
+}
+
+/**
+ * Refuses a presigned URL whose operation is selected by a query parameter that its signature does not cover.
+ *
+ * @throws S3Error `AccessDenied`
+ */
+export function checkOperationIsSigned(head: RequestHead, operation: { readonly parameter: string | undefined }): void {
+  // SigV4 signs the whole query.
+  if (isPresignedV2(head) && !isPresignedV4(head)) checkSelectorV2(operation.parameter);
 }
 
 function authenticatePresigned(head: RequestHead, options: AuthenticateOptions): Authentication {

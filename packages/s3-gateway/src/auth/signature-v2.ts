@@ -104,6 +104,21 @@ export function verifyPresignedV2(head: RequestHead, options: VerifyV2Options): 
   return verify(head, { accessKey, signature: signature.replaceAll(" ", "+"), date: expires }, options);
 }
 
+/**
+ * Clients do not sign the parameters of newer operations, such as `retention`, so whoever holds a URL could add one.
+ *
+ * @param parameter the one that selects the request's operation
+ * @throws S3Error `AccessDenied`
+ */
+export function checkSelectorV2(parameter: string | undefined): void {
+  // boto3 presigns ListObjectsV2 without signing `list-type`, which only changes the format of the same listing.
+  if (parameter === undefined || parameter === "list-type" || signedParameters.has(parameter)) return;
+  throw new S3Error(
+    "AccessDenied",
+    `Signature Version 2 does not cover the parameter ${parameter}; sign this URL with Signature Version 4.`,
+  );
+}
+
 function verify(
   head: RequestHead,
   { accessKey, signature, date }: { readonly accessKey: string; readonly signature: string; readonly date: string },

@@ -2,7 +2,7 @@
 import type { ServerResponse } from "node:http";
 import { isEncrypted, allowsPlaintextDefault } from "@quorumfs/service/http";
 import { actingFor } from "../auth/acting-for.js";
-import { authenticate, type Credentials } from "../auth/authenticate.js";
+import { authenticate, checkOperationIsSigned, type Credentials } from "../auth/authenticate.js";
 import { isAllowedByKey } from "../auth/authorize.js";
 import { checkPostPolicy } from "../auth/post-policy.js";
 import {
@@ -159,6 +159,7 @@ export class RequestHandler {
     const headers = withoutEmptyHeaders(authentication.headers);
     const operation = chosenOperation(head, address, headers);
     state.operation = operation.name;
+    checkOperationIsSigned(head, operation);
     if (authentication.identity.accessKey !== undefined) attempt.key = authentication.identity.name;
     if (attempt.key) reports.keyUsed(attempt.key);
     const accessRequest = { operation, identity: authentication.identity, address, head };

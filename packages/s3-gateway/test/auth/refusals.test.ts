@@ -1,7 +1,8 @@
 /** The error code for each kind of bad signature. Ceph's s3-tests expect the same codes. */
 import { createHmac } from "node:crypto";
 import { describe, expect, it } from "@jest/globals";
-import { authenticate } from "../../src/auth/authenticate.js";
+import { authenticate, checkOperationIsSigned } from "../../src/auth/authenticate.js";
+import { type Level, operationOf } from "../../src/operations/operations.js";
 import { exampleKey, keysOf } from "./example-key.js";
 import { headOf } from "./head.js";
 import { signV4 } from "./sign.js";
@@ -237,6 +238,34 @@ describe("SigV2", () => {
     ],
   ])("in the header, identifies the caller or gives S3's error code: %s", (_, headers, expected) => {
     expect(outcome("GET /b/k?prefix=x&acl", headers as unknown as Record<string, string>)).toBe(expected);
+  });
+
+  function checkOperation(request: string, level: Level, headers: Readonly<Record<string, string>> = {}): void {
+    const head = headOf(request, headers);
+    const operation = operationOf(head.method, level, { query: head.query, header: (name) => head.headers[name] });
+    checkOperationIsSigned(head, { parameter: operation?.parameter });
+  }
+  const link = "AWSAccessKeyId=a&Signature=b&Expires=1";
+
+  it.each([
+    ["PUT /b/k?retention", "object"],
+    ["PUT /b/k?legal-hold", "object"],
+    ["GET /b/k?attributes", "object"],
+    ["DELETE /b?encryption", "bucket"],
+    ["DELETE /b?cors&publicAccessBlock", "bucket"],
+    ["GET /b?policyStatus", "bucket"],
+  ] as const)("refuses %s in a presigned URL, but not with a signature in the header", (request, level) => {
+    expect(() => checkOperation(`${request}&${link}`, level)).toThrow("does not cover the parameter");
+    expect(() => checkOperation(request, level, { authorization: authorization("") })).not.toThrow();
+    expect(() => checkOperation(`${request}&X-Amz-Signature=b`, level)).not.toThrow();
+  });
+
+  it.each([
+    ["PUT /b/k?uploadId=a&partNumber=1", "object"],
+    ["GET /b/k?session=mine", "object"],
+    ["GET /b?list-type=2", "bucket"],
+  ] as const)("accepts %s in a presigned URL", (request, level) => {
+    expect(() => checkOperation(`${request}&${link}`, level)).not.toThrow();
   });
 
   it("verifies a presigned URL, including its hoisted headers", () => {
