@@ -189,6 +189,20 @@ describe("a canned ACL", () => {
     await s3("HeadObject", { Bucket, Key: "open/a" }, "guest");
   });
 
+  test("is turned off by CreateBucket with BucketOwnerEnforced, which never loosens the block", async () => {
+    const { s3 } = honoring;
+    const Bucket = "enforced";
+    const create = async () => {
+      await s3("CreateBucket", { Bucket, ObjectOwnership: "BucketOwnerEnforced" });
+      return (await fs.buckets.settings(Bucket)).settings.publicAccessBlock;
+    };
+    const aclsOnly = { ...publicAccessBlock(false), blockPublicAcls: true, ignorePublicAcls: true };
+    expect(await Promise.all([create(), create()])).toEqual([aclsOnly, aclsOnly]);
+    const policiesOnly = { ...publicAccessBlock(false), blockPublicPolicy: true, restrictPublicBuckets: true };
+    await fs.buckets.setSettings(Bucket, { publicAccessBlock: policiesOnly });
+    expect(await create()).toEqual(publicAccessBlock(true));
+  });
+
   test("is not inherited by a copy or a new version, and cannot be added without the read right", async () => {
     const { s3, admitted, clients } = honoring;
     const Bucket = await newBucket(honoring);

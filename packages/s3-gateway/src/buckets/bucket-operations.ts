@@ -20,6 +20,9 @@ import { changeSettings, checkMayChange, documentBytesMax, messageAsSentence } f
 /** The cluster has no regions, but some clients require a region name. */
 export const region = "us-east-1";
 const bucketsPerPageMax = 10_000;
+const aclsOff = { blockPublicAcls: true, ignorePublicAcls: true };
+/** A conflict usually comes from another client that creates the same bucket, so the second attempt succeeds. */
+const blockAttemptsMax = 3;
 
 export async function listBuckets(call: Call): Promise<Answer> {
   const prefix = call.parameter("prefix") ?? "";
@@ -60,8 +63,24 @@ export async function createBucket(call: Call): Promise<Answer> {
     if (isLocked) await requireObjectLock(call, thrown);
   }
   await context.buckets.untilKnown(bucket);
-  if (settings) await changeSettings(call, settings);
+  if (settings?.publicAccessBlock) await turnAclsOff(call);
+  else if (settings) await changeSettings(call, settings);
   return { status: 200, headers: { Location: `/${bucket}` } };
+}
+
+/** The bucket may have existed before, so this keeps what its public access block says about policies. */
+async function turnAclsOff(call: Call): Promise<void> {
+  for (let attempt = 1; ; attempt += 1) {
+    // The gateway's cache may not have the latest block yet.
+    const { revision, settings } = await call.fs.buckets.settings(call.bucket);
+    const block = settings.publicAccessBlock ?? publicAccessBlock(false);
+    if (block.blockPublicAcls && block.ignorePublicAcls) return;
+    try {
+      return await changeSettings(call, { publicAccessBlock: { ...block, ...aclsOff } }, { ifRevision: revision });
+    } catch (thrown) {
+      if (attempt === blockAttemptsMax || S3Error.from(thrown).code !== "InvalidRequest") throw thrown;
+    }
+  }
 }
 
 /** A client that has asked for Object Lock must not get a bucket without it. */
@@ -79,7 +98,7 @@ function initialSettings(call: Call): BucketSettingsChange | undefined {
     throw new S3Error("InvalidRequest", "BucketOwnerEnforced turns ACLs off, so the request cannot set one.");
   // If the gateway honors ACLs by default, the bucket needs a public access block to disable them.
   if (!call.context.settings.honorsAclsByDefault) return undefined;
-  return { publicAccessBlock: { ...publicAccessBlock(false), blockPublicAcls: true, ignorePublicAcls: true } };
+  return { publicAccessBlock: { ...publicAccessBlock(false), ...aclsOff } };
 }
 
 /** Accepts any region. Rejects tags and directory bucket settings, which would be lost. */

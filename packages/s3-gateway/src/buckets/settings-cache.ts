@@ -115,8 +115,12 @@ export class SettingsCache {
    * Changes the settings and updates the cache at once.
    * @throws QuorumError the same errors as `Buckets.setSettings`
    */
-  async change(bucket: BucketInfo, change: BucketSettingsChange, actsFor: string): Promise<void> {
-    this.#store(bucket, await this.#options.fs.buckets.setSettings(bucket.name, change, { actsFor }));
+  async change(
+    bucket: BucketInfo,
+    change: BucketSettingsChange,
+    options: { readonly actsFor: string; readonly ifRevision?: number },
+  ): Promise<void> {
+    this.#store(bucket, await this.#options.fs.buckets.setSettings(bucket.name, change, options));
   }
 
   /** Idempotent. */

@@ -72,8 +72,12 @@ export async function settingsOf(call: Call): Promise<BucketSettings> {
   return (await call.context.settings.of(await call.bucketInfo())).settings;
 }
 
-/** @throws S3Error `AccessDenied`, `NoSuchBucket`; `InvalidRequest` during an upgrade */
-export async function changeSettings(call: Call, change: BucketSettingsChange): Promise<void> {
+/** @throws S3Error `AccessDenied`, `NoSuchBucket`; `InvalidRequest` during an upgrade, or if the condition fails */
+export async function changeSettings(
+  call: Call,
+  change: BucketSettingsChange,
+  condition: { readonly ifRevision?: number } = {},
+): Promise<void> {
   const { fs, context, identity } = call;
   const bucket = await call.bucketInfo();
   try {
@@ -82,7 +86,7 @@ export async function changeSettings(call: Call, change: BucketSettingsChange): 
     const isRemoval = Object.values(change).every((document) => document === null);
     if (isRemoval && (await fs.buckets.info(bucket.name)).settingsRevision === undefined) return;
     checkMayChange(call, change);
-    await context.settings.change(bucket, change, identity.name);
+    await context.settings.change(bucket, change, { actsFor: identity.name, ...condition });
   } catch (thrown) {
     const code = thrown instanceof QuorumError && s3CodeOf[thrown.code];
     throw code ? new S3Error(code, messageAsSentence(thrown), { cause: thrown }) : thrown;
