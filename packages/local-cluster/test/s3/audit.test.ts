@@ -1,3 +1,4 @@
+import { createHmac } from "node:crypto";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import {
   CopyObjectCommand,
@@ -44,6 +45,20 @@ async function entriesOf(bucket: string): Promise<readonly AuditEntry[]> {
   for await (const entry of cluster.fs.audit.entries({ bucket })) entries.push(entry);
   return entries;
 }
+
+test("a form upload is logged under the key that signed the form", async () => {
+  await cluster.fs.buckets.create("forms", { audit: "writes" });
+  const { accessKey, secretKey } = await cluster.fs.keys.create("signer", { allow: ["write:forms"] });
+  const document = { expiration: "2100-01-01T00:00:00Z", conditions: [{ bucket: "forms" }, { key: "a" }] };
+  const policy = Buffer.from(JSON.stringify(document)).toString("base64");
+  const signature = createHmac("sha1", secretKey).update(policy).digest("base64");
+  const body = new FormData();
+  const fields = { key: "a", AWSAccessKeyId: accessKey, policy, signature, file: new Blob(["x"]) };
+  for (const [name, value] of Object.entries(fields)) body.append(name, value);
+  expect((await fetch(`${cluster.url}/forms`, { method: "POST", body })).status).toBe(204);
+  const puts = (await entriesOf("forms")).filter(({ operation }) => operation === "put");
+  expect(puts).toMatchObject([{ key: "signer", path: "a", outcome: "ok" }]);
+});
 
 test("each request that the gateway refuses is logged once", async () => {
   const owner = await cluster.clientThatMay("owner", "all:vault");

@@ -1,4 +1,5 @@
 /** PostObject: a browser uploads a file with a form. */
+import { actingFor } from "../auth/acting-for.js";
 import { checkKey } from "../http/address.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
 import { element, text } from "../http/xml.js";
@@ -29,7 +30,10 @@ export async function postObject(call: Call): Promise<Answer> {
     await call.bucketInfo();
     // `isSha256Given`: the SDK computes the SHA-256 while it stores the content, so the body need not compute it too.
     const openBody = () => form.openFile({ isSha256Given: true, sizeRange, checksum: requestedChecksum(headers) });
-    const { etag, checksum, headers: objectHeaders } = await storeObject(call, { key, identity, headers, openBody });
+    const store = () => storeObject(call, { key, identity, headers, openBody });
+    // The request itself is anonymous, because the signature is in the form.
+    const storing = call.context.buckets.areAudited ? actingFor(identity.name, store) : store();
+    const { etag, checksum, headers: objectHeaders } = await storing;
     const location = `${call.origin}${call.address.isBucketInHost ? "" : `/${bucket}`}/${encodeURIComponent(key)}`;
     const stored = { bucket, key, etag, location };
     return postAnswer(fields, stored, {
