@@ -12,6 +12,8 @@ const tallyBytes = 28;
 
 /** One bucket's totals by partition; they take 20 KiB. */
 interface Totals {
+  /** The sum of `files`. A bucket without any is forgotten, since deleted buckets would otherwise add up. */
+  fileCount: number;
   readonly files: Uint32Array;
   readonly bytes: Float64Array;
   /** The two halves of the 64-bit digest. */
@@ -31,6 +33,11 @@ export class BucketTotals {
     this.#partitions = partitions;
   }
 
+  /** The number of buckets that have files. */
+  get size(): number {
+    return this.#buckets.size;
+  }
+
   /** @param change 1 adds the record, -1 removes it; tombstones are ignored */
   count(
     file: { readonly bucket: BucketId; readonly partition: number; readonly hash: FileHash },
@@ -39,7 +46,10 @@ export class BucketTotals {
   ): void {
     if (!record || record.isTombstone) return;
     const { partition, hash } = file;
-    const { files, bytes, low, high } = this.#totalsOf(file.bucket);
+    const totals = this.#totalsOf(file.bucket);
+    totals.fileCount += change;
+    if (totals.fileCount === 0) this.#buckets.delete(file.bucket);
+    const { files, bytes, low, high } = totals;
     const { version } = record;
     files[partition] = (files[partition] ?? 0) + change;
     bytes[partition] = (bytes[partition] ?? 0) + change * record.size;
@@ -49,7 +59,10 @@ export class BucketTotals {
 
   /** Resets the totals of a partition. */
   clear(partition: number): void {
-    for (const { files, bytes, low, high } of this.#buckets.values()) {
+    for (const [bucket, totals] of this.#buckets) {
+      const { files, bytes, low, high } = totals;
+      totals.fileCount -= files[partition] ?? 0;
+      if (totals.fileCount === 0) this.#buckets.delete(bucket);
       for (const column of [files, bytes, low, high]) column[partition] = 0;
     }
   }
@@ -85,6 +98,7 @@ export class BucketTotals {
     const existing = this.#buckets.get(bucket);
     if (existing) return existing;
     const totals = {
+      fileCount: 0,
       files: new Uint32Array(this.#partitions),
       bytes: new Float64Array(this.#partitions),
       low: new Uint32Array(this.#partitions),

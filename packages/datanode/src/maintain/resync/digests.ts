@@ -165,8 +165,9 @@ export class Digests implements RecordChanges {
     const affectedRebuild = this.#rebuild && hasReached(this.#rebuild.position, key.bytes) ? this.#rebuild : undefined;
     const location = { bucket, partition, hash };
     this.#digests?.apply(change);
-    this.#totals?.count(location, recordBefore, -1);
+    // Add first, so that overwriting a bucket's only file does not free and allocate its totals.
     this.#totals?.count(location, record, 1);
+    this.#totals?.count(location, recordBefore, -1);
     affectedRebuild?.digests.apply(change);
     affectedRebuild?.totals.count(location, recordBefore, -1);
     affectedRebuild?.totals.count(location, record, 1);
