@@ -35,6 +35,8 @@ export interface MissingRecords {
   readonly damaged: number;
   /** Only recent changes were checked, so more may be missing. */
   readonly isPartial: boolean;
+  /** Records of a bucket that is being deleted were skipped. They are needed after all if that is called off. */
+  readonly hasDeferred: boolean;
 }
 
 /** About 30 MiB. Records that do not fit are found by the next comparison, which starts immediately. */
@@ -62,6 +64,7 @@ export async function findMissingRecords(options: {
   let bytes = 0;
   let damaged = 0;
   let isPartial = false;
+  let hasDeferred = false;
   // Called when the peer has sent its recent changes, or a keep-alive. Stopping there makes the result partial.
   const shouldStopEarly = () => (isPartial = recentOnly);
   const floors = await replica.floorsOf(layouts.keys());
@@ -70,8 +73,9 @@ export async function findMissingRecords(options: {
     const { bucket, path } = record;
     const partition = filePartition(store.view.layout, bucket, path);
     const layout = layouts.get(partition);
-    // Skip buckets that are deleted or being deleted.
-    if (record.kind === "corrupt" || layout === undefined || store.view.buckets.get(bucket)?.deleting !== false) return;
+    const bucketView = store.view.buckets.get(bucket);
+    hasDeferred ||= bucketView?.deleting === true;
+    if (record.kind === "corrupt" || layout === undefined || !bucketView || bucketView.deleting) return;
     // Undefined if the local record is damaged; zero if there is none.
     const localBallot = replica.acceptedOf(bucket, path);
     if (!localBallot) damaged += 1;
@@ -87,5 +91,5 @@ export async function findMissingRecords(options: {
   for await (const page of pullRecords({ channel, partitions: differences, shouldStopEarly, clock, signal })) {
     if (page.kind === "records") for (const record of page.records) addIfMissing(record);
   }
-  return { records, count, bytes, damaged, isPartial };
+  return { records, count, bytes, damaged, isPartial, hasDeferred };
 }

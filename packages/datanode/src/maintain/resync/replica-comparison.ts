@@ -152,7 +152,7 @@ export class ReplicaComparison {
     const missing = await findMissingRecords({ ...this.#options, differences, channel, store, recentOnly, signal });
     if (missing.count === 0 && missing.damaged === 0) {
       if (missing.isPartial) return "inconclusive";
-      replica.seenDifferences.markFruitless(differences);
+      if (!missing.hasDeferred) replica.seenDifferences.markFruitless(differences);
       return "none";
     }
     replica.state = "lacking";

@@ -2,6 +2,7 @@ import { afterEach, describe, expect, test } from "@jest/globals";
 import { NodeState, SyncServiceService, SyncState, type SyncStatus } from "@quorumfs/proto";
 import { ballot, tombstoneOf } from "../../vote/replica/fixture.js";
 import { askNode, recordsOf } from "../../support/node-records.js";
+import { filesBucket } from "../../support/fake-super-node.js";
 import { SmallCluster } from "../../support/small-cluster.js";
 import { settle } from "../../support/step-clock.js";
 
@@ -60,6 +61,18 @@ describe("a node that was away (N=3 R=2 W=2)", () => {
     expect(await recordsOf(cluster, 2)).toEqual(records);
     const reply = await askNode(cluster, 2, { path: "file-2", request: { kind: "read", withContent: true } });
     expect(reply).toMatchObject({ value: { size: 5000, content: { kind: "inline" } } });
+  });
+
+  test("catches up on a bucket whose deletion is called off", async () => {
+    await start();
+    await takeAway(2);
+    await change(3, "a");
+    cluster.superNode.publish({ buckets: [{ ...filesBucket, deleting: true }] });
+    await bringBack(2);
+    await cluster.clock.pass(20_000);
+    cluster.superNode.publish({ buckets: [filesBucket] });
+    await cluster.clock.pass(90_000);
+    expect(await recordsOf(cluster, 2)).toEqual(await recordsOf(cluster, 0));
   });
 
   test("reports its backlog, and is not in sync until it has compared and fetched", async () => {
