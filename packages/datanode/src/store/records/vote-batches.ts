@@ -89,6 +89,18 @@ export class VoteBatches {
     return batch;
   }
 
+  /**
+   * Commits rows that votes write too, such as floors. Committed on their own, they could be overwritten by the older
+   * values in the open batch.
+   *
+   * @throws QuorumError `unavailable`, if the disk failed
+   */
+  async commitInOrder(writes: readonly TableWrite[]): Promise<void> {
+    if (this.#failure) throw this.#failure;
+    (this.#openBatch ??= this.#startBatch()).writes.push(...writes);
+    await this.settled();
+  }
+
   /** Calls `listener` when the batch is durable, or has failed. */
   onEnd(batch: VoteBatch, listener: BatchListener): void {
     this.#waitingListeners += 1;

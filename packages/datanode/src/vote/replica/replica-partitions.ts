@@ -53,7 +53,7 @@ export class ReplicaPartitions {
     if (raisedFloors.length === 0) return;
     const highest = Math.max(...raisedFloors.map(([, floor]) => floor));
     const writes = raisedFloors.map(([partition, floor]) => this.#state.floors.raise(partition, floor));
-    await this.#options.disk.commit([...writes, ...this.#state.ceiling.cover(highest)]);
+    await this.#state.batches.commitInOrder([...writes, ...this.#state.ceiling.cover(highest)]);
     for (const [partition, floor] of raisedFloors) {
       this.#state.erasures.noteAny(partition, floor);
       this.#state.floors.onDurable(partition, floor);

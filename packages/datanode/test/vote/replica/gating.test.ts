@@ -237,6 +237,13 @@ describe("dropping partitions", () => {
     expect(await ask(again, unknown, prepare(7))).toMatchObject({ kind: "nack", floor: 7 });
     expect(await ask(again, unknown, prepare(8))).toMatchObject({ kind: "state" });
   });
+
+  test("a copied floor is not overwritten by the lower one of an erase that arrived just before it", async () => {
+    const erasing = ask(replica, path, { kind: "erase", ballot: ballot(3) });
+    await Promise.all([erasing, replica.partitions.raiseFloors(new Map([[partition, 70]]))]);
+    const again = openReplica(disk.crash(), { context: cluster.context }).replica;
+    expect(await ask(again, pathOf(partition), prepare(70))).toMatchObject({ kind: "nack", floor: 70 });
+  });
 });
 
 /** A path of the partition that has no record. */
