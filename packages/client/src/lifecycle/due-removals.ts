@@ -25,6 +25,8 @@ interface Scan {
 
 /** How often the removal of an older version is tried while its file keeps getting new ones. */
 const attemptsMax = 3;
+/** The page size when one file is listed again. Small, since the listing also returns files whose paths start alike. */
+const recheckPageSize = 100;
 
 export async function* dueRemovals(scan: Scan): AsyncGenerator<Removal> {
   const { rules } = scan.policy();
@@ -60,14 +62,22 @@ async function* dueFiles(scan: Scan, prefix: string): AsyncGenerator<Removal> {
 
 /** The versions of one file that the listing has returned so far. */
 interface FileHistory {
-  /** Replaced when the file turns out to have a newer version. */
-  current: VersionInfo;
+  readonly current: VersionInfo;
   /** The removal of the current version, if it is due. */
-  readonly expiry: Removal | undefined;
+  readonly expiry?: Removal | undefined;
   /** The entry listed last. Its creation time is when the next entry stopped being current. */
   last: VersionInfo;
   /** The number of older versions, not counting delete markers. */
   older: number;
+  /** A new listing of the file that is under way. The removals of one batch share it. */
+  recheck?: Promise<Recheck> | undefined;
+}
+
+/** What a new listing of one file shows. */
+interface Recheck {
+  readonly current: VersionInfo | undefined;
+  /** The `sequence` of each older version that is due. */
+  readonly due: ReadonlySet<number>;
 }
 
 async function* dueVersions(scan: Scan, prefix: string): AsyncGenerator<Removal> {
@@ -85,17 +95,22 @@ async function* dueVersions(scan: Scan, prefix: string): AsyncGenerator<Removal>
       fileHistory = { current: version, expiry: dueCurrent(scan, version), last: version, older: 0 };
     } else if (fileHistory?.current.name === name) {
       const history = fileHistory;
-      // Versions are listed newest first, so the older versions counted so far are all newer than this one.
-      const older = { sinceMs: history.last.modifiedAt.getTime(), newer: history.older };
-      const rule = dueRule(scan, policy().older(version, older));
-      history.last = version;
-      if (!version.isDeleteMarker) history.older += 1;
+      const rule = dueRule(scan, addOlder(policy(), history, version));
       const isLocked = lock?.legalHold || (lock?.retention?.until.getTime() ?? 0) > nowMs;
-      const remove = () => purgeOlder(scan, history, version);
+      const remove = () => purgeOlder(scan, history, { version, hasTagFilter: rule?.tags !== undefined });
       if (rule) yield { kind: "version", name, id, size, rule, isLocked, remove };
     }
   }
   yield* currentRemovalOf(fileHistory);
+}
+
+/** Adds the next listed version to its file's history, and returns its expiry. */
+function addOlder(policy: LifecyclePolicy, history: FileHistory, version: VersionInfo): Expiry | undefined {
+  // Versions are listed newest first, so the older versions counted so far are all newer than this one.
+  const expiry = policy.older(version, { sinceMs: history.last.modifiedAt.getTime(), newer: history.older });
+  history.last = version;
+  if (!version.isDeleteMarker) history.older += 1;
+  return expiry;
 }
 
 function dueCurrent(scan: Scan, current: VersionInfo): Removal | undefined {
@@ -109,35 +124,52 @@ function dueCurrent(scan: Scan, current: VersionInfo): Removal | undefined {
 }
 
 /**
- * Purges an older version, on condition that the current one still exists: otherwise this version may have become
- * current, and must be kept. A newly written version does not stop the purge: otherwise a file that is written
- * constantly would never lose its old versions.
+ * Purges an older version, on condition that the current one is unchanged: otherwise this version may have become
+ * current meanwhile. If the condition fails, a new listing decides whether the version is still due, since a file that
+ * is written constantly must lose its old versions too. The condition does not cover the tags of an older version, so a
+ * purge that depends on tags starts with a new listing.
  */
-async function purgeOlder(scan: Scan, history: FileHistory, version: VersionInfo): Promise<unknown> {
+async function purgeOlder(
+  scan: Scan,
+  history: FileHistory,
+  { version, hasTagFilter }: { readonly version: VersionInfo; readonly hasTagFilter: boolean },
+): Promise<unknown> {
   for (let attempt = 1; ; attempt += 1) {
-    const { current } = history;
+    const current = hasTagFilter || attempt > 1 ? await confirmDue(scan, history, version) : history.current;
     try {
       return await purge(scan, version, current);
     } catch (thrown) {
       if (QuorumError.from(thrown).code !== "precondition_failed" || attempt === attemptsMax) throw thrown;
-      const latest = await currentOf(scan, version.path);
-      if (!latest || latest.sequence < current.sequence) throw thrown;
-      history.current = latest;
     }
   }
+}
+
+/** @returns the file's current version @throws QuorumError `precondition_failed` if `version` is no longer due */
+async function confirmDue(scan: Scan, history: FileHistory, version: VersionInfo): Promise<VersionInfo> {
+  history.recheck ??= recheck(scan, history.last).finally(() => (history.recheck = undefined));
+  const { current, due } = await history.recheck;
+  if (current && due.has(version.sequence)) return current;
+  const message = `version ${version.versionId} of ${version.name} is no longer due`;
+  throw new QuorumError({ code: "precondition_failed", message });
+}
+
+/** Lists one file's versions again, from the current one down to `oldest`. */
+async function recheck({ fs, bucket, call, policy, nowMs }: Scan, oldest: VersionInfo): Promise<Recheck> {
+  let history: FileHistory | undefined;
+  const due = new Set<number>();
+  for await (const version of fs.versions(bucket, { ...call, prefix: oldest.path, pageSize: recheckPageSize })) {
+    if (version.kind !== "version" || version.path !== oldest.path) break;
+    if (version.isLatest) history = { current: version, last: version, older: 0 };
+    else if (history && (addOlder(policy(), history, version)?.atMs ?? Infinity) <= nowMs) due.add(version.sequence);
+    if (version.sequence <= oldest.sequence) break;
+  }
+  return { current: history?.current, due };
 }
 
 /** Passes `sequence` as the id. They are equal except for the id `null`, which may pass to a newer version. */
 function purge({ fs, call }: Scan, { name, sequence }: VersionInfo, current: VersionInfo): Promise<unknown> {
   const condition = current.isDeleteMarker ? { ifAbsent: true } : { ifVersion: current.version };
   return fs.delete(name, { ...call, versionId: String(sequence), ...condition });
-}
-
-async function currentOf({ fs, bucket, call }: Scan, path: string): Promise<VersionInfo | undefined> {
-  for await (const first of fs.versions(bucket, { ...call, prefix: path, pageSize: 1 })) {
-    return first.kind === "version" && first.path === path ? first : undefined;
-  }
-  return undefined;
 }
 
 async function* dueUploads(scan: Scan, prefix: string): AsyncGenerator<Removal> {

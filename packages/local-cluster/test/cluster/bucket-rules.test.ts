@@ -203,6 +203,32 @@ describe("in a versioned bucket, a lifecycle pass", () => {
     const left = (await historyOf(bucket)).filter((entry) => !entry.includes("/"));
     expect(left).toEqual(["b0", "c5", "c4", "c3", "d9", "d8", "d7", "null4"]);
   });
+
+  test("keeps a version that loses its tag during the pass, or becomes current and is replaced again", async () => {
+    const lifecycle = [
+      { ...expired, prefix: "a" },
+      { id: "b", prefix: "b", keepOlder: 1 },
+      { id: "c", keepOlder: 1, tags: { k: "v" } },
+    ];
+    const Bucket = await versioned("b b b c c c c", { lifecycle });
+    // These files fill the first batch.
+    await Promise.all(numbered(64).map((path) => fs.put(`${Bucket}/${path}`, "")));
+    const versions = await versionsOf(Bucket);
+    const idOf = (size) => versions.find((one) => one.path !== "null" && one.size === size).versionId;
+    const tagged = (size) => ({ Bucket, Key: "c", VersionId: idOf(size) });
+    const Tagging = { TagSet: [{ Key: "k", Value: "v" }] };
+    for (const size of [3, 4]) await s3("PutObjectTagging", { ...tagged(size), Tagging });
+    const onAction = async ({ name }) => {
+      if (!name.endsWith("/000")) return;
+      for (const size of [2, 1]) await fs.delete(`${Bucket}/b`, { versionId: idOf(size) });
+      await fs.put(`${Bucket}/b`, "x".repeat(7));
+      await s3("DeleteObjectTagging", tagged(3));
+    };
+    const pass = await fs.lifecycle.run(Bucket, { onAction });
+    const left = (await historyOf(Bucket)).filter((entry) => !entry.includes("/"));
+    expect(left).toEqual(["b7", "b0", "c6", "c5", "c3", "null4"]);
+    expect(pass).toMatchObject({ versions: 1, changed: 2, failed: 0 });
+  });
 });
 
 test("the cluster applies lifecycle rules by itself, also after a restart of the SuperNode", async () => {
