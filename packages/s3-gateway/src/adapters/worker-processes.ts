@@ -76,6 +76,13 @@ function forkWorker(number: number, serving: Map<number, Worker>): WorkerProcess
       const message = `worker ${number} exited with ${signal ?? `code ${exitCode}`}; see its message above`;
       resolve(new QuorumError({ code: "unavailable", message }));
     });
+    // Handing a connection to a worker that has just died fails with EPIPE, which must not end the primary. `exit`
+    // follows such an error, unless the process never started.
+    worker.on("error", (cause) => {
+      if (worker.process.pid !== undefined) return;
+      const message = `worker ${number} could not be started: ${cause.message}`;
+      resolve(new QuorumError({ code: "unavailable", message, cause }));
+    });
   });
   const ready = new Promise<string>((resolve, reject) => {
     void exited.then(reject);
