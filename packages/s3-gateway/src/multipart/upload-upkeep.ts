@@ -3,7 +3,7 @@
  * of all open uploads, and abort those that have been idle for too long, by default a week. Every gateway does this for
  * all uploads: duplicate work is harmless, and any gateway may be the last one running.
  */
-import { type Clock, type Log, noop, QuorumError, type Random } from "@quorumfs/core";
+import { type Clock, type Log, noop, QuorumError, type Random, s3UploadRecords } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";
 import type { BucketNames } from "../buckets/bucket-names.js";
 import type { ListedUpload, StoredPart, UploadRecords } from "./upload-records.js";
@@ -22,6 +22,8 @@ export interface UploadUpkeepOptions {
 const hourMs = 3_600_000;
 /** At least four rounds fit into a part's 24-hour lease. */
 const everyMs = 5 * hourMs;
+/** The first round comes soon, since the leases may be nearly over after a downtime or a series of restarts. */
+const firstAfterMs = 90_000;
 
 export class UploadUpkeep {
   readonly #options: UploadUpkeepOptions;
@@ -31,33 +33,42 @@ export class UploadUpkeep {
 
   constructor(options: UploadUpkeepOptions) {
     this.#options = options;
-    this.#schedule();
+    this.#schedule(firstAfterMs);
   }
 
-  #schedule(): void {
+  #schedule(delayMs: number): void {
     const { clock, random } = this.#options;
     // Jitter keeps gateways that started together from running at the same time.
-    this.#cancel = clock.after(everyMs * (0.5 + random.fraction() / 2), () => {
-      this.#running = this.run().finally(() => {
-        if (!this.#isClosed) this.#schedule();
+    this.#cancel = clock.after(delayMs * (0.5 + random.fraction() / 2), () => {
+      this.#running = this.run().then((isComplete) => {
+        // The first round may fail because the cluster is still starting, so it is retried with growing delays.
+        if (!this.#isClosed) this.#schedule(isComplete ? everyMs : Math.min(2 * delayMs, everyMs));
       });
     });
   }
 
-  /** One round over all open uploads. Never fails: the next round retries anything that failed. */
-  async run(): Promise<void> {
-    const { uploads, abandonedAfterMs, clock, log } = this.#options;
+  /**
+   * One round over all open uploads. Never fails: the next round retries anything that failed.
+   *
+   * @returns false if the round stopped early
+   */
+  async run(): Promise<boolean> {
+    const { fs, uploads, abandonedAfterMs, clock, log } = this.#options;
     const openUploadIds = new Set<string>();
     const abandonedBeforeMs = clock.wallMs() - abandonedAfterMs;
     try {
+      // The first upload creates the bucket. Until then, a round makes no requests.
+      if (!fs.buckets.known().some(({ name }) => name === s3UploadRecords.bucket)) return true;
       for await (const upload of uploads.all()) {
-        if (this.#isClosed) return;
+        if (this.#isClosed) return false;
         openUploadIds.add(upload.uploadId);
         await this.#renewOrAbort(upload, abandonedBeforeMs);
       }
       await uploads.removeStrayParts(openUploadIds, { beforeMs: abandonedBeforeMs });
+      return true;
     } catch (thrown) {
       log.warn("s3.uploads-not-kept", { error: QuorumError.from(thrown) });
+      return false;
     }
   }
 

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
+import { afterEach, beforeEach, describe, expect, jest, test } from "@jest/globals";
 import { s3UploadRecords, type S3UploadTarget, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
@@ -7,6 +7,7 @@ import { UploadRecords } from "../../src/multipart/upload-records.js";
 import { UploadUpkeep } from "../../src/multipart/upload-upkeep.js";
 import { MemoryFiles } from "../fakes/memory-files.js";
 
+const hourMs = 3_600_000;
 const abandonedAfterMs = 1000;
 const content = { number: 1, size: 1, etag: "", chunks: "" };
 const part = { number: 1, size: 1, md5: "", checksum: undefined, content };
@@ -42,6 +43,34 @@ async function after(ms: number): Promise<void> {
 const records = () => [...files.files.keys()].filter((name) => name.startsWith(s3UploadRecords.bucket));
 
 describe("upkeep of uploads", () => {
+  test("renews uploads soon after the start, and then only every few hours", async () => {
+    await begin({ bucketId: 1, key: "a" }, "upload-a");
+    // A part with a later date keeps the upload from being abandoned during the test.
+    files.nowMs = 6 * hourMs;
+    await uploads.putPart("upload-a", part);
+    await clock.advance(120_000);
+    expect(files.renewed).toHaveLength(1);
+    await clock.advance(2 * hourMs);
+    expect(files.renewed).toHaveLength(1);
+    await clock.advance(3 * hourMs);
+    expect(files.renewed.length).toBeGreaterThan(1);
+  });
+
+  test("repeats the first round within minutes if it fails", async () => {
+    await begin({ bucketId: 1, key: "a" }, "upload-a");
+    const listing = jest.spyOn(uploads, "all").mockImplementationOnce(() => {
+      throw new Error("the cluster is starting");
+    });
+    await clock.advance(300_000);
+    expect(listing).toHaveBeenCalledTimes(2);
+  });
+
+  test("makes no requests if no upload has ever been started", async () => {
+    const listing = jest.spyOn(uploads, "all");
+    await clock.advance(6 * hourMs);
+    expect(listing).not.toHaveBeenCalled();
+  });
+
   test("renews all open uploads, even if one has lost its parts", async () => {
     for (const key of ["a", "b", "c"]) await begin({ bucketId: 1, key }, `upload-${key}`);
     files.onRenew = (name) => {
