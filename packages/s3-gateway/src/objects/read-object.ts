@@ -85,9 +85,13 @@ async function readRangeAfterStat(call: Call, version: ObjectVersion): Promise<A
     checkConditions(call, file);
     const partOrRange = requestedRange(call, file, factsOf(file));
     if (!partOrRange) return readWholeObject(call, version);
-    const download = await read(call, version, partOrRange);
-    if (download.file.version === file.version) return rangeAnswer(call, download, partOrRange);
-    await cancel(download);
+    const download = await read(call, version, partOrRange).catch((thrown: unknown) => {
+      // The SDK refuses an offset past the end, so the object has been replaced by a smaller one since the stat.
+      if (QuorumError.from(thrown).code === "invalid_argument") return undefined;
+      throw thrown;
+    });
+    if (download?.file.version === file.version) return rangeAnswer(call, download, partOrRange);
+    if (download) await cancel(download);
     if (attempt === attemptsMax) throw new S3Error("SlowDown", "The object changes too fast to be read.");
   }
 }
