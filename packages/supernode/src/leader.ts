@@ -131,7 +131,19 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const layoutChanges = new LayoutChanges({ state, changes, initialNodes, notice, instruments, clock, log });
   const { deadAfterMs } = config;
   const driver = new LayoutDriver({ state, layoutChanges, changes, deadAfterMs, notice, clock, log });
-  const joins = new Joins({ state, heartbeats, changes, initialNodes, partitions, notice, instruments, clock, log });
+  const isAlone = () => term.number === 0;
+  const joins = new Joins({
+    state,
+    heartbeats,
+    changes,
+    isAlone,
+    initialNodes,
+    partitions,
+    notice,
+    instruments,
+    clock,
+    log,
+  });
   const requests = new RequestLog({ state, disk, log });
   const dataNodes = new DataNodes({ network, state, clock, version });
   const queries = new StateQueries({ state, dataNodes, initialNodes, instruments, clock });

@@ -30,7 +30,7 @@ export interface DeletionOptions {
 /** Rolls back the deletions that a crash interrupted. Call before serving anything. */
 export async function recoverDeletions(state: ClusterState): Promise<void> {
   const buckets = state.buckets.filter(({ deleting }) => deleting).map((bucket) => ({ ...bucket, deleting: false }));
-  if (buckets.length > 0) await state.apply({ buckets });
+  if (buckets.length > 0 && !state.isOutdated) await state.apply({ buckets });
 }
 
 export class Deletion {

@@ -183,6 +183,15 @@ export class ClusterState {
     return this.#store.identity.format;
   }
 
+  /** Whether the store is known to be an old copy, which accepts no changes. */
+  get isOutdated(): boolean {
+    return this.#store.identity.isOutdated === true;
+  }
+
+  markOutdated(): Promise<void> {
+    return this.#store.markOutdated();
+  }
+
   /** Reads from the store. @throws QuorumError `corrupt` */
   settingsOf(bucketId: number): StoredBucketSettings | undefined {
     return this.#store.settingsOf(bucketId);

@@ -18,6 +18,7 @@ import { remainingIn } from "../layout/next-step.js";
 import { quorumCounter } from "./quorum-counter.js";
 import type { ClusterState } from "./cluster-state.js";
 import { formingMessage } from "./forming.js";
+import { outdatedMessage } from "./identity.js";
 import type { Member } from "./member.js";
 
 export interface ClusterCondition {
@@ -40,6 +41,7 @@ export function conditionOf(
   initialNodes: number,
   maySee: (bucket: string) => boolean = () => true,
 ): ClusterCondition {
+  if (state.isOutdated) return { ready: false, text: outdatedMessage };
   const forming = formingMessage(state, initialNodes);
   if (forming !== undefined) return { ready: false, text: forming };
   const holders = currentAndFutureHolders(state);

@@ -5,7 +5,7 @@
  * `identity.changes` is a counter that grows with each such change and each start; the revisions of the cluster view
  * are based on it. The lists named `changes`, and the type `Change`, are something else: the history of layout changes.
  */
-import { type Disk, invalidArgument, type Random, type TableWrite, type Targets } from "@quorumfs/core";
+import { type Disk, invalidArgument, QuorumError, type Random, type TableWrite, type Targets } from "@quorumfs/core";
 import { Bucket, Layout, ShardTables, StoredBucketSettings } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { replicasDefault } from "../config.js";
@@ -15,6 +15,7 @@ import {
   decodeIdentity,
   encodeIdentity,
   identityFormat,
+  outdatedMessage,
   replicatedFormat,
   settingsFormat,
   shardsFormat,
@@ -84,7 +85,7 @@ export class ControlStore {
   }
 
   /**
-   * Opens the store, creates a cluster if there is none, and counts this start.
+   * Opens the store, creates a cluster if there is none, and counts this start unless the store is outdated.
    *
    * @param options.replicas the replica count; 0 means the stored value, or the default for a new cluster
    * @throws QuorumError `invalid_argument` when the cluster in the store has another N; `corrupt`
@@ -100,6 +101,7 @@ export class ControlStore {
       bucketsMade: 0,
     };
     checkReplicas(identity, replicas);
+    if (identity.isOutdated) return new ControlStore(disk, identity);
     const store = new ControlStore(disk, { ...identity, starts: identity.starts + 1, changes: identity.changes + 1 });
     await disk.commit([store.#identityWrite()]);
     return store;
@@ -168,8 +170,20 @@ export class ControlStore {
     await this.#disk.commit(members.map((member) => this.#members.write(idKey(member.id), encodeMember(member))));
   }
 
-  /** Resolves when the change is durable. @param extraWrites further writes of the same commit */
+  /** Sets {@link Identity.isOutdated}. */
+  async markOutdated(): Promise<void> {
+    this.#identity = { ...this.#identity, isOutdated: true };
+    await this.#disk.commit([this.#identityWrite()]);
+  }
+
+  /**
+   * Resolves when the change is durable.
+   *
+   * @param extraWrites further writes of the same commit
+   * @throws QuorumError `precondition_failed` if the store is outdated
+   */
   async commit(change: ControlChange, extraWrites: readonly TableWrite[] = []): Promise<void> {
+    if (this.#identity.isOutdated) throw new QuorumError({ code: "precondition_failed", message: outdatedMessage });
     const { settings, shardTables, isReplicated } = change;
     // "Resized" means that N, the number of replicas, has been changed.
     const isResized = change.layout?.resizedAt !== undefined;

@@ -19,7 +19,17 @@ export interface Identity {
   readonly changes: number;
   /** Bucket ids up to this one have been used. */
   readonly bucketsMade: number;
+  /**
+   * Set once a member has shown that this store is an old copy. `changes` then stands still until a reseed, because
+   * DataNodes would install the old view as soon as its revision had overtaken theirs.
+   */
+  readonly isOutdated?: true;
 }
+
+/** What is wrong with an old copy of the store, and what to do about it. */
+export const outdatedMessage =
+  "the SuperNode's store is out of date, perhaps restored from an old backup; restore its newest store, or rebuild it " +
+  "from what the DataNodes know: quorumfs-supernode --reseed-from HOST:PORT,HOST:PORT";
 
 /** The format of a new store, and the oldest that this release reads. */
 export const identityFormat = 2;
@@ -60,6 +70,7 @@ export function decodeIdentity(bytes: Uint8Array): Identity {
     changes,
     bucketsMade,
     ...(content.isResized === true && { isResized: true }),
+    ...(content.isOutdated === true && { isOutdated: true }),
   };
 }
 

@@ -9,6 +9,8 @@ import { checkMachineName, type NodeId, nodeId, QuorumError, type StoreFault } f
 import type { JoinRequest } from "@quorumfs/proto";
 import { nodesMax } from "../config.js";
 import type { Health } from "../membership/membership.js";
+import { revisionsPerChange } from "./cluster-state.js";
+import { outdatedMessage } from "./identity.js";
 import { type FormerNode, type Member, memberOf } from "./member.js";
 
 const storeIdBytes = 16;
@@ -24,6 +26,8 @@ export interface JoinView {
   /** The number of the newest layout that the SuperNode knows; 0 if there is none. */
   readonly layout: number;
   readonly revision: number;
+  /** Whether the SuperNode's store is already known to be an old copy. */
+  readonly isOutdated?: boolean;
   readonly members: readonly Member[];
   readonly formers: readonly FormerNode[];
   readonly healthOf: (id: NodeId) => Health;
@@ -66,6 +70,18 @@ export function admit(view: JoinView, request: JoinRequest, certificateId = ""):
       ...(other === predecessor && { certificateId: "" }),
     }));
   return { member, displaced };
+}
+
+/**
+ * Whether a Join proves that the SuperNode's store is an old copy. Only a member can prove that, with its own store and
+ * certificate. A lost node cannot: it may know a history that a recovery has given up.
+ */
+export function provesOutdated(view: JoinView, request: JoinRequest, certificateId: string): boolean {
+  const member = view.members.find(({ storeId }) => storeId.length > 0 && sameBytes(storeId, request.storeId));
+  if (!member || member.role === "lost" || request.clusterId !== view.clusterId) return false;
+  if (member.certificateId !== "" && member.certificateId !== certificateId) return false;
+  const changesIn = (revision: number): number => Math.floor(revision / revisionsPerChange);
+  return request.layout > view.layout || changesIn(request.revision) > changesIn(view.revision);
 }
 
 /** A name that never resolves (RFC 2606). */
@@ -116,13 +132,9 @@ function checkCluster(view: JoinView, request: JoinRequest): void {
     const newerState = request.layout > view.layout ? `layout ${request.layout}` : `revision ${request.revision}`;
     // The refusal is temporary, because the DataNode has the newer state. It keeps serving, and retries until the
     // SuperNode's store has been restored.
-    throw refuse(
-      "unavailable",
-      `the DataNode knows ${newerState}, but this SuperNode does not: the SuperNode's store is out of date, perhaps restored from an ` +
-        "old backup; restore its newest store, or rebuild it from what the DataNodes know: " +
-        "quorumfs-supernode --reseed-from HOST:PORT,HOST:PORT",
-    );
+    throw refuse("unavailable", `the DataNode knows ${newerState}, but this SuperNode does not: ${outdatedMessage}`);
   }
+  if (view.isOutdated) throw refuse("unavailable", outdatedMessage);
 }
 
 function checkNotFormer(view: JoinView, request: JoinRequest): void {

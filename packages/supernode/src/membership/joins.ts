@@ -4,7 +4,7 @@ import type { JoinRequest, JoinResponse } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { defaultBucket, layoutIfDue } from "../cluster/forming.js";
 import { shardsFormat } from "../cluster/identity.js";
-import { admit } from "../cluster/joining.js";
+import { admit, provesOutdated } from "../cluster/joining.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
 import { fileRulesFor, isUnchanged } from "../cluster/member.js";
 import type { Notice } from "../events/event-log.js";
@@ -16,6 +16,8 @@ export interface JoinsOptions {
   readonly heartbeats: Heartbeats;
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
+  /** Whether this SuperNode has always been the only one. */
+  readonly isAlone: () => boolean;
   readonly initialNodes: number;
   /** The number of partitions in the first layout. */
   readonly partitions: number;
@@ -38,18 +40,17 @@ export class Joins {
   }
 
   async #join(request: JoinRequest, certificateId: string): Promise<JoinResponse> {
-    const { state, heartbeats, instruments, log } = this.#options;
-    const { clusterId, members, formers, revision } = state;
+    const { state, heartbeats, isAlone, instruments, log } = this.#options;
+    const { clusterId, members, formers, revision, isOutdated } = state;
     const layout = state.layout?.number ?? 0;
     const { address, incarnation } = request;
     // `admit` refuses a node whose address or id is used by one that is up. A mere presumption must not cause that.
     const healthOf = (id: NodeId) => (heartbeats.isPresumedUp(id) ? "suspect" : state.healthOf(id));
+    const view = { clusterId, layout, revision, isOutdated, members, formers, healthOf };
     try {
-      const { member, displaced } = admit(
-        { clusterId, layout, revision, members, formers, healthOf },
-        request,
-        certificateId,
-      );
+      // In a group, a DataNode may know more only because it has heard from a later leader.
+      if (!isOutdated && isAlone() && provesOutdated(view, request, certificateId)) await state.markOutdated();
+      const { member, displaced } = admit(view, request, certificateId);
       // `fileRules` is the feature level of the DataNode's release.
       if (member.fileRules < fileRulesFor(state.storeFormat)) {
         const feature = state.storeFormat >= shardsFormat ? "erasure coding" : "bucket settings";

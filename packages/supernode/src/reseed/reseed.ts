@@ -55,12 +55,15 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
   const isNewGroup = await checkGeneration({ ...options, memories, group });
   const identity = ControlStore.identityOn(disk);
   const stored = identity && ControlStore.peek(disk, identity).read();
-  const { members = [], formers = [] } = stored ?? {};
+  const { members = [], formers = [], layout } = stored ?? {};
   // The seed is the new content of the store; `seedFrom` returns none if the store is up to date. A new group needs one
-  // even then, to skip the revisions, layout numbers and bucket ids that the lost SuperNodes may have used.
+  // even then, to skip the revisions, layout numbers and bucket ids that the lost SuperNodes may have used. So does an
+  // outdated store, if the DataNode that knew more was not asked.
   const seed =
-    seedFrom(memories, { identity, members, formers, lost, leftAtMs: clock.wallMs() }) ??
-    (isNewGroup && identity && stored ? seedFromStore(memories, identity, stored, lost) : undefined);
+    seedFrom(memories, { identity, members, formers, layout, lost, leftAtMs: clock.wallMs() }) ??
+    (identity && stored && (isNewGroup || identity.isOutdated)
+      ? seedFromStore(memories, identity, stored, lost)
+      : undefined);
   if (!seed) {
     log.info("reseed.not-needed", { cluster: identity?.clusterId, asked: addresses });
     return false;

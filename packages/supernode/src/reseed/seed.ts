@@ -34,6 +34,7 @@ export interface ExistingStore {
   readonly identity: Identity | undefined;
   readonly members: readonly Member[];
   readonly formers: readonly FormerNode[];
+  readonly layout?: Layout | undefined;
   /** The time to record for a former node whose departure the store does not know. */
   readonly leftAtMs: number;
   /** The DataNodes that the operator declares lost. */
@@ -50,7 +51,9 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
   const newest = newestOf(memories);
   // The high part of a revision is the SuperNode's count of stored changes.
   const changes = Math.floor(newest.revision / revisionsPerChange);
-  if (identity && identity.changes >= changes) return undefined;
+  // Starts raise the count too, so an old copy may have caught up with it and still lack a layout.
+  const lacksLayout = (newest.layout?.number ?? 0) > (existing.layout?.number ?? 0);
+  if (identity && identity.changes >= changes && !lacksLayout) return undefined;
   checkMajoritiesAnswered(newest, memories, lost);
   const bucketsMade = Math.max(0, ...memories.flatMap(({ cluster }) => cluster.buckets.map(({ id }) => id)));
   // Earlier releases would ignore a changed N or bucket settings, so either needs `settingsFormat`, which they refuse.
@@ -63,7 +66,7 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
       clusterId: newest.clusterId,
       replicas: newest.replicas,
       starts: identity?.starts ?? 0,
-      changes: changes + counterGap,
+      changes: Math.max(changes, identity?.changes ?? 0) + counterGap,
       bucketsMade: Math.max(bucketsMade, identity?.bucketsMade ?? 0) + counterGap,
     },
     members: withLost(
@@ -78,14 +81,14 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
 }
 
 /**
- * The seed for a SuperNode that has survived the loss of a majority, and whose store is as new as the DataNodes' state.
- * It keeps that store, but still raises the counters, because the lost SuperNodes may have made further changes.
+ * The seed for a store that is as new as the state of the DataNodes that were asked, although there may have been later
+ * changes: it has survived the loss of a majority, or is marked as outdated. It is kept, but its counters are raised.
  *
  * @throws QuorumError `precondition_failed` if too few DataNodes were asked
  */
 export function seedFromStore(
   memories: readonly NodeMemory[],
-  identity: Identity,
+  { isOutdated: _, ...identity }: Identity,
   stored: StoredCluster,
   lost: readonly number[],
 ): Seed {

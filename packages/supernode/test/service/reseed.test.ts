@@ -107,6 +107,61 @@ describe("an old copy of the SuperNode's store", () => {
     await fixture.reconnect();
   });
 
+  test("stays out of date through restarts, and refuses changes, until it is rebuilt", async () => {
+    const backup = fixture.backUp();
+    await fixture.createBucket("later");
+    await fixture.clock.advance(600);
+    fixture.replaceDisk(backup);
+    for (let start = 0; start < 4; start += 1) {
+      await fixture.restart();
+      await expect(fixture.node(1).join()).rejects.toMatchObject({ code: "unavailable" });
+    }
+    await expect(fixture.node(2).join({ revision: 0 })).rejects.toMatchObject({ code: "unavailable" });
+    await expect(fixture.createBucket("refused")).rejects.toMatchObject({ code: "precondition_failed" });
+    expect(await fixture.condition()).toContain("--reseed-from");
+    // DataNodes also get views by watching, and install any with a higher revision.
+    expect((await fixture.cluster()).revision).toBeLessThan(fixture.node(1).cluster?.revision ?? 0);
+    await fixture.restart({ reseedFrom: addresses() });
+    expect((await fixture.cluster()).buckets.map(({ name }) => name)).toEqual(["files", "later", "more"]);
+    await fixture.reconnect();
+  });
+
+  test("is rebuilt if it lacks a layout, even after its starts have raised its count of changes", async () => {
+    await fixture.startNodes(1);
+    const backup = fixture.backUp();
+    await fixture.apply();
+    await fixture.clock.advance(600);
+    const { revision, layout } = await fixture.cluster();
+    fixture.replaceDisk(backup);
+    do await fixture.restart();
+    while ((await fixture.cluster()).revision <= revision);
+    await expect(fixture.node(1).join()).rejects.toMatchObject({ code: "unavailable" });
+    await expect(fixture.createBucket("refused")).rejects.toMatchObject({ code: "precondition_failed" });
+    await fixture.restart({ reseedFrom: addresses([1, 2, 3, 4, 5]) });
+    expect((await fixture.cluster()).layout?.number).toBeGreaterThan(layout?.number ?? Infinity);
+    expect(await fixture.shares()).toMatch(/ 5:[1-9]/);
+  });
+
+  test("is kept, and works again, if the DataNodes that a reseed asks know nothing newer", async () => {
+    await expect(fixture.node(4).join({ revision: 2 ** 34 })).rejects.toMatchObject({ code: "unavailable" });
+    await expect(fixture.createBucket("refused")).rejects.toMatchObject({ code: "precondition_failed" });
+    await fixture.restart({ reseedFrom: addresses() });
+    await fixture.reconnect();
+    await fixture.createBucket("next");
+    expect((await fixture.cluster()).buckets.map(({ name }) => name)).toEqual(["files", "more", "next"]);
+  });
+
+  test("is not assumed because of a stranger, a node of another cluster, or a lost node", async () => {
+    await fixture.node(4).kill();
+    await fixture.clock.advance(3000);
+    await fixture.apply({ 4: "lost" });
+    const revision = 2 ** 40;
+    await expect(fixture.node(1).join({ revision, storeId: new Uint8Array(16) })).rejects.toThrow("out of date");
+    await expect(fixture.node(1).join({ revision, clusterId: "other" })).rejects.toThrow("belongs to cluster");
+    await expect(fixture.node(4).join({ revision })).rejects.toThrow("out of date");
+    await expect(fixture.createBucket("next")).resolves.toMatchObject({ name: "next" });
+  });
+
   test("is left unchanged by reseeding if it is still up to date", async () => {
     const { layout } = await fixture.cluster();
     await fixture.restart({ reseedFrom: addresses() });
