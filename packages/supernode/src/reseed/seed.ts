@@ -198,6 +198,8 @@ function formerOf(id: NodeId, { members, formers, leftAtMs }: ExistingStore, buc
       storeId,
       leftAtMs,
       ...(isAnyAudited(buckets) && { wasAudited: true }),
+      // Nor is it known whether it was declared lost. Assume that it was, because its disk may have been stolen.
+      ...(stored && stored.certificateId !== "" && { lostCertificateId: stored.certificateId }),
     }
   );
 }

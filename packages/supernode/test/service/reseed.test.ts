@@ -1,5 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { LayoutChangeState } from "@quorumfs/proto";
+import { ControlStore } from "../../src/cluster/control-store.js";
+import { seedFrom } from "../../src/reseed/seed.js";
 import { Fixture } from "./fixture.js";
 
 let fixture: Fixture;
@@ -160,6 +162,25 @@ describe("an old copy of the SuperNode's store", () => {
     await expect(fixture.node(1).join({ revision, clusterId: "other" })).rejects.toThrow("belongs to cluster");
     await expect(fixture.node(4).join({ revision })).rejects.toThrow("out of date");
     await expect(fixture.createBucket("next")).resolves.toMatchObject({ name: "next" });
+  });
+
+  test("still refuses the certificate of a node that was lost after the copy was made", async () => {
+    const cluster = await fixture.cluster();
+    const identity = ControlStore.identityOn(fixture.disk);
+    const members = identity ? ControlStore.peek(fixture.disk, identity).read().members : [];
+    const later = { ...cluster, revision: 2 ** 40, nodes: cluster.nodes.slice(0, 3), formerNodes: [4] };
+    const seed = seedFrom(
+      fixture.nodes
+        .slice(0, 3)
+        .map(({ id, address, storeId }) => ({ address, node: id, storeId, incarnation: 1, cluster: later })),
+      {
+        identity,
+        members: members.map((member) => ({ ...member, certificateId: `n${member.id}` })),
+        formers: [],
+        leftAtMs: 0,
+      },
+    );
+    expect(seed?.formers).toMatchObject([{ id: 4, lostCertificateId: "n4" }]);
   });
 
   test("is left unchanged by reseeding if it is still up to date", async () => {
