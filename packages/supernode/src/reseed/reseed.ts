@@ -8,11 +8,11 @@ import {
   type Random,
   type TableWrite,
 } from "@quorumfs/core";
-import { ControlStore } from "../cluster/control-store.js";
+import { ControlStore, type StoredCluster } from "../cluster/control-store.js";
 import { layoutFromWire } from "../cluster/layout-wire.js";
 import { groupOfOne } from "../group/group.js";
 import { founderState, newMemberId, readVoter, voterWrite } from "../group/voter-record.js";
-import type { Change } from "../layout/change.js";
+import { type Change, isUnderWay } from "../layout/change.js";
 import { remainingIn } from "../layout/next-step.js";
 import { checkGeneration } from "./generation.js";
 import { fetchMemories } from "./memory.js";
@@ -84,7 +84,7 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
       retired: seed.formers,
       ...(seed.layout && { layout: seed.layout, targets: destinations(layoutFromWire(seed.layout)) }),
       ...(seed.shardTables && { shardTables: seed.shardTables }),
-      changes: change ? [change] : [],
+      changes: [...(stored ? stoppedChanges(stored, seed, clock.wallMs()) : []), ...(change ? [change] : [])],
       buckets: seed.buckets,
       removedBuckets: stored?.buckets.filter(({ id }) => !keptBucketIds.has(id)) ?? [],
       isReplicated: isNewGroup,
@@ -99,6 +99,17 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
     asked: addresses,
   });
   return true;
+}
+
+/** A reseed replaces the target layout, which ends the changes that were under way in the store. */
+function stoppedChanges({ changes, targets }: StoredCluster, { layout }: Seed, nowMs: number): readonly Change[] {
+  const movesLeft = layout && targets ? remainingIn(layoutFromWire(layout), targets) : 0;
+  return changes.filter(isUnderWay).map((change) => ({
+    ...change,
+    state: "stopped",
+    endedAtMs: nowMs,
+    movesDone: Math.max(0, change.movesTotal - movesLeft),
+  }));
 }
 
 /** A change that completes the moves that were in progress in the recovered layout. */

@@ -183,6 +183,25 @@ describe("an old copy of the SuperNode's store", () => {
     expect(seed?.formers).toMatchObject([{ id: 4, lostCertificateId: "n4" }]);
   });
 
+  test("records its unfinished layout change as stopped when it is rebuilt", async () => {
+    await fixture.startNodes(1);
+    for (const node of fixture.nodes) node.takesOver = false;
+    await fixture.apply();
+    await fixture.clock.advance(600);
+    const backup = fixture.backUp();
+    await fixture.createBucket("later");
+    await fixture.clock.advance(600);
+    fixture.replaceDisk(backup);
+    await fixture.restart({ reseedFrom: addresses([1, 2, 3, 4, 5]) });
+    for (const node of fixture.nodes) node.takesOver = true;
+    await fixture.reconnect();
+    await fixture.clock.advance(5000);
+    expect(await fixture.changes()).toMatchObject([
+      { state: LayoutChangeState.LAYOUT_CHANGE_STATE_DONE, reason: expect.stringContaining("rebuilt") },
+      { state: LayoutChangeState.LAYOUT_CHANGE_STATE_STOPPED },
+    ]);
+  });
+
   test("is left unchanged by reseeding if it is still up to date", async () => {
     const { layout } = await fixture.cluster();
     await fixture.restart({ reseedFrom: addresses() });
