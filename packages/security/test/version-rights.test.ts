@@ -11,6 +11,7 @@ const operations = {
   read: { $case: "readVersion", value: file },
   list: { $case: "listVersions", value: file },
   restore: change("restore"),
+  attributes: change("amend", { attributes: { attributes: new Map([["s3:acl", "public-read"]]) } }),
   hold: change("amend", { legalHold: true }),
   lift: change("amend", { legalHold: false }),
   purge: change("purge"),
@@ -31,12 +32,16 @@ function allowed(kind, rule) {
 test.each([
   ["read,list:docs", ["read", "list"]],
   ["write,delete:docs", ["hold"]],
-  ["read,write:docs", ["read", "restore", "hold"]],
-  ["all:docs", ["read", "list", "restore", "hold", "lift", "purge"]],
+  ["read,write:docs", ["read", "restore", "attributes", "hold"]],
+  ["all:docs", ["read", "list", "restore", "attributes", "hold", "lift", "purge"]],
   ["purge,bypass:docs", ["purge", "bypass"]],
   ["all,bypass:other", []],
 ])("a key with the rule %s is allowed exactly the operations %j", (rule, names) => {
   expect(allowed("key", rule)).toEqual(names);
+});
+
+test("a gateway can set attributes for any key, since it checks the key's rights itself", () => {
+  expect(() => requireFileAccess({ kind: "gateway", certificateId: "1" }, operations.attributes)).not.toThrow();
 });
 
 test("a caller without a key cannot use versions, even in a public bucket", () => {

@@ -281,9 +281,13 @@ function rightsToChange({ change, bypassGovernance }: ChangeVersionRequest): rea
   switch (change?.$case) {
     case "restore":
       return ["read", "write", ...bypass];
-    case "amend":
+    case "amend": {
+      // Attributes include the S3 ACL, so a key that may only write could otherwise read by publishing.
+      const toSetAttributes = change.value.attributes ? (["read"] as const) : [];
       // Lifting a hold can let a lifecycle rule purge the version.
-      return change.value.legalHold === false ? ["write", "purge", ...bypass] : ["write", ...bypass];
+      const toLiftHold = change.value.legalHold === false ? (["purge"] as const) : [];
+      return [...toSetAttributes, "write", ...toLiftHold, ...bypass];
+    }
     case "purge":
     case undefined:
       return ["purge", ...bypass];
