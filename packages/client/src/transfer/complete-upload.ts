@@ -59,7 +59,13 @@ export async function completeUpload(
     // The upload may have been completed long ago and overwritten since. The file then still remembers the request id,
     // though the chunks are gone.
     const earlierResult = attempt({ ...call.mutation, mayHaveRun: true }, () => Promise.reject(reason));
-    return earlierResult.catch(() => Promise.reject(reason));
+    return earlierResult.catch((thrownAgain: unknown) => {
+      const firstError = QuorumError.from(thrown);
+      if (firstError.code !== "unknown_outcome") throw reason;
+      // The first vote may have completed the upload. Only a refusal by a vote holds for all attempts.
+      const error = QuorumError.from(thrownAgain);
+      throw error.code === "precondition_failed" || error.details.locked === true ? error : firstError;
+    });
   }
 }
 

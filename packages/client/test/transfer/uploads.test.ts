@@ -130,6 +130,24 @@ describe("an upload in parts", () => {
     expect(bench.files.applied).toBe(0);
   });
 
+  it.each([
+    ["unknown_outcome", ErrorCode.ERROR_CODE_UNAVAILABLE],
+    ["precondition_failed", ErrorCode.ERROR_CODE_PRECONDITION_FAILED],
+  ])("after a vote in doubt and a failed repair, needs a definite answer (%s)", async (code, lastAnswer) => {
+    const { cluster, files, chunks } = bench;
+    const parts = [await store(1, second)];
+    for (const id of [1, 2, 3]) chunks(id).stored.clear();
+    let attempts = 0;
+    cluster.react = (node, request) => {
+      if (request.operation?.$case !== "put") return files.react(node, request);
+      attempts += 1;
+      if (attempts === 1) return "break";
+      return errorResult(attempts === 2 ? ErrorCode.ERROR_CODE_UNAVAILABLE : lastAnswer);
+    };
+    await expect(complete(parts)).rejects.toMatchObject({ code });
+    expect(attempts).toBe(3);
+  });
+
   it("renew reaches every DataNode", async () => {
     const parts = [await store(1, first)];
     const count = (): number => [1, 2, 3].filter((id) => bench.chunks(id).stats.some(({ renew }) => renew)).length;
