@@ -1229,7 +1229,8 @@ interface MutationOptions extends OperationOptions, TraceOptions, ConditionOptio
   readonly requestId?: string;
   /**
    * Declares that this mutation may have been sent before with the same `requestId`. Set it when you retry after
-   * `unknown_outcome`, so that the earlier attempt is detected.
+   * `unknown_outcome`, so that the earlier attempt is detected. A temporary failure or a cancellation is then reported
+   * as `unknown_outcome` too.
    */
   readonly mayHaveRun?: boolean;
 }
@@ -1261,7 +1262,8 @@ interface PutOptions extends MutationOptions, ProgressOptions {
    * Resumes an interrupted put of the same content. Pass its `requestId`, from the error's `details.requestId`. The
    * content is read from the start, but chunks that are already durable on W replicas are not sent again; they are kept
    * for 24 hours. Implies `mayHaveRun`. Set that to `false` if the earlier put ended before its `onCommit` was called,
-   * since it then cannot have taken effect.
+   * since it then cannot have taken effect. Set it to `true` after `unknown_outcome`: otherwise an error before the
+   * vote says only that this attempt had no effect.
    */
   readonly resume?: boolean;
   /**

@@ -94,7 +94,7 @@ import { stateQuery } from "./admin/state-query.js";
 import { type SuperNodes, superNodesOf } from "./admin/super-nodes.js";
 import { type WorkloadReports, workloadReportsOf } from "./admin/workload-reports.js";
 import type { ChunkCache } from "./transfer/chunk-cache.js";
-import type { CheckedPutOptions } from "./transfer/file-put.js";
+import { type CheckedPutOptions, errorOfRepeatedPut } from "./transfer/file-put.js";
 import { Transfers } from "./transfer/transfers.js";
 import { toHex } from "./model/hex.js";
 
@@ -249,11 +249,9 @@ export class Client implements QuorumFs {
 
   async copy(from: string, to: string, options: CopyOptions = {}): Promise<PutResult> {
     const { timeoutMs, signal, fromVersionId: versionId } = options;
-    const source = await this.#calls.get(from, {
-      timeoutMs: checkTimeout(timeoutMs),
-      versionId,
-      ...(signal && { signal }),
-    });
+    const source = await this.#calls
+      .get(from, { timeoutMs: checkTimeout(timeoutMs), versionId, ...(signal && { signal }) })
+      .catch((thrown: unknown) => Promise.reject(errorOfRepeatedPut(to, QuorumError.from(thrown), options)));
     const checkedOptions = this.#checkPut(to, { attributes: source.file.attributes, ...options });
     const copying = this.#transfers.copy(source, to, checkedOptions);
     return checkedOptions.tracer ? checkedOptions.tracer.record(copying) : copying;

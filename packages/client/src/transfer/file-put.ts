@@ -155,6 +155,26 @@ function keepsChunksAfter({ code }: QuorumError, { keepOnFailure, resume = false
   return keepOnFailure ?? (resume || code !== "resource_exhausted");
 }
 
+/**
+ * Replaces an error that means "no effect" if the caller said that an earlier attempt may have run. `resume` alone does
+ * not say that: most resumed puts never reached a vote, and their callers retry on `error.retryable`.
+ */
+export function errorOfRepeatedPut(
+  name: string,
+  cause: QuorumError,
+  { requestId, mayHaveRun }: Pick<PutOptions, "requestId" | "mayHaveRun">,
+): QuorumError {
+  if (!mayHaveRun || requestId === undefined || !(cause.retryable || cause.code === "cancelled")) return cause;
+  return new QuorumError({
+    code: "unknown_outcome",
+    message:
+      `cannot tell whether an earlier attempt to write ${name} took effect (${cause.message}); ` +
+      `read the file to find out, or repeat the operation with request id ${requestId}`,
+    details: { ...cause.details, requestId },
+    cause,
+  });
+}
+
 /** Reads until it has more than `bytesMax` (by default, what fits into a record), or the content ends. */
 export async function readHead(
   reader: Pick<ContentReader, "next" | "keepsPieces">,

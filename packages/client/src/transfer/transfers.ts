@@ -16,7 +16,7 @@ import { ChunkHedging } from "./chunk-hedging.js";
 import { chunkCopiesMax, copyFile } from "./copy-file.js";
 import { appendContent, type CheckedAppendOptions } from "./file-append.js";
 import { openHandle } from "./file-handle.js";
-import { type CheckedPutOptions, isSmall, putBytes, putContent } from "./file-put.js";
+import { type CheckedPutOptions, errorOfRepeatedPut, isSmall, putBytes, putContent } from "./file-put.js";
 import { rangeOf } from "./file-range.js";
 import { readFile, streamOf, streamOfBytes, writeTo } from "./file-read.js";
 import { Lifetime } from "./lifetime.js";
@@ -109,7 +109,7 @@ export class Transfers {
       try {
         return await put(lifetime);
       } catch (thrown) {
-        throw withRequestId(QuorumError.from(thrown), requestId);
+        throw errorOfRepeatedPut(name, withRequestId(QuorumError.from(thrown), requestId), options);
       }
     });
   }

@@ -166,6 +166,30 @@ describe("upload", () => {
     expect(files.applied).toBe(0);
   });
 
+  describe("when it repeats an attempt that may have run", () => {
+    const requestId = "ab".repeat(16);
+    const repeat = { requestId, mayHaveRun: true, timeoutMs: 3000 };
+    const oneChunk = content.subarray(0, 200_000);
+    const unknownAfter = (code: string) => ({ code: "unknown_outcome", details: { requestId }, cause: { code } });
+
+    it("has an unknown outcome if it fails or is cancelled before the vote", async () => {
+      const { fs, settle, cluster } = bench;
+      cluster.killNode(2);
+      cluster.killNode(3);
+      const put = (options: object) => settle(fs.put("files/x", oneChunk, { ...repeat, ...options }));
+      await expect(put({})).rejects.toMatchObject(unknownAfter("quorum_unavailable"));
+      await expect(put({ signal: AbortSignal.abort() })).rejects.toMatchObject(unknownAfter("cancelled"));
+      await expect(put({ resume: true, mayHaveRun: false })).rejects.toMatchObject({ code: "quorum_unavailable" });
+      await expect(put({ size: 1 })).rejects.toMatchObject({ code: "invalid_argument" });
+    });
+
+    it("a copy has an unknown outcome if its source cannot be read", async () => {
+      const { fs, settle, cluster } = bench;
+      for (const id of [1, 2, 3]) cluster.killNode(id);
+      await expect(settle(fs.copy("files/x", "files/y", repeat))).rejects.toMatchObject(unknownAfter("unavailable"));
+    });
+  });
+
   it("succeeds with one full node, and fails with two", async () => {
     const { fs, settle, chunks } = bench;
     const full = new QuorumError({ code: "resource_exhausted", message: "4 % of the disk is free" });
