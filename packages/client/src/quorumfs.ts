@@ -126,6 +126,9 @@ export interface QuorumFs extends AsyncDisposable {
    * old one. A client holds at most 24 MiB of all its uploads in memory. If a put fails halfway, its error has the
    * `details.requestId` that `resume` needs.
    *
+   * A stream holds up to 4 MiB of that memory while it waits for more content, so six slow streams make further large
+   * uploads wait. These fail with `resource_exhausted` if none of the six yields anything for `timeoutMs`.
+   *
    * @param content 0 bytes to 5 TiB, of known length or not.
    * @throws QuorumError `precondition_failed` (with `details.currentVersion`, unless only an earlier attempt saw it),
    *   `not_found` (no such bucket), `invalid_argument`, `quorum_unavailable`, `unavailable`, `resource_exhausted`

@@ -39,7 +39,7 @@ export async function uploadContent(
     checksums.push(await upload.send(first + checksums.length, filled));
   };
   try {
-    for (let piece = await lifetime.race(next()); piece; piece = await lifetime.race(next())) {
+    for (let piece = await lifetime.race(next()); piece; piece = await upload.waitForSource(buffer, next())) {
       for (let from = 0; from < piece.length;) {
         buffer ??= await upload.buffer(declaredSize === undefined ? undefined : declaredSize - size);
         const taken = buffer.append(piece.subarray(from));

@@ -58,15 +58,21 @@ export class Upload {
    * Waits for an empty buffer.
    *
    * @param remainingBytes how much is still to come, if that is known
-   * @throws QuorumError if the upload has failed meanwhile
+   * @throws QuorumError if the upload has failed meanwhile; `resource_exhausted` if idle uploads hold all buffers
    */
   async buffer(remainingBytes?: number): Promise<ChunkBuffer> {
-    const { lifetime } = this.#options;
-    const buffer = await this.#context.buffers.take(lifetime, remainingBytes);
+    const { lifetime, timeoutMs } = this.#options;
+    const buffer = await this.#context.buffers.take(lifetime, remainingBytes, timeoutMs);
     // The failure that ended the upload may be what freed this buffer.
     if (lifetime.ended) this.giveBack(buffer);
     lifetime.check();
     return buffer;
+  }
+
+  /** Waits for more content. @param buffer the partly filled buffer that the caller holds meanwhile, if any */
+  waitForSource<Piece>(buffer: ChunkBuffer | undefined, piece: Promise<Piece>): Promise<Piece> {
+    const pieceOrEnd = this.#options.lifetime.race(piece);
+    return buffer ? this.#context.buffers.waitForSource(buffer, pieceOrEnd) : pieceOrEnd;
   }
 
   giveBack(buffer: ChunkBuffer): void {

@@ -248,6 +248,46 @@ describe("upload", () => {
     expect(most).toBeLessThanOrEqual(6);
   });
 
+  describe("when all six buffers are in use", () => {
+    /** Six puts that each hold a buffer, and whose sources yield a byte after each pause. */
+    function slowPuts(pausesMs: readonly number[]): Promise<unknown> {
+      async function* source(): AsyncGenerator<Uint8Array> {
+        yield content.subarray(0, 200_000);
+        for (const pauseMs of pausesMs) {
+          await new Promise<void>((resolve) => void bench.cluster.clock.after(pauseMs, resolve));
+          yield content.subarray(0, 1);
+        }
+      }
+      return Promise.all([1, 2, 3, 4, 5, 6].map((index) => bench.fs.put(`files/${index}`, source())));
+    }
+
+    async function seventhPut(): Promise<unknown> {
+      await bench.cluster.clock.advance(100);
+      return bench.settle(bench.fs.put("files/x", content.subarray(0, 200_000), { timeoutMs: 5000 }));
+    }
+
+    it("fails after its timeout if their sources are idle", async () => {
+      const others = slowPuts([20_000]);
+      await expect(seventhPut()).rejects.toMatchObject({ code: "resource_exhausted" });
+      expect(bench.cluster.clock.nowMs()).toBeLessThan(6000);
+      await bench.settle(others);
+      await seventhPut();
+    });
+
+    it("waits beyond its timeout while their sources make progress", async () => {
+      const others = slowPuts([4000, 4000, 4000]);
+      await expect(seventhPut()).resolves.toMatchObject({ file: { size: 200_000 } });
+      await bench.settle(others);
+    });
+
+    it("waits beyond its timeout while their chunks cross a slow link", async () => {
+      for (const id of [1, 2, 3]) bench.chunks(id).onStore = (store) => void bench.cluster.clock.after(6000, store);
+      const others = slowPuts([]);
+      await expect(seventhPut()).resolves.toMatchObject({ file: { size: 200_000 } });
+      await bench.settle(others);
+    });
+  });
+
   it("commits nothing if the content does not have the given size", async () => {
     const { fs, settle, files } = bench;
     const options = { size: content.length };
