@@ -116,7 +116,7 @@ export class Download {
     }
   }
 
-  /** Who holds the shard at `offset`, and where that shard ends; undefined if the chunk is probably in N copies. */
+  /** The holder of the shard at `offset`, and where that shard ends; undefined if the chunk is probably in N copies. */
   #routeOf({ piece, offset }: ChunkRemainder): ShardRoute | undefined {
     const { clock, view } = this.#context;
     const { owner, modifiedAtMs } = this.#options;

@@ -20,7 +20,7 @@ export interface About {
   readonly keyNeeded?: boolean;
   /** This request has valid credentials, or needs none. */
   readonly authorised: boolean;
-  /** Who is logged in, in a cluster with TLS. */
+  /** The user who is logged in, in a cluster with TLS. */
   readonly key?: OwnKey;
 }
 

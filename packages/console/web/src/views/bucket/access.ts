@@ -1,4 +1,4 @@
-/** Who can reach a bucket, and whether everybody can. */
+/** The keys that can reach a bucket, and whether it is public. */
 import { signal } from "alien-signals";
 import type { BucketDetails, GrantView, KeyView, PublicAccess } from "../../../../src/api/index.js";
 import { bucketRights, may, mayInCluster } from "../../rights.js";
