@@ -86,13 +86,18 @@ export class SimulatedContentFiles implements ContentFiles {
     const atMs = this.#process.world.nowMs;
     for (const place of places) {
       const bytes = files.get(place);
-      if (bytes && files.delete(place)) removed.push({ place, bytes, atMs });
+      if (!bytes) continue;
+      files.delete(place);
+      removed.push({ place, bytes, atMs });
+      this.#volume.onDestroyed?.({ place, bytes, how: "removed" });
     }
   }
 
   async quarantine(place: string): Promise<void> {
     await this.#simulateAccessDelay();
+    const bytes = this.#volume.files.get(place);
     this.#volume.files.delete(place);
+    if (bytes) this.#volume.onDestroyed?.({ place, bytes, how: "damaged" });
   }
 
   async *list(): AsyncGenerator<string, void, undefined> {

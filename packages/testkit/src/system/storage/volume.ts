@@ -9,6 +9,15 @@ export interface RowWrite {
   readonly value: Buffer | undefined;
 }
 
+/** A content file that the program has destroyed. */
+interface DestroyedFile {
+  readonly place: string;
+  /** Ends with the footer that names the chunk. */
+  readonly bytes: Buffer;
+  /** `damaged`: the program has found the file damaged, and replaced it. */
+  readonly how: "removed" | "damaged";
+}
+
 /** A machine's persistent state: its tables and files as they would be found after a crash. */
 export class Volume {
   readonly random: Prng;
@@ -32,6 +41,8 @@ export class Volume {
   fakesSync = false;
   /** The rows in which bits were flipped. */
   readonly flips: { readonly table: string; readonly key: string }[] = [];
+  /** Called when the program, not a fault, has taken a file out of `files`. */
+  onDestroyed: ((file: DestroyedFile) => void) | undefined;
 
   constructor(random: Prng) {
     this.random = random;
@@ -84,10 +95,21 @@ export class Volume {
     this.restore({ tables: new Map(), commits: 0, files: new Map(), published: 0 });
   }
 
-  /** Sets the store aside, as a DataNode does when the cluster rejects it. Content files are kept. */
-  setAside(): void {
+  /** Removes `records/`, and leaves the content files. */
+  loseRecords(): void {
     this.tables = new Map();
     this.commits = 0;
+  }
+
+  /** Removes `chunks/`, and leaves the records. */
+  loseChunks(): void {
+    this.files = new Map();
+    this.removed = [];
+  }
+
+  /** Sets the store aside, as a DataNode does when the cluster rejects it. Content files are kept. */
+  setAside(): void {
+    this.loseRecords();
   }
 
   /**
