@@ -2,7 +2,8 @@
 // The import names the file, because Jest maps the package's name to this module.
 import fc from "../node_modules/fast-check/lib/fast-check.js";
 
-fc.configureGlobal({ seed: Number(process.env.SEED ?? 1) });
+// Without the second setting, arrays and strings have about ten elements, whatever their `maxLength`.
+fc.configureGlobal({ seed: Number(process.env.SEED ?? 1), defaultSizeToMaxWhenMaxSpecified: true });
 
 export * from "../node_modules/fast-check/lib/fast-check.js";
 export default fc;

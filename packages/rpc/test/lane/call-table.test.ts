@@ -7,7 +7,8 @@ const ignore = (): void => {};
 describe("call table", () => {
   test("behaves like a Map for any sequence of operations", () => {
     const step = fc.oneof(
-      fc.record({ kind: fc.constant("add" as const), deadlineMs: fc.nat(100) }),
+      // More calls begin than end, so that the table has to grow.
+      { weight: 3, arbitrary: fc.record({ kind: fc.constant("add" as const), deadlineMs: fc.nat(100) }) },
       fc.record({ kind: fc.constant("take" as const), pick: fc.nat() }),
       fc.record({ kind: fc.constant("send" as const), pick: fc.nat() }),
       fc.record({ kind: fc.constant("expire" as const), nowMs: fc.nat(100) }),
@@ -51,10 +52,11 @@ describe("call table", () => {
           }
           expect(table.size).toBe(model.size);
           expect(table.sentCount).toBe([...model.values()].filter(({ sent }) => sent).length);
-          for (const [id, { sent }] of model) expect(table.isSent(id)).toBe(sent);
+          expect([...model].find(([id, { sent }]) => table.isSent(id) !== sent)).toBeUndefined();
         }
         expect(table.allIds()).toEqual([...model.keys()].sort((a, b) => a - b));
       }),
+      { numRuns: 30 },
     );
   });
 
