@@ -156,8 +156,20 @@ export class VersionUser {
     return this.#perform(file, { kind: "read", id }, async ({ timeoutMs }) => {
       const versionId = id === "current" ? undefined : String(id);
       const result = await this.#options.client.get(file, { timeoutMs, versionId });
-      return [seenVersionOf(result.file, hash("sha256", result.content))];
+      const seen = seenVersionOf(result.file, hash("sha256", result.content));
+      return [seen.isNull ? this.#identify(file, seen) : seen].filter((version) => version !== undefined);
     });
+  }
+
+  /**
+   * A read does not show a null version's sequence number: one that a purge has made current again has a new version
+   * number. Its content identifies it, if a single request has written that.
+   */
+  #identify(file: string, { value }: SeenVersion): SeenVersion | undefined {
+    const [origin, ...others] = this.#options.history.filter(
+      (past) => past.file === file && past.request.kind === "create" && past.request.value === value,
+    );
+    return origin?.outcome.kind === "done" && others.length === 0 ? origin.outcome.versions[0] : undefined;
   }
 
   async #list(): Promise<void> {

@@ -96,7 +96,8 @@ class FileCheck {
     for (const operation of this.#operations) {
       const { request, outcome } = operation;
       if (request.kind !== "create") continue;
-      if (outcome.kind === "unknown")
+      // The retry of a delete names no marker if that has been removed meanwhile.
+      if (outcome.kind === "unknown" || (outcome.kind === "done" && outcome.versions.length === 0))
         unansweredByValue.set(request.value, (unansweredByValue.get(request.value) ?? 0) + 1);
       for (const { id } of versionsIn(operation)) {
         if (acknowledgedIds.has(id)) this.#report("doubled", operation, `got the id ${id} of another version`);
@@ -151,7 +152,9 @@ class FileCheck {
    * The operations that may have removed a version. While versioning is not enabled, writes replace the null version.
    */
   #removals({ id, isNull }: Lifetime): readonly VersionOperation[] {
-    if (!isNull) return (this.#changes.get(id) ?? []).filter(({ request }) => request.kind === "purge");
+    const purges = (this.#changes.get(id) ?? []).filter(({ request }) => request.kind === "purge");
+    // A version that is purged by its number was no null version, even if a late retry got no id for it.
+    if (!isNull || purges.length > 0) return purges;
     return this.#operations.filter((operation) => {
       const [createdVersion] = versionsIn(operation);
       const replaces =

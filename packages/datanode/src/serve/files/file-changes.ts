@@ -1,10 +1,19 @@
-import { type ChunkRange, hasBlock, inlineBytesMax, type Manifest, noop, QuorumError } from "@quorumfs/core";
+import {
+  CancelSource,
+  type ChunkRange,
+  hasBlock,
+  inlineBytesMax,
+  type Manifest,
+  noop,
+  QuorumError,
+} from "@quorumfs/core";
 import { quotaError } from "../../cluster/quota.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CancelOperation, Done, MutateResult, MutateRequest } from "../../vote/coordinator/operations.js";
 import type { KeepNotices } from "../large-files/retention/keep-notices.js";
 import type { LargePuts } from "../large-files/check/large-puts.js";
+import type { VersionHistory } from "../versions/history.js";
 
 /** A put or a delete. `manifest` is the decoded content of a large file. */
 export type ChangeRequest = MutateRequest & { readonly manifest?: Manifest | undefined };
@@ -28,12 +37,19 @@ export class FileChanges {
    * Works like {@link Coordinator.mutate}; a put may be refused as `resource_exhausted` for lack of space on this node.
    * In a full bucket, a put succeeds only if an earlier attempt has taken effect.
    */
-  change(request: ChangeRequest, done: Done<MutateResult>): CancelOperation {
-    const { mutate, largePuts, chunks } = this.#options;
+  change(
+    request: ChangeRequest,
+    done: Done<MutateResult & { readonly versionId?: string | undefined }>,
+  ): CancelOperation {
+    const { mutate, largePuts, chunks, history } = this.#options;
     const { bucket, intent, manifest } = request;
     const finish: Done<ChangeResult> = (error, result) => {
       if (result) this.#sendKeepNotices(request, result);
-      done(error, result);
+      if (!result || !(bucket.versioning || hasBlock(result.value))) return done(error, result);
+      history.idOfCreated(request, result, new CancelSource()).then(
+        (versionId) => done(undefined, { ...result, versionId }),
+        (thrown: unknown) => done(QuorumError.from(thrown), undefined),
+      );
     };
     if (intent.kind === "delete") return mutate(request, finish);
     if (bucket.full) return largePuts.refuseUnlessApplied(request, quotaError(bucket.name), finish);
@@ -71,6 +87,7 @@ export interface FileChangesOptions {
   /** Runs the vote, as a change to the file's history if its bucket is versioned. */
   readonly mutate: Coordinator["mutate"];
   readonly largePuts: LargePuts;
+  readonly history: Pick<VersionHistory, "idOfCreated">;
   readonly notices: KeepNotices;
   readonly chunks: Pick<ChunkStore, "isFull">;
 }

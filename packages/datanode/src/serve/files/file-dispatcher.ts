@@ -13,7 +13,7 @@ import {
 } from "@quorumfs/core";
 import type { DeleteRequest, GetRequest, ListRequest, PutRequest, StatRequest } from "@quorumfs/proto";
 import { lockFromWire } from "@quorumfs/rpc";
-import { checkLockable, newVersionId, subjectOf, type VersionCalls } from "../versions/version-calls.js";
+import { checkLockable, subjectOf, type VersionCalls } from "../versions/version-calls.js";
 import type { OperationKind } from "../admission/admission.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
@@ -138,7 +138,7 @@ export class FileDispatcher {
         const isCurrent = version === value.version.counter;
         const file = fileInfo(path, isCurrent ? value : { ...value, size, etag, attributes });
         file.version = version;
-        if (!isCurrent && bucket.versioning) file.versionId = newVersionId(bucket, version);
+        if (result.versionId !== undefined) file.versionId = result.versionId;
         finish(undefined, { $case: "put", value: { file, vote: voteOf(bucket, place, acknowledged) } });
       });
     });
@@ -159,9 +159,8 @@ export class FileDispatcher {
           finish(withRequestId(error, params.requestId), undefined);
           return;
         }
-        const { version, place, acknowledged } = result;
+        const { version, versionId, place, acknowledged } = result;
         const vote = voteOf(bucket, place, acknowledged);
-        const versionId = bucket.versioning && newVersionId(bucket, version);
         finish(undefined, { $case: "delete", value: { version, vote, versionId } });
       });
     });

@@ -84,7 +84,7 @@ export class LargeContent {
     const fetch = (this.fetch = new ChunkFetch({ peers, places, isLocal, assembler }));
     this.notices = new KeepNotices({ peers, store, clock, log });
     this.#missingChunks = new MissingChunks({ ...options, fetch });
-    this.changes = new FileChanges({ mutate, largePuts, notices: this.notices, chunks });
+    this.changes = new FileChanges({ mutate, largePuts, notices: this.notices, chunks, history });
     const needed = (this.needed = new NeededChunks({ coordinator, history, current, clock }));
     const walks = (this.ownerWalks = new OwnerWalks({ ...options, current: needed, notices: this.notices }));
     this.ownerChecks = new OwnerChecks({ walks, store, isLocal, clock, log, sweepEveryMs });

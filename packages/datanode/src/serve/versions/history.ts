@@ -19,13 +19,14 @@ import {
   type Value,
   type VersionBlock,
   versionIdOf,
+  versionIdText,
   type VersionName,
   type VersionPage,
   visibleEntry,
 } from "@quorumfs/core";
 import { type BucketView, twinOf } from "../../cluster/cluster-view.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
-import type { FileRequest, ReadResult } from "../../vote/coordinator/operations.js";
+import type { FileRequest, MutateResult, ReadResult } from "../../vote/coordinator/operations.js";
 import { errorOfOutcome } from "../../vote/coordinator/outcome-errors.js";
 import { asPromise } from "../large-files/current-file.js";
 import type { Lister, ListPage, ListRequest } from "../listing/lister.js";
@@ -84,6 +85,29 @@ export class VersionHistory {
     const found = await this.entry(file, id, readOptions);
     const value = found && visibleEntry(head, found.value);
     return value && { ...found, value };
+  }
+
+  /**
+   * The id of the version that a put, delete or restore has created. The bucket's setting cannot tell whether that is a
+   * null version, since it may have changed after an earlier attempt.
+   *
+   * @returns undefined if the version is gone, or if a delete from before versioning has created none
+   * @throws QuorumError `unknown_outcome`, so that the client asks again
+   */
+  async idOfCreated(
+    file: FileRequest,
+    { value, version: id }: Pick<MutateResult, "value" | "version">,
+    signal: CancelSignal,
+  ): Promise<string | undefined> {
+    const head = blockOf(value);
+    if (id === head.id) return versionIdText(head);
+    try {
+      const entry = await this.older(file, { head, id }, { withContent: false, signal });
+      return entry && versionIdText(blockOf(entry.value));
+    } catch (thrown) {
+      const reason = `its version cannot be read: ${QuorumError.from(thrown).message}`;
+      throw errorOfOutcome({ kind: "unknown", reason }, `${file.bucket.name}/${file.path}`);
+    }
   }
 
   /** A version or a delete marker, current or older. */

@@ -110,7 +110,7 @@ export class VersionCalls {
 
   async #change(request: ChangeVersionRequest, scope: CallScope): Promise<ChangeVersionResponse> {
     const { bucket, call, signal } = scope;
-    const { changes, random } = this.#options;
+    const { changes, history, random } = this.#options;
     const params = parseMutation(request.mutation, random);
     call.requestId = params.requestId;
     const change = changeOf(request, bucket, changes.lockOfNewVersion(bucket));
@@ -122,7 +122,9 @@ export class VersionCalls {
         : await this.#changeUnversioned(file, change, signal);
       const vote = voteOf(bucket, changed.place, changed.acknowledged);
       const deleteMarker = blockOf(changed.target).isMarker ?? false;
-      return { file: changedInfo(request, { bucket, change, changed }), vote, deleteMarker, revision: changed.version };
+      const info = changedInfo(request, change, changed);
+      if (change.kind === "restore") info.versionId = await history.idOfCreated(file, changed, signal);
+      return { file: info, vote, deleteMarker, revision: changed.version };
     } catch (thrown) {
       throw withRequestId(QuorumError.from(thrown), params.requestId);
     }
@@ -193,11 +195,6 @@ export function subjectOf({ $case, value }: VersionOperation): OperationSubject 
   return { kind, bucket, path: value.path, mayHaveRun: value.mutation?.mayHaveRun };
 }
 
-/** The id of the version that a put, delete or restore created with this counter. */
-export function newVersionId({ versioning }: BucketView, counter: number): string {
-  return versioning === "enabled" ? String(counter) : "null";
-}
-
 /** @throws QuorumError `invalid_argument` unless the bucket has Object Lock */
 export function checkLockable<Lock>(bucket: BucketView, lock: Lock): Lock {
   if (bucket.objectLock) return lock;
@@ -243,18 +240,15 @@ function amendmentOf({ attributes, retention, legalHold }: AmendVersion, bucket:
 /** Describes the version that a restore created, a purge removed, or an amendment changed. */
 function changedInfo(
   { path, versionId }: ChangeVersionRequest,
-  {
-    bucket,
-    change,
-    changed,
-  }: { readonly bucket: BucketView; readonly change: TargetedChange; readonly changed: VersionChangeResult },
+  change: TargetedChange,
+  changed: VersionChangeResult,
 ): FileInfo {
   const { value: head, version, target } = changed;
   const block = blockOf(head);
   if (change.kind === "restore") {
     if (block.id === version) return versionInfo(path, head, { isEntry: false });
     // An earlier attempt made the restore, and the file has changed since, so only the version's number is known.
-    return FileInfo.fromPartial({ path, version, versionId: newVersionId(bucket, version) });
+    return FileInfo.fromPartial({ path, version });
   }
   if (!target) return FileInfo.fromPartial({ path, version, versionId: versionId || undefined });
   if (change.kind === "purge") return versionInfo(path, target, { isEntry: true });
