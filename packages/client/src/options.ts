@@ -190,7 +190,7 @@ export interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepO
 export interface SetAttributesOptions extends OperationOptions, ConditionOptions {
   /**
    * In a versioned bucket, changes this version in place instead of making a new one. Conditions apply to the current
-   * one.
+   * one. While the version is locked, only `s3:tags` and `s3:acl` can change.
    */
   readonly versionId?: string;
 }

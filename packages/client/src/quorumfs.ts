@@ -234,7 +234,9 @@ export interface QuorumFs extends AsyncDisposable {
 
   /**
    * Changes the retention or the legal hold of a version, in a bucket with Object Lock. A retention that has not ended
-   * can only be extended in the same mode, unless it is in governance mode and `bypassGovernance` is set.
+   * can only be extended in the same mode, unless it is in governance mode and `bypassGovernance` is set. It can end
+   * at most 100 years from now. For a key that may neither read nor list the file, the result's size, etag, time and
+   * attributes are empty.
    *
    * @throws QuorumError `permission_denied` with `details.locked`; `invalid_argument` if the bucket has no Object Lock;
    *   otherwise the same errors as {@link restore}

@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import type { BucketInfo, BucketSettings, FileLock, QuorumFs } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
+import { QuorumError, retentionMsMax } from "@quorumfs/core";
 import { dateOf } from "./adapters/host.js";
 import type { Entry } from "./format.js";
 import type { ListedFile } from "./listing.js";
@@ -87,11 +87,17 @@ export async function addMarkerIfAbsent(
   }
 }
 
+/** How far the clocks of the DataNodes may be behind ours. */
+const clockLeewayMs = 3_600_000;
+
 /**
  * The lock to restore. Omits a retention that has ended or is about to, because the cluster accepts only future ones.
+ * Shortens one that is longer than the cluster accepts.
  */
 export function lockOf({ retention, legalHold }: Entry, { clock, call }: BackupRun): Partial<FileLock> | undefined {
   const savedRetention = retention && { mode: retention.mode, until: dateOf(retention.until) };
+  const latestMs = clock.wallMs() + retentionMsMax - clockLeewayMs;
+  if (savedRetention && savedRetention.until.getTime() > latestMs) savedRetention.until.setTime(latestMs);
   const isRetained = savedRetention !== undefined && savedRetention.until.getTime() > clock.wallMs() + call.timeoutMs;
   return isRetained || legalHold
     ? { ...(isRetained && { retention: savedRetention }), ...(legalHold && { legalHold }) }

@@ -28,6 +28,15 @@ interface Versioned {
 
 const periodsMax = { days: 36_500, years: 100 };
 
+/** How far ahead a retention may end: 100 years. A later end is a mistake, which compliance mode would make final. */
+export const retentionMsMax = 36_525 * 86_400_000;
+
+/** @throws QuorumError `invalid_argument` */
+export function checkRetentionEnd(untilMs: number, wallMs: number): void {
+  if (untilMs <= wallMs + retentionMsMax) return;
+  throw invalidArgument("a retention can last at most 100 years; check that milliseconds were not taken for seconds");
+}
+
 /** @throws QuorumError `invalid_argument` */
 export function checkObjectLock(lock: unknown): void {
   const { defaultRetention, ...others } = fieldsOf(lock);

@@ -15,6 +15,7 @@ import {
   withBlock,
   withoutBlock,
 } from "./block.js";
+import { changesOnlyTagsAndAcl } from "./locked-attributes.js";
 
 /** A version as users name it; `current` is whichever is the newest. */
 export type VersionName = number | "null" | "current";
@@ -208,10 +209,12 @@ function amend(history: History, target: Value, change: Amendment): ChangePlan {
   const { head, certainMs } = history;
   const { id, lock: oldLock = {} } = blockOf(target);
   const retention = change.retention === "none" ? undefined : (change.retention ?? oldLock.retention);
-  if (
-    isRetained(oldLock.retention, { certainMs, bypass: change.bypass }) &&
-    !isExtension(retention, oldLock.retention)
-  ) {
+  const isUnderRetention = isRetained(oldLock.retention, { certainMs, bypass: change.bypass });
+  const changesMetadata = change.attributes && !changesOnlyTagsAndAcl(target, change.attributes);
+  if (changesMetadata && (isUnderRetention || oldLock.legalHold)) {
+    return refusalPlan(history, { kind: "locked", lock: oldLock });
+  }
+  if (isUnderRetention && !isExtension(retention, oldLock.retention)) {
     return refusalPlan(history, { kind: "locked", lock: { retention: oldLock.retention } });
   }
   assert(head !== undefined, "a file with a version has a head");

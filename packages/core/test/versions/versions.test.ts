@@ -102,3 +102,23 @@ test("a purge missing from a full list of recent requests may have run, even if 
   const ring = Array.from({ length: 8 }, (_, index) => ({ requestId: new Uint8Array(16), counter: 20 + index }));
   expect(mayBeForgotten({ value: { ...live({ id: 5, revision: 27 }), ring }, erased: 0, lowest: 10 })).toBe(true);
 });
+
+describe.each([
+  ["a retention", { retention: { mode: "compliance", untilMs: 101 } }],
+  ["a legal hold", { legalHold: true }],
+])("under %s", (_, lock) => {
+  const facts = (etag) => JSON.stringify({ of: "0".repeat(16), etag });
+  const attributes = withBlock([["owner", "ada"]], { id: 5, revision: 5, lock });
+  const head = { ...live({ id: 5 }), etag: new Uint8Array(32), attributes };
+
+  test.each([
+    ["an attribute cannot be removed", {}, "locked"],
+    ["an attribute cannot be added", { owner: "ada", more: "" }, "locked"],
+    ["the ETag cannot change", { owner: "ada", "s3:content": facts("other") }, "locked"],
+    ["the derived ETag can be stored", { owner: "ada", "s3:content": facts(`${"0".repeat(32)}-1`) }, undefined],
+    ["tags and ACL can change", { owner: "ada", "s3:tags": "a=b", "s3:acl": "public-read" }, undefined],
+  ])("%s", (_name, after, refusal) => {
+    const change = { kind: "amend", version: 5, attributes: new Map(Object.entries(after)), bypass: true };
+    expect(plan(change, { head, target: head }).refusal?.kind).toBe(refusal);
+  });
+});

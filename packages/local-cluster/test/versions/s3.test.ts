@@ -288,3 +288,27 @@ describe("in a bucket with Object Lock", () => {
     await s3("DeleteObject", version);
   });
 });
+
+test("a locked version keeps its metadata and its ETag, but can be tagged", async () => {
+  const held = { Bucket: "vault", Body: "x", Metadata: { owner: "ada" }, ObjectLockLegalHoldStatus: "ON" };
+  await s3("PutObject", { ...held, Key: "by-s3" });
+  await fs.put("vault/by-sdk", "x", { attributes: { owner: "ada" }, lock: { legalHold: true } });
+  for (const Key of ["by-s3", "by-sdk"]) {
+    const object = { Bucket: "vault", Key };
+    const { ETag, Metadata, VersionId: versionId } = await s3("HeadObject", object);
+    await expect(fs.setAttributes(`vault/${Key}`, {}, { versionId })).rejects.toThrow("only its tags and its ACL");
+    await s3("PutObjectTagging", { ...object, Tagging: { TagSet: [{ Key: "a", Value: "b" }] } });
+    await s3("PutObjectAcl", { ...object, ACL: "public-read" });
+    expect(await s3("HeadObject", object)).toMatchObject({ ETag, Metadata, VersionId: versionId });
+  }
+});
+
+test("a retention of more than 100 years is refused", async () => {
+  const years = (count) => ({ mode: "compliance", until: new Date(Date.now() + count * 365 * 86_400_000) });
+  await fs.put("vault/long", "x", { lock: { retention: years(100) } });
+  await expect(fs.put("vault/long", "x", { lock: { retention: years(101) } })).rejects.toThrow("at most 100 years");
+  await expect(fs.lock("vault/long", { retention: years(56_000) })).rejects.toThrow("at most 100 years");
+  const lock = { ObjectLockMode: "COMPLIANCE", ObjectLockRetainUntilDate: years(101).until };
+  const upload = s3("CreateMultipartUpload", { Bucket: "vault", Key: "long", ...lock });
+  await expect(upload).rejects.toMatchObject({ name: "InvalidArgument" });
+});

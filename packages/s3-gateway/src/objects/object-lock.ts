@@ -3,7 +3,7 @@
  * trust gateways, so the caller's rights are checked here.
  */
 import type { FileInfo } from "@quorumfs/client";
-import { isAllowed } from "@quorumfs/core";
+import { isAllowed, retentionMsMax } from "@quorumfs/core";
 import { requireKeyRight } from "../auth/authorize.js";
 import { documentBytesMax, requireOnlyChildren } from "../buckets/settings-operations.js";
 import { isoDateOf } from "../http/adapters/http-date.js";
@@ -46,7 +46,7 @@ export function lockHeaders({ lock }: FileInfo): AnswerHeaders | undefined {
   return (
     lock && {
       [modeHeader]: lock.retention?.mode.toUpperCase(),
-      [untilHeader]: lock.retention?.until.toISOString(),
+      [untilHeader]: lock.retention && untilText(lock.retention.until),
       [holdHeader]: lock.legalHold ? "ON" : undefined,
     }
   );
@@ -67,7 +67,7 @@ export async function getObjectRetention(call: Call): Promise<Answer> {
   if (!mode || !until) {
     throw new S3Error("NoSuchObjectLockConfiguration", "The specified object does not have a retention.");
   }
-  const body = xmlDocument("Retention", text("Mode", mode.toUpperCase()), text("RetainUntilDate", until.toISOString()));
+  const body = xmlDocument("Retention", text("Mode", mode.toUpperCase()), text("RetainUntilDate", untilText(until)));
   return { status: 200, headers: versionHeaders(file), body };
 }
 
@@ -125,8 +125,15 @@ function retentionOf(
   if (!mode) throw invalid("A retention needs the mode GOVERNANCE or COMPLIANCE.");
   const until = isoDateOf(given.until ?? "");
   if (!until) throw invalid("A retention needs a retain-until date in ISO 8601 format.");
-  if (until.getTime() > call.context.clock.wallMs()) return { mode, until };
+  const lastsMs = until.getTime() - call.context.clock.wallMs();
+  if (lastsMs > retentionMsMax) throw new S3Error("InvalidArgument", "A retention can last at most 100 years.");
+  if (lastsMs > 0) return { mode, until };
   throw new S3Error("InvalidArgument", "The retain until date must be in the future.");
+}
+
+/** Release 0.2.0 accepted any end. The AWS SDKs cannot read an object whose year has more than four digits. */
+function untilText(until: Retention["until"]): string {
+  return until.getUTCFullYear() > 9999 ? "9999-12-31T00:00:00.000Z" : until.toISOString();
 }
 
 function isHeld(status: string | undefined, invalid: (fault: string) => S3Error): boolean {

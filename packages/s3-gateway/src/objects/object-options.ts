@@ -3,7 +3,7 @@
  * value.
  */
 import type { FileInfo } from "@quorumfs/client";
-import { isPublicAcl, type PublicAcl } from "@quorumfs/core";
+import { isPublicAcl, type PublicAcl, s3AclAttribute } from "@quorumfs/core";
 import type { AnswerHeaders } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
@@ -14,7 +14,6 @@ import { checkStorageClass, classAttributeOf, storageClassOf } from "./storage-c
 type Attributes = FileInfo["attributes"];
 type HasAttributes = Pick<FileInfo, "attributes">;
 
-const aclAttribute = `${reservedPrefix}acl`;
 export const encryptionAttribute = `${reservedPrefix}encryption`;
 export const encryptionHeader = "x-amz-server-side-encryption";
 
@@ -45,7 +44,7 @@ export async function optionAttributes(
     await (isPubliclyWritable ? checkNotBlocked(call) : checkMayPublish(call, { key, identity }));
   }
   return {
-    ...(isPublicAcl(acl) && { [aclAttribute]: acl }),
+    ...(isPublicAcl(acl) && { [s3AclAttribute]: acl }),
     ...classAttributeOf(storageClass),
     ...(encryption !== undefined && { [encryptionAttribute]: encryption }),
   };
@@ -79,13 +78,13 @@ async function checkNotBlocked(call: Call): Promise<void> {
 
 /** @returns undefined if the object is private */
 export function aclOf({ attributes }: HasAttributes): PublicAcl | undefined {
-  const acl = attributes[aclAttribute];
+  const acl = attributes[s3AclAttribute];
   return isPublicAcl(acl) ? acl : undefined;
 }
 
 export function withAcl(attributes: Attributes, acl: PublicAcl | undefined): Attributes {
-  const { [aclAttribute]: _replaced, ...others } = attributes;
-  return acl === undefined ? others : { ...others, [aclAttribute]: acl };
+  const { [s3AclAttribute]: _replaced, ...others } = attributes;
+  return acl === undefined ? others : { ...others, [s3AclAttribute]: acl };
 }
 
 /** The storage class and encryption headers, for responses to both reads and writes. */

@@ -6,12 +6,14 @@ import {
   duplexRoute,
   invalidArgument,
   type Log,
+  mayAccess,
   QuorumError,
   type Route,
   type Tracer,
   unaryRoute,
 } from "@quorumfs/core";
 import {
+  type ChangeVersionRequest,
   type ChangeVersionResponse,
   type DeleteRequest,
   type DeleteResponse,
@@ -87,7 +89,9 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
     unaryRoute(service.delete, (value, context) => runUnary(unaryDeps, { $case: "delete", value }, context)),
     unaryRoute(service.list, (value, context) => runUnary(unaryDeps, { $case: "list", value }, context)),
     unaryRoute(service.readVersion, (value, context) => checkAndRunUnary({ $case: "readVersion", value }, context)),
-    unaryRoute(service.changeVersion, (value, context) => checkAndRunUnary({ $case: "changeVersion", value }, context)),
+    unaryRoute(service.changeVersion, async (value, context) =>
+      visibleTo(context, value, await checkAndRunUnary({ $case: "changeVersion", value }, context)),
+    ),
     unaryRoute(service.listVersions, (value, context) => checkAndRunUnary({ $case: "listVersions", value }, context)),
     duplexRoute(service.session, (stream: Duplex<SessionResponse, SessionRequest>, call) => {
       const { signal } = call;
@@ -102,7 +106,7 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
         dispatch: (request, reply, lane) => {
           if (request.operation) requireAccess(audit, auditedCaller, call, request.operation);
           if (shouldDecline(request)) reply({ id: request.id, result: undefined, trace: undefined, declined: true });
-          else dispatch(sessionDeps, auditedCaller, request, reply, lane);
+          else dispatch(sessionDeps, auditedCaller, request, replyTo(call, request, reply), lane);
         },
         refuse: ({ id, operation }, error) => ({
           id,
@@ -142,6 +146,29 @@ function requireAccess(
   }
 }
 
+/** A caller that may neither read nor list a version learns only its id and its lock by changing it. */
+function visibleTo(
+  { principal }: CallContext,
+  { bucket, path }: ChangeVersionRequest,
+  response: ChangeVersionResponse,
+): ChangeVersionResponse {
+  const maySee = (["read", "list"] as const).some((right) => mayAccess(principal, { right, bucket, path }));
+  if (maySee || !response.file) return response;
+  return { ...response, file: { ...response.file, size: 0, etag: noBytes, modifiedAtMs: 0, attributes: new Map() } };
+}
+
+type Reply = (response: FileResponse) => void;
+
+/** Applies {@link visibleTo} within a session. */
+function replyTo(call: CallContext, { operation }: FileRequest, reply: Reply): Reply {
+  if (operation?.$case !== "changeVersion") return reply;
+  return (response) => {
+    const { result } = response;
+    if (result?.$case !== "changeVersion") return reply(response);
+    reply({ ...response, result: { ...result, value: visibleTo(call, operation.value, result.value) } });
+  };
+}
+
 /** The caller, and the dispatcher that runs its operations. */
 interface OperationDeps {
   readonly dispatcher: FileDispatcher;
@@ -155,7 +182,7 @@ function dispatch(
   deps: OperationDeps,
   auditedCaller: AuditedCaller,
   request: FileRequest,
-  reply: (response: FileResponse) => void,
+  reply: Reply,
   lane: LaneCaller,
 ): void {
   const { dispatcher, audit, tracer, caller } = deps;

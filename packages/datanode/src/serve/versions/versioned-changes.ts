@@ -13,6 +13,7 @@ import {
   CancelSource,
   type ChangePlan,
   type ChangeRefusal,
+  checkRetentionEnd,
   clearPending,
   type Clock,
   conditionHolds,
@@ -132,6 +133,8 @@ export class VersionedChanges {
 
   /** @throws QuorumError as a put; `not_found`; `permission_denied` if the version is locked */
   async change(request: ChangeRequest, signal: CancelSignal): Promise<VersionChangeResult> {
+    const retention = requestedRetention(request.change);
+    if (retention) checkRetentionEnd(retention.untilMs, this.#options.clock.wallMs());
     const run: RunningChange = { ...request, signal };
     try {
       return await this.#queues.run(nameOf(run.bucket.id, run.path), () => this.#change(run));
@@ -316,6 +319,11 @@ async function asPreparatoryRound<Result>(round: Promise<Result>): Promise<Resul
   }
 }
 
+function requestedRetention(change: VersionChange): VersionLock["retention"] {
+  if (change.kind === "put") return change.lock?.retention;
+  return change.kind === "amend" && change.retention !== "none" ? change.retention : undefined;
+}
+
 /** `current` and `null` may stand for another version now than when an earlier attempt made the change. */
 function targetOfEarlierAttempt(
   change: VersionChange,
@@ -349,7 +357,8 @@ function refusalError(
     case "marker":
       return deleteMarkerError(file, refusal.marker);
     case "locked": {
-      const message = `${targetVersion === undefined ? "" : `version ${targetVersion} of `}${file} ${lockText(refusal.lock)}`;
+      const advice = change.kind === "amend" && change.attributes ? "; only its tags and its ACL can change" : "";
+      const message = `${targetVersion === undefined ? "" : `version ${targetVersion} of `}${file} ${lockText(refusal.lock)}${advice}`;
       return new QuorumError({ code: "permission_denied", message, details: { locked: true } });
     }
   }
