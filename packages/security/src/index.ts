@@ -44,5 +44,6 @@ export { ClusterSecret } from "./credentials/cluster-secret.js";
 export { dayKeyOf, dayOf, signingKeyFor } from "./credentials/day-keys.js";
 export { formatLogin, type Login, parseLogin } from "./credentials/login.js";
 export { Callers, type CallersOptions, gatewayKeyName, type KeyLookup } from "./permissions/callers.js";
+export { ContentProof } from "./permissions/content-proof.js";
 export { Guard, type OnRefused } from "./permissions/guard.js";
 export { requireFileAccess } from "./permissions/route-permissions.js";

@@ -13,4 +13,6 @@ export interface UploadedPart {
    * valid.
    */
   readonly chunks: string;
+  /** Lets a key that may only write complete the upload. Only parts of up to 128 KiB or above 256 MiB have one. */
+  readonly proof?: string;
 }

@@ -22,6 +22,7 @@ export interface ChunkInventory {
  * @param ranges of one upload, at most {@link inventoryChunksMax} chunks
  * @param options.renew whether to extend the lease of the stored chunks
  * @param options.forVote count only chunks that a new version may reference; default: all stored chunks
+ * @throws QuorumError `permission_denied` if all that answer refuse the caller
  */
 export async function fetchInventory(
   context: TransferContext,
@@ -32,6 +33,7 @@ export async function fetchInventory(
   const { renew, forVote = false, signal } = options;
   const request = { owner: { ...owner }, ranges: [...ranges], renew, forVote };
   const unreachable: NodeFailure[] = [];
+  const refusals: QuorumError[] = [];
   const answers = new Map<number, readonly ChunkState[]>();
   const call = signal ? { timeoutMs: callTimeoutMs, signal } : { timeoutMs: callTimeoutMs };
   const requests = [...context.dataNodes.targets].map(async ([node, { bulk }]) => {
@@ -39,10 +41,13 @@ export async function fetchInventory(
       const { chunks } = await bulk.channel.unary(ChunkServiceService.statChunks, request, call);
       answers.set(node, chunks);
     } catch (thrown) {
-      unreachable.push({ node, reason: QuorumError.from(thrown).message });
+      const error = QuorumError.from(thrown);
+      if (error.code === "permission_denied") refusals.push(error);
+      unreachable.push({ node, reason: error.message });
     }
   });
   await Promise.all(requests);
+  if (answers.size === 0 && refusals[0]) throw refusals[0];
   const positions = positionsOf(ranges);
   return {
     unreachable,

@@ -6,6 +6,8 @@ import type { TransferContext } from "./transfer-context.js";
 export interface ChunkOwner {
   readonly bucket: number;
   readonly path: string;
+  /** For reading back one small chunk without the `read` right; see `ContentProof`. */
+  readonly contentProof?: string | undefined;
 }
 
 // The caller may learn of a new bucket from the SuperNode before this client's view has it.

@@ -92,7 +92,13 @@ async function repairBatch(
     if (underReplicated.length === 0) return round > 1;
     const lostChunk = underReplicated.find(({ isLost }) => isLost);
     if (!lostChunk) {
-      await replicateChunks(context, upload, underReplicated);
+      await replicateChunks(context, upload, underReplicated).catch((cause: unknown) => {
+        const { code, details } = QuorumError.from(cause);
+        if (code !== "permission_denied" || details.quotaExceeded) throw cause;
+        // The caller may write, since it has just renewed the lease.
+        const message = `chunks of ${upload.options.name} have lost a copy, and this key may not read the others; send them again`;
+        throw new QuorumError({ code: "unavailable", message, cause });
+      });
       return true;
     }
     // Nodes that did not answer may have it, and may be back soon.

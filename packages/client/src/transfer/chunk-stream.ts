@@ -51,6 +51,7 @@ export class ChunkStream {
     const length = span.end - span.offset;
     this.#stream.write({
       owner: { bucket: owner.bucket, path: owner.path },
+      contentProof: owner.contentProof,
       upload,
       index,
       offset: span.offset,

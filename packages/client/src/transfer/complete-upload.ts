@@ -16,7 +16,7 @@ import type { UploadedPart } from "../model/uploaded-part.js";
 import { repairChunks } from "./chunk-repair.js";
 import { commit } from "./commit.js";
 import { attributesToCommit, type CheckedPutOptions, putBytes } from "./file-put.js";
-import { readExtents, extentsOfParts, lostPartError } from "./part-extents.js";
+import { readParts, extentsOfParts, lostPartError } from "./part-extents.js";
 import { type PartScope, uploadOf } from "./part-scope.js";
 import type { TransferContext } from "./transfer-context.js";
 
@@ -33,7 +33,7 @@ export async function completeUpload(
   const extents = await extentsOfParts(context, scope, parts);
   const size = extentsBytes(extents);
   if (size <= inlineBytesMax) {
-    return putBytes(context.calls, scope.name, await readExtents(context, scope, extents), call);
+    return putBytes(context.calls, scope.name, await readParts(context, scope, parts), call);
   }
   const etag = etagOfParts(parts);
   const attributes = attributesToCommit(call, { size, etag });

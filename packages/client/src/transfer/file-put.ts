@@ -215,6 +215,8 @@ export async function precheckCondition(
   if (!test) return;
   const { timeoutMs, signal } = options;
   const file = await statIfExists(context, name, signal ? { timeoutMs, signal } : { timeoutMs });
+  // A key that may only write leaves the condition to the vote.
+  if (file === "refused") return;
   const conditionError = (unmetCondition: CoreCondition): QuorumError =>
     conditionFailed({ file: name, condition: unmetCondition, currentVersion: file?.version ?? 0 });
   switch (test.$case) {
@@ -234,11 +236,12 @@ async function statIfExists(
   context: TransferContext,
   name: string,
   options: { readonly timeoutMs: number; readonly signal?: AbortSignal },
-): Promise<FileInfo | undefined> {
+): Promise<FileInfo | "refused" | undefined> {
   try {
     return (await context.calls.stat(name, options)).file;
   } catch (thrown) {
     if (thrown instanceof QuorumError && thrown.code === "not_found") return undefined;
+    if (thrown instanceof QuorumError && thrown.code === "permission_denied") return "refused";
     throw thrown;
   }
 }

@@ -18,12 +18,13 @@ export function checkParts(name: string, parts: readonly UploadedPart[]): readon
   }
   const seen = new Set<number>();
   let total = 0;
-  for (const { number, size, etag, chunks } of parts) {
+  for (const { number, size, etag, chunks, proof = "" } of parts) {
     checkPartNumber(number);
     if (seen.has(number)) throw invalidArgument(`part ${number} was given twice`);
     seen.add(number);
     const isValidSize = Number.isSafeInteger(size) && size >= 0 && size <= partBytesMax;
-    if (!isValidSize || typeof chunks !== "string" || !/^[0-9a-f]{64}$/.test(etag)) throw alteredPartError(number);
+    if (!isValidSize || typeof chunks !== "string" || typeof proof !== "string" || !/^[0-9a-f]{64}$/.test(etag))
+      throw alteredPartError(number);
     total += size;
   }
   if (total <= fileBytesMax) return parts;

@@ -1,12 +1,12 @@
-import { type Extent, extentsBytes, invalidArgument, QuorumError } from "@quorumfs/core";
+import { type Extent, extentBytes, invalidArgument, QuorumError } from "@quorumfs/core";
 import type { UploadedPart } from "../model/uploaded-part.js";
 import { readChunks } from "./append-base.js";
 import { chunksOfPart } from "./part-chunks.js";
 import type { PartScope } from "./part-scope.js";
 import type { TransferContext } from "./transfer-context.js";
 
-// How many checksum lists are fetched at once; each takes a few KiB.
-const listsAtOnce = 16;
+// How many checksum lists or small parts are fetched at once; each takes a few KiB.
+const readsAtOnce = 16;
 
 /** The extents of the parts, in order; empty parts have none. */
 export async function extentsOfParts(
@@ -14,12 +14,32 @@ export async function extentsOfParts(
   scope: PartScope,
   parts: readonly UploadedPart[],
 ): Promise<readonly Extent[]> {
-  const extents: (Extent | undefined)[] = [];
-  for (let at = 0; at < parts.length; at += listsAtOnce) {
-    const batch = parts.slice(at, at + listsAtOnce).map((part) => extentOf(context, scope, part));
-    extents.push(...(await Promise.all(batch)));
+  return mapParts(parts, (part) => extentOf(context, scope, part));
+}
+
+/** The content of small parts. @throws QuorumError `invalid_argument` if one is not stored any more */
+export async function readParts(
+  context: TransferContext,
+  scope: PartScope,
+  parts: readonly UploadedPart[],
+): Promise<Uint8Array> {
+  const contents = await mapParts(parts, async (part) => {
+    const extent = await extentOf(context, scope, part);
+    return extent && readBack(context, scope, part, extent);
+  });
+  return Buffer.concat(contents);
+}
+
+/** Leaves out undefined results. */
+async function mapParts<Result>(
+  parts: readonly UploadedPart[],
+  map: (part: UploadedPart) => Promise<Result | undefined>,
+): Promise<Result[]> {
+  const results: (Result | undefined)[] = [];
+  for (let at = 0; at < parts.length; at += readsAtOnce) {
+    results.push(...(await Promise.all(parts.slice(at, at + readsAtOnce).map(map))));
   }
-  return extents.filter((extent) => extent !== undefined);
+  return results.filter((result) => result !== undefined);
 }
 
 async function extentOf(context: TransferContext, scope: PartScope, part: UploadedPart): Promise<Extent | undefined> {
@@ -30,18 +50,20 @@ async function extentOf(context: TransferContext, scope: PartScope, part: Upload
     case "inline":
       return chunks.extent;
     case "separate":
-      return chunks.toExtent(await readExtents(context, scope, [chunks.list]));
+      return chunks.toExtent(await readBack(context, scope, part, chunks.list));
   }
 }
 
-/** Reads small content into memory. @throws QuorumError `invalid_argument` if it is not stored any more */
-export async function readExtents(
+/** Reads a small chunk of a part into memory. @throws QuorumError `invalid_argument` if it is not stored any more */
+async function readBack(
   context: TransferContext,
   scope: PartScope,
-  extents: readonly Extent[],
+  { proof }: UploadedPart,
+  extent: Extent,
 ): Promise<Uint8Array> {
   const pieces: Uint8Array[] = [];
-  const source = { extents, offset: 0, length: extentsBytes(extents), owner: scope.owner };
+  const owner = { ...scope.owner, contentProof: proof };
+  const source = { extents: [extent], offset: 0, length: extentBytes(extent), owner };
   try {
     await readChunks(context, scope, source, async (next) => {
       for (let piece = await next(); piece; piece = await next()) pieces.push(piece);

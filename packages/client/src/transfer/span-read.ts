@@ -13,6 +13,8 @@ import type { TransferContext } from "./transfer-context.js";
 
 // After this many rounds in which all replicas lack the chunk, it counts as lost.
 const missingRoundsMax = 3;
+// A refusal is final after this many rounds, about half a second. Until then, a new key may be on its way to the nodes.
+const refusedRoundsMax = 5;
 // After this long without bytes, another replica is asked as well, and the first to answer wins. No request is
 // cancelled for stalling, since our own link may be slow; for the same reason the delay doubles for each further
 // replica.
@@ -197,6 +199,8 @@ export class SpanRead {
 
   #nextRound(): void {
     const { clock, random } = this.#context;
+    const refusal = this.#round > refusedRoundsMax ? this.#refusal : undefined;
+    if (refusal) return this.#fail(refusal);
     if (this.#round > missingRoundsMax && this.#isMissingEverywhere) return this.#fail(this.#giveUpError());
     this.#tried = [];
     this.#cancelTimer?.();
@@ -261,6 +265,13 @@ export class SpanRead {
     this.#tried = [...this.#streams].map(({ peer }) => peer.id);
     const target = this.#pickTarget();
     if (target) this.#open(target);
+  }
+
+  /** A replica's refusal of the caller, unless another one has admitted the caller and is only busy. */
+  get #refusal(): QuorumError | undefined {
+    const errors = [...this.#failures.values()];
+    if (errors.some(({ code }) => code === "resource_exhausted")) return undefined;
+    return errors.find(({ code }) => code === "permission_denied");
   }
 
   get #isMissingEverywhere(): boolean {

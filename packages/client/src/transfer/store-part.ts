@@ -1,5 +1,6 @@
 /** Stores the content of one part as chunks of its upload. */
 import { type Extent, QuorumError } from "@quorumfs/core";
+import { ContentProof } from "@quorumfs/security";
 import { toHex } from "../model/hex.js";
 import type { UploadedPart } from "../model/uploaded-part.js";
 import type { ContentReader } from "./content-reader.js";
@@ -21,11 +22,17 @@ export async function storePart(
   const hash = incrementalSha256();
   const first = firstIndexOf(number, context.random);
   let contentFailed = false;
-  const next = withSizeLimit(reader, number, () => (contentFailed = true));
+  const contentProof = new ContentProof();
+  const next = withProof(
+    withSizeLimit(reader, number, () => (contentFailed = true)),
+    contentProof,
+  );
   try {
     const { extent, size } = await uploadContent(upload, next, { first, hash, size: reader.size });
-    const list = await storeChecksumList(upload, extent);
-    return { number, size, etag: toHex(hash.digest()), chunks: describeChunks(extent, list) };
+    const listProof = new ContentProof();
+    const list = await storeChecksumList(upload, extent, listProof);
+    const proof = contentProof.text ?? listProof.text;
+    return { number, size, etag: toHex(hash.digest()), chunks: describeChunks(extent, list), ...(proof && { proof }) };
   } catch (thrown) {
     const error = QuorumError.from(thrown);
     if (contentFailed || error.code !== "invalid_argument") throw error;
@@ -35,12 +42,25 @@ export async function storePart(
   }
 }
 
-async function storeChecksumList(upload: Upload, extent: Extent | undefined): Promise<Extent | undefined> {
+async function storeChecksumList(
+  upload: Upload,
+  extent: Extent | undefined,
+  proof: ContentProof,
+): Promise<Extent | undefined> {
   const list = extent && checksumListOf(extent);
   if (!list) return undefined;
+  proof.add(list);
   const pieces = [list];
   const first = extent.first + extent.checksums.length;
   return (await uploadContent(upload, async () => pieces.shift(), { first, size: list.length })).extent;
+}
+
+function withProof(next: NextPiece, proof: ContentProof): NextPiece {
+  return async () => {
+    const piece = await next();
+    if (piece) proof.add(piece);
+    return piece;
+  };
 }
 
 /** @param onError called if the failure is caused by the content */

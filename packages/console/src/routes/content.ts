@@ -171,9 +171,12 @@ async function precheck(client: QuorumFs, name: string, condition: Condition, si
     (thrown: unknown) => {
       const error = QuorumError.from(thrown);
       if (error.code === "not_found") return 0;
+      if (error.code === "permission_denied") return undefined;
       throw error;
     },
   );
+  // A key that may only write leaves the condition to the put.
+  if (currentVersion === undefined) return;
   const conditionHolds = condition.kind === "version" ? currentVersion === condition.version : currentVersion === 0;
   if (conditionHolds) return;
   throw new QuorumError({

@@ -35,6 +35,7 @@ import {
   type WriteChunkRequest,
   type WriteChunkResponse,
 } from "@quorumfs/proto";
+import { ContentProof } from "@quorumfs/security";
 import { checkQuota } from "../../cluster/quota.js";
 import type { ChunkTraffic } from "../../observe/chunk-traffic.js";
 import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
@@ -57,7 +58,7 @@ import type { ChunkFetch } from "../large-files/fetch/chunk-fetch.js";
 import type { ChunkAssembler } from "../coding/chunk-assembler.js";
 import type { PiecePeers } from "../coding/piece-peers.js";
 import { matchesContent } from "../coding/piece-search.js";
-import type { ChunkContent, ChunkWrite } from "../../store/chunks/chunk.js";
+import type { ChunkContent, ChunkWrite, StoredPiece } from "../../store/chunks/chunk.js";
 import { ChunkExchange } from "./chunk-exchange.js";
 
 /**
@@ -183,17 +184,32 @@ class ChunkService {
   #sourceOf(request: ReadChunkRequest, call: CallContext): ReadSource {
     const { store, assembler, context } = this.#options;
     const key = chunkKeyFromWire(request);
-    this.#requireAnyRight(call, key.owner, ["read"]);
+    const { contentProof } = request;
+    this.#requireAnyRight(call, key.owner, contentProof ? ["read", "write"] : ["read"]);
     // `stored` asks for a piece as this node stores it. Nothing is assembled from other nodes.
     if (request.stored) requireNode(call, context);
     const mayAssemble = !request.stored && !key.shard && context.bucket(key.owner.bucket)?.store !== undefined;
-    return {
-      reads: request.stored ? this.#pieceReads : this.#reads,
-      read: (pieceBytes) =>
-        mayAssemble
-          ? assembler.read(key, request, { pieceBytes, signal: call.signal })
-          : store.read(key, request, pieceBytes),
-    };
+    const read: ReadSource["read"] = (pieceBytes) =>
+      mayAssemble
+        ? assembler.read(key, request, { pieceBytes, signal: call.signal })
+        : store.read(key, request, pieceBytes);
+    const reads = request.stored ? this.#pieceReads : this.#reads;
+    if (!contentProof || this.#hasAnyRight(call, key.owner, ["read"])) return { reads, read };
+    return { reads, read: (pieceBytes) => this.#readIfProved({ key, contentProof, call }, () => read(pieceBytes)) };
+  }
+
+  async *#readIfProved(
+    { key, contentProof, call }: { readonly key: ChunkKey; readonly contentProof: string; readonly call: CallContext },
+    read: () => AsyncIterable<StoredPiece>,
+  ): AsyncGenerator<StoredPiece, void, undefined> {
+    const proof = new ContentProof();
+    for await (const piece of this.#options.store.read(key, { offset: 0, length: 0 })) {
+      const isSmall = proof.add(piece.data);
+      piece.release?.();
+      if (!isSmall) break;
+    }
+    if (!proof.matches(contentProof)) this.#requireAnyRight(call, key.owner, ["read"]);
+    yield* read();
   }
 
   async findPieces({ chunks, withBlocks, review }: FindPiecesRequest, call: CallContext): Promise<FindPiecesResponse> {
@@ -270,16 +286,20 @@ class ChunkService {
     return this.#options.store.abortUpload(file, uploadFromWire(upload));
   }
 
-  #requireAnyRight(call: CallContext, { bucket, path }: FileOwner, rights: readonly Right[]): void {
-    const { principal } = call;
-    if (principal?.kind === "trusted" || principal?.kind === "datanode") return;
+  #hasAnyRight({ principal }: CallContext, { bucket, path }: FileOwner, rights: readonly Right[]): boolean {
+    if (principal?.kind === "trusted" || principal?.kind === "datanode") return true;
+    const name = this.#options.context.bucket(bucket)?.name;
+    return name !== undefined && rights.some((right) => mayAccess(principal, { right, bucket: name, path }));
+  }
+
+  #requireAnyRight(call: CallContext, owner: FileOwner, rights: readonly Right[]): void {
+    if (this.#hasAnyRight(call, owner, rights)) return;
+    const { bucket, path } = owner;
     const knownBucket = this.#options.context.bucket(bucket);
     if (!knownBucket) throw unavailable(`this DataNode does not know bucket ${bucket} yet`);
-    const isAllowed = rights.some((right) => mayAccess(principal, { right, bucket: knownBucket.name, path }));
-    if (isAllowed) return;
     const operation = rights.includes("read") || rights.includes("list") ? "read chunks" : "write chunks";
     this.#options.audit.refused(new AuditedCaller(call), { operation, bucket: knownBucket.name, path });
-    throw notAllowed(principal, `to ${rights.join(" or ")} these chunks`);
+    throw notAllowed(call.principal, `to ${rights.join(" or ")} these chunks`);
   }
 
   #keyToWrite(header: ChunkHeader, call: CallContext): ChunkKey {

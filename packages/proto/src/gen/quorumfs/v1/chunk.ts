@@ -112,7 +112,14 @@ export interface ReadChunkRequest {
     | boolean
     | undefined;
   /** Read this shard instead of the chunk. Offsets and checksums are then those of the shard. */
-  shard?: Shard | undefined;
+  shard?:
+    | Shard
+    | undefined;
+  /**
+   * Lets a key with `write` read a chunk of up to 128 KiB whose content it knew: the SHA-256, in base64url, of the line
+   * "quorumfs content proof" and the content.
+   */
+  contentProof?: string | undefined;
 }
 
 export interface ReadChunkResponse {
@@ -944,6 +951,7 @@ function createBaseReadChunkRequest(): ReadChunkRequest {
     largePieces: undefined,
     stored: undefined,
     shard: undefined,
+    contentProof: undefined,
   };
 }
 
@@ -972,6 +980,9 @@ export const ReadChunkRequest: MessageFns<ReadChunkRequest> = {
     }
     if (message.shard !== undefined) {
       Shard.encode(message.shard, writer.uint32(66).fork()).join();
+    }
+    if (message.contentProof !== undefined) {
+      writer.uint32(802).string(message.contentProof);
     }
     return writer;
   },
@@ -1053,6 +1064,14 @@ export const ReadChunkRequest: MessageFns<ReadChunkRequest> = {
             message.shard = Shard.decode(reader, reader.uint32());
             continue;
           }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.contentProof = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1080,6 +1099,7 @@ export const ReadChunkRequest: MessageFns<ReadChunkRequest> = {
     message.largePieces = object.largePieces ?? undefined;
     message.stored = object.stored ?? undefined;
     message.shard = (object.shard !== undefined && object.shard !== null) ? Shard.fromPartial(object.shard) : undefined;
+    message.contentProof = object.contentProof ?? undefined;
     return message;
   },
 };
