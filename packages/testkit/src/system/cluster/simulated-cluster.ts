@@ -64,7 +64,7 @@ export class SimulatedCluster {
   }
 
   /** Adds a machine with an empty disk, without starting it. */
-  addDataNode(): SimulatedServer<DataNode> {
+  addDataNode(flags: Partial<DataNodeConfig> = {}): SimulatedServer<DataNode> {
     const { world, network, logs } = this;
     const machine = this.#machine(`node${this.dataNodes.length + 1}`);
     const supernode = this.endpoints.join(",");
@@ -80,6 +80,7 @@ export class SimulatedCluster {
             supernode,
             capacityBytes: 2 ** 30,
             ...this.#options.dataNode,
+            ...flags,
           }),
           network: network.of(process),
           disk: new SimulatedDisk({ volume, process }),
@@ -106,14 +107,7 @@ export class SimulatedCluster {
     this.network.addMachine(machine);
     const process = new SimulatedProcess({ name: machine.name, machine, world: this.world });
     onProcess(process);
-    const client = await connect({
-      endpoints: this.endpoints,
-      network: this.network.of(process),
-      clock: process.clock,
-      random: process.random,
-      log: this.logs.of(process),
-      timeoutMs: 60_000,
-    });
+    const client = await this.#connectFrom(process, this.endpoints);
     return { client, process };
   }
 
@@ -137,6 +131,10 @@ export class SimulatedCluster {
           clock: process.clock,
           random: process.random,
           log: logs.of(process),
+          runLifecycle: async ({ address }, bucket, pass) => {
+            const client = await this.#connectFrom(process, [address]);
+            await client.lifecycle.run(bucket, pass).finally(() => client.close());
+          },
           version: "simulated",
           onFatal,
           onLeft,
@@ -144,6 +142,18 @@ export class SimulatedCluster {
     });
     this.superNodes.push(server);
     return server;
+  }
+
+  #connectFrom(process: SimulatedProcess, endpoints: readonly string[]): Promise<QuorumFs> {
+    const { clock, random } = process;
+    return connect({
+      endpoints,
+      network: this.network.of(process),
+      clock,
+      random,
+      log: this.logs.of(process),
+      timeoutMs: 60_000,
+    });
   }
 
   #machine(name: string): Machine {
