@@ -215,6 +215,22 @@ declare const eventKinds: {
     readonly severity: "warning";
     readonly meaning: "A DataNode has set its old records aside and joins as a new one.";
   };
+  readonly "clock.wrong": {
+    readonly severity: "warning";
+    readonly meaning: "A machine's clock is more than a minute off the cluster's time.";
+  };
+  readonly "clock.corrected": {
+    readonly severity: "info";
+    readonly meaning: "A clock that was wrong is right again.";
+  };
+  readonly "expiry.paused": {
+    readonly severity: "warning";
+    readonly meaning: "A DataNode is not sure of the time, so it lets nothing expire.";
+  };
+  readonly "expiry.resumed": {
+    readonly severity: "info";
+    readonly meaning: "A DataNode is sure of the time again.";
+  };
   readonly "layout.started": {
     readonly severity: "info";
     readonly meaning: "A layout change has started to move partitions.";
@@ -413,6 +429,8 @@ interface Clock {
   nowMs(): number;
   /** Milliseconds since 1970 for display (modification times, logs); may jump. */
   wallMs(): number;
+  /** Whether `wallMs` is only a guess, by which nothing may expire. Only a clock that others check can tell. */
+  readonly isInDoubt?: boolean;
   /** Runs `action` once after `delayMs`; never keeps a process alive by itself. */
   after(delayMs: number, action: () => void): CancelTimer;
   /**
@@ -811,6 +829,13 @@ interface BucketSettings {
 }
 /** Each document that is named is replaced as a whole; `null` removes it. */
 type BucketSettingsChange = { readonly [Kind in keyof BucketSettings]?: BucketSettings[Kind] | null };
+/**
+ * - `agreed`: the clocks of most machines agree. In all other states, nothing expires.
+ * - `starting`: the clocks have not been compared yet, or the cluster is forming.
+ * - `disputed`: too few machines answer, or their clocks differ.
+ * - `leapt`: the cluster has one machine, and its clock has leapt.
+ */
+type TimeState = "agreed" | "starting" | "disputed" | "leapt";
 /** The SDK uses dates only to report times. No code reads the current time through this type. */
 type WallDate = Date;
 declare class BinaryWriter extends BinaryWriter$1 {
@@ -2115,6 +2140,24 @@ interface HotFile {
  * @param samples at least one, oldest first
  */
 declare function summarizeActivity(samples: readonly ActivitySample[]): ActivitySample;
+/** What a DataNode takes for the cluster's time. */
+interface TimeInfo {
+  readonly state: TimeState;
+  readonly at: WallDate;
+  /** How far its machine's clock is ahead of the last agreed time; 0 within a second. */
+  readonly machineAheadMs: number;
+}
+type NodeTime =
+  | {
+      readonly node: number;
+      readonly time: TimeInfo;
+      readonly error?: undefined;
+    }
+  | {
+      readonly node: number;
+      readonly time?: undefined;
+      readonly error: QuorumError;
+    };
 /** The environment of a cluster process, as seen from this client. */
 interface ProcessInfo {
   /** How long the answer took. */
@@ -2130,6 +2173,8 @@ interface ProcessInfo {
         readonly max: number;
       }
     | undefined;
+  /** Only DataNodes report it, from 0.3.0. */
+  readonly time?: TimeInfo;
 }
 /** What one DataNode answered. */
 type NodeProcess =
@@ -2155,68 +2200,25 @@ type NodeDisk =
       readonly syncMs?: undefined;
       readonly error: QuorumError;
     };
-/** A namespace of files with its own quorums, which never change. */
-interface BucketInfo {
-  readonly name: string;
-  /** Never reused: a bucket recreated under an old name gets a new id. */
-  readonly id: number;
-  /** N, the number of DataNodes that hold each file. It is the same for the whole cluster. */
-  readonly replicas: number;
-  /** R: answers that a read needs. */
-  readonly readQuorum: number;
-  /** W: acknowledgements that a write needs. */
-  readonly writeQuorum: number;
-  readonly durability: DurabilityClass;
-  readonly createdAt: WallDate;
-  /** What the audit log records; unlike the quorums, this can be changed. */
-  readonly audit: AuditSetting;
-  /** How long its change feed keeps changes; 0 if the feed was turned off. Absent until the bucket is first watched. */
-  readonly feedKeepMs?: number;
-  /** Grows with every change of its {@link BucketSettings}. Absent if it has never had any. */
-  readonly settingsRevision?: number;
-  /** Absent if it has never been versioned. */
-  readonly versioning?: BucketVersioning;
-  /** Absent if it has no Object Lock. */
-  readonly objectLock?: ObjectLockSettings;
-  /** The limit for the total size of all versions of its files. Absent if it has none. */
-  readonly quotaBytes?: number;
-  /** With a quota: whether it has been reached, so that writes are refused. */
-  readonly full?: boolean;
-  /** How it stores its large files. Absent if they have only ever been N copies. */
-  readonly store?: BucketStoreInfo;
-}
-/** A bucket's size at one time. Each file counts once, however many replicas it has. */
-interface BucketUsage {
-  readonly at: WallDate;
-  readonly files: number;
-  readonly bytes: number;
-  /** Older versions, which `files` and `bytes` leave out. */
-  readonly olderVersions: number;
-  readonly olderBytes: number;
-}
-/** How far a copy of a bucket is behind. */
-interface ReplicationReport {
-  /** The part of the bucket that is replicated. */
-  readonly prefix: string;
-  /** The destination, for display. */
-  readonly target: string;
-  /** The target has every change that is older than this. */
-  readonly lagMs: number;
-  /** Files waiting to be replicated; `failing` counts those whose last attempt failed. */
-  readonly pending: number;
-  readonly failing: number;
-}
-interface ReplicationInfo extends ReplicationReport {
-  readonly reportedAt: WallDate;
-}
-interface BucketSettingsInfo {
-  /** The bucket's id. */
-  readonly id: number;
-  /** Grows with every change; 0 if the bucket has never had settings. */
-  readonly revision: number;
-  readonly settings: BucketSettings;
-  /** For each notification target that has rules: the change feed's cursor at the time its first rule was added. */
-  readonly notificationCursors?: Readonly<Record<string, string>>;
+/**
+ * The targets to which buckets may send notifications. The cluster stores only their names; `quorumfs notify serve`
+ * knows their URLs and sends the requests.
+ */
+interface NotificationTargets {
+  /** Sorted. */
+  list(options?: OperationOptions): Promise<readonly string[]>;
+  /**
+   * Idempotent.
+   *
+   * @param name 1 to 64 letters, digits, `-` and `_`
+   * @throws QuorumError `invalid_argument`, `permission_denied` without the `operate` right
+   */
+  add(name: string, options?: OperationOptions): Promise<void>;
+  /**
+   * Idempotent.
+   * @throws QuorumError the same errors as `add`; `precondition_failed` while a bucket has a rule for it
+   */
+  remove(name: string, options?: OperationOptions): Promise<void>;
 }
 /** What one pass over a bucket did, or in a dry run would do. */
 interface LifecyclePass {
@@ -2267,25 +2269,27 @@ interface LifecycleAction {
   readonly outcome: "due" | "removed" | "locked" | "changed" | "failed";
   readonly error?: QuorumError;
 }
-/**
- * The targets to which buckets may send notifications. The cluster stores only their names; `quorumfs notify serve`
- * knows their URLs and sends the requests.
- */
-interface NotificationTargets {
-  /** Sorted. */
-  list(options?: OperationOptions): Promise<readonly string[]>;
+interface RunLifecycleOptions extends OperationOptions {
+  /** Changes nothing, and reports what is due. */
+  readonly dryRun?: boolean;
+  /** Applies only this subset of the bucket's rules. A dry run accepts any rules, so they can be tested first. */
+  readonly rules?: readonly LifecycleRule[];
+  /** Called for everything that is due. The pass waits for it. */
+  readonly onAction?: (action: LifecycleAction) => void | Promise<void>;
+}
+/** Rules are stored with `buckets.setSettings(name, { lifecycle })`, and the cluster applies them by itself. */
+interface Lifecycle {
+  /** @throws QuorumError the same errors as `buckets.settings` */
+  status(bucket: string, options?: OperationOptions): Promise<LifecycleStatus>;
   /**
-   * Idempotent.
+   * Applies the bucket's rules now, with this client's rights, and records the result as the bucket's last pass. A rule
+   * that is removed or changed meanwhile stops applying. Removals that fail are counted, and the pass goes on.
+   * `timeoutMs` is per request.
    *
-   * @param name 1 to 64 letters, digits, `-` and `_`
-   * @throws QuorumError `invalid_argument`, `permission_denied` without the `operate` right
+   * @throws QuorumError the same errors as `list`; `unavailable` without the SuperNode, or while the cluster is not
+   *   sure of the time; `permission_denied` without the `admin` right, unless it is a dry run
    */
-  add(name: string, options?: OperationOptions): Promise<void>;
-  /**
-   * Idempotent.
-   * @throws QuorumError the same errors as `add`; `precondition_failed` while a bucket has a rule for it
-   */
-  remove(name: string, options?: OperationOptions): Promise<void>;
+  run(bucket: string, options?: RunLifecycleOptions): Promise<LifecyclePass>;
 }
 interface Login {
   /** HOST:PORT of SuperNodes. */
@@ -2389,6 +2393,69 @@ interface WorkloadReports {
   save(report: string, options?: OperationOptions): Promise<void>;
   /** Newest first. */
   list(options?: OperationOptions): Promise<readonly string[]>;
+}
+/** A namespace of files with its own quorums, which never change. */
+interface BucketInfo {
+  readonly name: string;
+  /** Never reused: a bucket recreated under an old name gets a new id. */
+  readonly id: number;
+  /** N, the number of DataNodes that hold each file. It is the same for the whole cluster. */
+  readonly replicas: number;
+  /** R: answers that a read needs. */
+  readonly readQuorum: number;
+  /** W: acknowledgements that a write needs. */
+  readonly writeQuorum: number;
+  readonly durability: DurabilityClass;
+  readonly createdAt: WallDate;
+  /** What the audit log records; unlike the quorums, this can be changed. */
+  readonly audit: AuditSetting;
+  /** How long its change feed keeps changes; 0 if the feed was turned off. Absent until the bucket is first watched. */
+  readonly feedKeepMs?: number;
+  /** Grows with every change of its {@link BucketSettings}. Absent if it has never had any. */
+  readonly settingsRevision?: number;
+  /** Absent if it has never been versioned. */
+  readonly versioning?: BucketVersioning;
+  /** Absent if it has no Object Lock. */
+  readonly objectLock?: ObjectLockSettings;
+  /** The limit for the total size of all versions of its files. Absent if it has none. */
+  readonly quotaBytes?: number;
+  /** With a quota: whether it has been reached, so that writes are refused. */
+  readonly full?: boolean;
+  /** How it stores its large files. Absent if they have only ever been N copies. */
+  readonly store?: BucketStoreInfo;
+}
+/** A bucket's size at one time. Each file counts once, however many replicas it has. */
+interface BucketUsage {
+  readonly at: WallDate;
+  readonly files: number;
+  readonly bytes: number;
+  /** Older versions, which `files` and `bytes` leave out. */
+  readonly olderVersions: number;
+  readonly olderBytes: number;
+}
+/** How far a copy of a bucket is behind. */
+interface ReplicationReport {
+  /** The part of the bucket that is replicated. */
+  readonly prefix: string;
+  /** The destination, for display. */
+  readonly target: string;
+  /** The target has every change that is older than this. */
+  readonly lagMs: number;
+  /** Files waiting to be replicated; `failing` counts those whose last attempt failed. */
+  readonly pending: number;
+  readonly failing: number;
+}
+interface ReplicationInfo extends ReplicationReport {
+  readonly reportedAt: WallDate;
+}
+interface BucketSettingsInfo {
+  /** The bucket's id. */
+  readonly id: number;
+  /** Grows with every change; 0 if the bucket has never had settings. */
+  readonly revision: number;
+  readonly settings: BucketSettings;
+  /** For each notification target that has rules: the change feed's cursor at the time its first rule was added. */
+  readonly notificationCursors?: Readonly<Record<string, string>>;
 }
 interface ClusterStatus {
   readonly clusterId: string;
@@ -2825,6 +2892,7 @@ interface QuorumFs extends AsyncDisposable {
   readonly superNodes: SuperNodes;
   readonly workloadReports: WorkloadReports;
   readonly checkup: Checkup;
+  readonly time: Time;
   /**
    * Creates a link with which anybody can download or upload one file through an S3 gateway, until it expires. The
    * SuperNode signs it with this client's access key; in a cluster without TLS, with the key `share-links`.
@@ -3241,27 +3309,21 @@ interface Buckets {
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */
   delete(name: string, options?: OperationOptions & Pick<CreateBucketOptions, "actsFor">): Promise<void>;
 }
-interface RunLifecycleOptions extends OperationOptions {
-  /** Changes nothing, and reports what is due. */
-  readonly dryRun?: boolean;
-  /** Applies only this subset of the bucket's rules. A dry run accepts any rules, so they can be tested first. */
-  readonly rules?: readonly LifecycleRule[];
-  /** Called for everything that is due. The pass waits for it. */
-  readonly onAction?: (action: LifecycleAction) => void | Promise<void>;
-}
-/** Rules are stored with `buckets.setSettings(name, { lifecycle })`, and the cluster applies them by itself. */
-interface Lifecycle {
-  /** @throws QuorumError the same errors as `buckets.settings` */
-  status(bucket: string, options?: OperationOptions): Promise<LifecycleStatus>;
+/** The time that most of the cluster's machines agree on. It stamps versions, and decides what has expired. */
+interface Time {
   /**
-   * Applies the bucket's rules now, with this client's rights, and records the result as the bucket's last pass. A rule
-   * that is removed or changed meanwhile stops applying. Removals that fail are counted, and the pass goes on.
-   * `timeoutMs` is per request.
+   * Asks the DataNodes for the time. It may be behind by as long as the call took. `timeoutMs` defaults to 3 seconds.
    *
-   * @throws QuorumError the same errors as `list`; `unavailable` without the SuperNode; `permission_denied` without the
-   *   `admin` right, unless it is a dry run
+   * @throws QuorumError `unavailable` while the time is not agreed; `permission_denied` without the `observe` right
    */
-  run(bucket: string, options?: RunLifecycleOptions): Promise<LifecyclePass>;
+  now(options?: OperationOptions): Promise<WallDate>;
+  /**
+   * Tells a cluster on one machine that its clock is right although it has leapt. Everything that is due by that clock
+   * then expires, retentions included. It cannot overrule other machines. Needs the `operate` right.
+   *
+   * @returns each DataNode's time afterwards, or its error
+   */
+  accept(options?: OperationOptions): Promise<readonly NodeTime[]>;
 }
 interface ChunkCacheOptions {
   /** Created if it is missing. The content is stored unencrypted, in files that only their owner can read. */
@@ -3480,6 +3542,7 @@ export {
   type NodeRole,
   type NodeScrub,
   type NodeShare,
+  type NodeTime,
   type NodeTransfer,
   type NotificationEvent,
   type NotificationRule,
@@ -3539,6 +3602,8 @@ export {
   type SuperNodeInfo,
   type SuperNodes,
   type SyncInfo,
+  type Time,
+  type TimeInfo,
   type TraceOptions,
   type TraceStep,
   type TraceStepKind,

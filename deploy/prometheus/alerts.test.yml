@@ -267,6 +267,19 @@ tests:
           - labels: ALERTS{alertname="QuorumFSDamageRemains", alertstate="firing", node="1", what="chunk", severity="critical"}
             value: 1
 
+  - name: a clock that is behind raises ClockWrong, and a lasting doubt raises ExpiryPaused
+    interval: 1m
+    input_series:
+      - series: quorumfs_datanode_clock_ahead_seconds{node="1"}
+        values: -3600x10
+      - series: quorumfs_datanode_expiry_paused{node="1"}
+        values: 1x10
+    promql_expr_test:
+      - expr: count(ALERTS{alertname=~"QuorumFSClockWrong|QuorumFSExpiryPaused", alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - value: 2
+
   - name: a disk that fills up raises DiskFilling, and then NodeFull
     interval: 1m
     input_series:

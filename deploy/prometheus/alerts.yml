@@ -110,6 +110,24 @@ groups:
           summary: A layout change is blocked
           description: The event layout.obstructed says what it is waiting for.
           runbook_url: docs/ALERTS.md#quorumfslayoutstuck
+      - alert: QuorumFSClockWrong
+        expr: abs(quorumfs_datanode_clock_ahead_seconds) > 60
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The clock of DataNode {{ $labels.node }} is wrong
+          description: Its machine's clock is more than a minute off the cluster's time.
+          runbook_url: docs/ALERTS.md#quorumfsclockwrong
+      - alert: QuorumFSExpiryPaused
+        expr: quorumfs_datanode_expiry_paused > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: DataNode {{ $labels.node }} is not sure of the time
+          description: No majority of machines agrees on the time, or the clock of the only machine has leapt.
+          runbook_url: docs/ALERTS.md#quorumfsexpirypaused
       - alert: QuorumFSNodeFull
         expr: quorumfs_datanode_full > 0 or increase(quorumfs_datanode_full_refusals_total[5m]) > 0
         for: 1m

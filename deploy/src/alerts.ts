@@ -153,6 +153,28 @@ export const alerts: readonly Alert[] = [
     todo: "`quorumfs layout show` says what it is waiting for, usually a node that is down or full. Fix that node, or run `quorumfs layout stop` and plan a new change without it.",
   },
   {
+    name: "ClockWrong",
+    severity: "warning",
+    expr: "abs(quorumfs_datanode_clock_ahead_seconds) > 60",
+    forAtLeast: "2m",
+    summary: "The clock of DataNode {{ $labels.node }} is wrong",
+    description: "Its machine's clock is more than a minute off the cluster's time.",
+    meaning:
+      "The node goes by [the cluster's time](TIME.md), so no data is at risk. But its machine may be unable to make TLS connections, and one more failure may pause expiry.",
+    todo: "Correct the clock, and run chrony or systemd-timesyncd there. No restart is needed.",
+  },
+  {
+    name: "ExpiryPaused",
+    severity: "warning",
+    expr: "quorumfs_datanode_expiry_paused > 0",
+    forAtLeast: "5m",
+    summary: "DataNode {{ $labels.node }} is not sure of the time",
+    description: "No majority of machines agrees on the time, or the clock of the only machine has leapt.",
+    meaning:
+      "Reads and writes go on, but no retention ends, lifecycle rules remove nothing, and abandoned uploads keep their space.",
+    todo: "Run `quorumfs doctor`, which says [how to go on](TIME.md#when-expiry-pauses).",
+  },
+  {
     name: "NodeFull",
     severity: "critical",
     expr: "quorumfs_datanode_full > 0 or increase(quorumfs_datanode_full_refusals_total[5m]) > 0",

@@ -224,6 +224,13 @@ export const datanode: Dashboard = {
       ],
     },
     {
+      title: "Time",
+      panels: [
+        gauge("Clock ahead of the cluster", "clock_ahead_seconds", "s"),
+        gauge("Expiry paused", "expiry_paused", "short"),
+      ],
+    },
+    {
       title: "Sync and takeover",
       panels: [
         gauge("In sync", "in_sync", "short"),

@@ -17,6 +17,7 @@ import type { ActivitySample } from "./model/activity.js";
 import { type Audit, auditOf } from "./admin/audit.js";
 import { bucketsOf } from "./admin/buckets.js";
 import { checkupOf } from "./admin/checkup.js";
+import { type Time, timeOf } from "./admin/cluster-time.js";
 import { createLink, type Gateways, gatewaysOf, type ShareLink, type ShareOptions } from "./admin/gateways.js";
 import { type Security, securityOf } from "./admin/security.js";
 import type { ClusterCache } from "./cluster/cluster-cache.js";
@@ -129,6 +130,7 @@ export class Client implements QuorumFs {
   readonly scrub: Scrub;
   readonly layout: Layout;
   readonly recovery: Recovery;
+  readonly time: Time;
   readonly checkup: Checkup;
   readonly superNodes: SuperNodes;
   readonly workloadReports: WorkloadReports;
@@ -203,6 +205,7 @@ export class Client implements QuorumFs {
     });
     this.recovery = new ClusterRecovery({ control: this.#control, nodes });
     this.checkup = checkupOf({ control: this.#control, clock, nodes });
+    this.time = timeOf({ fs: this, nodes, clock });
     this.superNodes = superNodesOf(this.#control);
     this.workloadReports = workloadReportsOf(this.#control);
     this.audit = auditOf({ control: this.#control, nodes });

@@ -48,7 +48,8 @@ export {
   type OperationKind,
   operationKinds,
 } from "./model/activity.js";
-export type { NodeDisk, NodeProcess, ProcessInfo } from "./model/process.js";
+export type { Time } from "./admin/cluster-time.js";
+export type { NodeDisk, NodeProcess, NodeTime, ProcessInfo, TimeInfo } from "./model/process.js";
 export type {
   BucketInfo,
   BucketSettingsInfo,

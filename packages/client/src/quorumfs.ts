@@ -1,4 +1,5 @@
 import type { BucketSettingsChange } from "@quorumfs/core";
+import type { Time } from "./admin/cluster-time.js";
 import type { Audit } from "./admin/audit.js";
 import type { NotificationTargets } from "./admin/notification-targets.js";
 import type { Lifecycle } from "./lifecycle/lifecycle.js";
@@ -107,6 +108,7 @@ export interface QuorumFs extends AsyncDisposable {
   readonly superNodes: SuperNodes;
   readonly workloadReports: WorkloadReports;
   readonly checkup: Checkup;
+  readonly time: Time;
 
   /**
    * Creates a link with which anybody can download or upload one file through an S3 gateway, until it expires. The

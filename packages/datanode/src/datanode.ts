@@ -1,7 +1,9 @@
 /** The composition root of a DataNode: creates its parts, and starts and stops them in order. */
-import { type Listener, type NodeId, noop, noTracer, partitionCountOf } from "@quorumfs/core";
+import { ClusterClock, type Listener, type NodeId, noop, noTracer, partitionCountOf } from "@quorumfs/core";
 import { Cluster } from "./cluster/cluster.js";
 import { openLocalState } from "./cluster/local-state.js";
+import { clockPrecisionMs } from "./cluster/time/clock-round.js";
+import { Timekeeper } from "./cluster/time/timekeeper.js";
 import type { DataNodeOptions } from "./datanode-options.js";
 import { TombstoneWatch } from "./maintain/gc/tombstone-collector.js";
 import { Maintenance } from "./maintain/maintain.js";
@@ -49,7 +51,8 @@ const closeGraceMs = 2000;
  * `corrupt`: the stored state is invalid; `cancelled` by `signal`
  */
 export async function startDataNode(options: DataNodeOptions): Promise<DataNode> {
-  const { config, network, clock, random, log, version, tracer = noTracer } = options;
+  const { config, network, random, log, version, tracer = noTracer } = options;
+  const clock = new ClusterClock(options.clock, clockPrecisionMs);
   const ports = { clock, random, log };
   const onFatal = once(options.onFatal);
   // The parts depend on each other, so these callbacks refer to parts that are created further down.
@@ -73,6 +76,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     forgive: config.forgiveStore,
     ...ports,
   });
+  const peers = { find: (id: NodeId) => cluster.peers.find(id) };
+  const time = new Timekeeper({ clock, local, peers, events, disk, log });
   const context = replicaContext({ ...local, clock, refresh: () => fetchNewerLayout().catch(noop) });
   const partitions = () => partitionCountOf(local.store.view.layout);
   const digests = new Digests({ disk, run: local.identity.incarnation, isBusy, partitions, ...ports });
@@ -119,6 +124,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     disk,
     lanes,
     onRefusedCall,
+    onPeerUp: () => time.hurry(),
     onFatal,
     network,
     ...ports,
@@ -150,6 +156,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   let sources: DataNodeSources | undefined = {
     ...observe.metrics,
     audit,
+    time,
     ...store.metrics,
     ...cluster.metrics,
     ...vote.metrics,
@@ -161,6 +168,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   let listener: Listener | undefined;
   const closeAll = async () => {
     observe.close();
+    time.close();
     await cluster.stop();
     const backgroundEnded = Promise.all([serve.close(), feed.close(), maintain.close()]);
     // Drain clients first, because their requests still need this node's votes.
@@ -180,8 +188,14 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
 
   try {
     // `guard` rejects calls until `cluster.start()`; `protect` rejects callers that are not authorized.
-    const gatedRoutes = cluster.guard([...serve.routes, ...feed.routes, ...vote.routes, ...maintain.routes]);
-    const openRoutes = [...cluster.routes, ...checkupRoutes(options.checkup, clock)];
+    const gatedRoutes = cluster.guard([
+      ...serve.routes,
+      ...feed.routes,
+      ...vote.routes,
+      ...maintain.routes,
+      time.route,
+    ]);
+    const openRoutes = [...cluster.routes, ...checkupRoutes(options.checkup, clock.machine, time)];
     listener = await network.listen({
       host: config.host,
       port: config.port,
@@ -220,6 +234,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       },
       signal: options.signal,
     });
+    await time.start();
   } catch (error) {
     await close();
     throw error;

@@ -1,14 +1,6 @@
 /** The services of the SuperNode that leads. They start from the stored control state and last for one term. */
 import { setMaxListeners } from "node:events";
-import {
-  type CallContext,
-  type Clock,
-  type Log,
-  type Network,
-  type Random,
-  type Route,
-  Semaphore,
-} from "@quorumfs/core";
+import { type CallContext, type Log, type Network, type Random, type Route, Semaphore } from "@quorumfs/core";
 import type { Bucket } from "@quorumfs/proto";
 import type { Metrics } from "@quorumfs/service/metrics";
 import type { ProcessFacts } from "@quorumfs/service/process";
@@ -54,6 +46,7 @@ import { LifecycleSchedule, type LifecycleScheduleOptions } from "./lifecycle/sc
 import { CommitRecords } from "./membership/commit-records.js";
 import { Heartbeats } from "./membership/heartbeats.js";
 import { Joins } from "./membership/joins.js";
+import type { ReportedClock } from "./membership/reported-clock.js";
 import { declareReadings, type SuperNodeInstruments } from "./metrics.js";
 import { DataNodes } from "./state/data-nodes.js";
 import { StateQueries } from "./state/state-queries.js";
@@ -83,7 +76,7 @@ export interface LeaderOptions {
   readonly instruments: SuperNodeInstruments;
   readonly processFacts?: () => ProcessFacts;
   readonly network: Network;
-  readonly clock: Clock;
+  readonly clock: ReportedClock;
   readonly random: Random;
   readonly log: Log;
 }
@@ -197,7 +190,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       initialNodes,
       version,
       startedAtMs: clock.wallMs(),
-      process: () => ({ wallMs: clock.wallMs(), ...(options.processFacts?.() ?? noProcessFacts) }),
+      process: () => ({ wallMs: clock.machine.wallMs(), ...(options.processFacts?.() ?? noProcessFacts) }),
     }),
     ...settingsRoutes({ ...upgradeGate, ...quotas, requests, targets, timeoutMs: config.deletionTimeoutMs }),
     ...usage.routes,

@@ -29,6 +29,7 @@ import { Voter } from "./group/voter.js";
 import { newMemberId, voterState } from "./group/voter-record.js";
 import { type Leader, openLeader } from "./leader.js";
 import type { ScheduledPass } from "./lifecycle/schedule.js";
+import { ReportedClock } from "./membership/reported-clock.js";
 import { declareGroup, LeaderGauges, meteredDisk, type SuperNodeInstruments, superNodeInstruments } from "./metrics.js";
 import { Notifier } from "./notifier.js";
 import { reseed } from "./reseed/reseed.js";
@@ -140,7 +141,15 @@ export async function startSuperNode(options: SuperNodeOptions): Promise<SuperNo
       version,
       hasTls: (await security?.openKnown()) ?? false,
     }));
-  const server = new Server({ ...options, disk, version, metrics, instruments, isReseeded });
+  const server = new Server({
+    ...options,
+    clock: new ReportedClock(clock),
+    disk,
+    version,
+    metrics,
+    instruments,
+    isReseeded,
+  });
   try {
     return await server.start();
   } catch (error) {
@@ -150,6 +159,7 @@ export async function startSuperNode(options: SuperNodeOptions): Promise<SuperNo
 }
 
 interface ServerOptions extends SuperNodeOptions {
+  readonly clock: ReportedClock;
   readonly version: string;
   readonly metrics: Metrics;
   readonly instruments: SuperNodeInstruments;

@@ -40,6 +40,7 @@ import { sync } from "./sync.js";
 import { status } from "./status.js";
 import { supernode } from "./supernode.js";
 import { tail } from "./tail.js";
+import { time } from "./time.js";
 import { top } from "./top.js";
 import { uploads } from "./uploads.js";
 import { wait } from "./wait.js";
@@ -95,6 +96,7 @@ export const commands: readonly Command[] = [
   layout,
   recover,
   scrub,
+  time,
   state,
   completion,
 ];

@@ -1,7 +1,8 @@
 import type { FileLoss, RecoveryPlan, RecoveryRisk } from "@quorumfs/client";
-import { formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
+import { formatBytes } from "@quorumfs/core";
 import { command, group } from "../command.js";
-import { type Context, operationOptions } from "../context.js";
+import { confirm } from "../confirm.js";
+import { operationOptions } from "../context.js";
 import { applyFlags } from "../layout/apply-change.js";
 import { roleChanges } from "../layout/node-names.js";
 import { printable, timeText } from "../output/wording.js";
@@ -98,12 +99,6 @@ const finish = command({
     await context.printer.one({ finished: true }, "The recovery is finished.");
   },
 });
-
-async function confirm({ printer, terminal }: Context, question: string): Promise<void> {
-  const answer = printer.format === "table" ? await terminal.confirm(question) : undefined;
-  if (answer === undefined) throw invalidArgument("this cannot be undone, and needs confirmation; add --yes");
-  if (!answer) throw new QuorumError({ code: "cancelled", message: "nothing was changed" });
-}
 
 /** @param codedBuckets the names of the buckets that have a store, and so may hold erasure-coded files */
 function planText(plan: RecoveryPlan, codedBuckets: readonly string[]): string {

@@ -38,7 +38,7 @@ export function checkupOf({ control, clock, nodes }: CheckupOptions): Checkup {
       const answers = await askNodes(nodes, options, (channel, call) =>
         timedProcessInfo(
           () => channel.unary(MaintenanceServiceService.describeProcess, {}, call),
-          ({ process }) => required(process, "process"),
+          ({ process, time }) => ({ ...required(process, "process"), time }),
         ),
       );
       return answers.map(({ node, answer, error }): NodeProcess =>

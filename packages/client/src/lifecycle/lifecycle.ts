@@ -43,8 +43,8 @@ export interface Lifecycle {
    * that is removed or changed meanwhile stops applying. Removals that fail are counted, and the pass goes on.
    * `timeoutMs` is per request.
    *
-   * @throws QuorumError the same errors as `list`; `unavailable` without the SuperNode; `permission_denied` without the
-   *   `admin` right, unless it is a dry run
+   * @throws QuorumError the same errors as `list`; `unavailable` without the SuperNode, or while the cluster is not
+   *   sure of the time; `permission_denied` without the `admin` right, unless it is a dry run
    */
   run(bucket: string, options?: RunLifecycleOptions): Promise<LifecyclePass>;
 }
@@ -57,7 +57,7 @@ interface LifecycleDeps {
 
 /** How many removals run at once, and therefore the most that a rule can still remove after it is withdrawn. */
 const batchMax = 64;
-/** The timeout for optional calls, whose failure does not stop the pass. */
+/** The timeout for calls that the pass does not need every answer to. */
 const optionalCallTimeoutMs = 3000;
 
 export function lifecycleOf(deps: LifecycleDeps): Lifecycle {
@@ -92,7 +92,7 @@ async function run(deps: LifecycleDeps, name: string, options: RunLifecycleOptio
   const { dryRun = false, rules: selectedRules, onAction, ...call } = options;
   if (selectedRules) checkLifecycleRules(selectedRules);
   const request = { name, toRun: !dryRun };
-  const { bucketId, rules, dayMs, nowMs } = await fetchRules(deps, request, call);
+  const { bucketId, rules, dayMs, nowMs, agreedTimeMs } = await fetchRules(deps, request, call);
   const pass = WirePass.create({ startedAtMs: nowMs });
   const startedAtMs = clock.nowMs();
   const finishedPass = () => ({ ...pass, endedAtMs: nowMs + Math.round(clock.nowMs() - startedAtMs) });
@@ -118,7 +118,8 @@ async function run(deps: LifecycleDeps, name: string, options: RunLifecycleOptio
   };
 
   try {
-    const scan = { fs, bucket: name, call, policy: () => policy, nowMs: await conservativeTime(deps, nowMs) };
+    const timeMs = agreedTimeMs ?? (await fs.time.now({ ...call, timeoutMs: optionalCallTimeoutMs })).getTime();
+    const scan = { fs, bucket: name, call, policy: () => policy, nowMs: timeMs };
     const batch: Removal[] = [];
     for await (const removal of dueRemovals({ ...scan, onExamined: () => (pass.examined += 1) })) {
       if (batch.push(removal) === batchMax) await apply(batch.splice(0));
@@ -131,16 +132,6 @@ async function run(deps: LifecycleDeps, name: string, options: RunLifecycleOptio
   }
   if (!dryRun) await report(call);
   return toLifecyclePass(finishedPass());
-}
-
-/**
- * The SuperNode's time, or that of most DataNodes if it is earlier, so that one clock that jumps ahead cannot empty a
- * bucket. DataNodes report their time only to callers with the `observe` right.
- */
-async function conservativeTime({ fs, clock }: LifecycleDeps, superNodeMs: number): Promise<number> {
-  const answers = await fs.checkup.processes({ timeoutMs: optionalCallTimeoutMs });
-  const aheadMs = answers.flatMap(({ process }) => process?.clockAheadMs ?? []).sort((a, b) => a - b);
-  return Math.min(superNodeMs, clock.wallMs() + (aheadMs[(aheadMs.length - 1) >> 1] ?? Infinity));
 }
 
 async function performRemoval(

@@ -1,5 +1,18 @@
-import type { QuorumError } from "@quorumfs/core";
-import type { ProcessFacts } from "@quorumfs/proto";
+import type { QuorumError, TimeState } from "@quorumfs/core";
+import { type ClusterTime, type ProcessFacts, TimeState as WireState } from "@quorumfs/proto";
+import { type WallDate, wallDate } from "../adapters/wall-date.js";
+
+/** What a DataNode takes for the cluster's time. */
+export interface TimeInfo {
+  readonly state: TimeState;
+  readonly at: WallDate;
+  /** How far its machine's clock is ahead of the last agreed time; 0 within a second. */
+  readonly machineAheadMs: number;
+}
+
+export type NodeTime =
+  | { readonly node: number; readonly time: TimeInfo; readonly error?: undefined }
+  | { readonly node: number; readonly time?: undefined; readonly error: QuorumError };
 
 /** The environment of a cluster process, as seen from this client. */
 export interface ProcessInfo {
@@ -11,6 +24,8 @@ export interface ProcessInfo {
   readonly runtimeVersion: string | undefined;
   /** Open file descriptors and their limit; undefined if not reported. */
   readonly files: { readonly open: number; readonly max: number } | undefined;
+  /** Only DataNodes report it, from 0.3.0. */
+  readonly time?: TimeInfo;
 }
 
 /** What one DataNode answered. */
@@ -23,8 +38,20 @@ export type NodeDisk =
   | { readonly node: number; readonly syncMs: readonly number[]; readonly error?: undefined }
   | { readonly node: number; readonly syncMs?: undefined; readonly error: QuorumError };
 
+const timeStates: Readonly<Record<WireState, TimeState>> = {
+  [WireState.TIME_STATE_UNSPECIFIED]: "starting",
+  [WireState.TIME_STATE_AGREED]: "agreed",
+  [WireState.TIME_STATE_DISPUTED]: "disputed",
+  [WireState.TIME_STATE_LEAPT]: "leapt",
+  [WireState.UNRECOGNIZED]: "disputed",
+};
+
+export function toTimeInfo({ state, timeMs, machineAheadMs }: ClusterTime): TimeInfo {
+  return { state: timeStates[state], at: wallDate(timeMs), machineAheadMs };
+}
+
 export function toProcessInfo(
-  facts: ProcessFacts,
+  facts: ProcessFacts & { readonly time?: ClusterTime | undefined },
   measurement: { readonly roundTripMs: number; readonly wallMs: number },
 ): ProcessInfo {
   const { wallMs, runtimeVersion, filesOpen, filesMax: max } = facts;
@@ -33,5 +60,6 @@ export function toProcessInfo(
     clockAheadMs: wallMs - measurement.wallMs,
     runtimeVersion: runtimeVersion === "" ? undefined : runtimeVersion,
     files: max === 0 ? undefined : { open: filesOpen, max },
+    ...(facts.time && { time: toTimeInfo(facts.time) }),
   };
 }

@@ -12,6 +12,8 @@ export interface Clock {
   nowMs(): number;
   /** Milliseconds since 1970 for display (modification times, logs); may jump. */
   wallMs(): number;
+  /** Whether `wallMs` is only a guess, by which nothing may expire. Only a clock that others check can tell. */
+  readonly isInDoubt?: boolean;
   /** Runs `action` once after `delayMs`; never keeps a process alive by itself. */
   after(delayMs: number, action: () => void): CancelTimer;
   /**

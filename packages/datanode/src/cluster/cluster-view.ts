@@ -74,6 +74,10 @@ export interface NodeView {
   readonly incarnation: number;
   /** The id in its certificate; empty if it does not use TLS. */
   readonly certificateId: string;
+  /** See `hostOf`. */
+  readonly machine: string | undefined;
+  readonly host: string | undefined;
+  readonly isLost: boolean;
 }
 
 const tlsModes: Readonly<Record<TlsMode, ClusterView["tlsMode"]>> = {
@@ -268,8 +272,18 @@ function keyOf({ nodes, joining, layout, survivors = false }: PartitionAssignmen
 }
 
 function nodeView(node: Node): NodeView {
-  const { address, incarnation, certificateId } = node;
-  return { id: nodeId(node.id), address, state: stateOf(node.state), incarnation, certificateId };
+  const { address, incarnation, certificateId, machine, host } = node;
+  const isLost = node.role === NodeRole.NODE_ROLE_LOST;
+  return {
+    id: nodeId(node.id),
+    address,
+    state: stateOf(node.state),
+    incarnation,
+    certificateId,
+    machine,
+    host,
+    isLost,
+  };
 }
 
 /** Whether the node runs an earlier release. Permanently lost nodes do not count, since they hold no data. */

@@ -39,6 +39,7 @@ export interface ClusterOptions {
   readonly disk: Disk;
   readonly lanes: LaneMeter;
   readonly onRefusedCall: NodeAccessOptions["onRefused"];
+  readonly onPeerUp: () => void;
   /** Called if this node must stop. */
   readonly onFatal: (error: QuorumError) => void;
   readonly network: Network;
@@ -79,7 +80,17 @@ export class Cluster {
     const stopNode = () => options.onFatal(givenUpError());
     // Record this on disk. Otherwise the node would briefly serve again after each restart.
     const onGivenUp = () => void rememberFault(disk, "given_up").then(stopNode, stopNode);
-    const peers = (this.peers = new Peers({ self, store, network, clock, random, log, lanes, onGivenUp }));
+    const peers = (this.peers = new Peers({
+      self,
+      store,
+      network,
+      clock,
+      random,
+      log,
+      lanes,
+      onUp: options.onPeerUp,
+      onGivenUp,
+    }));
     const superNode = this.#superNode;
     this.#access = new NodeAccess({
       self,

@@ -66,6 +66,7 @@ export class Heartbeats {
             commits: disk.commits,
             activity: activity.take(),
             events: events.due(),
+            agreedTimeMs: clock.isInDoubt === false ? clock.wallMs() : undefined,
           });
         }
         cancelNext = clock.after(heartbeatMs, send);

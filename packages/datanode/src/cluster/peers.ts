@@ -29,6 +29,8 @@ export class Peer {
   readonly id: NodeId;
   readonly address: string;
   readonly certificateId: string;
+  /** Always connected; only for small calls. */
+  readonly votesChannel: Channel;
   readonly votes: VoteLane;
   readonly chunks: ChunkLane;
   readonly latency = new PeerLatency();
@@ -41,7 +43,6 @@ export class Peer {
   /** Whether it has announced support for `ReplicaRequest.range`. */
   takesRanges = false;
   readonly #connect: (purpose: "votes" | "bulk") => Channel;
-  readonly #votesChannel: Channel;
   #bulkChannel: Channel | undefined;
 
   constructor(options: {
@@ -55,6 +56,7 @@ export class Peer {
     readonly log: Log;
     readonly identity: ReadonlyMap<string, string>;
     readonly lanes: LaneMeter;
+    readonly onUp?: PeersOptions["onUp"];
     readonly onGivenUp?: PeersOptions["onGivenUp"];
   }) {
     const { id, address, certificateId, network, clock, random, log, identity, lanes, onGivenUp } = options;
@@ -64,7 +66,7 @@ export class Peer {
     const server = certificateId === "" ? undefined : ({ role: "datanode", id: certificateId } as const);
     this.#connect = (purpose) => network.connect({ address, purpose, identity, server });
     const channel = this.#connect("votes");
-    this.#votesChannel = channel;
+    this.votesChannel = channel;
     const peer = `DataNode ${id} at ${address}`;
     this.chunks = new ChunkLane({ peer, channel, bulk: () => this.bulk, clock, random });
     this.votes = new Lane({
@@ -82,7 +84,10 @@ export class Peer {
       random,
       queuedMax,
       onFrame: lanes.onFrame("votes"),
-      onChange: (up) => log.info(up ? "peer.up" : "peer.lost", { peer: id, address }),
+      onChange: (up) => {
+        log.info(up ? "peer.up" : "peer.lost", { peer: id, address });
+        if (up) options.onUp?.();
+      },
       onDenied: ({ details }) => {
         // `refuseGivenUp` answers with this fault.
         if (details.storeFault === "retired") onGivenUp?.();
@@ -106,7 +111,7 @@ export class Peer {
   close(): void {
     this.votes.close();
     this.chunks.close();
-    this.#votesChannel.close();
+    this.votesChannel.close();
     this.#bulkChannel?.close();
   }
 }
@@ -187,6 +192,8 @@ export class Peers {
 }
 
 export interface PeersOptions {
+  /** Called when a connection to a peer has been made. */
+  readonly onUp?: (() => void) | undefined;
   /** Called when a peer says that the cluster has recovered without this node. */
   readonly onGivenUp?: (() => void) | undefined;
   readonly lanes: LaneMeter;

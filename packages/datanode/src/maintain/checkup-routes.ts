@@ -2,6 +2,7 @@ import { type Clock, invalidArgument, QuorumError, type Route, unaryRoute } from
 import { MaintenanceServiceService } from "@quorumfs/proto";
 import type { ProcessFacts } from "@quorumfs/service/process";
 import type { DiskProbe } from "@quorumfs/storage";
+import type { Timekeeper } from "../cluster/time/timekeeper.js";
 
 /** Diagnostics of the machine that a DataNode runs on. */
 export interface Checkup {
@@ -13,10 +14,15 @@ const probeFilesDefault = 20;
 const probeFilesMax = 100;
 
 /** MaintenanceService: DescribeProcess, ProbeDisk. Both also work while the cluster is forming. */
-export function checkupRoutes(checkup: Checkup | undefined, clock: Clock): readonly Route[] {
+export function checkupRoutes(
+  checkup: Checkup | undefined,
+  clock: Clock,
+  time: Pick<Timekeeper, "status">,
+): readonly Route[] {
   return [
     unaryRoute(MaintenanceServiceService.describeProcess, async () => ({
       process: { wallMs: clock.wallMs(), ...(checkup?.processFacts() ?? emptyProcessFacts) },
+      time: time.status,
     })),
     unaryRoute(MaintenanceServiceService.probeDisk, async ({ files }) => {
       if (files > probeFilesMax) {

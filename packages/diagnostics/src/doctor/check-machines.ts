@@ -1,12 +1,13 @@
 /** Checks of clocks and disks. */
+import { durationText } from "@quorumfs/core";
 import { type Facts, shortName } from "./facts.js";
 import { error, type CheckResult, faultsOrOk, ok, warning } from "./finding.js";
 
-// Clock skew does not affect voting, but it makes modification times, event times, retentions and file ages wrong.
+// The cluster outvotes a wrong clock, but TLS and signed requests depend on it, and a second one may pause expiry.
 const skewWarnMs = 1000;
 const skewErrorMs = 60_000;
 
-/** Compares each clock with the median of all clocks, including this machine's, to single out the wrong one. */
+/** Compares each clock with the cluster's time or, if that is not agreed, with the median of all clocks. */
 export function checkClocks({ superNode, processes }: Facts): readonly CheckResult[] {
   const clocks: readonly {
     readonly owner: string;
@@ -22,20 +23,38 @@ export function checkClocks({ superNode, processes }: Facts): readonly CheckResu
         : [],
     ),
   ];
-  const medianMs = median(clocks.map(({ aheadMs }) => aheadMs));
+  const agreedMs = processes.flatMap(({ process }) =>
+    process?.time?.state === "agreed" ? process.clockAheadMs - process.time.machineAheadMs : [],
+  );
+  const medianMs = median(agreedMs.length > 0 ? agreedMs : clocks.map(({ aheadMs }) => aheadMs));
   const faults = clocks.flatMap(({ owner, aheadMs, uncertaintyMs, node }): readonly CheckResult[] => {
     const skewMs = aheadMs - medianMs;
     const minimumSkewMs = Math.abs(skewMs) - uncertaintyMs;
     if (minimumSkewMs < skewWarnMs) return [];
     const message = `the clock of ${owner} is ${skewText(Math.abs(skewMs))} ${skewMs > 0 ? "ahead" : "behind"}`;
-    const advice = "set up chrony or systemd-timesyncd there; until then, file times and event times are wrong";
+    const advice = "set up chrony or systemd-timesyncd there";
     return [minimumSkewMs < skewErrorMs ? warning(message, advice, node) : error(message, advice, node)];
   });
   const worstSkewMs = Math.max(...clocks.map(({ aheadMs }) => Math.abs(aheadMs - medianMs)));
-  return faultsOrOk(faults, `all within ${skewText(worstSkewMs)}`);
+  return faultsOrOk([...pausedExpiry(processes), ...faults], `all within ${skewText(worstSkewMs)}`);
+}
+
+function pausedExpiry(processes: Facts["processes"]): readonly CheckResult[] {
+  const leapMs = processes.find(({ process }) => process?.time?.state === "leapt")?.process?.time?.machineAheadMs;
+  if (leapMs !== undefined) {
+    const leap =
+      leapMs > 0 ? `${skewText(leapMs)} ahead, or the machine was off that long` : `${skewText(-leapMs)} back`;
+    const advice = "if the clock is wrong, correct it; if it is right, run quorumfs time accept";
+    return [error(`nothing expires: the clock of the only machine has leapt ${leap}`, advice)];
+  }
+  const nodes = processes.flatMap(({ node, process }) => (process?.time?.state === "disputed" ? node : []));
+  if (nodes.length === 0) return [];
+  const message = `nothing expires on ${nodes.length === 1 ? "node" : "nodes"} ${nodes.join(", ")}: no majority of machines agrees on the time`;
+  return [warning(message, "correct the clocks, and start or remove the machines that are down; expiry then resumes")];
 }
 
 function skewText(ms: number): string {
+  if (ms >= 3_600_000) return durationText(ms / 1000);
   return ms < 1000 ? `${ms.toFixed(0)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }
 

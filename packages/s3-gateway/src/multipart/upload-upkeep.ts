@@ -53,12 +53,12 @@ export class UploadUpkeep {
    * @returns false if the round stopped early
    */
   async run(): Promise<boolean> {
-    const { fs, uploads, abandonedAfterMs, clock, log } = this.#options;
+    const { fs, uploads, abandonedAfterMs, log } = this.#options;
     const openUploadIds = new Set<string>();
-    const abandonedBeforeMs = clock.wallMs() - abandonedAfterMs;
     try {
       // The first upload creates the bucket. Until then, a round makes no requests.
       if (!fs.buckets.known().some(({ name }) => name === s3UploadRecords.bucket)) return true;
+      const abandonedBeforeMs = (await this.#expiryTimeMs()) - abandonedAfterMs;
       for await (const upload of uploads.all()) {
         if (this.#isClosed) return false;
         openUploadIds.add(upload.uploadId);
@@ -69,6 +69,16 @@ export class UploadUpkeep {
     } catch (thrown) {
       log.warn("s3.uploads-not-kept", { error: QuorumError.from(thrown) });
       return false;
+    }
+  }
+
+  /** The cluster's time. Without it, the round renews all uploads and aborts none. */
+  async #expiryTimeMs(): Promise<number> {
+    try {
+      return (await this.#options.fs.time.now()).getTime();
+    } catch (thrown) {
+      this.#options.log.warn("s3.upload-expiry-paused", { error: QuorumError.from(thrown) });
+      return -Infinity;
     }
   }
 

@@ -20,6 +20,7 @@ export class MemoryFiles {
   /** A test can make this throw to fail a renewal. */
   onRenew: (name: string) => void = () => undefined;
   nowMs = 0;
+  readonly time = { now: async () => new Date(this.nowMs) };
   #version = 0;
 
   /** The client interface that the gateway uses. */
@@ -46,6 +47,7 @@ export class MemoryFiles {
       list: (bucket: string, options: { readonly prefix?: string; readonly after?: string }) =>
         this.#list(bucket, options),
       buckets: { known, create: async (name: string) => void this.buckets.set(this.buckets.size + 100, name) },
+      time: this.time,
       uploads: {
         abort: async (name: string) => void this.aborted.push(name),
         renew: async (name: string) => {

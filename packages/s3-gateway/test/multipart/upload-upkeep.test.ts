@@ -65,6 +65,17 @@ describe("upkeep of uploads", () => {
     expect(listing).toHaveBeenCalledTimes(2);
   });
 
+  test.each([
+    ["the gateway's clock is years ahead", () => undefined],
+    ["the time is not agreed", () => jest.spyOn(files.time, "now").mockRejectedValue(new Error("disputed"))],
+  ])("renews an upload instead of aborting it if %s", async (_, arrange) => {
+    await begin({ bucketId: 1, key: "a" }, "upload-a");
+    jest.spyOn(clock, "wallMs").mockReturnValue(clock.wallMs() + 20_000 * hourMs);
+    arrange();
+    await upkeep.run();
+    expect(files).toMatchObject({ aborted: [], renewed: ["photos/a"] });
+  });
+
   test("makes no requests if no upload has ever been started", async () => {
     const listing = jest.spyOn(uploads, "all");
     await clock.advance(6 * hourMs);

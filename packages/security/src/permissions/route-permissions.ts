@@ -206,6 +206,7 @@ export const routePermissions = {
   "/quorumfs.v1.FileService/Session": "each request",
   "/quorumfs.v1.FileService/Stat": read,
 
+  "/quorumfs.v1.MaintenanceService/AcceptClock": operate,
   "/quorumfs.v1.MaintenanceService/DescribeProcess": observe,
   "/quorumfs.v1.MaintenanceService/GetMemory": nodes,
   "/quorumfs.v1.MaintenanceService/GetScrub": observe,

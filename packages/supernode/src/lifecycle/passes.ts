@@ -65,7 +65,9 @@ export class LifecyclePasses {
         return changes.run(async () => {
           const bucket = state.requireBucket(name);
           const rules = JSON.stringify(settingsOf(bucket).lifecycle ?? []);
-          return { bucketId: bucket.id, rules, dayMs, nowMs: clock.wallMs(), lastPass: this.lastOf(bucket.id) };
+          const nowMs = clock.wallMs();
+          const agreedTimeMs = clock.isInDoubt === false ? nowMs : undefined;
+          return { bucketId: bucket.id, rules, dayMs, nowMs, agreedTimeMs, lastPass: this.lastOf(bucket.id) };
         });
       }),
       unaryRoute(AdminServiceService.reportLifecyclePass, async (request, call) => {

@@ -92,7 +92,11 @@ export class LifecycleSchedule {
   #scheduleOf(bucket: Bucket, previous: RuleSchedule | undefined): RuleSchedule {
     const { settingsOf, clock } = this.#options;
     const { settingsRevision: revision = 0 } = bucket;
-    if (previous?.revision === revision) return previous;
+    if (previous?.revision === revision) {
+      // The clock may have been set back.
+      const latestMs = clock.wallMs() + this.#hourMs;
+      return { revision, rules: new Map([...previous.rules].map(([rule, ms]) => [rule, Math.min(ms, latestMs)])) };
+    }
     const fromMs = Math.min(revision, clock.wallMs()) + this.#hourMs;
     const rules = (settingsOf(bucket).lifecycle ?? []).flatMap((rule) => (rule.disabled ? [] : JSON.stringify(rule)));
     return { revision, rules: new Map(rules.map((rule) => [rule, previous?.rules.get(rule) ?? fromMs])) };

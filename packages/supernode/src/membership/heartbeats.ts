@@ -1,13 +1,5 @@
 /** Receives the DataNodes' heartbeats, and updates their health in the cluster state. */
-import {
-  type CallContext,
-  type CancelTimer,
-  type Clock,
-  type Duplex,
-  type Log,
-  type NodeId,
-  nodeId,
-} from "@quorumfs/core";
+import { type CallContext, type CancelTimer, type Duplex, type Log, type NodeId, nodeId } from "@quorumfs/core";
 import type { HeartbeatRequest, HeartbeatResponse } from "@quorumfs/proto";
 import type { ActivityHistory } from "../activity/activity-history.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
@@ -15,6 +7,7 @@ import { checkCallersCluster } from "../caller.js";
 import type { EventLog } from "../events/event-log.js";
 import { HealthEvents } from "../events/health-events.js";
 import { type HealthChange, Membership, type MembershipTimes } from "./membership.js";
+import type { ReportedClock } from "./reported-clock.js";
 
 type BeatStream = Duplex<HeartbeatResponse, HeartbeatRequest>;
 
@@ -25,7 +18,7 @@ export interface HeartbeatsOptions {
   readonly state: ClusterState;
   readonly history: ActivityHistory;
   readonly events: EventLog;
-  readonly clock: Clock;
+  readonly clock: ReportedClock;
   readonly log: Log;
   readonly times: MembershipTimes;
 }
@@ -137,6 +130,7 @@ export class Heartbeats {
     const { state, history, clock } = this.#options;
     this.#received += 1;
     this.#presumedUp.delete(node);
+    if (beat.agreedTimeMs !== undefined) clock.report(beat.agreedTimeMs);
     state.setBeat(node, beat);
     history.addHeartbeat(node, beat);
     this.#applyHealthChanges(this.#membership.heard(node, clock.nowMs()));

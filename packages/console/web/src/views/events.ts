@@ -29,6 +29,8 @@ const kinds = [
   "damage",
   "scrub",
   "overload",
+  "clock",
+  "expiry",
   "cluster",
   "supernode",
   "key",

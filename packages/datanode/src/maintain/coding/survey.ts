@@ -81,7 +81,8 @@ export class Survey {
       const surplusPieces = keptPieces.filter(
         ({ key }) => !includesPiece(finalPlacement, { node: self.id, shard: key.shard }),
       );
-      const ageMs = clock.wallMs() - (keptPieces[0]?.keptAtMs ?? 0);
+      // A chunk that was kept while the clock was far ahead must not wait for that time.
+      const ageMs = Math.abs(clock.wallMs() - (keptPieces[0]?.keptAtMs ?? 0));
       const { afterMs } = bucket.store;
       const untilCodableMs =
         task.isRequested || chunks.isLowOnSpace || afterMs === 0 ? 0 : Math.max(0, afterMs - ageMs);

@@ -8,7 +8,7 @@
  * Entries that are written together form a block. It ends with a seal: a line with the hash that continues the chain.
  * Each file is a segment. The `entries` of a segment, or of a point in the chain, counts the log's entries before it.
  */
-import { type CancelTimer, type Clock, type Log, noop, QuorumError, type Random } from "@quorumfs/core";
+import { type CancelTimer, type Clock, expiryTimeMs, type Log, noop, QuorumError, type Random } from "@quorumfs/core";
 import { AuditChainReader, auditFileStart, type AuditPoint, firstAuditPoint, sealAuditBlock } from "@quorumfs/security";
 import { type AuditBlock, AuditBlocks } from "./audit-blocks.js";
 import type { AuditFiles } from "./audit-files.js";
@@ -106,7 +106,7 @@ export class AuditLog {
 
   /** How many entries have expired. Report this number to the SuperNode before calling {@link removeExpired}. */
   get expired(): number {
-    return expiredEntries(this.#segments, { ...this.#options, nowMs: this.#options.clock.wallMs() });
+    return expiredEntries(this.#segments, { ...this.#options, nowMs: expiryTimeMs(this.#options.clock) });
   }
 
   /** Deletes the files that hold only entries from among the first `entries`. */

@@ -124,7 +124,8 @@ export async function* readPieces(
 
 /** Whether the next block begins a new file. */
 export function isSegmentFull({ bytes, atMs }: AuditSegment, nowMs: number): boolean {
-  return bytes >= segmentBytesMax || atMs < nowMs - segmentAgeMaxMs;
+  // The file may have been started while the clock was ahead.
+  return bytes >= segmentBytesMax || Math.abs(nowMs - atMs) > segmentAgeMaxMs;
 }
 
 /** The number of expired entries: all those before the first file that must be kept. */
@@ -136,7 +137,9 @@ export function expiredEntries(
   for (const [index, segment] of segments.entries()) {
     // A file ends when the next one begins; the last one is still being written.
     const next = segments[index + 1];
-    if (!next || (next.atMs >= nowMs - keepMs && bytes <= bytesMax)) return segment.entries;
+    // Files that began while the clock was ahead do not tell when this one ended.
+    const endMs = segments.find(({ atMs }, later) => later > index && atMs <= nowMs)?.atMs ?? nowMs;
+    if (!next || (endMs >= nowMs - keepMs && bytes <= bytesMax)) return segment.entries;
     bytes -= segment.bytes;
   }
   return 0;

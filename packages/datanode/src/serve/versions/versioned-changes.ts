@@ -19,6 +19,7 @@ import {
   conditionHolds,
   entryRemoval,
   entryWrite,
+  expiryTimeMs,
   KeyedQueue,
   type Log,
   noop,
@@ -50,9 +51,8 @@ import {
 import { conditionError, errorOfOutcome, deleteMarkerError } from "../../vote/coordinator/outcome-errors.js";
 import { asPromise } from "../large-files/current-file.js";
 import { entryOf, type VersionHistory } from "./history.js";
-import { type SecondClockOptions, secondClockMs } from "./second-clock.js";
 
-export interface VersionedChangesOptions extends SecondClockOptions {
+export interface VersionedChangesOptions {
   readonly coordinator: Pick<Coordinator, "update" | "settle" | "guess" | "noRoomErrorFor">;
   readonly history: VersionHistory;
   /** Called when a version that may have had chunks has been removed. */
@@ -218,11 +218,14 @@ export class VersionedChanges {
     const target = isCurrent ? head : (await history.older(run, { head: block, id }, readOptions))?.value;
     const successor = isCurrent && change.kind === "purge" ? await this.#newestOlder(run, head) : undefined;
     const nowMs = Math.trunc(run.modifiedAtMs ?? clock.wallMs());
-    // Confirm with a second clock, so that one fast clock cannot end a retention early.
-    const seemsExpired = !isRestore && (blockOf(target).lock?.retention?.untilMs ?? Infinity) <= nowMs;
-    const certainMs = seemsExpired ? Math.min(nowMs, await secondClockMs(this.#options, signal)) : nowMs;
     const isSuspended = bucket.versioning === "suspended";
-    return { plan: planChange(change, { head, target, successor, isSuspended, nowMs, certainMs }), target };
+    const planAt = (certainMs: number) =>
+      planChange(change, { head, target, successor, isSuspended, nowMs, certainMs });
+    const plan = planAt(expiryTimeMs(clock));
+    if (plan.refusal?.kind === "locked" && clock.isInDoubt === true && !planAt(nowMs).refusal) {
+      throw unavailable("no retention ends while the cluster is not sure of the time; run `quorumfs doctor`");
+    }
+    return { plan, target };
   }
 
   async #newestOlder(run: RunningChange, head: Value | undefined): Promise<Value | undefined> {

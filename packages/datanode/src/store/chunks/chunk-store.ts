@@ -12,6 +12,7 @@ import {
   type Clock,
   type ContentFiles,
   type Disk,
+  expiryTimeMs,
   isLeaseOver,
   type Log,
   pieceBytesMax,
@@ -313,7 +314,7 @@ export class ChunkStore {
     for (const owner of this.#keeper.filesWithUnknownVersion) yield { owner };
     for await (const { key, value } of this.#index.scan(this.#index.tables.leases, wholeTable)) {
       const lease = openLeaseRow(key, value);
-      const nowMs = this.#options.clock.wallMs();
+      const nowMs = expiryTimeMs(this.#options.clock);
       // An upload with no bytes left was already retired after the previous round.
       // A damaged lease counts as expired.
       const hasExpired = lease

@@ -1,6 +1,6 @@
 /** Deletes entries of the change log that are too old, and the logs of feeds that no longer exist. */
 import { Buffer } from "node:buffer";
-import { type Clock, type Disk, type Log, pause, type TableWrite } from "@quorumfs/core";
+import { type Clock, type Disk, expiryTimeMs, type Log, pause, type TableWrite } from "@quorumfs/core";
 import type { ChangeLog } from "./change-log.js";
 import { changeRange, decodeChange, encodeChange, type FeedId, feedOfKey, positionsPerMs } from "./change-row.js";
 
@@ -46,7 +46,7 @@ export class ChangeLogTrimmer {
     const { changeLog, keepMsOf, clock, entriesMax = entriesMaxDefault } = this.#options;
     for (const { feed } of this.#logs()) {
       const keepMs = keepMsOf(feed);
-      const beforePosition = keepMs === undefined ? Infinity : (clock.wallMs() - keepMs) * positionsPerMs;
+      const beforePosition = keepMs === undefined ? Infinity : (expiryTimeMs(clock) - keepMs) * positionsPerMs;
       while (await this.#trimBatch(feed, { beforePosition, rowsMax: rowsPerCommit }));
     }
     while (changeLog.table.count() > entriesMax) {

@@ -76,7 +76,7 @@ export async function untilOnlyReferencedChunks(options: ChunkCheckOptions): Pro
       return;
     }
     if (world.nowMs > endMs) throw new Error(`${withinMs} ms after the cluster was in sync: ${mismatch}`);
-    if (skipsDays) for (const machine of cluster.machines) machine.jump(dayMs);
+    if (skipsDays) await skipToDay(polls, options);
     // Any mismatch that remains is caused by missing or damaged data. Start a scrub, since the next scheduled one is
     // weeks away.
     if (needsScrub && polls > 1) {
@@ -85,6 +85,15 @@ export async function untilOnlyReferencedChunks(options: ChunkCheckOptions): Pro
     }
     await world.sleep(Math.min(longestPauseMs, firstPauseMs * 1.2 ** polls));
   }
+}
+
+/** Leases end only by clocks that agree. A lone machine has to be told that the days have really passed. */
+async function skipToDay(day: number, { cluster, admin }: ChunkCheckOptions): Promise<void> {
+  for (const machine of cluster.machines) {
+    machine.correctClock();
+    machine.jump(day * dayMs);
+  }
+  await admin.time.accept();
 }
 
 /** @returns the referenced chunks, or the reason why they cannot be determined now */

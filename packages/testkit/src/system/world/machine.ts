@@ -25,6 +25,11 @@ export class Machine {
     return wallStartMs + Math.floor(this.world.nowMs) + this.#wallSkewMs;
   }
 
+  /** Undoes all jumps of the wall clock. */
+  correctClock(): void {
+    this.#wallSkewMs = 0;
+  }
+
   /** Moves the wall clock forwards or backwards. */
   jump(byMs: number): void {
     this.#wallSkewMs += byMs;

@@ -12,6 +12,7 @@ import {
   type BucketId,
   type ChunkRange,
   type Clock,
+  expiryTimeMs,
   fateOf,
   isNews,
   isZeroBallot,
@@ -315,6 +316,7 @@ export class ChunkKeeper {
     { page, uploadsWithChunks }: { readonly page: readonly RowEntry[]; readonly uploadsWithChunks: Set<string> },
   ): void {
     const nowMs = Math.floor(this.#options.clock.wallMs());
+    const expiryMs = expiryTimeMs(this.#options.clock);
     const uploadEnd = ownerKey.length + uploadIdBytes;
     for (const { key, value } of page) {
       const chunk = { owner, upload: key.subarray(ownerKey.length, uploadEnd), index: key.readUInt32BE(uploadEnd) };
@@ -323,7 +325,7 @@ export class ChunkKeeper {
       if (row) uploadsWithChunks.add(key.toString("latin1", 0, uploadEnd));
       if (row && row.retiredAtMs > 0) continue;
       const upload = change.upload(uploadPartOf(key));
-      if (!upload || fateOf({ named: false, upload, afterIdentityRound, nowMs }) !== "retire") continue;
+      if (!upload || fateOf({ named: false, upload, afterIdentityRound, nowMs: expiryMs }) !== "retire") continue;
       if (row) change.retire(key, row, nowMs);
       else change.dropDamaged(key);
       if (hasStore) changed.push(chunk);

@@ -1,9 +1,9 @@
-import { type ContentFiles, type Clock, type CancelTimer, type Log } from "@quorumfs/core";
+import { type CancelTimer, type Clock, clockToleranceMs, type ContentFiles, type Log } from "@quorumfs/core";
 import { GenerationCache } from "../../records/generation-cache.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import { uploadPartOf } from "../chunk-key.js";
 import type { ChunkFileReader } from "../read/chunk-file-reader.js";
-import { openLeaseRow, openRetiredKey } from "../chunk-rows.js";
+import { openLeaseRow, openRetiredKey, retiredKey } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
 import { keyAfter, type KeyRange, pageOf, wholeTable } from "../row-range.js";
 
@@ -82,6 +82,7 @@ export class Reaper {
   async #tick(): Promise<void> {
     try {
       await this.#options.index.persistNewUploads();
+      await this.#redateFutureEntries();
       await this.#reap();
       if (this.#ticks % ticksPerLeaseScan === 0) await this.#countLapsedBytes();
       this.#ticks += 1;
@@ -100,6 +101,25 @@ export class Reaper {
     // If the process crashes here, the files are removed after the next start.
     await files.remove(places);
     log.debug("chunk.reaped", { chunks: places.length });
+  }
+
+  /** Chunks that were retired while the clock was ahead would otherwise keep their space for as long. */
+  async #redateFutureEntries(): Promise<void> {
+    const { index, clock } = this.#options;
+    const nowMs = Math.floor(clock.wallMs());
+    const future = { start: retiredKey(nowMs + clockToleranceMs, new Uint8Array(0)) };
+    const page = pageOf(index.tables.retired, future, deletedPerTick);
+    if (page.length === 0) return;
+    await index.change((change) => {
+      for (const { key: entry } of page) {
+        const { retiredAtMs, chunkKey } = openRetiredKey(entry);
+        const row = change.chunk(chunkKey);
+        change.dropRetiredEntry(entry);
+        if (typeof row !== "object" || row.retiredAtMs !== retiredAtMs) continue;
+        change.revive(chunkKey, row);
+        change.retire(chunkKey, row, nowMs);
+      }
+    });
   }
 
   #findDueChunks(): readonly DueChunk[] {

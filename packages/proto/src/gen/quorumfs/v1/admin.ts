@@ -317,7 +317,11 @@ export interface GetLifecycleResponse {
   /** The SuperNode's wall clock. */
   nowMs: number;
   /** Absent means that no pass has been reported. */
-  lastPass: LifecyclePass | undefined;
+  lastPass:
+    | LifecyclePass
+    | undefined;
+  /** The cluster's time, by which rules apply. If it is absent, ask the DataNodes. */
+  agreedTimeMs?: number | undefined;
 }
 
 /** The fields are those of the SDK's LifecyclePass. */
@@ -3308,7 +3312,7 @@ export const GetLifecycleRequest: MessageFns<GetLifecycleRequest> = {
 };
 
 function createBaseGetLifecycleResponse(): GetLifecycleResponse {
-  return { bucketId: 0, rules: "", dayMs: 0, nowMs: 0, lastPass: undefined };
+  return { bucketId: 0, rules: "", dayMs: 0, nowMs: 0, lastPass: undefined, agreedTimeMs: undefined };
 }
 
 export const GetLifecycleResponse: MessageFns<GetLifecycleResponse> = {
@@ -3327,6 +3331,9 @@ export const GetLifecycleResponse: MessageFns<GetLifecycleResponse> = {
     }
     if (message.lastPass !== undefined) {
       LifecyclePass.encode(message.lastPass, writer.uint32(42).fork()).join();
+    }
+    if (message.agreedTimeMs !== undefined) {
+      writer.uint32(560).uint64(message.agreedTimeMs);
     }
     return writer;
   },
@@ -3384,6 +3391,14 @@ export const GetLifecycleResponse: MessageFns<GetLifecycleResponse> = {
             message.lastPass = LifecyclePass.decode(reader, reader.uint32());
             continue;
           }
+          case 70: {
+            if (tag !== 560) {
+              break;
+            }
+
+            message.agreedTimeMs = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3408,6 +3423,7 @@ export const GetLifecycleResponse: MessageFns<GetLifecycleResponse> = {
     message.lastPass = (object.lastPass !== undefined && object.lastPass !== null)
       ? LifecyclePass.fromPartial(object.lastPass)
       : undefined;
+    message.agreedTimeMs = object.agreedTimeMs ?? undefined;
     return message;
   },
 };

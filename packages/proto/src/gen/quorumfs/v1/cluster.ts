@@ -305,6 +305,8 @@ export interface HeartbeatRequest {
     | undefined;
   /** Events that the SuperNode has not acknowledged yet, in order; as many as fit in one heartbeat. */
   events: NoticedEvent[];
+  /** The cluster's time; absent while it is not agreed. */
+  agreedTimeMs?: number | undefined;
 }
 
 /** Reports that a node durably holds all of a partition that the given layout assigned to it. */
@@ -1740,6 +1742,7 @@ function createBaseHeartbeatRequest(): HeartbeatRequest {
     commits: 0,
     activity: undefined,
     events: [],
+    agreedTimeMs: undefined,
   };
 }
 
@@ -1768,6 +1771,9 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
     }
     for (const v of message.events) {
       NoticedEvent.encode(v!, writer.uint32(66).fork()).join();
+    }
+    if (message.agreedTimeMs !== undefined) {
+      writer.uint32(560).uint64(message.agreedTimeMs);
     }
     return writer;
   },
@@ -1849,6 +1855,14 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
             message.events.push(NoticedEvent.decode(reader, reader.uint32()));
             continue;
           }
+          case 70: {
+            if (tag !== 560) {
+              break;
+            }
+
+            message.agreedTimeMs = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1876,6 +1890,7 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
       ? Activity.fromPartial(object.activity)
       : undefined;
     message.events = object.events?.map((e) => NoticedEvent.fromPartial(e)) || [];
+    message.agreedTimeMs = object.agreedTimeMs ?? undefined;
     return message;
   },
 };

@@ -40,6 +40,28 @@ export namespace ScrubState {
   export type UNRECOGNIZED = typeof ScrubState.UNRECOGNIZED;
 }
 
+/** Nothing expires unless the time is agreed. */
+export const TimeState = {
+  /** TIME_STATE_UNSPECIFIED - The clocks have not been compared yet. */
+  TIME_STATE_UNSPECIFIED: 0,
+  TIME_STATE_AGREED: 1,
+  /** TIME_STATE_DISPUTED - Too few machines answer, or their clocks differ. */
+  TIME_STATE_DISPUTED: 2,
+  /** TIME_STATE_LEAPT - The cluster has one machine, and its clock has leapt. */
+  TIME_STATE_LEAPT: 3,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type TimeState = typeof TimeState[keyof typeof TimeState];
+
+export namespace TimeState {
+  export type TIME_STATE_UNSPECIFIED = typeof TimeState.TIME_STATE_UNSPECIFIED;
+  export type TIME_STATE_AGREED = typeof TimeState.TIME_STATE_AGREED;
+  export type TIME_STATE_DISPUTED = typeof TimeState.TIME_STATE_DISPUTED;
+  export type TIME_STATE_LEAPT = typeof TimeState.TIME_STATE_LEAPT;
+  export type UNRECOGNIZED = typeof TimeState.UNRECOGNIZED;
+}
+
 export interface StartScrubRequest {
   /** 0 means the rate at which a pass takes the configured period. */
   bytesPerSecond: number;
@@ -98,7 +120,28 @@ export interface DescribeProcessRequest {
 }
 
 export interface DescribeProcessResponse {
-  process: ProcessFacts | undefined;
+  process:
+    | ProcessFacts
+    | undefined;
+  /** Absent before 0.3.0. */
+  time?: ClusterTime | undefined;
+}
+
+/** What a DataNode takes for the cluster's time. */
+export interface ClusterTime {
+  state: TimeState;
+  timeMs: number;
+  /** How far its machine's clock is ahead of the last agreed time. */
+  machineAheadMs: number;
+  /** The node has been running since it last saw an agreement, so `time_ms` depends on no single clock. */
+  carried: boolean;
+}
+
+export interface AcceptClockRequest {
+}
+
+export interface AcceptClockResponse {
+  time: ClusterTime | undefined;
 }
 
 export interface ProbeDiskRequest {
@@ -808,13 +851,16 @@ export const DescribeProcessRequest: MessageFns<DescribeProcessRequest> = {
 };
 
 function createBaseDescribeProcessResponse(): DescribeProcessResponse {
-  return { process: undefined };
+  return { process: undefined, time: undefined };
 }
 
 export const DescribeProcessResponse: MessageFns<DescribeProcessResponse> = {
   encode(message: DescribeProcessResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.process !== undefined) {
       ProcessFacts.encode(message.process, writer.uint32(10).fork()).join();
+    }
+    if (message.time !== undefined) {
+      ClusterTime.encode(message.time, writer.uint32(562).fork()).join();
     }
     return writer;
   },
@@ -840,6 +886,14 @@ export const DescribeProcessResponse: MessageFns<DescribeProcessResponse> = {
             message.process = ProcessFacts.decode(reader, reader.uint32());
             continue;
           }
+          case 70: {
+            if (tag !== 562) {
+              break;
+            }
+
+            message.time = ClusterTime.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -859,6 +913,200 @@ export const DescribeProcessResponse: MessageFns<DescribeProcessResponse> = {
     const message = createBaseDescribeProcessResponse();
     message.process = (object.process !== undefined && object.process !== null)
       ? ProcessFacts.fromPartial(object.process)
+      : undefined;
+    message.time = (object.time !== undefined && object.time !== null)
+      ? ClusterTime.fromPartial(object.time)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseClusterTime(): ClusterTime {
+  return { state: 0, timeMs: 0, machineAheadMs: 0, carried: false };
+}
+
+export const ClusterTime: MessageFns<ClusterTime> = {
+  encode(message: ClusterTime, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.state !== 0) {
+      writer.uint32(8).int32(message.state);
+    }
+    if (message.timeMs !== 0) {
+      writer.uint32(16).uint64(message.timeMs);
+    }
+    if (message.machineAheadMs !== 0) {
+      writer.uint32(24).sint64(message.machineAheadMs);
+    }
+    if (message.carried !== false) {
+      writer.uint32(32).bool(message.carried);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClusterTime {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClusterTime();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.timeMs = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.machineAheadMs = longToNumber(reader.sint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.carried = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ClusterTime>, I>>(base?: I): ClusterTime {
+    return ClusterTime.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ClusterTime>, I>>(object: I): ClusterTime {
+    const message = createBaseClusterTime();
+    message.state = object.state ?? 0;
+    message.timeMs = object.timeMs ?? 0;
+    message.machineAheadMs = object.machineAheadMs ?? 0;
+    message.carried = object.carried ?? false;
+    return message;
+  },
+};
+
+function createBaseAcceptClockRequest(): AcceptClockRequest {
+  return {};
+}
+
+export const AcceptClockRequest: MessageFns<AcceptClockRequest> = {
+  encode(_: AcceptClockRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AcceptClockRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAcceptClockRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AcceptClockRequest>, I>>(base?: I): AcceptClockRequest {
+    return AcceptClockRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AcceptClockRequest>, I>>(_: I): AcceptClockRequest {
+    const message = createBaseAcceptClockRequest();
+    return message;
+  },
+};
+
+function createBaseAcceptClockResponse(): AcceptClockResponse {
+  return { time: undefined };
+}
+
+export const AcceptClockResponse: MessageFns<AcceptClockResponse> = {
+  encode(message: AcceptClockResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.time !== undefined) {
+      ClusterTime.encode(message.time, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AcceptClockResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAcceptClockResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.time = ClusterTime.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AcceptClockResponse>, I>>(base?: I): AcceptClockResponse {
+    return AcceptClockResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AcceptClockResponse>, I>>(object: I): AcceptClockResponse {
+    const message = createBaseAcceptClockResponse();
+    message.time = (object.time !== undefined && object.time !== null)
+      ? ClusterTime.fromPartial(object.time)
       : undefined;
     return message;
   },
@@ -1231,6 +1479,16 @@ export const MaintenanceServiceService = {
       asBuffer(DescribeProcessResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DescribeProcessResponse => DescribeProcessResponse.decode(value),
   },
+  /** Confirms that the clock of a cluster's only machine is right although it has leapt, so that expiry resumes. */
+  acceptClock: {
+    path: "/quorumfs.v1.MaintenanceService/AcceptClock" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AcceptClockRequest): Buffer => asBuffer(AcceptClockRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AcceptClockRequest => AcceptClockRequest.decode(value),
+    responseSerialize: (value: AcceptClockResponse): Buffer => asBuffer(AcceptClockResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AcceptClockResponse => AcceptClockResponse.decode(value),
+  },
   /**
    * Measures the minimum cost of a commit: writes and fsyncs a few small files next to the store, one at a time, then
    * removes them. Only one probe runs at a time. After a few seconds it returns partial results.
@@ -1268,6 +1526,8 @@ export interface MaintenanceServiceServer extends UntypedServiceImplementation {
   getMemory: handleUnaryCall<GetMemoryRequest, GetMemoryResponse>;
   /** Describes this process's runtime and reports its clock. */
   describeProcess: handleUnaryCall<DescribeProcessRequest, DescribeProcessResponse>;
+  /** Confirms that the clock of a cluster's only machine is right although it has leapt, so that expiry resumes. */
+  acceptClock: handleUnaryCall<AcceptClockRequest, AcceptClockResponse>;
   /**
    * Measures the minimum cost of a commit: writes and fsyncs a few small files next to the store, one at a time, then
    * removes them. Only one probe runs at a time. After a few seconds it returns partial results.
@@ -1356,6 +1616,22 @@ export interface MaintenanceServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DescribeProcessResponse) => void,
+  ): ClientUnaryCall;
+  /** Confirms that the clock of a cluster's only machine is right although it has leapt, so that expiry resumes. */
+  acceptClock(
+    request: AcceptClockRequest,
+    callback: (error: ServiceError | null, response: AcceptClockResponse) => void,
+  ): ClientUnaryCall;
+  acceptClock(
+    request: AcceptClockRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AcceptClockResponse) => void,
+  ): ClientUnaryCall;
+  acceptClock(
+    request: AcceptClockRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AcceptClockResponse) => void,
   ): ClientUnaryCall;
   /**
    * Measures the minimum cost of a commit: writes and fsyncs a few small files next to the store, one at a time, then

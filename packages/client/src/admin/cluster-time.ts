@@ -1,0 +1,72 @@
+import { byClock, type Clock, majorityTime, QuorumError } from "@quorumfs/core";
+import { MaintenanceServiceService } from "@quorumfs/proto";
+import { type WallDate, wallDate } from "../adapters/wall-date.js";
+import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
+import { type NodeProcess, type NodeTime, toTimeInfo } from "../model/process.js";
+import { required } from "../model/required.js";
+import type { OperationOptions } from "../options.js";
+import type { QuorumFs } from "../quorumfs.js";
+
+/** The time that most of the cluster's machines agree on. It stamps versions, and decides what has expired. */
+export interface Time {
+  /**
+   * Asks the DataNodes for the time. It may be behind by as long as the call took. `timeoutMs` defaults to 3 seconds.
+   *
+   * @throws QuorumError `unavailable` while the time is not agreed; `permission_denied` without the `observe` right
+   */
+  now(options?: OperationOptions): Promise<WallDate>;
+
+  /**
+   * Tells a cluster on one machine that its clock is right although it has leapt. Everything that is due by that clock
+   * then expires, retentions included. It cannot overrule other machines. Needs the `operate` right.
+   *
+   * @returns each DataNode's time afterwards, or its error
+   */
+  accept(options?: OperationOptions): Promise<readonly NodeTime[]>;
+}
+
+interface TimeDeps {
+  readonly fs: Pick<QuorumFs, "checkup" | "status">;
+  readonly nodes: NodeChannels;
+  readonly clock: Clock;
+}
+
+const timeoutMsDefault = 3000;
+
+export function timeOf(deps: TimeDeps): Time {
+  return {
+    async now(options = {}) {
+      const call = { ...options, timeoutMs: options.timeoutMs ?? timeoutMsDefault };
+      const askedAtMs = deps.clock.wallMs();
+      const answers = await deps.fs.checkup.processes(call);
+      const [first] = answers;
+      if (first?.error && answers.every(({ error }) => error)) throw first.error;
+      const times = answers.flatMap(({ process }) => process?.time ?? []);
+      const agreedMs = times.flatMap(({ state, at }) => (state === "agreed" ? at.getTime() : []));
+      if (agreedMs.length > 0) return wallDate(Math.min(...agreedMs));
+      const aheadMs = times.length === 0 ? await majorityAheadMs(deps, answers, call) : undefined;
+      if (aheadMs !== undefined) return wallDate(askedAtMs + aheadMs);
+      const message = "nothing expires while the cluster is not sure of the time; run `quorumfs doctor`";
+      throw new QuorumError({ code: "unavailable", message });
+    },
+    async accept(options = {}) {
+      const answers = await askNodes(deps.nodes, options, async (channel, call) => {
+        const { time } = await channel.unary(MaintenanceServiceService.acceptClock, {}, call);
+        return toTimeInfo(required(time, "time"));
+      });
+      return answers.map(({ node, answer, error }) => (error ? { node, error } : { node, time: answer }));
+    },
+  };
+}
+
+/** DataNodes before 0.3.0 report only their own clocks, so the caller has to find the majority. */
+async function majorityAheadMs(
+  { fs }: TimeDeps,
+  answers: readonly NodeProcess[],
+  call: OperationOptions,
+): Promise<number | undefined> {
+  const aheadMs = new Map(answers.map(({ node, process }) => [node, process?.clockAheadMs]));
+  const groups = byClock((await fs.status(call)).nodes.filter(({ role }) => role !== "lost"));
+  const clocksMs = groups.flatMap((group) => group.flatMap(({ id }) => aheadMs.get(id) ?? []).slice(0, 1));
+  return majorityTime({ clocksMs, machines: groups.length });
+}
