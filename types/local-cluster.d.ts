@@ -157,6 +157,8 @@ interface DataNodeConfig {
   readonly nodeId: number;
   /** Asks the cluster again to accept a store that it has permanently refused. */
   readonly forgiveStore: boolean;
+  /** How long the node waits after a start for a witness that its store is not an old copy. May be infinite. */
+  readonly witnessWaitMs: number;
   /** This node's failure zone. Replicas are spread over as many zones as possible. */
   readonly zone: string;
   /**

@@ -82,6 +82,7 @@ export * from "./register/mutation.js";
 export * from "./register/reading.js";
 export * from "./register/replica.js";
 export * from "./register/request-ring.js";
+export * from "./register/store-history.js";
 export * from "./register/takeover.js";
 export type * from "./register/update.js";
 export * from "./register/value.js";

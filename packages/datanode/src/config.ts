@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import { checkMachineName, invalidArgument, parseBytes, parseDuration, parsePercentage } from "@quorumfs/core";
 import { parseJoin } from "@quorumfs/security";
 import { type FlagValues, type LogConfig, logConfigOf, logFlags, Secret } from "@quorumfs/service/flags";
+import { witnessWaitMsDefault } from "./cluster/witness/store-check.js";
 import { processDirectory } from "./machine/adapters/machine-directory.js";
 import type { Slot } from "./machine/adapters/node-process.js";
 import { parseDisks } from "./machine/disks.js";
@@ -28,6 +29,8 @@ export interface DataNodeConfig {
   readonly nodeId: number;
   /** Asks the cluster again to accept a store that it has permanently refused. */
   readonly forgiveStore: boolean;
+  /** How long the node waits after a start for a witness that its store is not an old copy. May be infinite. */
+  readonly witnessWaitMs: number;
   /** This node's failure zone. Replicas are spread over as many zones as possible. */
   readonly zone: string;
   /**
@@ -110,6 +113,7 @@ export function dataNodeConfig(settings: Partial<DataNodeConfig> & { readonly su
     advertise: "",
     nodeId: 0,
     forgiveStore: false,
+    witnessWaitMs: witnessWaitMsDefault,
     zone: "default",
     machine: undefined,
     processes: 1,
@@ -138,6 +142,9 @@ export function dataNodeConfig(settings: Partial<DataNodeConfig> & { readonly su
   // Scrubbing continuously is pointless, and a period of over a year amounts to never.
   if (config.scrubPeriodMs !== 0) {
     requireInteger("scrub period in ms", config.scrubPeriodMs, { min: 1000, max: 366 * dayMs });
+  }
+  if (config.witnessWaitMs !== Infinity) {
+    requireInteger("wait for a witness in ms", config.witnessWaitMs, { min: 0, max: 7 * dayMs });
   }
   requireInteger("upload lease in ms", config.uploadLeaseMs, { min: 1000, max: 366 * dayMs });
   requireInteger("time until retired chunks are deleted, in ms,", config.retireAfterMs, { min: 0, max: 366 * dayMs });
@@ -230,6 +237,11 @@ export const flags = {
     type: "boolean",
     default: false,
     describe: "Ask the cluster to accept a store it has refused; only after restoring the whole cluster from backups",
+  },
+  "witness-wait": {
+    type: "string",
+    default: "60s",
+    describe: "How long to wait after a start for another node to confirm that the store is no old copy; 0, or forever",
   },
   zone: {
     type: "string",
@@ -354,6 +366,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       advertise: values.advertise,
       nodeId: values["node-id"],
       forgiveStore: values["forgive-store"],
+      witnessWaitMs: parseWait(values["witness-wait"]),
       zone: values.zone,
       machine: values.machine === "" ? undefined : values.machine,
       capacityBytes: values.capacity === "" ? 0 : parseBytes(values.capacity),
@@ -383,6 +396,11 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
     dataDirectory: resolve(values["data-dir"]),
     ...logConfigOf(values),
   };
+}
+
+function parseWait(text: string): number {
+  if (text === "forever") return Infinity;
+  return text === "0" ? 0 : parseDuration(text);
 }
 
 /** The address in `--join` is used only if `--supernode` has its default value. */

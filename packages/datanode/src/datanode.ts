@@ -42,8 +42,9 @@ const closeGraceMs = 2000;
 /**
  * Starts a DataNode: increments its incarnation, listens and joins.
  *
- * With a layout on disk, it serves as soon as the SuperNode accepts it, or after a second without an answer, and then
- * joins in the background. On its very first start it waits indefinitely for the SuperNode. It also waits, without
+ * With a layout on disk, it returns as soon as the SuperNode accepts it, or after a second without an answer, and then
+ * joins in the background. It refuses calls until a witness has checked its store, or `witnessWaitMs` have passed.
+ * On its very first start it waits indefinitely for the SuperNode. It also waits, without
  * serving, if the cluster permanently refuses its store but cannot yet do without it.
  *
  * @throws QuorumError `unavailable`: the port is in use; `permission_denied`, `invalid_argument`,
@@ -89,6 +90,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     disk: digests.disk,
     onDiskFailure,
     onDamage: (file) => maintain.integrity.onRecordDamage(file),
+    onVotesDurable: () => cluster.announceVotes(),
     changes: new TombstoneWatch({ next: digests, onTombstone }),
     talliesOf: (request) => digests.talliesOf(request),
     isFull,
@@ -120,6 +122,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const cluster: Cluster = new Cluster({
     local,
     supernode: config.supernode,
+    witnessWaitMs: config.witnessWaitMs,
+    forgiveStore: config.forgiveStore,
     insecure: options.insecure ?? false,
     disk,
     lanes,
@@ -177,7 +181,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     fileAudit.close();
     await audit?.close();
     await auditHeads?.close();
-    cluster.close();
+    await cluster.close();
     await backgroundEnded;
     sources = undefined;
     await store.close();
@@ -187,7 +191,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const close = () => (closing ??= closeAll());
 
   try {
-    // `guard` rejects calls until `cluster.start()`; `protect` rejects callers that are not authorized.
+    // `guard` rejects calls until the node votes; `protect` rejects callers that are not authorized.
     const gatedRoutes = cluster.guard([
       ...serve.routes,
       ...feed.routes,
@@ -239,17 +243,19 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     await close();
     throw error;
   }
-  cluster.start();
-  observe.start();
-  auditHeads?.start();
-  serve.start();
-  feed.start();
-  maintain.start();
   const { id: nodeId, incarnation } = local.self;
-  log.info("datanode.serving", { node: nodeId, address: listener.address, incarnation });
+  const { address } = listener;
+  cluster.start(() => {
+    observe.start();
+    auditHeads?.start();
+    serve.start();
+    feed.start();
+    maintain.start();
+    log.info("datanode.serving", { node: nodeId, address, incarnation });
+  });
   return {
     nodeId,
-    address: listener.address,
+    address,
     get superNodes() {
       return cluster.superNodes;
     },

@@ -20,11 +20,13 @@ class RecordedNetwork implements Network {
   readonly steps: string[] = [];
   readonly #network: Network;
   readonly #disk: MemoryDisk;
+  readonly #commitsAtStart: number;
   #commitsBefore: number | undefined;
 
   constructor(network: Network, disk: MemoryDisk) {
     this.#network = network;
     this.#disk = disk;
+    this.#commitsAtStart = disk.commits;
   }
 
   /** Number of commits before the first of these steps. */
@@ -58,7 +60,7 @@ class RecordedNetwork implements Network {
 
   #step(step: string): void {
     this.steps.push(step);
-    this.#commitsBefore ??= this.#disk.commits;
+    this.#commitsBefore ??= this.#disk.commits - this.#commitsAtStart;
   }
 }
 

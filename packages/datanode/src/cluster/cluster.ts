@@ -4,6 +4,8 @@ import {
   type Disk,
   type Log,
   type Network,
+  type NodeId,
+  noop,
   QuorumError,
   type Random,
   type Route,
@@ -24,6 +26,7 @@ import type { ClusterSources, PeerSources } from "./metrics.js";
 import { PeerViews } from "./peer-views.js";
 import { Peers } from "./peers.js";
 import { SuperNode } from "./super-node.js";
+import { StoreCheck } from "./witness/store-check.js";
 
 interface MemoryRoutesOptions {
   readonly storeId: Identity["storeId"];
@@ -36,6 +39,8 @@ export interface ClusterOptions {
   /** host:port of the SuperNode. */
   readonly supernode: string;
   readonly insecure: boolean;
+  readonly witnessWaitMs: number;
+  readonly forgiveStore: boolean;
   readonly disk: Disk;
   readonly lanes: LaneMeter;
   readonly onRefusedCall: NodeAccessOptions["onRefused"];
@@ -51,7 +56,18 @@ export interface ClusterOptions {
 /** The options for joining that {@link Cluster} cannot supply itself. */
 export interface JoinOptions extends Omit<
   MembershipOptions,
-  "superNode" | "store" | "self" | "storeId" | "runId" | "fault" | "onJoined" | "clock" | "random" | "log"
+  | "superNode"
+  | "store"
+  | "self"
+  | "storeId"
+  | "runId"
+  | "starts"
+  | "check"
+  | "fault"
+  | "onJoined"
+  | "clock"
+  | "random"
+  | "log"
 > {
   /** Ends the wait for the SuperNode. */
   readonly signal: CancelSignal | undefined;
@@ -67,7 +83,7 @@ export class Cluster {
   readonly #options: ClusterOptions;
   readonly #superNode: SuperNode;
   readonly #peerViews: PeerViews;
-  readonly #gate = new JoinGate();
+  readonly #check: StoreCheck;
   readonly #access: NodeAccess;
   #membership: Membership | undefined;
 
@@ -80,6 +96,10 @@ export class Cluster {
     const stopNode = () => options.onFatal(givenUpError());
     // Record this on disk. Otherwise the node would briefly serve again after each restart.
     const onGivenUp = () => void rememberFault(disk, "given_up").then(stopNode, stopNode);
+    const onLaneChange = (peer: NodeId, isUp: boolean) => {
+      this.#check.witnesses.recheck(peer);
+      if (isUp) options.onPeerUp();
+    };
     const peers = (this.peers = new Peers({
       self,
       store,
@@ -88,9 +108,23 @@ export class Cluster {
       random,
       log,
       lanes,
-      onUp: options.onPeerUp,
       onGivenUp,
+      onLaneChange,
     }));
+    this.#check = new StoreCheck({
+      local,
+      peers,
+      waitMs: options.witnessWaitMs,
+      isForgiven: options.forgiveStore,
+      onWentBack: (error) => {
+        const stop = () => options.onFatal(error);
+        log.error("witness.store-went-back", { reason: error.message });
+        rememberFault(disk, "rolled_back").then(stop, stop);
+      },
+      disk,
+      clock,
+      log,
+    });
     const superNode = this.#superNode;
     this.#access = new NodeAccess({
       self,
@@ -106,7 +140,11 @@ export class Cluster {
     });
     this.#peerViews = new PeerViews({ store, peers, refresh, clock, log });
     this.buckets = new Buckets({ store, refresh });
-    this.routes = [...memoryRoutes({ storeId: identity.storeId, self, store }), this.buckets.route];
+    this.routes = [
+      ...memoryRoutes({ storeId: identity.storeId, self, store }),
+      this.buckets.route,
+      this.#check.witnesses.route,
+    ];
     this.metrics = { lanes, peers, self, store };
   }
 
@@ -127,9 +165,9 @@ export class Cluster {
     await this.#peerViews.follow();
   };
 
-  /** Wraps routes so that they reject calls until {@link start}. */
+  /** Wraps routes so that they reject calls while this node does not vote. */
   guard(routes: readonly Route[]): readonly Route[] {
-    return this.#gate.guard(routes);
+    return new JoinGate(this.#check).guard(routes);
   }
 
   /** Wraps routes so that they reject unauthorized calls. */
@@ -141,14 +179,28 @@ export class Cluster {
   async join({ signal, ...options }: JoinOptions): Promise<void> {
     const { local, clock, random, log } = this.#options;
     const { identity, self, store } = local;
-    const { storeId, runId, fault } = identity;
-    const ownOptions = { superNode: this.#superNode, store, self, storeId, runId, fault, clock, random, log };
+    const { storeId, runId, starts, fault } = identity;
+    const check = this.#check;
+    const ownOptions = {
+      superNode: this.#superNode,
+      store,
+      self,
+      storeId,
+      runId,
+      starts,
+      fault,
+      check,
+      clock,
+      random,
+      log,
+    };
     const onJoined = () => this.#access.refreshKeys();
     const membership = (this.#membership = new Membership({ ...options, ...ownOptions, onJoined }));
     const onAbort = () => void membership.close();
     if (signal?.aborted) onAbort();
     signal?.addEventListener("abort", onAbort, { once: true });
     try {
+      check.start();
       await membership.enter();
       await this.#access.start();
     } finally {
@@ -169,20 +221,31 @@ export class Cluster {
     this.#membership?.sendHeartbeatNow();
   }
 
-  /** Starts accepting calls, sending heartbeats and watching the layout. */
-  start(): void {
-    this.#gate.open();
-    this.#membership?.start();
+  /** Lets this node's witnesses know soon that its store has new votes. */
+  announceVotes(): void {
+    this.#check.witnesses.announce();
+  }
+
+  /** Watches the layout. Once the node may vote, accepts calls, sends heartbeats and calls `onVoting`. */
+  start(onVoting: () => void): void {
+    let startHeartbeats: () => void = noop;
+    this.#membership?.start(new Promise((resolve) => (startHeartbeats = resolve)));
+    this.#check.whenCleared(() => {
+      startHeartbeats();
+      onVoting();
+    });
   }
 
   /** Flushes pending events to the SuperNode and stops heartbeats. Peers remain reachable. Idempotent. */
   async stop(): Promise<void> {
+    this.#check.stop();
     await this.#access.close();
     await this.#membership?.close();
   }
 
   /** Idempotent. */
-  close(): void {
+  async close(): Promise<void> {
+    await this.#check.close();
     this.peers.close();
   }
 }

@@ -1,4 +1,5 @@
 import { type Disk, type NodeId, nodeId, QuorumError, type Random, type StoreFault } from "@quorumfs/core";
+import { StoreHistory, type StorePosition } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 
 /** The identity of this DataNode, stored on its disk: a different disk is a different node. */
@@ -11,6 +12,10 @@ export interface Identity {
    * 16 random bytes that identify this run. Unlike the incarnation, they do not repeat after a rollback of the store.
    */
   readonly runId: Uint8Array;
+  /** Where the last runs of this store began, oldest first. */
+  readonly starts: readonly StorePosition[];
+  /** Whether an earlier run has voted although peers that could expose the store as an old copy never answered. */
+  readonly isUnchecked: boolean;
   /** Assigned by the SuperNode at the first Join; undefined before it. */
   readonly member: Member | undefined;
   /**
@@ -43,6 +48,8 @@ export interface Member {
 
 const storeIdBytes = 16;
 const runIdBytes = 16;
+/** An old copy is recognized until it has started this often. Each start adds 30 bytes to a Join. */
+const startsMax = 256;
 const incarnationMax = 0xffff_ffff;
 
 const encoder = new TextEncoder();
@@ -51,6 +58,8 @@ const keys = {
   incarnation: encoder.encode("incarnation"),
   member: encoder.encode("member"),
   fault: encoder.encode("fault"),
+  history: encoder.encode("history"),
+  unchecked: encoder.encode("unchecked"),
 };
 
 /**
@@ -74,20 +83,30 @@ export async function openIdentity(options: {
   const member = readMember(table);
   const fault = forgive ? undefined : readFault(table);
   const runId = random.bytes(runIdBytes);
-  if (fault !== undefined) return { storeId, incarnation: readIncarnation(table), runId, member, fault };
+  const identity = { storeId, runId, member, fault, isUnchecked: table.get(keys.unchecked) !== undefined };
+  const earlierStarts = StoreHistory.decode(table.get(keys.history) ?? new Uint8Array()).starts;
+  if (fault !== undefined) return { ...identity, incarnation: readIncarnation(table), starts: earlierStarts };
   const incarnation = readIncarnation(table) + 1;
+  const starts = [...earlierStarts, { incarnation, runId, commits: disk.commits }].slice(-startsMax);
   await disk.commit([
     table.write(keys.storeId, storeId),
     table.write(keys.incarnation, encoder.encode(String(incarnation))),
+    table.write(keys.history, StoreHistory.encode({ starts }).finish()),
     ...(forgive ? [table.write(keys.fault, undefined)] : []),
   ]);
-  return { storeId, incarnation, runId, member, fault };
+  return { ...identity, incarnation, starts };
 }
 
 /** Durably records that the cluster has permanently refused this store. */
 export async function rememberFault(disk: Disk, fault: RememberedFault): Promise<void> {
   const table = new SealedTable(disk.table("node"));
   await disk.commit([table.write(keys.fault, encoder.encode(fault))]);
+}
+
+/** Durably records {@link Identity.isUnchecked}. */
+export async function rememberUnchecked(disk: Disk, isUnchecked: boolean): Promise<void> {
+  const table = new SealedTable(disk.table("node"));
+  await disk.commit([table.write(keys.unchecked, isUnchecked ? Uint8Array.of(1) : undefined)]);
 }
 
 /** Durably records the membership that the SuperNode assigned. */

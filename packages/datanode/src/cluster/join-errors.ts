@@ -37,6 +37,15 @@ export function refusedEarlierError(storeFault: FinalFault): QuorumError {
   });
 }
 
+/** This store is an old copy. */
+export function rolledBackError(evidence: string): QuorumError {
+  return new QuorumError({
+    code: "permission_denied",
+    message: `${evidence}: it was restored from an older copy and may have lost votes`,
+    details: { storeFault: "rolled_back" },
+  });
+}
+
 /** Whether retrying is pointless. */
 export function isFinalRefusal(error: QuorumError): boolean {
   return (

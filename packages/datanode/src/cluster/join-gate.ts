@@ -1,15 +1,12 @@
 import { type CallContext, QuorumError, type Route, type ServedDuplex } from "@quorumfs/core";
+import type { StoreCheck } from "./witness/store-check.js";
 
-/**
- * Rejects calls from startup until the cluster first answers, while it is unknown whether this node may vote. A node
- * that has forgotten earlier votes must not cast new ones.
- */
+/** Rejects calls unless this node is known to be fit to vote. One that has forgotten votes must not cast new ones. */
 export class JoinGate {
-  #isOpen = false;
+  readonly #check: Pick<StoreCheck, "isVoting" | "awaited">;
 
-  /** Starts admitting calls. */
-  open(): void {
-    this.#isOpen = true;
+  constructor(check: Pick<StoreCheck, "isVoting" | "awaited">) {
+    this.#check = check;
   }
 
   guard(routes: readonly Route[]): readonly Route[] {
@@ -29,8 +26,8 @@ export class JoinGate {
           return {
             ...route,
             handle: (stream: ServedDuplex<unknown, unknown>, call: CallContext) => {
-              if (this.#isOpen) route.handle(stream, call);
-              else stream.fail(notJoinedError());
+              if (this.#check.isVoting) route.handle(stream, call);
+              else stream.fail(this.#closedError());
             },
           };
       }
@@ -38,11 +35,15 @@ export class JoinGate {
   }
 
   #ifOpen<Result>(handle: () => Result): Result {
-    if (this.#isOpen) return handle();
-    throw notJoinedError();
+    if (this.#check.isVoting) return handle();
+    throw this.#closedError();
   }
-}
 
-function notJoinedError(): QuorumError {
-  return new QuorumError({ code: "unavailable", message: "this DataNode has not joined its cluster yet" });
+  #closedError(): QuorumError {
+    const { awaited } = this.#check;
+    const message = awaited
+      ? `this DataNode has restarted, and waits for ${awaited} to confirm that its store is not an old copy`
+      : "this DataNode has not joined its cluster yet";
+    return new QuorumError({ code: "unavailable", message });
+  }
 }

@@ -3,6 +3,7 @@
  * SuperNode answers, the node serves with its last known view.
  */
 import { BackOff, type Clock, type Disk, type Log, nodeId, pause, QuorumError, type Random } from "@quorumfs/core";
+import type { JoinRequest } from "@quorumfs/proto";
 import type { EventOutbox } from "../observe/event-outbox.js";
 import type { ClusterStore } from "./cluster-store.js";
 import { ClusterWatch, type ClusterWatchOptions } from "./cluster-watch.js";
@@ -20,6 +21,7 @@ import {
 import type { LocalNode } from "./local-node.js";
 import { Refusals, type RefusalsOptions } from "./refusals.js";
 import { superNodeRetry, type SuperNode } from "./super-node.js";
+import type { StoreCheck } from "./witness/store-check.js";
 
 // Short, because a live SuperNode answers within milliseconds and a dead one must not delay serving for long.
 const firstReplyTimeoutMs = 1000;
@@ -37,6 +39,8 @@ export interface MembershipOptions
   readonly self: LocalNode;
   readonly storeId: Identity["storeId"];
   readonly runId: Identity["runId"];
+  readonly starts: Identity["starts"];
+  readonly check: Pick<StoreCheck, "firstVerdict" | "vouch" | "confess">;
   /** Why the cluster permanently refused this store in an earlier run. */
   readonly fault: Identity["fault"];
   /** The id to request at the first Join; undefined accepts any. */
@@ -87,7 +91,7 @@ export class Membership {
     this.#backOff = new BackOff(superNodeRetry, options.random);
     this.#heartbeats = new Heartbeats({ ...options, onAnswered: () => this.#backOff.reset() });
     this.#watch = new ClusterWatch(options);
-    this.#refusals = new Refusals({ ...options, backOff: this.#backOff });
+    this.#refusals = new Refusals({ ...options, backOff: this.#backOff, reportRollback: () => this.#reportRollback() });
     this.#wantedNodeId = options.wantedNodeId ?? 0;
   }
 
@@ -101,6 +105,12 @@ export class Membership {
    * was called meanwhile
    */
   async enter(): Promise<void> {
+    await this.#askSuperNode();
+    const refusal = await this.#options.check.firstVerdict();
+    if (refusal) throw await this.#refusals.recordAndAwaitDispensable(refusal, "rolled_back", this.#stop.signal);
+  }
+
+  async #askSuperNode(): Promise<void> {
     const { self, log, fault } = this.#options;
     const { signal } = this.#stop;
     if (fault === "given_up") throw givenUpError();
@@ -132,9 +142,15 @@ export class Membership {
     throw stoppedError();
   }
 
-  /** Sends heartbeats and watches the layout until `close`. */
-  start(): void {
-    this.#loops = [this.#heartbeatLoop(), this.#watch.run(this.#stop.signal)];
+  /**
+   * Sends heartbeats and watches the layout until `close`.
+   *
+   * @param voting heartbeats wait for it, so that nobody counts on a node that does not vote
+   */
+  start(voting: Promise<void>): void {
+    const { signal } = this.#stop;
+    const stopped = new Promise<void>((resolve) => signal.addEventListener("abort", () => resolve(), { once: true }));
+    this.#loops = [this.#heartbeatLoop(Promise.race([voting, stopped])), this.#watch.run(signal)];
   }
 
   /**
@@ -168,33 +184,52 @@ export class Membership {
     await events.allDelivered(flushTimeoutMs);
   }
 
-  async #join(timeoutMs?: number): Promise<void> {
-    const { superNode, store, self, disk, log, storeId, runId, ...settings } = this.#options;
+  #joinRequest(): JoinRequest {
+    const { store, self, disk, storeId, runId, starts, ...settings } = this.#options;
     const { member } = self;
-    const joinResult = await superNode.join(
-      {
-        clusterId: member?.clusterId ?? "",
-        nodeId: member?.nodeId ?? this.#wantedNodeId,
-        storeId,
-        address: settings.address,
-        zone: settings.zone,
-        machine: settings.machine,
-        machineGenerated: settings.machineGenerated,
-        processes: settings.processes,
-        disk: settings.diskPath,
-        capacityBytes: settings.capacityBytes,
-        incarnation: self.incarnation,
-        layout: store.view.layoutNumber,
-        version: self.version,
-        runId,
-        commits: disk.commits,
-        revision: store.view.revision,
-        metricsAddress: settings.metricsAddress,
-        fileRules,
-        encrypts: settings.encrypts,
-      },
-      { signal: this.#stop.signal, ...(timeoutMs !== undefined && { timeoutMs }) },
-    );
+    return {
+      clusterId: member?.clusterId ?? "",
+      nodeId: member?.nodeId ?? this.#wantedNodeId,
+      storeId,
+      address: settings.address,
+      zone: settings.zone,
+      machine: settings.machine,
+      machineGenerated: settings.machineGenerated,
+      processes: settings.processes,
+      disk: settings.diskPath,
+      capacityBytes: settings.capacityBytes,
+      incarnation: self.incarnation,
+      layout: store.view.layoutNumber,
+      version: self.version,
+      runId,
+      history: { starts: [...starts] },
+      commits: disk.commits,
+      revision: store.view.revision,
+      metricsAddress: settings.metricsAddress,
+      fileRules,
+      encrypts: settings.encrypts,
+    };
+  }
+
+  async #reportRollback(): Promise<void> {
+    const { superNode, self, check } = this.#options;
+    await check.confess();
+    if (self.certificateId === "") return;
+    // The SuperNode lets a new store have this certificate only if it has refused the old one. An earlier release
+    // ignores `wentBack`, but not the commits.
+    const request = { ...this.#joinRequest(), wentBack: true, commits: 0 };
+    await superNode.join(request, { signal: this.#stop.signal }).catch((thrown: unknown) => {
+      if (!isFinalRefusal(QuorumError.from(thrown))) throw thrown;
+    });
+  }
+
+  async #join(timeoutMs?: number): Promise<void> {
+    const { superNode, store, self, disk, log, check, ...settings } = this.#options;
+    const { member } = self;
+    const joinResult = await superNode.join(this.#joinRequest(), {
+      signal: this.#stop.signal,
+      ...(timeoutMs !== undefined && { timeoutMs }),
+    });
     const assigned = { clusterId: joinResult.clusterId, nodeId: nodeId(joinResult.nodeId) };
     if (!member) {
       await storeMember(disk, assigned);
@@ -211,6 +246,7 @@ export class Membership {
     await store.install(joinResult.cluster);
     this.#isJoined = true;
     this.#refusals.markAccepted();
+    if (joinResult.vouches) check.vouch();
     settings.onJoined();
     log.info("membership.joined", {
       node: assigned.nodeId,
@@ -219,14 +255,15 @@ export class Membership {
     });
   }
 
-  async #heartbeatLoop(): Promise<void> {
+  async #heartbeatLoop(waitEnded: Promise<void>): Promise<void> {
     const { log } = this.#options;
     const { signal } = this.#stop;
     while (!signal.aborted) {
       try {
         // After a disconnect, the SuperNode may have forgotten this node's state or address.
         if (!this.#isJoined) await this.#join();
-        await this.#heartbeats.run(signal);
+        await waitEnded;
+        if (!signal.aborted) await this.#heartbeats.run(signal);
       } catch (thrown) {
         const error = QuorumError.from(thrown);
         if (signal.aborted) return;

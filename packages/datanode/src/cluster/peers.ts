@@ -56,8 +56,8 @@ export class Peer {
     readonly log: Log;
     readonly identity: ReadonlyMap<string, string>;
     readonly lanes: LaneMeter;
-    readonly onUp?: PeersOptions["onUp"];
     readonly onGivenUp?: PeersOptions["onGivenUp"];
+    readonly onLaneChange?: PeersOptions["onLaneChange"];
   }) {
     const { id, address, certificateId, network, clock, random, log, identity, lanes, onGivenUp } = options;
     this.id = id;
@@ -86,7 +86,7 @@ export class Peer {
       onFrame: lanes.onFrame("votes"),
       onChange: (up) => {
         log.info(up ? "peer.up" : "peer.lost", { peer: id, address });
-        if (up) options.onUp?.();
+        options.onLaneChange?.(id, up);
       },
       onDenied: ({ details }) => {
         // `refuseGivenUp` answers with this fault.
@@ -192,8 +192,8 @@ export class Peers {
 }
 
 export interface PeersOptions {
-  /** Called when a connection to a peer has been made. */
-  readonly onUp?: (() => void) | undefined;
+  /** Called when the vote lane to a peer comes up or is lost. */
+  readonly onLaneChange?: ((peer: NodeId, isUp: boolean) => void) | undefined;
   /** Called when a peer says that the cluster has recovered without this node. */
   readonly onGivenUp?: (() => void) | undefined;
   readonly lanes: LaneMeter;

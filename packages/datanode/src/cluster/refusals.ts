@@ -31,6 +31,8 @@ export interface RefusalsOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly log: Log;
+  /** Makes it known that this store went back, before it is set aside. @throws QuorumError to be called again */
+  readonly reportRollback: () => Promise<void>;
   /** Delay between requests to the SuperNode. */
   readonly backOff: BackOff;
   /**
@@ -107,8 +109,11 @@ export class Refusals {
     if (!member) return refusal;
     log.error("membership.store-refused", { reason: refusal.message, fault: refusal.details.storeFault });
     let wasLogged = false;
+    let owesReport = refusal.details.storeFault === "rolled_back";
     while (!signal.aborted) {
       try {
+        if (owesReport) await this.#options.reportRollback();
+        owesReport = false;
         const cluster = await superNode.cluster(signal);
         const { revision, layoutNumber } = store.view;
         const isOurs = cluster.clusterId === member.clusterId;

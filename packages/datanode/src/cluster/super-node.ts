@@ -31,6 +31,8 @@ export interface Joined {
   readonly clusterId: string;
   readonly nodeId: number;
   readonly cluster: Cluster;
+  /** Whether the SuperNode would know if this node's store were an old copy. */
+  readonly vouches: boolean;
 }
 
 export type WatchUpdate = NonNullable<WatchLayoutResponse["update"]>;
@@ -64,14 +66,14 @@ export class SuperNode {
     { signal, timeoutMs = callTimeoutMs }: { readonly signal: AbortSignal; readonly timeoutMs?: number },
   ): Promise<Joined> {
     const options = { timeoutMs, signal };
-    const { clusterId, nodeId, cluster } = await this.#leaderChannel().unary(
+    const { clusterId, nodeId, cluster, cannotVouch } = await this.#leaderChannel().unary(
       ClusterServiceService.join,
       request,
       options,
     );
     if (!cluster)
       throw new QuorumError({ code: "internal", message: "the SuperNode's answer to Join does not name the cluster" });
-    return { clusterId, nodeId, cluster };
+    return { clusterId, nodeId, cluster, vouches: !cannotVouch };
   }
 
   /** Reconnects, so that the connection carries this node's newly assigned id. */

@@ -120,6 +120,7 @@ export class MemoryDisk implements Disk {
   /** The disk after a power loss, with only the durable commits. */
   crash(): MemoryDisk {
     const disk = new MemoryDisk();
+    disk.commits = this.commits;
     for (const [name, rows] of this.#durable) {
       disk.table(name).rows = rows;
       disk.#durable.set(name, rows);

@@ -226,6 +226,7 @@ export const routePermissions = {
   "/quorumfs.v1.ReplicaService/Inspect": dataNodes,
   "/quorumfs.v1.ReplicaService/RangeRead": dataNodes,
   "/quorumfs.v1.ReplicaService/ScanWindow": nodes,
+  "/quorumfs.v1.ReplicaService/Witness": dataNodes,
 
   "/quorumfs.v1.SuperNodeService/ChangeSuperNodes": operate,
   "/quorumfs.v1.SuperNodeService/JoinGroup": superNodes,

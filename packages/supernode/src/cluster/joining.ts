@@ -5,7 +5,7 @@
  * promise made under it. A store that was lost, copied or rolled back is refused, and so is one whose node has left:
  * numbers are never reused.
  */
-import { checkMachineName, type NodeId, nodeId, QuorumError, type StoreFault } from "@quorumfs/core";
+import { checkMachineName, type NodeId, nodeId, QuorumError, rollbackEvidence, type StoreFault } from "@quorumfs/core";
 import type { JoinRequest } from "@quorumfs/proto";
 import { nodesMax } from "../config.js";
 import type { Health } from "../membership/membership.js";
@@ -240,26 +240,14 @@ function checkCertificate(view: JoinView, id: NodeId, certificateId: string): Me
   return owner;
 }
 
-/**
- * Three things reveal an old copy of a store: its number of starts, the run id of its last start, and its number of
- * commits.
- */
-function checkNotRolledBack(existing: Member, { incarnation, runId, commits }: JoinRequest): void {
-  const { id } = existing;
-  const isOtherRun =
-    incarnation === existing.incarnation && existing.runId.length > 0 && !sameBytes(runId, existing.runId);
-  let evidence: string | undefined;
-  if (incarnation < existing.incarnation) {
-    evidence = `node ${id} has started ${existing.incarnation} times, but this store has recorded only ${incarnation}`;
-  } else if (isOtherRun) {
-    evidence = `node ${id} has already run start number ${incarnation} of its store`;
-  } else if (commits < existing.commits) {
-    evidence = `node ${id} has made ${existing.commits} commits, but this store has only ${commits}`;
-  }
+function checkNotRolledBack(existing: Member, request: JoinRequest): void {
+  const evidence = request.wentBack
+    ? "has found that its store went back"
+    : rollbackEvidence({ starts: request.history?.starts ?? [], now: request }, existing);
   if (evidence === undefined) return;
   throw refuse(
     "permission_denied",
-    `${evidence}: it was restored from an older copy and may have lost votes; start the node with an empty data directory to join as a new one`,
+    `node ${existing.id} ${evidence}: it was restored from an older copy and may have lost votes; start the node with an empty data directory to join as a new one`,
     "rolled_back",
   );
 }

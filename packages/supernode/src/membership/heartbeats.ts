@@ -31,6 +31,7 @@ export class Heartbeats {
   readonly #streams = new Map<NodeId, BeatStream>();
   /** Nodes that the previous leader reported as up, and that have not been heard from since. */
   readonly #presumedUp = new Set<NodeId>();
+  readonly #heardFrom = new Set<NodeId>();
   #isClosed = false;
   #received = 0;
   #timer: { readonly dueMs: number; readonly cancel: CancelTimer } | undefined;
@@ -59,6 +60,11 @@ export class Heartbeats {
       this.joined(id, "again");
       this.#presumedUp.add(id);
     }
+  }
+
+  /** Whether the node has sent this leader a heartbeat. What is only stored may be as old as the node's own store. */
+  hasHeardFrom(node: NodeId): boolean {
+    return this.#heardFrom.has(node);
   }
 
   isPresumedUp(node: NodeId): boolean {
@@ -129,6 +135,7 @@ export class Heartbeats {
   #onHeartbeat(node: NodeId, beat: HeartbeatRequest): void {
     const { state, history, clock } = this.#options;
     this.#received += 1;
+    this.#heardFrom.add(node);
     this.#presumedUp.delete(node);
     if (beat.agreedTimeMs !== undefined) clock.report(beat.agreedTimeMs);
     state.setBeat(node, beat);

@@ -68,7 +68,8 @@ export class Joins {
       heartbeats.joined(member.id, outcome);
       log.info("node.joined", { node: member.id, address, incarnation, zone: member.zone, version: member.version });
       await this.#formIfDue();
-      return { clusterId, nodeId: member.id, cluster: state.cluster };
+      const cannotVouch = !heartbeats.hasHeardFrom(member.id);
+      return { clusterId, nodeId: member.id, cluster: state.cluster, cannotVouch };
     } catch (thrown) {
       const { code, message, details } = QuorumError.from(thrown);
       if (details.storeFault === "foreign") state.foreignNodes.noteRefused(address, request.clusterId);

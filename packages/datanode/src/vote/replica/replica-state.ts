@@ -31,6 +31,8 @@ export interface ReplicaStateOptions {
   readonly onDiskFailure: (error: QuorumError) => void;
   /** Reports a damaged file that other replicas could restore. May be called repeatedly for the same file. */
   readonly onDamage?: (file: DamagedFile) => void;
+  /** Called each time that votes have become durable. */
+  readonly onVotesDurable?: () => void;
   /** Notified of each change to a record. */
   readonly changes?: RecordChanges;
 }
@@ -112,6 +114,7 @@ export class ReplicaState {
       file.unsynced -= 1;
       if (file.unsynced === 0) this.files.onSynced(file);
     }
+    this.#options.onVotesDurable?.();
   }
 
   #onDiskFailure(error: QuorumError): void {

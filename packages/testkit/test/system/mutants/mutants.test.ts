@@ -54,9 +54,9 @@ const mutants: readonly SystemMutant[] = [
     rule: "a node whose disk was rolled back does not vote",
     patches: [
       {
-        file: "supernode/src/cluster/joining.ts",
-        find: "if (evidence === undefined) return;",
-        replace: "return;",
+        file: "core/src/register/store-history.ts",
+        find: "const { starts, now } = store;",
+        replace: "return undefined;",
       },
     ],
     plan: rollbacks,

@@ -23,7 +23,7 @@ import {
 } from "@grpc/grpc-js";
 import { Activity, NoticedEvent } from "./activity.js";
 import { FilePage } from "./state.js";
-import { Bucket, Scheme } from "./types.js";
+import { Bucket, Scheme, StoreHistory } from "./types.js";
 
 export const SyncState = {
   SYNC_STATE_UNSPECIFIED: 0,
@@ -181,13 +181,25 @@ export interface JoinRequest {
     | boolean
     | undefined;
   /** The path of its disk, if it was started with --disks. */
-  disk?: string | undefined;
+  disk?:
+    | string
+    | undefined;
+  /** Reveals an old copy of the store even after its counters have caught up. */
+  history?:
+    | StoreHistory
+    | undefined;
+  /** The DataNode knows that its store is an old copy, and asks to be refused as such. */
+  wentBack?: boolean | undefined;
 }
 
 export interface JoinResponse {
   clusterId: string;
   nodeId: number;
-  cluster: Cluster | undefined;
+  cluster:
+    | Cluster
+    | undefined;
+  /** The SuperNode has had no heartbeat from this node since it began to lead, so it cannot vouch for the store. */
+  cannotVouch?: boolean | undefined;
 }
 
 /** A node's current load, used for routing. */
@@ -592,6 +604,8 @@ function createBaseJoinRequest(): JoinRequest {
     machineGenerated: undefined,
     encrypts: undefined,
     disk: undefined,
+    history: undefined,
+    wentBack: undefined,
   };
 }
 
@@ -653,6 +667,12 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     }
     if (message.disk !== undefined) {
       writer.uint32(154).string(message.disk);
+    }
+    if (message.history !== undefined) {
+      StoreHistory.encode(message.history, writer.uint32(402).fork()).join();
+    }
+    if (message.wentBack !== undefined) {
+      writer.uint32(408).bool(message.wentBack);
     }
     return writer;
   },
@@ -822,6 +842,22 @@ export const JoinRequest: MessageFns<JoinRequest> = {
             message.disk = reader.string();
             continue;
           }
+          case 50: {
+            if (tag !== 402) {
+              break;
+            }
+
+            message.history = StoreHistory.decode(reader, reader.uint32());
+            continue;
+          }
+          case 51: {
+            if (tag !== 408) {
+              break;
+            }
+
+            message.wentBack = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -858,12 +894,16 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     message.machineGenerated = object.machineGenerated ?? undefined;
     message.encrypts = object.encrypts ?? undefined;
     message.disk = object.disk ?? undefined;
+    message.history = (object.history !== undefined && object.history !== null)
+      ? StoreHistory.fromPartial(object.history)
+      : undefined;
+    message.wentBack = object.wentBack ?? undefined;
     return message;
   },
 };
 
 function createBaseJoinResponse(): JoinResponse {
-  return { clusterId: "", nodeId: 0, cluster: undefined };
+  return { clusterId: "", nodeId: 0, cluster: undefined, cannotVouch: undefined };
 }
 
 export const JoinResponse: MessageFns<JoinResponse> = {
@@ -876,6 +916,9 @@ export const JoinResponse: MessageFns<JoinResponse> = {
     }
     if (message.cluster !== undefined) {
       Cluster.encode(message.cluster, writer.uint32(26).fork()).join();
+    }
+    if (message.cannotVouch !== undefined) {
+      writer.uint32(400).bool(message.cannotVouch);
     }
     return writer;
   },
@@ -917,6 +960,14 @@ export const JoinResponse: MessageFns<JoinResponse> = {
             message.cluster = Cluster.decode(reader, reader.uint32());
             continue;
           }
+          case 50: {
+            if (tag !== 400) {
+              break;
+            }
+
+            message.cannotVouch = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -939,6 +990,7 @@ export const JoinResponse: MessageFns<JoinResponse> = {
     message.cluster = (object.cluster !== undefined && object.cluster !== null)
       ? Cluster.fromPartial(object.cluster)
       : undefined;
+    message.cannotVouch = object.cannotVouch ?? undefined;
     return message;
   },
 };

@@ -21,7 +21,7 @@ import {
 } from "@grpc/grpc-js";
 import { InspectRequest, InspectResponse } from "./explain.js";
 import { FileColumns } from "./state.js";
-import { Ballot, ErrorDetail, Value } from "./types.js";
+import { Ballot, ErrorDetail, StorePosition, Value } from "./types.js";
 
 export const ScanPart = {
   /** SCAN_PART_UNSPECIFIED - Report nothing. */
@@ -268,6 +268,36 @@ export interface ScanWindowResponse {
    * flag.
    */
   copies: RangeEntry[];
+}
+
+export interface WitnessRequest {
+  statement: WitnessStatement | undefined;
+}
+
+export interface WitnessResponse {
+  statement: WitnessStatement | undefined;
+}
+
+/** See PROTOCOL.md, "A DataNode that went back". */
+export interface WitnessStatement {
+  /** The receiver's node id. */
+  to: number;
+  /** Of the sender's store. Absent while the sender does not vote. */
+  position:
+    | StorePosition
+    | undefined;
+  /** The peers that the sender cannot reach. */
+  unreachable: number[];
+  /** The sender's store is an old copy. */
+  wentBack: boolean;
+  /** The sender has voted although peers that could expose its store had not answered. */
+  unchecked: boolean;
+  /** The receiver's last `position` that the sender knows. */
+  seen:
+    | StorePosition
+    | undefined;
+  /** The receiver's last `unreachable`, if the sender has not restarted since. */
+  seenUnreachable: number[];
 }
 
 function createBaseExchangeRequest(): ExchangeRequest {
@@ -2094,6 +2124,287 @@ export const ScanWindowResponse: MessageFns<ScanWindowResponse> = {
   },
 };
 
+function createBaseWitnessRequest(): WitnessRequest {
+  return { statement: undefined };
+}
+
+export const WitnessRequest: MessageFns<WitnessRequest> = {
+  encode(message: WitnessRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.statement !== undefined) {
+      WitnessStatement.encode(message.statement, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WitnessRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWitnessRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.statement = WitnessStatement.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<WitnessRequest>, I>>(base?: I): WitnessRequest {
+    return WitnessRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<WitnessRequest>, I>>(object: I): WitnessRequest {
+    const message = createBaseWitnessRequest();
+    message.statement = (object.statement !== undefined && object.statement !== null)
+      ? WitnessStatement.fromPartial(object.statement)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseWitnessResponse(): WitnessResponse {
+  return { statement: undefined };
+}
+
+export const WitnessResponse: MessageFns<WitnessResponse> = {
+  encode(message: WitnessResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.statement !== undefined) {
+      WitnessStatement.encode(message.statement, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WitnessResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWitnessResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.statement = WitnessStatement.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<WitnessResponse>, I>>(base?: I): WitnessResponse {
+    return WitnessResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<WitnessResponse>, I>>(object: I): WitnessResponse {
+    const message = createBaseWitnessResponse();
+    message.statement = (object.statement !== undefined && object.statement !== null)
+      ? WitnessStatement.fromPartial(object.statement)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseWitnessStatement(): WitnessStatement {
+  return {
+    to: 0,
+    position: undefined,
+    unreachable: [],
+    wentBack: false,
+    unchecked: false,
+    seen: undefined,
+    seenUnreachable: [],
+  };
+}
+
+export const WitnessStatement: MessageFns<WitnessStatement> = {
+  encode(message: WitnessStatement, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.to !== 0) {
+      writer.uint32(8).uint32(message.to);
+    }
+    if (message.position !== undefined) {
+      StorePosition.encode(message.position, writer.uint32(18).fork()).join();
+    }
+    if (message.unreachable.length !== 0) {
+      writer.uint32(26).fork();
+      for (const v of message.unreachable) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.wentBack !== false) {
+      writer.uint32(32).bool(message.wentBack);
+    }
+    if (message.unchecked !== false) {
+      writer.uint32(40).bool(message.unchecked);
+    }
+    if (message.seen !== undefined) {
+      StorePosition.encode(message.seen, writer.uint32(50).fork()).join();
+    }
+    if (message.seenUnreachable.length !== 0) {
+      writer.uint32(58).fork();
+      for (const v of message.seenUnreachable) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WitnessStatement {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWitnessStatement();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.to = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.position = StorePosition.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag === 24) {
+              message.unreachable.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 26) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.unreachable.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.wentBack = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.unchecked = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.seen = StorePosition.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag === 56) {
+              message.seenUnreachable.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 58) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.seenUnreachable.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<WitnessStatement>, I>>(base?: I): WitnessStatement {
+    return WitnessStatement.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<WitnessStatement>, I>>(object: I): WitnessStatement {
+    const message = createBaseWitnessStatement();
+    message.to = object.to ?? 0;
+    message.position = (object.position !== undefined && object.position !== null)
+      ? StorePosition.fromPartial(object.position)
+      : undefined;
+    message.unreachable = object.unreachable?.map((e) => e) || [];
+    message.wentBack = object.wentBack ?? false;
+    message.unchecked = object.unchecked ?? false;
+    message.seen = (object.seen !== undefined && object.seen !== null)
+      ? StorePosition.fromPartial(object.seen)
+      : undefined;
+    message.seenUnreachable = object.seenUnreachable?.map((e) => e) || [];
+    return message;
+  },
+};
+
 /** Voting among DataNodes. Only members of the cluster may call it. */
 export type ReplicaServiceService = typeof ReplicaServiceService;
 export const ReplicaServiceService = {
@@ -2137,6 +2448,16 @@ export const ReplicaServiceService = {
     responseSerialize: (value: InspectResponse): Buffer => asBuffer(InspectResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): InspectResponse => InspectResponse.decode(value),
   },
+  /** Two DataNodes tell each other what they know of their stores. Answered even by a node that does not vote yet. */
+  witness: {
+    path: "/quorumfs.v1.ReplicaService/Witness" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: WitnessRequest): Buffer => asBuffer(WitnessRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): WitnessRequest => WitnessRequest.decode(value),
+    responseSerialize: (value: WitnessResponse): Buffer => asBuffer(WitnessResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): WitnessResponse => WitnessResponse.decode(value),
+  },
 } as const;
 
 export interface ReplicaServiceServer extends UntypedServiceImplementation {
@@ -2148,6 +2469,8 @@ export interface ReplicaServiceServer extends UntypedServiceImplementation {
   scanWindow: handleUnaryCall<ScanWindowRequest, ScanWindowResponse>;
   /** This node's state for a file, for diagnostics. */
   inspect: handleUnaryCall<InspectRequest, InspectResponse>;
+  /** Two DataNodes tell each other what they know of their stores. Answered even by a node that does not vote yet. */
+  witness: handleUnaryCall<WitnessRequest, WitnessResponse>;
 }
 
 export interface ReplicaServiceClient extends Client {
@@ -2202,6 +2525,22 @@ export interface ReplicaServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: InspectResponse) => void,
+  ): ClientUnaryCall;
+  /** Two DataNodes tell each other what they know of their stores. Answered even by a node that does not vote yet. */
+  witness(
+    request: WitnessRequest,
+    callback: (error: ServiceError | null, response: WitnessResponse) => void,
+  ): ClientUnaryCall;
+  witness(
+    request: WitnessRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: WitnessResponse) => void,
+  ): ClientUnaryCall;
+  witness(
+    request: WitnessRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: WitnessResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -373,6 +373,18 @@ export interface ErrorDetail {
   locked?: boolean | undefined;
 }
 
+/** A moment in the life of a DataNode's store. For the fields, see JoinRequest. */
+export interface StorePosition {
+  incarnation: number;
+  runId: Uint8Array;
+  commits: number;
+}
+
+/** Where the last runs of a DataNode's store began, oldest first. */
+export interface StoreHistory {
+  starts: StorePosition[];
+}
+
 function createBaseBallot(): Ballot {
   return { counter: 0, node: 0, incarnation: 0 };
 }
@@ -2097,6 +2109,140 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     message.quotaExceeded = object.quotaExceeded ?? undefined;
     message.deleteMarker = object.deleteMarker ?? undefined;
     message.locked = object.locked ?? undefined;
+    return message;
+  },
+};
+
+function createBaseStorePosition(): StorePosition {
+  return { incarnation: 0, runId: noBytes, commits: 0 };
+}
+
+export const StorePosition: MessageFns<StorePosition> = {
+  encode(message: StorePosition, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.incarnation !== 0) {
+      writer.uint32(8).uint32(message.incarnation);
+    }
+    if (message.runId.length !== 0) {
+      writer.uint32(18).bytes(message.runId);
+    }
+    if (message.commits !== 0) {
+      writer.uint32(24).uint64(message.commits);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StorePosition {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStorePosition();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.incarnation = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.runId = reader.bytes();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.commits = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StorePosition>, I>>(base?: I): StorePosition {
+    return StorePosition.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StorePosition>, I>>(object: I): StorePosition {
+    const message = createBaseStorePosition();
+    message.incarnation = object.incarnation ?? 0;
+    message.runId = object.runId ?? noBytes;
+    message.commits = object.commits ?? 0;
+    return message;
+  },
+};
+
+function createBaseStoreHistory(): StoreHistory {
+  return { starts: [] };
+}
+
+export const StoreHistory: MessageFns<StoreHistory> = {
+  encode(message: StoreHistory, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.starts) {
+      StorePosition.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StoreHistory {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStoreHistory();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.starts.push(StorePosition.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StoreHistory>, I>>(base?: I): StoreHistory {
+    return StoreHistory.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StoreHistory>, I>>(object: I): StoreHistory {
+    const message = createBaseStoreHistory();
+    message.starts = object.starts?.map((e) => StorePosition.fromPartial(e)) || [];
     return message;
   },
 };

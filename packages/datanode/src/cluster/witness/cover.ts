@@ -1,0 +1,34 @@
+/** Which peers can know of votes that this node has forgotten. Pure. */
+import { assignmentsOf, type NodeId } from "@quorumfs/core";
+import type { ClusterView } from "../cluster-view.js";
+
+/** The other nodes that vote on a partition of `self`. */
+export function fellowVoters(view: ClusterView, self: NodeId): ReadonlySet<NodeId> {
+  return new Set(groupsOf(view, self).flatMap((group) => group.filter((node) => canAnswer(view, node, self))));
+}
+
+/** The silent peers with which `self` can have formed a write quorum that includes no peer that has answered. */
+export function missingWitnesses(
+  view: ClusterView,
+  self: NodeId,
+  hasAnswered: (node: NodeId) => boolean,
+): readonly NodeId[] {
+  const missing = groupsOf(view, self).flatMap((group) => {
+    // A bucket that this store has forgotten may have the smallest write quorum, which is a majority.
+    const write = Math.min(Math.floor(group.length / 2) + 1, ...view.quorumsAt(group.length).map((all) => all.write));
+    const silent = group.filter((node) => node !== self && !hasAnswered(node));
+    return silent.length + 1 >= write ? silent.filter((node) => canAnswer(view, node, self)) : [];
+  });
+  return [...new Set(missing)].sort((a, b) => a - b);
+}
+
+function groupsOf(view: ClusterView, self: NodeId): readonly (readonly NodeId[])[] {
+  const groups = [...new Set(assignmentsOf(view.layout))].flatMap(({ nodes, joining }) => [nodes, joining]);
+  return groups.filter((group) => group.includes(self));
+}
+
+function canAnswer(view: ClusterView, node: NodeId, self: NodeId): boolean {
+  const peer = view.nodes.get(node);
+  // A node whose address another store has taken gets a placeholder.
+  return node !== self && peer !== undefined && !peer.isLost && !peer.address.endsWith(".invalid:1");
+}

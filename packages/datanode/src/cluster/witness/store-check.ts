@@ -1,0 +1,177 @@
+/** Keeps this node from voting until witnesses have checked its store, and stops it if the store went back. */
+import { type CancelTimer, type NodeId, noop, pause, type QuorumError } from "@quorumfs/core";
+import { rememberUnchecked } from "../identity.js";
+import { rolledBackError } from "../join-errors.js";
+import { missingWitnesses } from "./cover.js";
+import { Witnesses, type WitnessesOptions } from "./witnesses.js";
+
+/** Long enough for machines that were switched on together to boot. */
+export const witnessWaitMsDefault = 60_000;
+
+/** Live peers answer within milliseconds, and a silent one must hold up neither a start nor a stop. */
+const answerWaitMs = 200;
+/** How long a start waits for the first answers if it cannot do without them. The rest of the wait is in the background. */
+const neededAnswerWaitMs = 1000;
+
+export interface StoreCheckOptions extends Omit<WitnessesOptions, "standing" | "onEvidence" | "onAnswer"> {
+  /** After this time, the node votes without a witness. May be infinite. */
+  readonly waitMs: number;
+  /** Called once if the store turns out to be old after {@link StoreCheck.whenCleared}. */
+  readonly onWentBack: (error: QuorumError) => void;
+}
+
+export class StoreCheck {
+  readonly witnesses: Witnesses;
+  readonly #options: StoreCheckOptions;
+  readonly #stop = new AbortController();
+  readonly #unsubscribe: () => void;
+  #phase: "starting" | "waiting" | "voting" | "ended" = "starting";
+  /** Whether the node may vote before all peers that matter have answered. */
+  #isExempt: boolean;
+  /** Whether this store has voted without such answers, in this run or an earlier one, and still lacks them. */
+  #isUnchecked: boolean;
+  #wentBack: boolean;
+  #refusal: QuorumError | undefined;
+  #firstAnswers: Promise<unknown> = Promise.resolve();
+  #onCleared: () => void = noop;
+  #cancelWait: CancelTimer | undefined;
+  #awaited: string | undefined;
+
+  constructor(options: StoreCheckOptions) {
+    const { identity, store } = options.local;
+    this.#options = options;
+    this.#isExempt = !identity.member || options.isForgiven || options.waitMs === 0;
+    this.#isUnchecked = identity.isUnchecked;
+    this.#wentBack = identity.fault === "rolled_back";
+    this.witnesses = new Witnesses({
+      ...options,
+      standing: () => ({ isVoting: this.isVoting, wentBack: this.#wentBack, isUnchecked: this.#isUnchecked }),
+      onEvidence: (evidence) => this.#onEvidence(evidence),
+      onAnswer: () => this.#review(),
+    });
+    this.#unsubscribe = store.onInstalled(() => this.#review());
+  }
+
+  get isVoting(): boolean {
+    return this.#phase === "voting";
+  }
+
+  /** For whom the node waits, as a phrase; undefined if it does not wait. */
+  get awaited(): string | undefined {
+    return this.#phase === "waiting" ? this.#awaited : undefined;
+  }
+
+  /** Begins to ask the peers. */
+  start(): void {
+    const { clock } = this.#options;
+    const { signal } = this.#stop;
+    const patience = pause(clock, answerWaitMs, signal).then(async () => {
+      if (this.#phase === "starting" && this.#missing().length > 0) {
+        await pause(clock, neededAnswerWaitMs - answerWaitMs, signal);
+      }
+    });
+    this.#firstAnswers = Promise.race([this.witnesses.start(), patience]);
+  }
+
+  /** Waits briefly for the peers. @returns the refusal, if one has proved that the store went back */
+  async firstVerdict(): Promise<QuorumError | undefined> {
+    await this.#firstAnswers;
+    return this.#refusal;
+  }
+
+  /** Records that a SuperNode that has watched this node's last run accepts the store. */
+  vouch(): void {
+    this.#isExempt = true;
+    this.#review();
+  }
+
+  /** Calls `onCleared` when the node may vote, which may be at once. */
+  whenCleared(onCleared: () => void): void {
+    const { waitMs, onWentBack, clock, log } = this.#options;
+    if (this.#refusal) return onWentBack(this.#refusal);
+    this.#phase = "waiting";
+    this.#onCleared = onCleared;
+    this.#review();
+    if (this.isVoting || waitMs === Infinity) return;
+    this.#cancelWait = clock.after(waitMs, () => {
+      log.warn("witness.none", { waitedMs: waitMs, for: this.#awaited });
+      this.#isExempt = true;
+      this.#review();
+    });
+  }
+
+  /** Tells the peers that this store went back. */
+  async confess(): Promise<void> {
+    this.#wentBack = true;
+    await this.witnesses.flush(neededAnswerWaitMs);
+  }
+
+  /** Ends a wait, so that a node that is stopping does not begin to vote. */
+  stop(): void {
+    this.#cancelWait?.();
+    if (!this.isVoting) this.#phase = "ended";
+  }
+
+  /** Tells the peers of the last votes. */
+  async close(): Promise<void> {
+    this.#stop.abort();
+    this.#unsubscribe();
+    if (this.isVoting) await this.witnesses.flush(answerWaitMs);
+    this.witnesses.close();
+  }
+
+  #review(): void {
+    if (this.#phase === "waiting") {
+      const missing = this.#missing();
+      if (missing.length > 0) return this.#reportWaitingFor(missing);
+      this.#cancelWait?.();
+      // Commits are ordered, so this is durable before any vote.
+      this.#setUnchecked(this.#options.local.identity.member !== undefined && !this.#havePeersChecked());
+      this.#phase = "voting";
+      this.witnesses.announce();
+      this.#onCleared();
+    } else if (this.isVoting && this.#isUnchecked && this.#havePeersChecked()) {
+      this.#setUnchecked(false);
+      this.witnesses.announce();
+    }
+  }
+
+  #missing(): readonly NodeId[] {
+    if (this.#isExempt) return [];
+    const { store, self } = this.#options.local;
+    const { witnesses } = this;
+    return missingWitnesses(store.view, self.id, (node) => witnesses.hasAnswered(node) || witnesses.isExcused(node));
+  }
+
+  #havePeersChecked(): boolean {
+    const { store, self } = this.#options.local;
+    return missingWitnesses(store.view, self.id, (node) => this.witnesses.hasAnswered(node)).length === 0;
+  }
+
+  #setUnchecked(isUnchecked: boolean): void {
+    if (isUnchecked === this.#isUnchecked) return;
+    this.#isUnchecked = isUnchecked;
+    // A disk failure stops this node anyway.
+    rememberUnchecked(this.#options.disk, isUnchecked).catch(noop);
+  }
+
+  #reportWaitingFor(nodes: readonly NodeId[]): void {
+    const { local, waitMs, log } = this.#options;
+    const awaited = nodes.map((id) => `DataNode ${id} at ${local.store.view.nodes.get(id)?.address}`).join(", ");
+    if (awaited === this.#awaited) return;
+    this.#awaited = awaited;
+    const reason = "only they can tell whether this store is an old copy; --witness-wait sets how long to wait";
+    log.warn("witness.waiting", { for: awaited, waitMs: waitMs === Infinity ? "forever" : waitMs, reason });
+  }
+
+  #onEvidence(evidence: string): void {
+    if (this.#wentBack) return;
+    const phase = this.#phase;
+    if (phase === "voting") this.#setUnchecked(true);
+    this.#wentBack = true;
+    this.#refusal = rolledBackError(evidence);
+    this.#phase = "ended";
+    this.#cancelWait?.();
+    if (phase === "waiting" || phase === "voting") this.#options.onWentBack(this.#refusal);
+  }
+}

@@ -1,0 +1,221 @@
+/**
+ * DataNodes that vote together are each other's witnesses (PROTOCOL.md, "A DataNode that went back"). After a start and
+ * after votes, they exchange statements: "my store is here, and I last saw yours there". Each judges its own store,
+ * since a position that it had sent for others to judge could be overtaken by a later one.
+ *
+ * Positions do not ride on the votes, because two voters of a third coordinator exchange no votes.
+ */
+import {
+  type CallContext,
+  type CancelTimer,
+  type Clock,
+  type Disk,
+  type Log,
+  type NodeId,
+  QuorumError,
+  rollbackEvidence,
+  type Route,
+  unaryRoute,
+} from "@quorumfs/core";
+import { ReplicaServiceService, type StorePosition, type WitnessStatement } from "@quorumfs/proto";
+import type { LocalState } from "../local-state.js";
+import type { Peers } from "../peers.js";
+import { fellowVoters } from "./cover.js";
+import { Sightings } from "./sightings.js";
+
+/** The pause between two rounds of statements. It grows beyond ten peers, so that a node makes 20 calls a second. */
+const roundMinMs = 500;
+const roundMsPerPeer = 50;
+
+/** As long as a lane waits for a silent peer. */
+const callTimeoutMs = 3000;
+
+export interface WitnessesOptions {
+  readonly local: Pick<LocalState, "identity" | "self" | "store">;
+  readonly peers: Pick<Peers, "find">;
+  /** The operator accepts this store even if it is old. */
+  readonly isForgiven: boolean;
+  /** What this node says about itself. */
+  readonly standing: () => { readonly isVoting: boolean; readonly wentBack: boolean; readonly isUnchecked: boolean };
+  /** Called when a peer's statement proves that this store went back. */
+  readonly onEvidence: (evidence: string) => void;
+  /** Called when a peer has answered, after `onEvidence`. */
+  readonly onAnswer: () => void;
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+export class Witnesses {
+  readonly route: Route = unaryRoute(ReplicaServiceService.witness, async ({ statement }, call) => ({
+    statement: this.#answer(statement, call),
+  }));
+  readonly #options: WitnessesOptions;
+  readonly #sightings: Sightings;
+  readonly #stop = new AbortController();
+  readonly #unsubscribe: () => void;
+  #fellows: ReadonlySet<NodeId> = new Set();
+  /** The peers that have told this run what they have seen of this store. */
+  readonly #answered = new Set<NodeId>();
+  /** The peers that this node could not reach at the end of its last run, as others report. */
+  readonly #excused = new Set<number>();
+  /** The peers whose last call failed. */
+  readonly #unreachable = new Set<NodeId>();
+  /** Whom each peer could not reach when it last voted. Not stored, because it is outdated after a time away. */
+  readonly #unreachableOf = new Map<NodeId, number[]>();
+  readonly #due = new Set<NodeId>();
+  readonly #calls = new Map<NodeId, Promise<void>>();
+  #hasNews = false;
+  #isStarted = false;
+  #cancelPause: CancelTimer | undefined;
+
+  constructor(options: WitnessesOptions) {
+    this.#options = options;
+    this.#sightings = new Sightings(options);
+    this.#unsubscribe = options.local.store.onInstalled(() => this.#followView());
+  }
+
+  /** Asks all peers, and from then on keeps them informed. Resolves when each has answered or failed once. */
+  async start(): Promise<void> {
+    this.#isStarted = true;
+    this.#followView();
+    await Promise.all(this.#calls.values());
+  }
+
+  hasAnswered(node: NodeId): boolean {
+    return this.#answered.has(node);
+  }
+
+  isExcused(node: NodeId): boolean {
+    return this.#excused.has(node);
+  }
+
+  /** Sends all peers a statement soon. Cheap enough to call for every commit. */
+  announce(): void {
+    this.#hasNews = true;
+    this.#runRound();
+  }
+
+  /** Sends a peer a statement soon, because its connection has come up or gone down. */
+  recheck(node: NodeId): void {
+    this.#due.add(node);
+    this.#runRound();
+  }
+
+  /** Sends the reachable peers a statement now, and waits for their answers. */
+  async flush(timeoutMs: number): Promise<void> {
+    const reachable = [...this.#fellows].filter((node) => !this.#unreachable.has(node));
+    await Promise.all(reachable.map((node) => this.#call(node, timeoutMs)));
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#stop.abort();
+    this.#unsubscribe();
+    this.#cancelPause?.();
+  }
+
+  #followView(): void {
+    const { self, store } = this.#options.local;
+    if (!self.member) return;
+    this.#fellows = fellowVoters(store.view, self.id);
+    for (const node of this.#fellows) if (!this.#answered.has(node)) this.#due.add(node);
+    for (const node of this.#unreachable) if (!this.#fellows.has(node)) this.#unreachable.delete(node);
+    this.#runRound();
+  }
+
+  #runRound(): void {
+    if (this.#cancelPause || !this.#isStarted || this.#stop.signal.aborted) return;
+    if (this.#hasNews) for (const node of this.#fellows) this.#due.add(node);
+    this.#hasNews = false;
+    if (this.#due.size === 0) return;
+    this.#cancelPause = this.#options.clock.after(Math.max(roundMinMs, roundMsPerPeer * this.#fellows.size), () => {
+      this.#cancelPause = undefined;
+      this.#runRound();
+    });
+    for (const node of this.#due) {
+      if (this.#calls.has(node)) continue;
+      this.#due.delete(node);
+      if (!this.#fellows.has(node)) continue;
+      const call = this.#call(node, callTimeoutMs).finally(() => this.#calls.delete(node));
+      this.#calls.set(node, call);
+    }
+  }
+
+  async #call(node: NodeId, timeoutMs: number): Promise<void> {
+    const { signal } = this.#stop;
+    const channel = this.#options.peers.find(node)?.votesChannel;
+    if (!channel) return;
+    let statement: WitnessStatement | undefined;
+    try {
+      const request = { statement: this.#statementFor(node) };
+      ({ statement } = await channel.unary(ReplicaServiceService.witness, request, { timeoutMs, signal }));
+    } catch (thrown) {
+      // An earlier release lacks the method, which shows as `internal`. It has nothing to tell, and must not be waited for.
+      if (QuorumError.from(thrown).code !== "internal") {
+        this.#setReachable(node, false);
+        return this.recheck(node);
+      }
+    }
+    if (signal.aborted) return;
+    // The peer has checked its store against our sighting, and would have sent no position if it had gone back.
+    if (statement?.position) this.#sightings.note(node, statement.position);
+    this.#hear(node, statement);
+  }
+
+  #answer(statement: WitnessStatement | undefined, { identity }: CallContext): WitnessStatement {
+    const { self, store } = this.#options.local;
+    const node = [...store.view.nodes.keys()].find((id) => String(id) === identity.get("quorumfs-node"));
+    // Addresses change hands, and a statement about another store must not condemn this one.
+    if (identity.get("quorumfs-cluster") !== self.clusterId || node === undefined || statement?.to !== self.id) {
+      const message = `this is DataNode ${self.id} of cluster ${self.clusterId}; it accepts only statements that its peers address to it`;
+      throw new QuorumError({ code: "permission_denied", message });
+    }
+    if (this.#stop.signal.aborted) throw new QuorumError({ code: "unavailable", message: "the node is stopping" });
+    this.#hear(node, statement);
+    if (statement.position) {
+      // A new run must first check itself against the sighting that its position would replace.
+      if (this.#sightings.isSameRun(node, statement.position)) this.#sightings.note(node, statement.position);
+      else void this.#call(node, callTimeoutMs);
+    }
+    return this.#statementFor(node);
+  }
+
+  #hear(node: NodeId, statement: WitnessStatement | undefined): void {
+    const { local, isForgiven, onEvidence, onAnswer } = this.#options;
+    const history = { starts: local.identity.starts, now: this.#position() };
+    // A store that was refused earlier has not begun a run that could be judged.
+    const evidence = !local.identity.fault && statement?.seen && rollbackEvidence(history, statement.seen);
+    if (evidence && !isForgiven) onEvidence(`DataNode ${node} knows that node ${local.self.id} ${evidence}`);
+    if (statement?.position) this.#unreachableOf.set(node, statement.unreachable);
+    for (const excused of statement?.seenUnreachable ?? []) this.#excused.add(excused);
+    this.#answered.add(node);
+    this.#setReachable(node, true);
+    onAnswer();
+  }
+
+  #setReachable(node: NodeId, isReachable: boolean): void {
+    if (isReachable !== this.#unreachable.has(node)) return;
+    if (isReachable) this.#unreachable.delete(node);
+    else this.#unreachable.add(node);
+    this.announce();
+  }
+
+  #statementFor(node: NodeId): WitnessStatement {
+    const { isVoting, wentBack, isUnchecked } = this.#options.standing();
+    return {
+      to: node,
+      position: isVoting ? this.#position() : undefined,
+      unreachable: [...this.#unreachable],
+      wentBack,
+      unchecked: isUnchecked,
+      seen: this.#sightings.of(node),
+      seenUnreachable: this.#unreachableOf.get(node) ?? [],
+    };
+  }
+
+  #position(): StorePosition {
+    const { local, disk } = this.#options;
+    return { incarnation: local.identity.incarnation, runId: local.identity.runId, commits: disk.commits };
+  }
+}

@@ -1,0 +1,89 @@
+/** Mutation tests for PROTOCOL.md, "A DataNode that went back": removing any one rule must fail a scenario. */
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { loadPatched, type SourcePatch } from "../../patched-sources.js";
+import type { stories } from "../witness/stories.js";
+
+const witness = "datanode/src/cluster/witness";
+const history = "core/src/register/store-history.ts";
+const waitingStory = "a restored node waits for the peer that it has voted with";
+const restoredTogetherStory = "a SuperNode that was restored with the node is no witness";
+const oldStoreCounts = /the old store/;
+
+/** Each patch replaces an expression. */
+const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stories; failure: RegExp })[] = [
+  {
+    rule: "the peers that have answered must cover every write quorum",
+    story: waitingStory,
+    file: `${witness}/cover.ts`,
+    find: "silent.length + 1 >= write",
+    replace: "silent.length >= write",
+    failure: oldStoreCounts,
+  },
+  {
+    rule: "a SuperNode vouches only for a node that it has heard from",
+    story: restoredTogetherStory,
+    file: "supernode/src/membership/joins.ts",
+    find: "!heartbeats.hasHeardFrom(member.id)",
+    replace: "false",
+    failure: oldStoreCounts,
+  },
+  {
+    rule: "a node tells its peers of its votes",
+    story: restoredTogetherStory,
+    file: "datanode/src/datanode.ts",
+    find: "cluster.announceVotes()",
+    replace: "undefined",
+    failure: oldStoreCounts,
+  },
+  {
+    rule: "a node tells its peers of its last votes when it stops",
+    story: "a node that stops tells its witnesses of its last votes",
+    file: `${witness}/store-check.ts`,
+    find: "this.witnesses.flush(answerWaitMs)",
+    replace: "undefined",
+    failure: oldStoreCounts,
+  },
+  {
+    rule: "sightings are durable",
+    story: restoredTogetherStory,
+    file: `${witness}/sightings.ts`,
+    find: "this.#read(node)",
+    replace: "undefined",
+    failure: oldStoreCounts,
+  },
+  {
+    rule: "a sighting is compared with the end of its own run",
+    story: "a restored store is recognized after its counters have caught up",
+    file: history,
+    find: "endOfRun.commits < seen.commits",
+    replace: "now.commits < seen.commits",
+    failure: oldStoreCounts,
+  },
+  {
+    rule: "a run is known by its random id",
+    story: "a restored store is recognized although it repeats a start that its witness saw",
+    file: history,
+    find: "!sameBytes(sameStart.runId, seen.runId)",
+    replace: "false",
+    failure: oldStoreCounts,
+  },
+];
+
+let mutant: { stories: typeof stories };
+
+// All mutants share one build, in which a global variable selects the rule to remove.
+beforeAll(async () => {
+  const patches = mutants.map(({ file, find, replace }, index) => ({
+    file,
+    find,
+    replace: `(globalThis.removedRule === ${index} ? ${replace} : ${find})`,
+  }));
+  mutant = await loadPatched("testkit/test/system/witness/stories.ts", patches);
+});
+
+afterAll(() => void delete globalThis.removedRule);
+
+test.each(mutants)("a scenario with a restored DataNode fails without this rule: $rule", async (row) => {
+  globalThis.removedRule = mutants.indexOf(row);
+  await expect(mutant.stories[row.story]()).rejects.toThrow(row.failure);
+});
