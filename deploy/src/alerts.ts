@@ -56,6 +56,16 @@ export const alerts: readonly Alert[] = [
     todo: "Start the SuperNodes that are down, and check the network between them. If they are lost for good, see [After losing a majority](SUPERNODES.md#after-losing-a-majority). If the cluster works, Prometheus does not know all SuperNodes.",
   },
   {
+    name: "SuperNodeOutdated",
+    severity: "critical",
+    expr: "quorumfs_supernode_outdated > 0",
+    summary: "The SuperNode's store is an old copy",
+    description: "A DataNode knows of changes that the SuperNode lacks.",
+    meaning:
+      "The store was probably restored from a snapshot. DataNodes and gateways go on serving files with what they know. The SuperNode admits no node, and changes and deletes nothing.",
+    todo: "Start all DataNodes, and run `quorumfs supernode reseed`. See [After restoring a snapshot](SUPERNODES.md#after-restoring-a-snapshot).",
+  },
+  {
     name: "SuperNodeDown",
     severity: "warning",
     expr: "quorumfs_supernode_peers_down > 0",

@@ -10,6 +10,7 @@ const advice: Readonly<Record<EventKind, string>> = {
   "supernode.removed": "Disable its service. Its data directory can be deleted.",
   "supernode.down": "[SuperNodeDown](ALERTS.md#quorumfssupernodedown)",
   "supernode.back": "",
+  "supernode.outdated": "Run `quorumfs supernode reseed`.",
   "supernode.reseeded": "Check `quorumfs node list` and `quorumfs bucket list` against what you expect.",
   "node.joined": "Run `quorumfs layout apply` to give it its share, once the cluster has formed.",
   "node.suspected": "Nothing, unless it happens often; then see [NodeDown](ALERTS.md#quorumfsnodedown).",

@@ -209,7 +209,8 @@ export class Client implements QuorumFs {
     this.superNodes = superNodesOf(this.#control);
     this.workloadReports = workloadReportsOf(this.#control);
     this.audit = auditOf({ control: this.#control, nodes });
-    this.keys = accessKeysOf({ control: this.#control, nodes, clock, random });
+    const position = () => this.#clusterWatch.view?.position;
+    this.keys = accessKeysOf({ control: this.#control, nodes, position, clock, random });
     this.gateways = gatewaysOf(this.#control);
     const clusterId = () => this.#clusterWatch.view?.clusterId ?? "";
     this.security = securityOf({ control: this.#control, endpoints: options.endpoints, clusterId, nodes, clock });

@@ -56,6 +56,7 @@ export * from "./flow/transient-map.js";
 export { mix32 } from "./layout/hash.js";
 export * from "./layout/layout.js";
 export * from "./layout/host.js";
+export * from "./layout/lineage.js";
 export * from "./layout/machine.js";
 export * from "./layout/partition.js";
 export * from "./layout/placement.js";

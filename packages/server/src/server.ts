@@ -203,6 +203,7 @@ export class Server {
     try {
       const cluster = await this.#access.client();
       const status = await cluster.status(shortTimeout);
+      if (status.outdated) return `an operator: ${status.condition}`;
       if (status.layout === undefined) return `the first DataNodes: ${status.condition}`;
       const localProcesses = { self: config.self, hasSuperNode: runs("supernode"), hasDataNode: runs("datanode") };
       const obstacle = this.#processObstacle() ?? (await readinessObstacle(cluster, status, localProcesses));

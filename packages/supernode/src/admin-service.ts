@@ -153,6 +153,7 @@ class AdminService {
       cluster: { ...visibleCluster(state.cluster, principal), nodes: state.nodes },
       condition: text,
       ready,
+      outdated: state.isOutdated || undefined,
       change: change && driver.describe(change),
       process: process(),
       caller:

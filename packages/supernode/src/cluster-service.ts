@@ -25,6 +25,7 @@ import {
 } from "@quorumfs/proto";
 import { checkCallersCluster } from "./caller.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
+import { requireConfirmed, requireFollowable } from "./cluster/confirmation.js";
 import { requireLayout } from "./cluster/forming.js";
 import type { Heartbeats } from "./membership/heartbeats.js";
 import type { Joins } from "./membership/joins.js";
@@ -74,6 +75,9 @@ class ClusterService {
   watch(request: WatchLayoutRequest, call: CallContext): AsyncIterable<WatchLayoutResponse> {
     const { state, loadsEveryMs, clock, stopping } = this.#options;
     checkCallersCluster(call, state.clusterId);
+    requireFollowable(state, request.position);
+    // Releases before 0.3.0 send no position. A new client gets the old view, because it may have come to mend it.
+    if (state.isOutdated && !request.position && request.revision > 0) requireConfirmed(state);
     return watchCluster({
       state,
       loadsEveryMs,

@@ -48,6 +48,7 @@ import { Heartbeats } from "./membership/heartbeats.js";
 import { Joins } from "./membership/joins.js";
 import type { ReportedClock } from "./membership/reported-clock.js";
 import { declareReadings, type SuperNodeInstruments } from "./metrics.js";
+import { reseedRoute } from "./reseed/reseed-route.js";
 import { DataNodes } from "./state/data-nodes.js";
 import { StateQueries } from "./state/state-queries.js";
 import { Watchers } from "./watchers.js";
@@ -69,6 +70,8 @@ export interface LeaderOptions {
   readonly openAuthority: ((clusterId: string) => Promise<Authority>) | undefined;
   /** Called when this SuperNode has removed itself from its group. */
   readonly onRemoved: () => Promise<void>;
+  /** Replaces these services by new ones, which start from the rebuilt store. */
+  readonly onReseeded: () => Promise<void>;
   /** If undefined, lifecycle rules are applied only on request. */
   readonly runPass: LifecycleScheduleOptions["run"] | undefined;
   readonly version: string;
@@ -124,12 +127,10 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const layoutChanges = new LayoutChanges({ state, changes, initialNodes, notice, instruments, clock, log });
   const { deadAfterMs } = config;
   const driver = new LayoutDriver({ state, layoutChanges, changes, deadAfterMs, notice, clock, log });
-  const isAlone = () => term.number === 0;
   const joins = new Joins({
     state,
     heartbeats,
     changes,
-    isAlone,
     initialNodes,
     partitions,
     notice,
@@ -140,7 +141,16 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const requests = new RequestLog({ state, disk, log });
   const dataNodes = new DataNodes({ network, state, clock, version });
   const queries = new StateQueries({ state, dataNodes, initialNodes, instruments, clock });
-  const keys = new AccessKeys({ disk, changes, notice, clock, random, log });
+  // A change of the keys counts as one of the view, so that the DataNodes notice a store that lacks it.
+  const keys = new AccessKeys({
+    disk,
+    commit: (writes) => state.apply({}, writes),
+    changes,
+    notice,
+    clock,
+    random,
+    log,
+  });
   const deletion = new Deletion({
     state,
     changes,
@@ -197,7 +207,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...replicationRoutes({ state, clock }),
     ...passes.routes,
     ...targets.routes,
-    ...accessRoutes({ keys, gateways, clusterId, clock, stopping: stopping.signal }),
+    ...accessRoutes({ keys, gateways, state, clock, stopping: stopping.signal }),
     ...gatewayRoutes({ keys, gatewayList: new GatewayList(clock), clusterId, clock, log }),
     ...auditRoutes({
       heads: new AuditHeads({ disk, clock, log }),
@@ -208,6 +218,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...activityRoutes({ history, clusterId, watchers, stopping: stopping.signal }),
     ...workloadRoutes({ disk, log }),
     ...rosterRoutes({ roster, state, address, network, hasTls }),
+    reseedRoute({ ...options, state, changes, disk, hasTls }),
     ...eventRoutes({ events, clusterId, watchers, stopping: stopping.signal }),
   ];
   const stop = (): void => {
@@ -229,11 +240,15 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     start: ({ isReseeded }) => {
       const isTakeover = (term.group?.members.length ?? 1) > 1;
       const fields = { address: address(), term: term.number };
+      if (isReseeded) {
+        const message = "the SuperNode's store was rebuilt from what the DataNodes know";
+        notice("supernode.reseeded", message, { fields: { address: address() } });
+      }
       if (isTakeover) {
         heartbeats.inheritHealth();
         notice("supernode.elected", `the SuperNode at ${address()} is now the leader`, { fields });
       } else {
-        recordStart({ events, isReseeded, address: address(), nowMs: clock.wallMs() });
+        recordStart({ events, address: address(), nowMs: clock.wallMs() });
       }
       roster.start();
       driver.start();
@@ -266,18 +281,10 @@ function afterEvents(route: Route, term: Term, events: EventLog): Route {
   return { ...route, handle };
 }
 
-function recordStart(start: {
-  readonly events: EventLog;
-  readonly isReseeded: boolean;
-  readonly address: string;
-  readonly nowMs: number;
-}): void {
-  const { events, isReseeded, address, nowMs } = start;
+function recordStart(start: { readonly events: EventLog; readonly address: string; readonly nowMs: number }): void {
+  const { events, address, nowMs } = start;
   const { lastAliveAtMs } = events;
   const fields = { address };
-  if (isReseeded) {
-    events.notice("supernode.reseeded", "the SuperNode's store was rebuilt from what the DataNodes know", { fields });
-  }
   // The wall clock may have been set back.
   const awayMs = Math.max(0, nowMs - lastAliveAtMs);
   const downtimeText =

@@ -33,7 +33,7 @@ export interface SuperNodeInstruments {
 /** The sources of the metrics that are read at each scrape. */
 export interface SuperNodeReadings {
   readonly state: CodingReadings &
-    Pick<ClusterState, "members" | "healthOf" | "layout" | "targets" | "change" | "buckets" | "quorumsAt">;
+    Pick<ClusterState, "members" | "healthOf" | "isOutdated" | "layout" | "targets" | "change" | "buckets" | "quorumsAt">;
   readonly heartbeats: { readonly received: number };
   readonly events: {
     readonly counts: ReadonlyMap<string, number>;
@@ -106,6 +106,11 @@ function outcomes(...names: readonly string[]): readonly { readonly outcome: str
 }
 
 export function declareReadings(metrics: Gauges, readings: SuperNodeReadings): void {
+  metrics.gauge({
+    name: "quorumfs_supernode_outdated",
+    help: "1 while the SuperNode's store is known to be an old copy, otherwise 0.",
+    read: () => (readings.state.isOutdated ? 1 : 0),
+  });
   declareNodes(metrics, readings);
   declareLayout(metrics, readings);
   declareCoding(metrics, readings.state);

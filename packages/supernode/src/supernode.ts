@@ -174,18 +174,22 @@ class Server {
   readonly #gauges: LeaderGauges;
   readonly #gate = new LeaderGate();
   readonly #tookOver = new Notifier();
+  readonly #reseeded = new Notifier();
   readonly #stop = new AbortController();
   /** The address under which others reach it. */
   #address = "";
   #listener: Listener | undefined;
   #leader: Leader | undefined;
   #running: Promise<void> | undefined;
+  /** Whether the store was rebuilt since the last leader's services started. */
+  #isReseeded: boolean;
   #closing: Promise<void> | undefined;
   #failure: QuorumError | undefined;
 
   constructor(options: ServerOptions) {
     const { metrics, network, security } = options;
     this.#options = options;
+    this.#isReseeded = options.isReseeded;
     const voter = (this.#voter = new Voter({ ...options, onRetired: (reason) => this.#leave(reason) }));
     this.#participant = new Participant({
       ...options,
@@ -297,6 +301,11 @@ class Server {
       tlsMode: security?.tlsMode ?? "off",
       openAuthority: security?.open,
       onRemoved: () => this.#voter.retire(removedReason),
+      onReseeded: () => {
+        this.#isReseeded = true;
+        this.#reseeded.announce();
+        return Promise.race([this.#tookOver.next(this.#stop.signal), term.ended()]);
+      },
       runPass: runLifecycle && ((bucket, pass) => runLifecycle(ownIdentity(), bucket, pass)),
       gauges: this.#gauges,
     }));
@@ -316,15 +325,19 @@ class Server {
 
   async #serve(leader: Leader): Promise<void> {
     if (!this.#stop.signal.aborted) {
-      leader.start(this.#options);
+      leader.start({ isReseeded: this.#isReseeded });
+      this.#isReseeded = false;
       this.#gate.open(leader.term, leader.routes);
       this.#tookOver.announce();
     }
-    await leader.term.ended();
+    const served = new AbortController();
+    await Promise.race([leader.term.ended(), this.#reseeded.next(served.signal)]);
+    served.abort();
     this.#gate.shut();
     this.#gauges.clear();
     await leader.close();
     this.#leader = undefined;
+    if (!leader.term.isOver && !this.#stop.signal.aborted) await this.#takeOver(leader.term);
   }
 
   async #startSecurity(listening: string): Promise<StartedSecurity | undefined> {
@@ -332,8 +345,10 @@ class Server {
     if (!security || security.tlsMode === "off") return undefined;
     const authority = await security.open(this.#voter.clusterId);
     const login = { endpoints: [listening], clusterId: this.#voter.clusterId, authority: authority.certificate };
+    // An outdated store takes no new key.
+    const keys = ControlStore.identityOn(this.#options.disk)?.isOutdated ? undefined : this.#leader?.keys;
     return {
-      operatorKey: await this.#leader?.keys.createOperator(
+      operatorKey: await keys?.createOperator(
         async (key) => security.keepLogin?.({ ...login, key }),
         security.operatorKey,
       ),

@@ -60,6 +60,35 @@ const remove = command({
   },
 });
 
+const reseed = command({
+  names: ["reseed"],
+  operands: "",
+  shape: "",
+  describe: "Bring a restored SuperNode's store up to date from the DataNodes",
+  details: "Start all DataNodes first. Everything keeps running, and a store that is up to date is left as it is.",
+  options: {
+    "reseed-from": {
+      type: "string",
+      describe: "HOST:PORT,... of DataNodes that the SuperNode cannot find",
+      requiresArg: true,
+    },
+    "reseed-lost": {
+      type: "string",
+      describe: "ID,... of DataNodes that are gone for good, which are declared lost",
+      requiresArg: true,
+    },
+  },
+  examples: [["$0 supernode reseed", "After status has said that the store is out of date"]],
+  async run({ values }, context) {
+    const from = values["reseed-from"]?.split(",") ?? [];
+    const lost = values["reseed-lost"]?.split(",").map(Number) ?? [];
+    const result = await (await context.cluster()).superNodes.reseed({ ...operationOptions(context), from, lost });
+    const outcome = result.rebuilt ? "was rebuilt from what the DataNodes know" : "is up to date";
+    const lines = [`The SuperNode's store ${outcome}.`, ...result.warnings.map((warning) => `warning: ${warning}`)];
+    await context.printer.one(result, lines.join("\n"));
+  },
+});
+
 const token = command({
   names: ["token"],
   operands: "",
@@ -106,5 +135,5 @@ function toleranceText(superNodes: readonly SuperNodeInfo[]): string {
 export const supernode = group({
   name: "supernode",
   describe: "List, add, replace and remove SuperNodes",
-  commands: [list, add, replace, remove, token],
+  commands: [list, add, replace, remove, reseed, token],
 });

@@ -1,5 +1,5 @@
 import { type AccessKeySet, checkKeyName, invalidArgument, QuorumError } from "@quorumfs/core";
-import { AccessServiceService } from "@quorumfs/proto";
+import { AccessServiceService, type ViewPosition } from "@quorumfs/proto";
 import { accessKeySetOf } from "@quorumfs/security";
 import { isWallDate, type WallDate } from "../adapters/wall-date.js";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
@@ -119,7 +119,10 @@ export interface RevocationResult {
 
 const graceMsDefault = 24 * 60 * 60 * 1000;
 
-type AccessKeyWatch = Pick<ResumedStreamOptions<never>, "control" | "clock" | "random">;
+type AccessKeyWatch = Pick<ResumedStreamOptions<never>, "control" | "clock" | "random"> & {
+  /** Identifies the client's view, so that it gets no keys from an older history. */
+  readonly position: () => ViewPosition | undefined;
+};
 
 export function accessKeysOf(watch: AccessKeyWatch & { readonly nodes: NodeChannels }): AccessKeys {
   const { control, nodes, clock } = watch;
@@ -242,7 +245,11 @@ async function* watchKeys(
     ...watch,
     call,
     open: (channel, options) =>
-      channel.serverStream(AccessServiceService.watchAccessKeys, { knowsBucketSettings: true }, options),
+      channel.serverStream(
+        AccessServiceService.watchAccessKeys,
+        { knowsBucketSettings: true, position: watch.position() },
+        options,
+      ),
   });
   let lastRevision: number | undefined;
   for await (const response of responses) {

@@ -7,6 +7,7 @@ import {
   type ChunkPiece,
   filePartition,
   firstQuorumsOf,
+  positionOf,
   quorumsFor,
   type PartitionTable,
   QuorumError,
@@ -16,7 +17,7 @@ import {
   type ShardTable,
   tableOf,
 } from "@quorumfs/core";
-import type { Bucket, Cluster, Node, Partition } from "@quorumfs/proto";
+import type { Bucket, Cluster, Node, Partition, ViewPosition } from "@quorumfs/proto";
 import { type BucketInfo, byName, toBucketInfo } from "../model/bucket.js";
 import type { ChunkPlacement } from "./chunk-placement.js";
 import { shardRoute, type ShardRoute } from "./shard-route.js";
@@ -33,6 +34,8 @@ export interface ChunkReaders {
 export class ClusterView {
   readonly clusterId: string;
   readonly revision: number;
+  /** Undefined if the view comes from a release before 0.3.0. */
+  readonly position: ViewPosition | undefined;
   /** 0 while the cluster is forming. */
   readonly layout: number;
   readonly replicas: number;
@@ -50,6 +53,7 @@ export class ClusterView {
   constructor(cluster: Cluster) {
     this.clusterId = cluster.clusterId;
     this.revision = cluster.revision;
+    this.position = positionOf(cluster);
     this.layout = cluster.layout?.number ?? 0;
     this.replicas = cluster.replicas;
     this.counterBase = cluster.layout?.recovery?.counterBase ?? 0;

@@ -1,4 +1,4 @@
-import { type CancelTimer, type Clock, type Log, QuorumError, type Random } from "@quorumfs/core";
+import { type CancelTimer, type Clock, type Log, positionOf, QuorumError, type Random } from "@quorumfs/core";
 import { type Cluster, ClusterServiceService, type Loads, type WatchLayoutResponse } from "@quorumfs/proto";
 import { backoffMs } from "../retry/backoff.js";
 import type { ClusterCache } from "./cluster-cache.js";
@@ -100,10 +100,11 @@ export class ClusterWatch {
     this.#abort.signal.addEventListener("abort", abort, { once: true });
     let cancelSilenceTimer = clock.after(silenceMaxMs, abort);
     try {
+      const position = this.#cachedCluster ? positionOf(this.#cachedCluster) : this.#view?.position;
       // Revision 0 means that we have none. A cached view counts as none until a SuperNode has confirmed it.
       const updates = control.channel.serverStream(
         ClusterServiceService.watchLayout,
-        { revision: this.#isViewFromCache ? 0 : (this.#view?.revision ?? 0) },
+        { revision: this.#isViewFromCache ? 0 : (this.#view?.revision ?? 0), position },
         { signal: attempt.signal },
       );
       for await (const { update } of updates) {

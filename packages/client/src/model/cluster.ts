@@ -15,6 +15,8 @@ export interface ClusterStatus {
   readonly ready: boolean;
   /** A human-readable sentence: `ready`, or what is missing. */
   readonly condition: string;
+  /** Present while the SuperNode's store is known to be an old copy. `superNodes.reseed()` mends that. */
+  readonly outdated?: true;
   /** N: the number of replicas of each file. */
   readonly replicas: number;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
@@ -46,6 +48,7 @@ export function toClusterStatus(response: GetStatusResponse): ClusterStatus {
     startedAt: wallDate(response.startedAtMs),
     ready: response.ready,
     condition: response.condition,
+    ...(response.outdated === true && { outdated: true }),
     replicas: cluster.replicas,
     tls: tlsModes[cluster.tls] ?? "required",
     layout: cluster.layout?.number,

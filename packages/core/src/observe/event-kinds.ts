@@ -19,6 +19,10 @@ export const eventKinds = {
   "supernode.removed": { severity: "info", meaning: "A SuperNode was removed or replaced." },
   "supernode.down": { severity: "warning", meaning: "A SuperNode does not answer the leader." },
   "supernode.back": { severity: "info", meaning: "A SuperNode that was down answers again." },
+  "supernode.outdated": {
+    severity: "error",
+    meaning: "A DataNode has shown that the SuperNode's store is an old copy.",
+  },
   "supernode.reseeded": {
     severity: "warning",
     meaning: "The SuperNode's store was rebuilt from what the DataNodes know.",

@@ -1,4 +1,4 @@
-import { type Disk, type Log, noop, QuorumError, type TableWrite } from "@quorumfs/core";
+import { continues, type Disk, forgottenBuckets, type Log, noop, QuorumError, type TableWrite } from "@quorumfs/core";
 import { Cluster } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { ClusterView } from "./cluster-view.js";
@@ -28,8 +28,9 @@ export class ClusterStore {
   readonly #self: Pick<LocalNode, "member"> | undefined;
   readonly #listeners = new Set<(view: ClusterView, previousView: ClusterView) => void>();
   #view: ClusterView;
-  /** Highest revision that is stored or being stored. */
-  #newestRevision: number;
+  /** The newest view that is stored or being stored. */
+  #newest: Pick<Cluster, "revision" | "lineage" | "buckets">;
+  #refusedEpoch: number | undefined;
   /** The generation of the SuperNodes that published that revision. It grows when they recover from a lost majority. */
   #generation: number;
   /** Settles when that revision has taken effect. */
@@ -46,15 +47,20 @@ export class ClusterStore {
     this.#log = options.log;
     this.#companion = options.companion;
     this.#table = new SealedTable(options.disk.table("node"));
-    const stored = this.#table.get(clusterKey);
-    this.#view = stored ? ClusterView.of(Cluster.decode(stored)) : ClusterView.empty;
-    this.#newestRevision = this.#view.revision;
+    const stored = this.cluster;
+    this.#view = stored ? ClusterView.of(stored) : ClusterView.empty;
+    this.#newest = { revision: this.#view.revision, lineage: stored?.lineage, buckets: stored?.buckets ?? [] };
     this.#generation = this.#view.superNodes?.generation ?? 0;
     this.#companion?.resume(this.#view);
   }
 
   get view(): ClusterView {
     return this.#view;
+  }
+
+  /** The epoch of the last view that was refused because it comes from another history. */
+  get refusedEpoch(): number | undefined {
+    return this.#refusedEpoch;
   }
 
   /** The latest cluster description as the SuperNode sent it; undefined before the first. */
@@ -66,7 +72,8 @@ export class ClusterStore {
   /**
    * Installs `cluster` if it is newer than the current view. Resolves once it or a newer one is in effect.
    *
-   * @throws QuorumError `permission_denied` if it describes another cluster, or one that has declared this node lost
+   * @throws QuorumError `permission_denied` if it describes another cluster, or one that has declared this node lost;
+   *   `unavailable` if it does not continue the current view
    */
   async install(cluster: Cluster): Promise<void> {
     const previousView = this.#view;
@@ -78,12 +85,13 @@ export class ClusterStore {
     }
     if (wasGivenUp(cluster.layout, this.#self?.member?.nodeId)) throw givenUpError();
     const generation = cluster.superNodes?.generation ?? 0;
-    if (generation < this.#generation && cluster.revision > this.#newestRevision) {
+    if (generation < this.#generation && cluster.revision > this.#newest.revision) {
       const message = `this view comes from SuperNodes that generation ${this.#generation} has superseded`;
       throw new QuorumError({ code: "unavailable", message });
     }
     // This revision may still be on its way to the disk, so the caller waits for that commit.
-    if (cluster.revision <= this.#newestRevision) return this.#installing;
+    if (cluster.revision <= this.#newest.revision) return this.#installing;
+    this.#requireSameHistory(cluster);
     const view = ClusterView.of(cluster);
     if (view.layoutNumber < previousView.layoutNumber) {
       // The SuperNode was restored from an old backup, and would reuse layout numbers.
@@ -94,12 +102,25 @@ export class ClusterStore {
           "out of date: rebuild it with quorumfs-supernode --reseed-from HOST:PORT,HOST:PORT of the DataNodes",
       });
     }
-    this.#newestRevision = view.revision;
+    this.#newest = { revision: cluster.revision, lineage: cluster.lineage, buckets: cluster.buckets };
     this.#generation = generation;
     // Installs run in sequence, because each view's companion state derives from the previous one.
     const previousInstall = this.#installing.catch(noop);
     this.#installing = previousInstall.then(() => this.#persist(cluster, view));
     return this.#installing;
+  }
+
+  #requireSameHistory(cluster: Cluster): void {
+    const { revision, lineage } = this.#newest;
+    const [forgotten] = forgottenBuckets(cluster, this.#newest);
+    if (!forgotten && continues(cluster, { revision, epoch: lineage?.epoch })) return;
+    const message =
+      `the view lacks ${forgotten ? `bucket ${forgotten.name}` : "changes"} that this DataNode knows, so its ` +
+      "SuperNode's store is out of date; run quorumfs supernode reseed";
+    const epoch = cluster.lineage?.epoch ?? 0;
+    if (epoch !== this.#refusedEpoch) this.#log.error("cluster.fork-refused", { revision, reason: message });
+    this.#refusedEpoch = epoch;
+    throw new QuorumError({ code: "unavailable", message });
   }
 
   async #persist(cluster: Cluster, view: ClusterView): Promise<void> {

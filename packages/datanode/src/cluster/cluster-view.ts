@@ -8,6 +8,7 @@ import {
   type Electorate,
   filePartition,
   firstQuorumsOf,
+  hasTombstone,
   type Layout,
   type NodeId,
   nodeId,
@@ -15,6 +16,7 @@ import {
   type PartitionAssignment,
   type PartitionId,
   partitionsAtRisk,
+  positionOf,
   QuorumError,
   type QuorumSettings,
   quorumsFor,
@@ -33,6 +35,7 @@ import {
   NodeState,
   type Partition,
   TlsMode,
+  type ViewPosition,
 } from "@quorumfs/proto";
 import { versioningFromWire } from "@quorumfs/rpc";
 
@@ -103,6 +106,8 @@ export class ClusterView {
   readonly clusterId: string;
   /** Grows with every change; 0 until this node has received its first view. */
   readonly revision: number;
+  /** Undefined if the view comes from a release before 0.3.0. */
+  readonly position: ViewPosition | undefined;
   readonly superNodes: Cluster["superNodes"];
   /** Undefined while the cluster is forming. */
   readonly layout: Layout | undefined;
@@ -118,6 +123,7 @@ export class ClusterView {
   readonly #nodeIds: ReadonlySet<number>;
   readonly #nodeIdsByCertificate: ReadonlyMap<string, number>;
   readonly #formerNodeIds: ReadonlySet<number>;
+  readonly #tombstones: Cluster["tombstones"];
   readonly #bucketsByName: ReadonlyMap<string, BucketView>;
   /** A cache of places, by bucket and then by partition. It is filled on demand. */
   readonly #places = new Map<BucketId, (FilePlace | undefined)[]>();
@@ -128,6 +134,7 @@ export class ClusterView {
   private constructor(cluster: Cluster) {
     this.clusterId = cluster.clusterId;
     this.revision = cluster.revision;
+    this.position = positionOf(cluster);
     this.superNodes = cluster.superNodes;
     this.layout = cluster.layout && layoutFrom(cluster.layout);
     this.shardTables = cluster.shardTables?.tables.map((table) => ({ ...table, nodes: table.nodes.map(nodeId) })) ?? [];
@@ -143,6 +150,7 @@ export class ClusterView {
         .map(({ certificateId, id }) => [certificateId, id]),
     );
     this.#formerNodeIds = new Set(cluster.formerNodes);
+    this.#tombstones = cluster.tombstones;
     const namedBuckets = cluster.buckets.map((bucket) => bucketView(bucket, cluster.replicas));
     const twins = namedBuckets.filter(({ versioning }) => versioning).map(twinOf);
     this.buckets = new Map([...namedBuckets, ...twins].map((bucket) => [bucket.id, bucket]));
@@ -179,6 +187,11 @@ export class ClusterView {
 
   bucketNamed(name: string): BucketView | undefined {
     return this.#bucketsByName.get(name);
+  }
+
+  /** Whether the view proves that the bucket was deleted. Its absence from `buckets` does not. */
+  isDeleted(bucket: BucketId): boolean {
+    return hasTombstone(this.#tombstones, bucket);
   }
 
   /** The change feed of a bucket. Accepts unvalidated ids. */

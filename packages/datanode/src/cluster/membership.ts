@@ -205,6 +205,8 @@ export class Membership {
       history: { starts: [...starts] },
       commits: disk.commits,
       revision: store.view.revision,
+      epoch: store.view.position?.epoch,
+      refusedEpoch: store.refusedEpoch,
       metricsAddress: settings.metricsAddress,
       fileRules,
       encrypts: settings.encrypts,

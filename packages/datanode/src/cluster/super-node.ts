@@ -90,7 +90,7 @@ export class SuperNode {
   async *watch(revision: number, signal: AbortSignal): AsyncGenerator<WatchUpdate> {
     for await (const { update } of this.#leaderChannel().serverStream(
       ClusterServiceService.watchLayout,
-      { revision },
+      { revision, position: this.#options.store.view.position },
       { signal },
     )) {
       if (update) yield update;
@@ -108,7 +108,8 @@ export class SuperNode {
 
   /** Yields all access keys, immediately and after each change. */
   accessKeys(signal: CancelSignal): AsyncIterable<WatchAccessKeysResponse> {
-    return this.#leaderChannel().serverStream(AccessServiceService.watchAccessKeys, {}, { signal });
+    const { position } = this.#options.store.view;
+    return this.#leaderChannel().serverStream(AccessServiceService.watchAccessKeys, { position }, { signal });
   }
 
   async revokeAccessKey(request: RevokeAccessKeyRequest): Promise<void> {

@@ -24,7 +24,9 @@ export function checkSuperNode({
     ...downWarnings,
     error(
       `the cluster is not ready: ${condition}`,
-      "start the missing DataNodes; quorumfs status lists those that have joined. If they are gone for good, see quorumfs recover",
+      status.outdated
+        ? "start all DataNodes, then run quorumfs supernode reseed"
+        : "start the missing DataNodes; quorumfs status lists those that have joined. If they are gone for good, see quorumfs recover",
     ),
   ];
 }

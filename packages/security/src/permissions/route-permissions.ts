@@ -231,6 +231,7 @@ export const routePermissions = {
   "/quorumfs.v1.SuperNodeService/ChangeSuperNodes": operate,
   "/quorumfs.v1.SuperNodeService/JoinGroup": superNodes,
   "/quorumfs.v1.SuperNodeService/ListSuperNodes": "known",
+  "/quorumfs.v1.SuperNodeService/Reseed": operate,
 
   "/quorumfs.v1.SyncService/CompareDigests": dataNodes,
   "/quorumfs.v1.SyncService/PullChunks": dataNodes,

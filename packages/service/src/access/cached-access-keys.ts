@@ -151,9 +151,11 @@ export class CachedAccessKeys {
       this.#warn("access.foreign-cluster", { reason });
       return;
     }
-    if (currentSet && currentSet.revision > 0 && set.revision === 0) {
+    // Day keys run out, so their holder takes even an older set. Secrets are kept: they may be the only copy.
+    const hasDayKeys = set.credentials.some(({ dayKeys }) => dayKeys);
+    if (currentSet && set.revision < currentSet.revision && !hasDayKeys) {
       const reason =
-        "the SuperNode has no access keys, as after its store was rebuilt; the cached keys stay valid until it gets a key";
+        "the SuperNode has older access keys or none, as after its store was rebuilt; the cached keys stay valid until one of its keys changes";
       this.#warn("access.keys-kept", { reason });
       return;
     }
@@ -161,7 +163,7 @@ export class CachedAccessKeys {
     this.#loggedProblem = undefined;
     this.#unconfirmedSinceMs = undefined;
     // Signing keys for single days are refreshed before they expire, without a new revision.
-    if (currentSet?.revision === set.revision && !set.credentials.some(({ dayKeys }) => dayKeys)) return;
+    if (currentSet?.revision === set.revision && !hasDayKeys) return;
     this.#install(set);
     try {
       await file.write(accessKeysText(set));

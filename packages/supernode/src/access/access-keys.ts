@@ -51,6 +51,8 @@ const graceMsMax = 365 * 24 * 60 * 60 * 1000;
 
 export interface AccessKeysOptions {
   readonly disk: Disk;
+  /** Stores a change of the keys. Default: straight to `disk`. */
+  readonly commit?: Disk["commit"];
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
   readonly notice: Notice;

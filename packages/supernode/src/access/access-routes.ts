@@ -18,6 +18,8 @@ import {
 } from "@quorumfs/proto";
 import { dayKeyOf, dayOf } from "@quorumfs/security";
 import { checkCallersCluster } from "../caller.js";
+import type { ClusterState } from "../cluster/cluster-state.js";
+import { requireConfirmed, requireFollowable } from "../cluster/confirmation.js";
 import { Watchers } from "../watchers.js";
 import type { AccessKeys, StoredKey } from "./access-keys.js";
 import type { GatewayKeys } from "./gateway-keys.js";
@@ -32,14 +34,15 @@ const daysAhead = 7;
 export interface AccessRoutesOptions {
   readonly keys: AccessKeys;
   readonly gateways: GatewayKeys;
-  readonly clusterId: string;
+  readonly state: ClusterState;
   readonly clock: Clock;
   /** Aborted when the SuperNode stops. */
   readonly stopping: CancelSignal;
 }
 
 /** The routes of AccessService. */
-export function accessRoutes({ keys, gateways, clusterId, clock, stopping }: AccessRoutesOptions): readonly Route[] {
+export function accessRoutes({ keys, gateways, state, clock, stopping }: AccessRoutesOptions): readonly Route[] {
+  const { clusterId } = state;
   const {
     createAccessKey,
     listAccessKeys,
@@ -108,8 +111,10 @@ export function accessRoutes({ keys, gateways, clusterId, clock, stopping }: Acc
       await keys.revoke(request.name, atMs, describePrincipal(principal));
       return {};
     }),
-    serverStreamRoute(watchAccessKeys, ({ knowsBucketSettings = false }, call) => {
+    serverStreamRoute(watchAccessKeys, ({ knowsBucketSettings = false, position }, call) => {
       checkCluster(call);
+      if (state.isOutdated) requireConfirmed(state);
+      requireFollowable(state, position);
       const isDataNode = call.principal?.kind === "datanode";
       if (call.principal?.kind === "gateway") gateways.markConnected(call.principal.certificateId, call.signal);
       // A gateway of an earlier release would ignore bucket settings. While one is connected, the SuperNode refuses the

@@ -21,7 +21,7 @@ const revisionKey = Buffer.from("revision");
 const lowestRowKey = new Uint8Array(1);
 
 export class KeyStore {
-  readonly #disk: Disk;
+  readonly #commit: Disk["commit"];
   readonly #log: Log;
   /** The raw table under `#keys`. Used only to list the names, so that each row can be read, and fail, by itself. */
   readonly #rows: Table;
@@ -29,8 +29,8 @@ export class KeyStore {
   readonly #keys: SealedTable;
   readonly #meta: SealedTable;
 
-  constructor(options: { readonly disk: Disk; readonly log: Log }) {
-    this.#disk = options.disk;
+  constructor(options: { readonly disk: Disk; readonly log: Log; readonly commit?: Disk["commit"] }) {
+    this.#commit = options.commit ?? ((writes) => options.disk.commit(writes));
     this.#log = options.log;
     this.#rows = options.disk.table("access-keys");
     this.#keys = new SealedTable(this.#rows);
@@ -50,7 +50,7 @@ export class KeyStore {
 
   /** Resolves when the change is durable. */
   async commit({ name, key, revision }: KeyCommit): Promise<void> {
-    await this.#disk.commit([
+    await this.#commit([
       this.#keys.write(Buffer.from(name), key && AccessKeySecrets.encode(key).finish()),
       this.#meta.write(revisionKey, Buffer.from(JSON.stringify({ revision }))),
     ]);

@@ -9,6 +9,7 @@
 import {
   assignmentsOf,
   firstQuorumsOf,
+  holdersOf,
   isMoving,
   type Layout,
   type NodeId,
@@ -34,12 +35,11 @@ import { type Change, isUnderWay } from "../layout/change.js";
 import type { Health } from "../membership/membership.js";
 import { Notifier } from "../notifier.js";
 import type { ControlChange, ControlStore } from "./control-store.js";
+import { outdatedMessage, revisionsPerChange } from "./identity.js";
 import { layoutFromWire } from "./layout-wire.js";
+import { distantBucketId, mostMachines } from "./lineage.js";
 import { type FormerNode, type Member, roleToWire } from "./member.js";
 import { ForeignNodes } from "./foreign-nodes.js";
-
-/** Enough for one revision a second for two years between stored changes; 2^26 stored changes still fit below 2^53. */
-export const revisionsPerChange = 2 ** 26;
 
 /** What a member's heartbeats have reported since it joined. */
 interface Observation {
@@ -71,6 +71,8 @@ export class ClusterState {
   /** Announces each heartbeat. */
   readonly heartbeatReceived = new Notifier();
   readonly foreignNodes = new ForeignNodes();
+  /** Where members were when an outdated store refused them, since it cannot record that they have moved. */
+  readonly refusedAddresses = new Map<NodeId, string>();
   readonly #store: ControlStore;
   readonly #members = new Map<NodeId, Member>();
   readonly #observations = new Map<NodeId, Observation>();
@@ -82,6 +84,9 @@ export class ClusterState {
   /** Members whose commit count has grown since it was last stored. The count reveals a rolled-back DataNode store. */
   readonly #membersWithNewCommits = new Set<NodeId>();
   readonly #firstRevision: number;
+  /** The next bucket id when this epoch began. */
+  readonly #firstBucketId: number;
+  #wasConfirmed: boolean;
   #targets: Targets | undefined;
   #shardTables: ShardTables | undefined;
   /** The revision that last published the shard tables, or a bucket's `store` (its erasure-coding scheme). */
@@ -101,6 +106,8 @@ export class ClusterState {
     this.clusterId = store.identity.clusterId;
     this.#firstRevision = store.identity.changes * revisionsPerChange;
     this.#revision = this.#firstRevision;
+    this.#firstBucketId = store.nextBucketId;
+    this.#wasConfirmed = !layout;
     for (const member of members) {
       this.#members.set(member.id, member);
       this.#observations.set(member.id, { ...noHeartbeatYet, health: "suspect", sinceMs: wallMs });
@@ -175,8 +182,12 @@ export class ClusterState {
     return [...this.#buckets.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
+  /** A DataNode that does not follow this epoch yet may know buckets under the next ids, so those are skipped. */
   get nextBucketId(): number {
-    return this.#store.nextBucketId;
+    const { nextBucketId, lineage } = this.#store;
+    if (!lineage || !this.#layout || nextBucketId > this.#firstBucketId) return nextBucketId;
+    const isUnanimous = this.#holders.every((member) => this.#follows(member));
+    return isUnanimous ? nextBucketId : distantBucketId(nextBucketId, lineage.epoch);
   }
 
   get storeFormat(): number {
@@ -186,6 +197,20 @@ export class ClusterState {
   /** Whether the store is known to be an old copy, which accepts no changes. */
   get isOutdated(): boolean {
     return this.#store.identity.isOutdated === true;
+  }
+
+  /** Whether most machines have followed this epoch. Until then, the store may be an old copy without knowing it. */
+  get isConfirmed(): boolean {
+    if (!this.#wasConfirmed) {
+      const holders = this.#holders;
+      this.#wasConfirmed = holders.length === 0 || mostMachines(holders, (member) => this.#follows(member));
+    }
+    return this.#wasConfirmed && !this.isOutdated;
+  }
+
+  /** The current view, with the highest revision that a leader can have published without storing another change. */
+  get storedView(): Cluster {
+    return { ...this.cluster, revision: (this.#store.durableChanges + 1) * revisionsPerChange - 1 };
   }
 
   markOutdated(): Promise<void> {
@@ -212,10 +237,11 @@ export class ClusterState {
     return this.#buckets.get(name);
   }
 
-  /** @throws QuorumError `not_found` */
+  /** @throws QuorumError `not_found`; `unavailable` if an outdated store lacks it, which proves nothing */
   requireBucket(name: string): Bucket {
     const bucket = this.#buckets.get(name);
     if (bucket) return bucket;
+    if (this.isOutdated) throw new QuorumError({ code: "unavailable", message: outdatedMessage });
     throw new QuorumError({ code: "not_found", message: `bucket ${JSON.stringify(name)} does not exist` });
   }
 
@@ -294,7 +320,7 @@ export class ClusterState {
   async recordCommits(): Promise<void> {
     const members = [...this.#membersWithNewCommits].flatMap((id) => this.#members.get(id) ?? []);
     this.#membersWithNewCommits.clear();
-    if (members.length > 0) await this.#store.record(members);
+    if (members.length > 0 && !this.isOutdated) await this.#store.record(members);
   }
 
   setSuperNodes(superNodes: SuperNodeAddresses): void {
@@ -346,12 +372,29 @@ export class ClusterState {
       tls: tlsModeToWire[this.tlsMode],
       superNodes: this.#superNodes,
       shardTables: this.#shardTables,
+      lineage: this.#store.lineage,
+      tombstones: {
+        buckets: [...this.#store.deletedBuckets],
+        certificates: this.formers.flatMap(({ id, lostCertificateId }) =>
+          lostCertificateId === undefined ? [] : { node: id, certificateId: lostCertificateId },
+        ),
+      },
     });
   }
 
   /** All members with their current loads. */
   get nodes(): Node[] {
     return this.members.map((member) => this.#node(member));
+  }
+
+  /** The members that hold files, without those whose store is gone. */
+  get #holders(): readonly Member[] {
+    const holders = holdersOf(this.#layout);
+    return this.members.filter(({ id, role, displacedBy }) => holders.has(id) && role !== "lost" && displacedBy === 0);
+  }
+
+  #follows({ id }: Member): boolean {
+    return this.confirmedRevisionOf(id) >= this.#firstRevision;
   }
 
   #node(member: Member): Node {

@@ -6,7 +6,7 @@
  * are based on it. The lists named `changes`, and the type `Change`, are something else: the history of layout changes.
  */
 import { type Disk, invalidArgument, QuorumError, type Random, type TableWrite, type Targets } from "@quorumfs/core";
-import { Bucket, Layout, ShardTables, StoredBucketSettings } from "@quorumfs/proto";
+import { Bucket, type IdRange, Layout, Lineage, ShardTables, StoredBucketSettings, Tombstones } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { replicasDefault } from "../config.js";
 import { type Change, decodeChange, decodeTargets, encodeChange, encodeTargets } from "../layout/change.js";
@@ -17,9 +17,11 @@ import {
   identityFormat,
   outdatedMessage,
   replicatedFormat,
+  revisionsPerChange,
   settingsFormat,
   shardsFormat,
 } from "./identity.js";
+import { joinedRanges, rangesWithout, withNewEpoch } from "./lineage.js";
 import { decodeFormer, decodeMember, encodeFormer, encodeMember, type FormerNode, type Member } from "./member.js";
 
 /** What was in the store when it was opened. */
@@ -51,6 +53,9 @@ export interface ControlChange {
   readonly buckets?: readonly Bucket[];
   /** The buckets to remove, together with their settings. */
   readonly removedBuckets?: readonly Bucket[];
+  /** Replaces all tombstones of buckets. By default, each of `removedBuckets` gets one. */
+  readonly deletedBuckets?: readonly IdRange[];
+  readonly lineage?: Lineage;
   readonly settings?: StoredBucketSettings;
   /** Set if other SuperNodes share this store from now on. */
   readonly isReplicated?: boolean;
@@ -60,6 +65,9 @@ const identityKey = Buffer.from("identity");
 const layoutKey = Buffer.from("layout");
 const targetsKey = Buffer.from("targets");
 const shardTablesKey = Buffer.from("shard-tables");
+// These two have rows of their own, which a leader of a release before 0.3.0 leaves as they are.
+const lineageKey = Buffer.from("lineage");
+const tombstonesKey = Buffer.from("tombstones");
 
 export class ControlStore {
   readonly #disk: Disk;
@@ -71,6 +79,8 @@ export class ControlStore {
   readonly #settings: SealedTable;
   #identity: Identity;
   #durableChanges: number;
+  #lineage: Lineage | undefined;
+  #deletedBuckets: readonly IdRange[];
 
   private constructor(disk: Disk, identity: Identity) {
     this.#disk = disk;
@@ -82,10 +92,16 @@ export class ControlStore {
     this.#settings = new SealedTable(disk.table("bucket-settings"));
     this.#identity = identity;
     this.#durableChanges = identity.changes;
+    const [lineage, tombstones] = [this.#meta.get(lineageKey), this.#meta.get(tombstonesKey)];
+    this.#lineage = lineage && Lineage.decode(lineage);
+    // A store from before 0.3.0 has no tombstones, but it has itself given out the ids up to `bucketsMade`.
+    this.#deletedBuckets = tombstones
+      ? Tombstones.decode(tombstones).buckets
+      : rangesWithout([{ first: 1, last: identity.bucketsMade }], this.read().buckets);
   }
 
   /**
-   * Opens the store, creates a cluster if there is none, and counts this start unless the store is outdated.
+   * Opens the store, creates a cluster if there is none, and begins an epoch unless the store is outdated.
    *
    * @param options.replicas the replica count; 0 means the stored value, or the default for a new cluster
    * @throws QuorumError `invalid_argument` when the cluster in the store has another N; `corrupt`
@@ -103,7 +119,12 @@ export class ControlStore {
     checkReplicas(identity, replicas);
     if (identity.isOutdated) return new ControlStore(disk, identity);
     const store = new ControlStore(disk, { ...identity, starts: identity.starts + 1, changes: identity.changes + 1 });
-    await disk.commit([store.#identityWrite()]);
+    const lineage = (store.#lineage = withNewEpoch(store.#lineage, store.durableChanges * revisionsPerChange, random));
+    await disk.commit([
+      store.#identityWrite(),
+      store.#lineageWrite(lineage),
+      store.#tombstonesWrite(store.#deletedBuckets),
+    ]);
     return store;
   }
 
@@ -137,6 +158,15 @@ export class ControlStore {
    */
   get durableChanges(): number {
     return this.#durableChanges;
+  }
+
+  /** Undefined if no release since 0.3.0 has led with this store. */
+  get lineage(): Lineage | undefined {
+    return this.#lineage;
+  }
+
+  get deletedBuckets(): readonly IdRange[] {
+    return this.#deletedBuckets;
   }
 
   read(): StoredCluster {
@@ -225,10 +255,24 @@ export class ControlStore {
     if (settings) {
       writes.push(this.#settings.write(idKey(settings.bucketId), StoredBucketSettings.encode(settings).finish()));
     }
+    const removedIds = change.removedBuckets?.map(({ id }) => ({ first: id, last: id }));
+    const { lineage, deletedBuckets = removedIds && joinedRanges([...this.#deletedBuckets, ...removedIds]) } = change;
+    if (deletedBuckets) writes.push(this.#tombstonesWrite(deletedBuckets));
+    if (lineage) writes.push(this.#lineageWrite(lineage));
     writes.push(this.#identityWrite());
     const { changes } = this.#identity;
     await this.#disk.commit(writes);
     this.#durableChanges = changes;
+    if (deletedBuckets) this.#deletedBuckets = deletedBuckets;
+    if (lineage) this.#lineage = lineage;
+  }
+
+  #lineageWrite(lineage: Lineage): TableWrite {
+    return this.#meta.write(lineageKey, Lineage.encode(lineage).finish());
+  }
+
+  #tombstonesWrite(buckets: readonly IdRange[]): TableWrite {
+    return this.#meta.write(tombstonesKey, Tombstones.encode({ buckets: [...buckets], certificates: [] }).finish());
   }
 
   #identityWrite(): TableWrite {

@@ -21,15 +21,18 @@ export interface Identity {
   readonly bucketsMade: number;
   /**
    * Set once a member has shown that this store is an old copy. `changes` then stands still until a reseed, because
-   * DataNodes would install the old view as soon as its revision had overtaken theirs.
+   * DataNodes before 0.3.0 would install the old view as soon as its revision had overtaken theirs.
    */
   readonly isOutdated?: true;
 }
 
 /** What is wrong with an old copy of the store, and what to do about it. */
 export const outdatedMessage =
-  "the SuperNode's store is out of date, perhaps restored from an old backup; restore its newest store, or rebuild it " +
-  "from what the DataNodes know: quorumfs-supernode --reseed-from HOST:PORT,HOST:PORT";
+  "the SuperNode's store is out of date, perhaps restored from a snapshot, so it changes nothing; bring it up to date " +
+  "from what the DataNodes know: quorumfs supernode reseed";
+
+/** Enough for one revision a second for two years between stored changes; 2^26 stored changes still fit below 2^53. */
+export const revisionsPerChange = 2 ** 26;
 
 /** The format of a new store, and the oldest that this release reads. */
 export const identityFormat = 2;

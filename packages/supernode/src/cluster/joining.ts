@@ -9,7 +9,6 @@ import { checkMachineName, type NodeId, nodeId, QuorumError, rollbackEvidence, t
 import type { JoinRequest } from "@quorumfs/proto";
 import { nodesMax } from "../config.js";
 import type { Health } from "../membership/membership.js";
-import { revisionsPerChange } from "./cluster-state.js";
 import { outdatedMessage } from "./identity.js";
 import { type FormerNode, type Member, memberOf } from "./member.js";
 
@@ -26,7 +25,7 @@ export interface JoinView {
   /** The number of the newest layout that the SuperNode knows; 0 if there is none. */
   readonly layout: number;
   readonly revision: number;
-  /** Whether the SuperNode's store is already known to be an old copy. */
+  /** Whether the SuperNode's store is known to be an old copy, or lacks what this node knows. */
   readonly isOutdated?: boolean;
   readonly members: readonly Member[];
   readonly formers: readonly FormerNode[];
@@ -73,15 +72,15 @@ export function admit(view: JoinView, request: JoinRequest, certificateId = ""):
 }
 
 /**
- * Whether a Join proves that the SuperNode's store is an old copy. Only a member can prove that, with its own store and
- * certificate. A lost node cannot: it may know a history that a recovery has given up.
+ * The member that has sent a Join, with its own store and certificate. Only such a Join can prove that the SuperNode's
+ * store is an old copy. That of a lost node cannot: it may know a history that a recovery has given up.
  */
-export function provesOutdated(view: JoinView, request: JoinRequest, certificateId: string): boolean {
-  const member = view.members.find(({ storeId }) => storeId.length > 0 && sameBytes(storeId, request.storeId));
-  if (!member || member.role === "lost" || request.clusterId !== view.clusterId) return false;
-  if (member.certificateId !== "" && member.certificateId !== certificateId) return false;
-  const changesIn = (revision: number): number => Math.floor(revision / revisionsPerChange);
-  return request.layout > view.layout || changesIn(request.revision) > changesIn(view.revision);
+export function senderOf(view: JoinView, request: JoinRequest, certificateId: string): Member | undefined {
+  const member = view.members.find(({ id, storeId }) =>
+    storeId.length > 0 ? sameBytes(storeId, request.storeId) : id === request.nodeId,
+  );
+  if (!member || member.role === "lost" || request.clusterId !== view.clusterId) return undefined;
+  return member.certificateId === "" || member.certificateId === certificateId ? member : undefined;
 }
 
 /** A name that never resolves (RFC 2606). */

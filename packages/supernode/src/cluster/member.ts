@@ -61,6 +61,8 @@ export interface Member {
    * store.
    */
   readonly isRolledBack?: true;
+  /** Present if an operator has stopped its replacement. It is left alone until it has been up again. */
+  readonly isExcused?: true;
 }
 
 /** A DataNode that has left. Its number is never reused, and its store is refused. */
@@ -105,6 +107,7 @@ export function decodeMember(bytes: Uint8Array): Member {
     ...(row.optionalFlag("encrypts") && { encrypts: true }),
     certificateId: row.optionalText("certificateId"),
     ...(row.optionalFlag("isRolledBack") && { isRolledBack: true }),
+    ...(row.optionalFlag("isExcused") && { isExcused: true }),
   };
 }
 

@@ -9,7 +9,6 @@ const gapMsMax = 5000;
  */
 export class Absences {
   readonly #awayMs = new Map<NodeId, number>();
-  readonly #excused = new Set<NodeId>();
   #updatedAtMs: number | undefined;
 
   /**
@@ -26,29 +25,16 @@ export class Absences {
     const elapsedMs = this.#updatedAtMs === undefined ? 0 : nowMs - this.#updatedAtMs;
     this.#updatedAtMs = nowMs;
     const observedMs = elapsedMs > gapMsMax ? 0 : elapsedMs;
-    for (const node of [...this.#awayMs.keys(), ...this.#excused]) {
-      if (downNodes.includes(node)) continue;
-      this.#awayMs.delete(node);
-      this.#excused.delete(node);
-    }
+    for (const node of this.#awayMs.keys()) if (!downNodes.includes(node)) this.#awayMs.delete(node);
     for (const node of downNodes) {
       const previousMs = this.#awayMs.get(node);
       this.#awayMs.set(node, previousMs === undefined ? 0 : previousMs + observedMs);
     }
   }
 
-  /** Ignores these nodes' current absence. */
-  excuse(nodes: readonly NodeId[]): void {
-    for (const node of nodes) this.#excused.add(node);
-  }
-
-  isExcused(node: NodeId): boolean {
-    return this.#excused.has(node);
-  }
-
   /** The nodes that have been down for longer than this. */
   longerThan(ms: number): readonly NodeId[] {
-    const overdue = [...this.#awayMs].filter(([node, awayMs]) => awayMs >= ms && !this.#excused.has(node));
+    const overdue = [...this.#awayMs].filter(([, awayMs]) => awayMs >= ms);
     return overdue.map(([node]) => node);
   }
 }

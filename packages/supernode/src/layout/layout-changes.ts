@@ -111,10 +111,13 @@ export class LayoutChanges {
   /** @throws QuorumError `precondition_failed` if no change is in progress */
   stop(by: string): Promise<Change> {
     return this.#options.changes.run(async () => {
-      const { change } = this.#options.state;
+      const { state } = this.#options;
+      const { change } = state;
       if (!change) {
         throw new QuorumError({ code: "precondition_failed", message: "no layout change is in progress" });
       }
+      const excused = state.members.filter(({ id }) => change.without.includes(id));
+      if (excused.length > 0) await state.apply({ members: excused.map((member) => ({ ...member, isExcused: true })) });
       return this.stopWith({ ...change, stoppedBy: by }, change.reason);
     });
   }

@@ -19,7 +19,9 @@ import {
 import type { LayoutChange } from "@quorumfs/proto";
 import { isAnyAudited } from "../buckets/audit-mode.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
+import { unconfirmedMessage } from "../cluster/confirmation.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
+import { shortened } from "../cluster/lineage.js";
 import type { Notice } from "../events/event-log.js";
 import { Absences } from "./absences.js";
 import { type Change, isUnderWay } from "./change.js";
@@ -81,14 +83,6 @@ export class LayoutDriver {
     if (this.#cancelTimer) this.#scheduleCheck(0);
   }
 
-  /**
-   * After an operator has stopped a change, the down nodes that it was replacing are left alone until they have come up
-   * again.
-   */
-  suspendReplacement({ without }: Change): void {
-    this.#absences.excuse(without);
-  }
-
   /** Idempotent. A change in progress is stored, and resumes at the next start. */
   close(): void {
     this.#isClosed = true;
@@ -123,19 +117,33 @@ export class LayoutDriver {
     if (!state.layout) return;
     await changes.run(async () => {
       if (this.#isClosed) return;
+      if (!state.isConfirmed) {
+        this.#obstacles = [unconfirmedMessage(state)];
+        this.#reportObstacles(state.change, undefined);
+        return;
+      }
+      const lineage = state.cluster.lineage && shortened(state.cluster.lineage);
+      if (lineage) await state.apply({ lineage });
+      await this.#endExcuses();
       await this.#replaceDeadNodes();
       await this.#repairTables();
       await this.#step();
     });
   }
 
+  async #endExcuses(): Promise<void> {
+    const { state } = this.#options;
+    const returned = state.members.filter(({ id, isExcused }) => isExcused && state.healthOf(id) === "up");
+    if (returned.length > 0) await state.apply({ members: returned.map(({ isExcused: _, ...member }) => member) });
+  }
+
   async #replaceDeadNodes(): Promise<void> {
     const { state, layoutChanges, deadAfterMs, notice } = this.#options;
     const { layout, targets, change, members } = state;
     if (deadAfterMs === 0 || !layout) return;
-    const dead = this.#absences.longerThan(deadAfterMs);
     const healthOf = (id: NodeId) => state.healthOf(id);
-    const isReplacementSuspended = (id: NodeId) => this.#absences.isExcused(id);
+    const isReplacementSuspended = (id: NodeId) => state.member(id)?.isExcused === true;
+    const dead = this.#absences.longerThan(deadAfterMs).filter((id) => !isReplacementSuspended(id));
     const deadAfter = formatDuration(deadAfterMs);
     const decision = replacementDue({
       layout,

@@ -98,7 +98,6 @@ class LayoutService {
     const { state, layoutChanges, driver } = this.#options;
     checkCallersCluster(call, state.clusterId);
     const change = await layoutChanges.stop(describePrincipal(call.principal));
-    driver.suspendReplacement(change);
     driver.wake();
     return { change: driver.describe(change) };
   }

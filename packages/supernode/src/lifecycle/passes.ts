@@ -20,6 +20,7 @@ import { SealedTable } from "@quorumfs/storage";
 import { requireMayReadSettings } from "../buckets/settings.js";
 import { checkCallersCluster, describeCaller } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
+import { requireConfirmed } from "../cluster/confirmation.js";
 import type { Notice } from "../events/event-log.js";
 import type { SuperNodeInstruments } from "../metrics.js";
 
@@ -63,6 +64,8 @@ export class LifecyclePasses {
         // A caller that intends to apply the rules must also have the right to report the result.
         if (toRun) requireAccess(call.principal, { right: "admin", bucket: name });
         return changes.run(async () => {
+          // An old copy of the store may have rules that were removed since.
+          if (toRun) requireConfirmed(state);
           const bucket = state.requireBucket(name);
           const rules = JSON.stringify(settingsOf(bucket).lifecycle ?? []);
           const nowMs = clock.wallMs();

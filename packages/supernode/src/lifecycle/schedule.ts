@@ -69,6 +69,7 @@ export class LifecycleSchedule {
 
   #startDue(): void {
     const { state, clock } = this.#options;
+    if (!state.isConfirmed) return;
     const previousSchedules = this.#schedules;
     this.#schedules = new Map();
     for (const bucket of state.buckets) {

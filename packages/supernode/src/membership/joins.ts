@@ -1,10 +1,10 @@
 /** Admits DataNodes one at a time, and creates the first layout once enough have joined. */
-import { type Clock, type Log, type NodeId, QuorumError, type Semaphore } from "@quorumfs/core";
+import { type Clock, continues, type Log, type NodeId, QuorumError, type Semaphore } from "@quorumfs/core";
 import type { JoinRequest, JoinResponse } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { defaultBucket, layoutIfDue } from "../cluster/forming.js";
-import { shardsFormat } from "../cluster/identity.js";
-import { admit, provesOutdated } from "../cluster/joining.js";
+import { outdatedMessage, shardsFormat } from "../cluster/identity.js";
+import { admit, senderOf } from "../cluster/joining.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
 import { fileRulesFor, isUnchanged } from "../cluster/member.js";
 import type { Notice } from "../events/event-log.js";
@@ -16,8 +16,6 @@ export interface JoinsOptions {
   readonly heartbeats: Heartbeats;
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
-  /** Whether this SuperNode has always been the only one. */
-  readonly isAlone: () => boolean;
   readonly initialNodes: number;
   /** The number of partitions in the first layout. */
   readonly partitions: number;
@@ -40,17 +38,25 @@ export class Joins {
   }
 
   async #join(request: JoinRequest, certificateId: string): Promise<JoinResponse> {
-    const { state, heartbeats, isAlone, instruments, log } = this.#options;
-    const { clusterId, members, formers, revision, isOutdated } = state;
+    const { state, heartbeats, instruments, log } = this.#options;
+    const { clusterId, members, formers, revision, storedView } = state;
     const layout = state.layout?.number ?? 0;
     const { address, incarnation } = request;
     // `admit` refuses a node whose address or id is used by one that is up. A mere presumption must not cause that.
     const healthOf = (id: NodeId) => (heartbeats.isPresumedUp(id) ? "suspect" : state.healthOf(id));
+    // A later leader cannot be the reason: a majority has confirmed this one since the request was sent.
+    const knowsMore = request.layout > layout || !continues(storedView, request);
+    const isOutdated = state.isOutdated || knowsMore;
     const view = { clusterId, layout, revision, isOutdated, members, formers, healthOf };
     try {
-      // In a group, a DataNode may know more only because it has heard from a later leader.
-      if (!isOutdated && isAlone() && provesOutdated(view, request, certificateId)) await state.markOutdated();
+      const sender = senderOf(view, request, certificateId);
+      if (sender && isOutdated) await this.#markOutdated(sender.id, address);
       const { member, displaced } = admit(view, request, certificateId);
+      // The node has a bucket that this store lacks. That proves something only now that its own store has passed.
+      if (sender && request.refusedEpoch !== undefined && request.refusedEpoch === storedView.lineage?.epoch) {
+        await this.#markOutdated(sender.id, address);
+        throw new QuorumError({ code: "unavailable", message: outdatedMessage });
+      }
       // `fileRules` is the feature level of the DataNode's release.
       if (member.fileRules < fileRulesFor(state.storeFormat)) {
         const feature = state.storeFormat >= shardsFormat ? "erasure coding" : "bucket settings";
@@ -79,6 +85,15 @@ export class Joins {
       if (code === "permission_denied") this.#recordRefusal(request, message);
       throw thrown;
     }
+  }
+
+  async #markOutdated(node: NodeId, address: string): Promise<void> {
+    const { state, notice, log } = this.#options;
+    state.refusedAddresses.set(node, address);
+    if (state.isOutdated) return;
+    await state.markOutdated();
+    log.error("supernode.outdated", { node, reason: outdatedMessage });
+    notice("supernode.outdated", `DataNode ${node} has shown that ${outdatedMessage}`, { node });
   }
 
   /** The node will set its store aside, and come back with a new one and the same certificate. */

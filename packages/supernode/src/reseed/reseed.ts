@@ -8,14 +8,17 @@ import {
   type Random,
   type TableWrite,
 } from "@quorumfs/core";
+import { ClusterState } from "../cluster/cluster-state.js";
 import { ControlStore, type StoredCluster } from "../cluster/control-store.js";
+import { revisionsPerChange } from "../cluster/identity.js";
 import { layoutFromWire } from "../cluster/layout-wire.js";
+import { withNewEpoch } from "../cluster/lineage.js";
 import { groupOfOne } from "../group/group.js";
 import { founderState, newMemberId, readVoter, voterWrite } from "../group/voter-record.js";
 import { type Change, isUnderWay } from "../layout/change.js";
 import { remainingIn } from "../layout/next-step.js";
 import { checkGeneration } from "./generation.js";
-import { fetchMemories } from "./memory.js";
+import { fetchMemories, type NodeMemory } from "./memory.js";
 import { type Seed, seedFrom, seedFromStore } from "./seed.js";
 
 export interface ReseedOptions {
@@ -44,7 +47,7 @@ export interface ReseedOptions {
  *   or the store
  */
 export async function reseed(options: ReseedOptions): Promise<boolean> {
-  const { addresses, generation, lost, disk, network, hasTls, clock, random, log, version } = options;
+  const { addresses, generation, disk, network, hasTls, random, log, version } = options;
   const { group } = readVoter(disk);
   if (group && generation <= group.generation) {
     const reason = `this SuperNode is in a group; if its majority is lost for good, add --generation ${group.generation + 1}`;
@@ -53,43 +56,68 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
   }
   const memories = await fetchMemories(network, addresses, { version, hasTls });
   const isNewGroup = await checkGeneration({ ...options, memories, group });
-  const identity = ControlStore.identityOn(disk);
-  const stored = identity && ControlStore.peek(disk, identity).read();
-  const { members = [], formers = [], layout } = stored ?? {};
-  // The seed is the new content of the store; `seedFrom` returns none if the store is up to date. A new group needs one
-  // even then, to skip the revisions, layout numbers and bucket ids that the lost SuperNodes may have used. So does an
-  // outdated store, if the DataNode that knew more was not asked.
-  const seed =
-    seedFrom(memories, { identity, members, formers, layout, lost, leftAtMs: clock.wallMs() }) ??
-    (identity && stored && (isNewGroup || identity.isOutdated)
-      ? seedFromStore(memories, identity, stored, lost)
-      : undefined);
+  const seed = planSeed(memories, { ...options, isNewGroup });
   if (!seed) {
-    log.info("reseed.not-needed", { cluster: identity?.clusterId, asked: addresses });
+    log.info("reseed.not-needed", { cluster: ControlStore.identityOn(disk)?.clusterId, asked: addresses });
     return false;
   }
-  const changes = [...(stored?.changes ?? [])];
-  const change = changeFor(seed, (changes.at(-1)?.id ?? 0) + 1, clock.wallMs());
-  const keptBucketIds = new Set(seed.buckets.map(({ id }) => id));
-  const extraWrites: TableWrite[] = [];
+  const groupWrites: TableWrite[] = [];
   if (isNewGroup) {
     const id = newMemberId(random);
     // This SuperNode fills in its address with its first write as the leader.
     const newGroup = groupOfOne({ clusterId: seed.identity.clusterId, generation, id, address: "" });
-    extraWrites.push(voterWrite(disk, founderState(id, newGroup)));
+    groupWrites.push(voterWrite(disk, founderState(id, newGroup)));
   }
+  await storeSeed(seed, options, groupWrites);
+  return true;
+}
+
+/**
+ * @returns the new content of the store; undefined if it is up to date
+ * @throws QuorumError `precondition_failed`
+ */
+export function planSeed(
+  memories: readonly NodeMemory[],
+  { disk, lost, clock, isNewGroup }: Pick<ReseedOptions, "disk" | "lost" | "clock"> & { readonly isNewGroup: boolean },
+): Seed | undefined {
+  const identity = ControlStore.identityOn(disk);
+  const facts = { identity, lost, leftAtMs: clock.wallMs() };
+  if (!identity) return seedFrom(memories, { ...facts, members: [], formers: [] });
+  const store = ControlStore.peek(disk, identity);
+  const { members, formers, storedView: view } = new ClusterState({ store, wallMs: clock.wallMs() });
+  // A new group needs a seed even if the store is up to date, to skip the revisions, layout numbers and bucket ids that
+  // the lost SuperNodes may have used. So does an outdated store, if the DataNode that knew more was not asked.
+  return (
+    seedFrom(memories, { ...facts, members, formers, view }) ??
+    (isNewGroup || identity.isOutdated ? seedFromStore(memories, identity, store.read(), lost) : undefined)
+  );
+}
+
+/** Replaces the content of the store in one commit. @param groupWrites found a new group of SuperNodes */
+export async function storeSeed(
+  seed: Seed,
+  { addresses, disk, clock, random, log }: Pick<ReseedOptions, "addresses" | "disk" | "clock" | "random" | "log">,
+  groupWrites: readonly TableWrite[] = [],
+): Promise<void> {
+  const before = ControlStore.peek(disk, ControlStore.identityOn(disk) ?? seed.identity);
+  const stored = before.read();
+  const change = changeFor(seed, (stored.changes.at(-1)?.id ?? 0) + 1, clock.wallMs());
+  const keptBucketIds = new Set(seed.buckets.map(({ id }) => id));
   await ControlStore.peek(disk, seed.identity).commit(
     {
       members: seed.members,
       retired: seed.formers,
       ...(seed.layout && { layout: seed.layout, targets: destinations(layoutFromWire(seed.layout)) }),
       ...(seed.shardTables && { shardTables: seed.shardTables }),
-      changes: [...(stored ? stoppedChanges(stored, seed, clock.wallMs()) : []), ...(change ? [change] : [])],
+      changes: [...stoppedChanges(stored, seed, clock.wallMs()), ...(change ? [change] : [])],
       buckets: seed.buckets,
-      removedBuckets: stored?.buckets.filter(({ id }) => !keptBucketIds.has(id)) ?? [],
-      isReplicated: isNewGroup,
+      // These get no tombstone: a DataNode that was not asked may still have them.
+      removedBuckets: stored.buckets.filter(({ id }) => !keptBucketIds.has(id)),
+      deletedBuckets: seed.deletedBuckets ?? before.deletedBuckets,
+      lineage: withNewEpoch(undefined, seed.identity.changes * revisionsPerChange, random),
+      isReplicated: groupWrites.length > 0,
     },
-    extraWrites,
+    groupWrites,
   );
   log.warn("reseed.done", {
     cluster: seed.identity.clusterId,
@@ -98,7 +126,6 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
     buckets: seed.buckets.map(({ name }) => name),
     asked: addresses,
   });
-  return true;
 }
 
 /** A reseed replaces the target layout, which ends the changes that were under way in the store. */

@@ -9,13 +9,13 @@
  * recovery.
  */
 import { assignmentsOf, type NodeId, nodeId, QuorumError } from "@quorumfs/core";
-import type { Bucket, Cluster, Layout, Node, ShardTables } from "@quorumfs/proto";
+import type { Bucket, Cluster, IdRange, Layout, Node, ShardTables } from "@quorumfs/proto";
 import { isAnyAudited } from "../buckets/audit-mode.js";
-import { revisionsPerChange } from "../cluster/cluster-state.js";
 import type { StoredCluster } from "../cluster/control-store.js";
-import { type Identity, identityFormat, settingsFormat } from "../cluster/identity.js";
+import { type Identity, identityFormat, revisionsPerChange, settingsFormat } from "../cluster/identity.js";
 import { type FormerNode, type Member, roleFromWire } from "../cluster/member.js";
 import type { NodeMemory } from "./memory.js";
+import { descendsFrom, knowsAll, mergedView } from "./merge.js";
 
 /** Larger than any counter can have grown in the changes that were lost. */
 const counterGap = 1000;
@@ -27,6 +27,8 @@ export interface Seed {
   readonly layout: Layout | undefined;
   readonly shardTables: ShardTables | undefined;
   readonly buckets: readonly Bucket[];
+  /** Undefined keeps the tombstones in the store. */
+  readonly deletedBuckets?: readonly IdRange[];
 }
 
 /** What the existing store contains, if anything. */
@@ -34,7 +36,7 @@ export interface ExistingStore {
   readonly identity: Identity | undefined;
   readonly members: readonly Member[];
   readonly formers: readonly FormerNode[];
-  readonly layout?: Layout | undefined;
+  readonly view?: Cluster | undefined;
   /** The time to record for a former node whose departure the store does not know. */
   readonly leftAtMs: number;
   /** The DataNodes that the operator declares lost. */
@@ -46,23 +48,23 @@ export interface ExistingStore {
  * @throws QuorumError `precondition_failed` if they contradict each other or the store, or are too few
  */
 export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStore): Seed | undefined {
-  const { identity, lost = [] } = existing;
+  const { identity, view, lost = [] } = existing;
   checkOneCluster(memories, identity);
-  const newest = newestOf(memories);
+  if (view && knowsAll(view, memories)) return undefined;
+  const newest = mergedView(memories, view);
   // The high part of a revision is the SuperNode's count of stored changes.
-  const changes = Math.floor(newest.revision / revisionsPerChange);
-  // Starts raise the count too, so an old copy may have caught up with it and still lack a layout.
-  const lacksLayout = (newest.layout?.number ?? 0) > (existing.layout?.number ?? 0);
-  if (identity && identity.changes >= changes && !lacksLayout) return undefined;
+  const changes = Math.floor(newestOf(memories).revision / revisionsPerChange);
   checkMajoritiesAnswered(newest, memories, lost);
-  const bucketsMade = Math.max(0, ...memories.flatMap(({ cluster }) => cluster.buckets.map(({ id }) => id)));
+  const deletedBuckets = newest.tombstones?.buckets ?? [];
+  const ids = memories.flatMap(({ cluster }) => cluster.buckets.map(({ id }) => id));
+  const bucketsMade = Math.max(0, ...new Set(ids), ...deletedBuckets.map(({ last }) => last));
   // Earlier releases would ignore a changed N or bucket settings, so either needs `settingsFormat`, which they refuse.
   const isResized = newest.layout?.resizedAt !== undefined;
+  const hasSettings = isResized || newest.buckets.some(({ settingsRevision }) => settingsRevision);
   return {
     identity: {
       ...(isResized && { isResized }),
-      format:
-        isResized || newest.buckets.some(({ settingsRevision }) => settingsRevision) ? settingsFormat : identityFormat,
+      format: Math.max(identity?.format ?? 0, hasSettings ? settingsFormat : identityFormat),
       clusterId: newest.clusterId,
       replicas: newest.replicas,
       starts: identity?.starts ?? 0,
@@ -70,13 +72,14 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
       bucketsMade: Math.max(bucketsMade, identity?.bucketsMade ?? 0) + counterGap,
     },
     members: withLost(
-      newest.nodes.map((node) => memberOf(node, memories, existing)),
+      newest.nodes.map((node) => memberOf(node, newest, memories, existing)),
       lost,
     ),
-    formers: newest.formerNodes.map((id) => formerOf(nodeId(id), existing, newest.buckets)),
+    formers: newest.formerNodes.map((id) => formerOf(nodeId(id), existing, newest)),
     layout: newest.layout && renumbered(newest.layout),
     shardTables: newest.shardTables,
     buckets: newest.buckets,
+    deletedBuckets,
   };
 }
 
@@ -159,12 +162,18 @@ function checkMajoritiesAnswered(
   );
 }
 
-function memberOf(node: Node, memories: readonly NodeMemory[], { members }: ExistingStore): Member {
+function memberOf(node: Node, newest: Cluster, memories: readonly NodeMemory[], { members }: ExistingStore): Member {
   const { address, zone, capacityBytes, version } = node;
   const id = nodeId(node.id);
-  const stored = members.find((member) => member.id === id);
-  const memory = memories.find((one) => one.node === node.id);
-  const incarnation = Math.max(node.incarnation, memory?.incarnation ?? 0, stored?.incarnation ?? 0);
+  // Two histories may have given one number to different stores. It stays with that of the history that prevails.
+  const claims = memories.filter((one) => one.node === node.id);
+  const memory = claims.find(({ cluster }) => descendsFrom(newest, cluster)) ?? claims[0];
+  const isOtherStore = ({ storeId }: Member) =>
+    memory && storeId.length > 0 && Buffer.compare(storeId, memory.storeId) !== 0;
+  const stored = members.find((member) => member.id === id && !isOtherStore(member));
+  const starts = Math.max(node.incarnation, memory?.incarnation ?? 0, stored?.incarnation ?? 0);
+  // With more starts on record than its store has counted, the node is refused as rolled back, and rebuilt.
+  const incarnation = memory && hasForgottenPartitions(memory, newest) ? starts + counterGap : starts;
   const unknown = new Uint8Array(0);
   return {
     id,
@@ -181,6 +190,7 @@ function memberOf(node: Node, memories: readonly NodeMemory[], { members }: Exis
     commits: stored?.commits ?? 0,
     role: roleFromWire(node.role) ?? "active",
     displacedBy: stored?.displacedBy ?? 0,
+    ...(stored?.isExcused && { isExcused: true }),
     metricsAddress: node.metricsAddress,
     fileRules: node.fileRules,
     ...(node.encrypts === true && { encrypts: true }),
@@ -188,9 +198,25 @@ function memberOf(node: Node, memories: readonly NodeMemory[], { members }: Exis
   };
 }
 
-function formerOf(id: NodeId, { members, formers, leftAtMs }: ExistingStore, buckets: readonly Bucket[]): FormerNode {
+/** A node gets a partition by joining it, so only a store that went back can hold one without having heard of that. */
+function hasForgottenPartitions({ node, cluster }: NodeMemory, { layout }: Cluster): boolean {
+  const known = assignmentsOf(cluster.layout);
+  return assignmentsOf(layout).some(({ nodes, survivors }, partition) => {
+    const before = known[partition];
+    return before && !survivors && nodes.includes(node) && ![...before.nodes, ...before.joining].includes(node);
+  });
+}
+
+function formerOf(
+  id: NodeId,
+  { members, formers, leftAtMs }: ExistingStore,
+  { buckets, tombstones }: Cluster,
+): FormerNode {
   const stored = members.find((member) => member.id === id);
   const storeId = stored?.storeId ?? new Uint8Array(0);
+  // Releases before 0.3.0 do not publish whether it was declared lost. Assume that it was: its disk may have been stolen.
+  const lostCertificateId =
+    tombstones?.certificates.find(({ node }) => node === id)?.certificateId ?? stored?.certificateId;
   // Whether the node had an audit log is no longer known, so assume that it did if any bucket is audited.
   return (
     formers.find((former) => former.id === id) ?? {
@@ -198,8 +224,7 @@ function formerOf(id: NodeId, { members, formers, leftAtMs }: ExistingStore, buc
       storeId,
       leftAtMs,
       ...(isAnyAudited(buckets) && { wasAudited: true }),
-      // Nor is it known whether it was declared lost. Assume that it was, because its disk may have been stolen.
-      ...(stored && stored.certificateId !== "" && { lostCertificateId: stored.certificateId }),
+      ...(lostCertificateId && { lostCertificateId }),
     }
   );
 }

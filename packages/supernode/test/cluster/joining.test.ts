@@ -170,7 +170,7 @@ describe("join", () => {
       "never start a copy",
     ],
     ["the address of a node that is up", request({ address: "host:1" }), "unavailable", "in use by node 1"],
-    ["a newer layout than the SuperNode's", request({ layout: 2 }), "unavailable", "--reseed-from"],
+    ["a newer layout than the SuperNode's", request({ layout: 2 }), "unavailable", "supernode reseed"],
     ["a newer revision than the SuperNode's", request({ revision: 10 }), "unavailable", "revision 10"],
     [
       "a run id of the wrong length",

@@ -22,17 +22,6 @@ describe("absences", () => {
     expect(absences.longerThan(1001)).toEqual([]);
   });
 
-  test("a node whose absence is ignored counts as absent again only after it has returned and gone down", () => {
-    const absences = new Absences();
-    for (const nowMs of [0, 1000, 2000]) absences.update([a, b], nowMs);
-    absences.excuse([a]);
-    absences.update([a, b], 3000);
-    expect(absences.longerThan(1000)).toEqual([b]);
-    absences.update([], 4000);
-    for (const nowMs of [5000, 6000]) absences.update([a], nowMs);
-    expect(absences.longerThan(1000)).toEqual([a]);
-  });
-
   test("when a machine returns, the timeout restarts once for those of its nodes that are still down", () => {
     const absences = new Absences();
     for (const nowMs of [0, 3000]) absences.update([a, b], nowMs, [[a, b]]);

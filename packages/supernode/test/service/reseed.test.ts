@@ -102,7 +102,7 @@ describe("an old copy of the SuperNode's store", () => {
     await fixture.restart();
     await expect(fixture.node(1).join()).rejects.toMatchObject({
       code: "unavailable",
-      message: expect.stringContaining("--reseed-from"),
+      message: expect.stringContaining("supernode reseed"),
     });
     await fixture.restart({ reseedFrom: addresses() });
     expect((await fixture.cluster()).buckets.map(({ name }) => name)).toEqual(["files", "later", "more"]);
@@ -120,7 +120,7 @@ describe("an old copy of the SuperNode's store", () => {
     }
     await expect(fixture.node(2).join({ revision: 0 })).rejects.toMatchObject({ code: "unavailable" });
     await expect(fixture.createBucket("refused")).rejects.toMatchObject({ code: "precondition_failed" });
-    expect(await fixture.condition()).toContain("--reseed-from");
+    expect(await fixture.condition()).toContain("supernode reseed");
     // DataNodes also get views by watching, and install any with a higher revision.
     expect((await fixture.cluster()).revision).toBeLessThan(fixture.node(1).cluster?.revision ?? 0);
     await fixture.restart({ reseedFrom: addresses() });

@@ -188,6 +188,8 @@ export class OwnerWalks {
       checked += 1;
       try {
         const bucket = await this.#bucket(owner.bucket);
+        // Without a tombstone, the bucket may only be missing from an old copy of the SuperNode's store.
+        if (!bucket && !this.#options.store.view.isDeleted(owner.bucket)) continue;
         const deadlineMs = clock.nowMs() + operationTimeoutMs;
         await check(owner, bucket && { bucket, path: owner.path, deadlineMs });
       } catch (thrown) {
@@ -212,7 +214,7 @@ export class OwnerWalks {
     }
   }
 
-  /** @returns undefined if the SuperNode does not know the bucket either, which means it was deleted */
+  /** @returns undefined if the SuperNode does not know the bucket either */
   async #bucket(id: BucketId): Promise<BucketView | undefined> {
     const { store, refresh } = this.#options;
     const knownBucket = store.view.buckets.get(id);

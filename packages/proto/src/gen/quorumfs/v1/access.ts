@@ -19,6 +19,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { ViewPosition } from "./cluster.js";
 
 /** A key without its secrets. */
 export interface AccessKey {
@@ -186,7 +187,11 @@ export interface ImportAccessKeyResponse {
 
 export interface WatchAccessKeysRequest {
   /** The caller's release supports bucket settings. Settings are refused until all connected gateways support them. */
-  knowsBucketSettings?: boolean | undefined;
+  knowsBucketSettings?:
+    | boolean
+    | undefined;
+  /** See WatchLayoutRequest.position. */
+  position?: ViewPosition | undefined;
 }
 
 export interface WatchAccessKeysResponse {
@@ -1926,13 +1931,16 @@ export const ImportAccessKeyResponse: MessageFns<ImportAccessKeyResponse> = {
 };
 
 function createBaseWatchAccessKeysRequest(): WatchAccessKeysRequest {
-  return { knowsBucketSettings: undefined };
+  return { knowsBucketSettings: undefined, position: undefined };
 }
 
 export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
   encode(message: WatchAccessKeysRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.knowsBucketSettings !== undefined) {
       writer.uint32(8).bool(message.knowsBucketSettings);
+    }
+    if (message.position !== undefined) {
+      ViewPosition.encode(message.position, writer.uint32(322).fork()).join();
     }
     return writer;
   },
@@ -1958,6 +1966,14 @@ export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
             message.knowsBucketSettings = reader.bool();
             continue;
           }
+          case 40: {
+            if (tag !== 322) {
+              break;
+            }
+
+            message.position = ViewPosition.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1976,6 +1992,9 @@ export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
   fromPartial<I extends Exact<DeepPartial<WatchAccessKeysRequest>, I>>(object: I): WatchAccessKeysRequest {
     const message = createBaseWatchAccessKeysRequest();
     message.knowsBucketSettings = object.knowsBucketSettings ?? undefined;
+    message.position = (object.position !== undefined && object.position !== null)
+      ? ViewPosition.fromPartial(object.position)
+      : undefined;
     return message;
   },
 };

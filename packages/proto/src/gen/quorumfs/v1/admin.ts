@@ -401,7 +401,11 @@ export interface GetStatusResponse {
     | SchemeUses
     | undefined;
   /** Absent unless the caller has an access key. */
-  caller: CallerKey | undefined;
+  caller:
+    | CallerKey
+    | undefined;
+  /** Set while the SuperNode's store is known to be an old copy; see SuperNodeService.Reseed. */
+  outdated?: boolean | undefined;
 }
 
 export interface CallerKey {
@@ -4115,6 +4119,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     process: undefined,
     schemes: undefined,
     caller: undefined,
+    outdated: undefined,
   };
 }
 
@@ -4149,6 +4154,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.caller !== undefined) {
       CallerKey.encode(message.caller, writer.uint32(162).fork()).join();
+    }
+    if (message.outdated !== undefined) {
+      writer.uint32(320).bool(message.outdated);
     }
     return writer;
   },
@@ -4246,6 +4254,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.caller = CallerKey.decode(reader, reader.uint32());
             continue;
           }
+          case 40: {
+            if (tag !== 320) {
+              break;
+            }
+
+            message.outdated = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4283,6 +4299,7 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     message.caller = (object.caller !== undefined && object.caller !== null)
       ? CallerKey.fromPartial(object.caller)
       : undefined;
+    message.outdated = object.outdated ?? undefined;
     return message;
   },
 };

@@ -189,7 +189,15 @@ export interface JoinRequest {
     | StoreHistory
     | undefined;
   /** The DataNode knows that its store is an old copy, and asks to be refused as such. */
-  wentBack?: boolean | undefined;
+  wentBack?:
+    | boolean
+    | undefined;
+  /** Lineage.epoch of the last Cluster that the DataNode knows; absent if that has none. */
+  epoch?:
+    | number
+    | undefined;
+  /** Lineage.epoch of the last Cluster that the DataNode refused because it does not continue the one it knows. */
+  refusedEpoch?: number | undefined;
 }
 
 export interface JoinResponse {
@@ -435,7 +443,53 @@ export interface Cluster {
     | SuperNodeAddresses
     | undefined;
   /** Absent until a bucket has a scheme. */
-  shardTables?: ShardTables | undefined;
+  shardTables?:
+    | ShardTables
+    | undefined;
+  /** Both are absent if the view comes from, or has passed through, a release before 0.3.0. */
+  lineage?: Lineage | undefined;
+  tombstones?: Tombstones | undefined;
+}
+
+/** The views that a view continues; see PROTOCOL.md, "Lineage". */
+export interface Lineage {
+  /** A random number, drawn each time a SuperNode begins to lead. */
+  epoch: number;
+  /** Oldest first. */
+  ended: EndedEpoch[];
+  /** Every view with a lower revision counts as continued, whatever its epoch. */
+  baseRevision: number;
+}
+
+export interface EndedEpoch {
+  epoch: number;
+  /** The first revision of the next epoch. */
+  endRevision: number;
+}
+
+/** Identifies the view that a caller has. */
+export interface ViewPosition {
+  clusterId: string;
+  epoch: number;
+  revision: number;
+}
+
+/** What the cluster has removed for good. */
+export interface Tombstones {
+  /** The ids of deleted buckets, in order. */
+  buckets: IdRange[];
+  /** Of the former nodes that were declared lost. */
+  certificates: LostCertificate[];
+}
+
+export interface IdRange {
+  first: number;
+  last: number;
+}
+
+export interface LostCertificate {
+  node: number;
+  certificateId: string;
 }
 
 export interface ShardTables {
@@ -466,6 +520,8 @@ export interface SuperNodeAddresses {
 export interface WatchLayoutRequest {
   /** Revision that the caller has; 0 means none. */
   revision: number;
+  /** A SuperNode whose store may be an old copy answers UNAVAILABLE if it does not continue this view. */
+  position?: ViewPosition | undefined;
 }
 
 export interface WatchLayoutResponse {
@@ -606,6 +662,8 @@ function createBaseJoinRequest(): JoinRequest {
     disk: undefined,
     history: undefined,
     wentBack: undefined,
+    epoch: undefined,
+    refusedEpoch: undefined,
   };
 }
 
@@ -673,6 +731,12 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     }
     if (message.wentBack !== undefined) {
       writer.uint32(408).bool(message.wentBack);
+    }
+    if (message.epoch !== undefined) {
+      writer.uint32(320).uint64(message.epoch);
+    }
+    if (message.refusedEpoch !== undefined) {
+      writer.uint32(328).uint64(message.refusedEpoch);
     }
     return writer;
   },
@@ -858,6 +922,22 @@ export const JoinRequest: MessageFns<JoinRequest> = {
             message.wentBack = reader.bool();
             continue;
           }
+          case 40: {
+            if (tag !== 320) {
+              break;
+            }
+
+            message.epoch = reader.safeUint64();
+            continue;
+          }
+          case 41: {
+            if (tag !== 328) {
+              break;
+            }
+
+            message.refusedEpoch = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -898,6 +978,8 @@ export const JoinRequest: MessageFns<JoinRequest> = {
       ? StoreHistory.fromPartial(object.history)
       : undefined;
     message.wentBack = object.wentBack ?? undefined;
+    message.epoch = object.epoch ?? undefined;
+    message.refusedEpoch = object.refusedEpoch ?? undefined;
     return message;
   },
 };
@@ -2780,6 +2862,8 @@ function createBaseCluster(): Cluster {
     tls: 0,
     superNodes: undefined,
     shardTables: undefined,
+    lineage: undefined,
+    tombstones: undefined,
   };
 }
 
@@ -2818,6 +2902,12 @@ export const Cluster: MessageFns<Cluster> = {
     }
     if (message.shardTables !== undefined) {
       ShardTables.encode(message.shardTables, writer.uint32(162).fork()).join();
+    }
+    if (message.lineage !== undefined) {
+      Lineage.encode(message.lineage, writer.uint32(322).fork()).join();
+    }
+    if (message.tombstones !== undefined) {
+      Tombstones.encode(message.tombstones, writer.uint32(330).fork()).join();
     }
     return writer;
   },
@@ -2925,6 +3015,22 @@ export const Cluster: MessageFns<Cluster> = {
             message.shardTables = ShardTables.decode(reader, reader.uint32());
             continue;
           }
+          case 40: {
+            if (tag !== 322) {
+              break;
+            }
+
+            message.lineage = Lineage.decode(reader, reader.uint32());
+            continue;
+          }
+          case 41: {
+            if (tag !== 330) {
+              break;
+            }
+
+            message.tombstones = Tombstones.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2958,6 +3064,438 @@ export const Cluster: MessageFns<Cluster> = {
     message.shardTables = (object.shardTables !== undefined && object.shardTables !== null)
       ? ShardTables.fromPartial(object.shardTables)
       : undefined;
+    message.lineage = (object.lineage !== undefined && object.lineage !== null)
+      ? Lineage.fromPartial(object.lineage)
+      : undefined;
+    message.tombstones = (object.tombstones !== undefined && object.tombstones !== null)
+      ? Tombstones.fromPartial(object.tombstones)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseLineage(): Lineage {
+  return { epoch: 0, ended: [], baseRevision: 0 };
+}
+
+export const Lineage: MessageFns<Lineage> = {
+  encode(message: Lineage, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.epoch !== 0) {
+      writer.uint32(8).uint64(message.epoch);
+    }
+    for (const v of message.ended) {
+      EndedEpoch.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.baseRevision !== 0) {
+      writer.uint32(24).uint64(message.baseRevision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Lineage {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLineage();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.epoch = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.ended.push(EndedEpoch.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.baseRevision = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Lineage>, I>>(base?: I): Lineage {
+    return Lineage.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Lineage>, I>>(object: I): Lineage {
+    const message = createBaseLineage();
+    message.epoch = object.epoch ?? 0;
+    message.ended = object.ended?.map((e) => EndedEpoch.fromPartial(e)) || [];
+    message.baseRevision = object.baseRevision ?? 0;
+    return message;
+  },
+};
+
+function createBaseEndedEpoch(): EndedEpoch {
+  return { epoch: 0, endRevision: 0 };
+}
+
+export const EndedEpoch: MessageFns<EndedEpoch> = {
+  encode(message: EndedEpoch, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.epoch !== 0) {
+      writer.uint32(8).uint64(message.epoch);
+    }
+    if (message.endRevision !== 0) {
+      writer.uint32(16).uint64(message.endRevision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EndedEpoch {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEndedEpoch();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.epoch = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.endRevision = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<EndedEpoch>, I>>(base?: I): EndedEpoch {
+    return EndedEpoch.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<EndedEpoch>, I>>(object: I): EndedEpoch {
+    const message = createBaseEndedEpoch();
+    message.epoch = object.epoch ?? 0;
+    message.endRevision = object.endRevision ?? 0;
+    return message;
+  },
+};
+
+function createBaseViewPosition(): ViewPosition {
+  return { clusterId: "", epoch: 0, revision: 0 };
+}
+
+export const ViewPosition: MessageFns<ViewPosition> = {
+  encode(message: ViewPosition, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.clusterId !== "") {
+      writer.uint32(10).string(message.clusterId);
+    }
+    if (message.epoch !== 0) {
+      writer.uint32(16).uint64(message.epoch);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(24).uint64(message.revision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ViewPosition {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseViewPosition();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.clusterId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.epoch = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.revision = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ViewPosition>, I>>(base?: I): ViewPosition {
+    return ViewPosition.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ViewPosition>, I>>(object: I): ViewPosition {
+    const message = createBaseViewPosition();
+    message.clusterId = object.clusterId ?? "";
+    message.epoch = object.epoch ?? 0;
+    message.revision = object.revision ?? 0;
+    return message;
+  },
+};
+
+function createBaseTombstones(): Tombstones {
+  return { buckets: [], certificates: [] };
+}
+
+export const Tombstones: MessageFns<Tombstones> = {
+  encode(message: Tombstones, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.buckets) {
+      IdRange.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.certificates) {
+      LostCertificate.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Tombstones {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTombstones();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.buckets.push(IdRange.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.certificates.push(LostCertificate.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Tombstones>, I>>(base?: I): Tombstones {
+    return Tombstones.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Tombstones>, I>>(object: I): Tombstones {
+    const message = createBaseTombstones();
+    message.buckets = object.buckets?.map((e) => IdRange.fromPartial(e)) || [];
+    message.certificates = object.certificates?.map((e) => LostCertificate.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseIdRange(): IdRange {
+  return { first: 0, last: 0 };
+}
+
+export const IdRange: MessageFns<IdRange> = {
+  encode(message: IdRange, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.first !== 0) {
+      writer.uint32(8).uint32(message.first);
+    }
+    if (message.last !== 0) {
+      writer.uint32(16).uint32(message.last);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): IdRange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseIdRange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.first = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.last = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<IdRange>, I>>(base?: I): IdRange {
+    return IdRange.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<IdRange>, I>>(object: I): IdRange {
+    const message = createBaseIdRange();
+    message.first = object.first ?? 0;
+    message.last = object.last ?? 0;
+    return message;
+  },
+};
+
+function createBaseLostCertificate(): LostCertificate {
+  return { node: 0, certificateId: "" };
+}
+
+export const LostCertificate: MessageFns<LostCertificate> = {
+  encode(message: LostCertificate, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.node !== 0) {
+      writer.uint32(8).uint32(message.node);
+    }
+    if (message.certificateId !== "") {
+      writer.uint32(18).string(message.certificateId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LostCertificate {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLostCertificate();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.node = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.certificateId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<LostCertificate>, I>>(base?: I): LostCertificate {
+    return LostCertificate.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<LostCertificate>, I>>(object: I): LostCertificate {
+    const message = createBaseLostCertificate();
+    message.node = object.node ?? 0;
+    message.certificateId = object.certificateId ?? "";
     return message;
   },
 };
@@ -3180,13 +3718,16 @@ export const SuperNodeAddresses: MessageFns<SuperNodeAddresses> = {
 };
 
 function createBaseWatchLayoutRequest(): WatchLayoutRequest {
-  return { revision: 0 };
+  return { revision: 0, position: undefined };
 }
 
 export const WatchLayoutRequest: MessageFns<WatchLayoutRequest> = {
   encode(message: WatchLayoutRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.revision !== 0) {
       writer.uint32(8).uint64(message.revision);
+    }
+    if (message.position !== undefined) {
+      ViewPosition.encode(message.position, writer.uint32(322).fork()).join();
     }
     return writer;
   },
@@ -3212,6 +3753,14 @@ export const WatchLayoutRequest: MessageFns<WatchLayoutRequest> = {
             message.revision = reader.safeUint64();
             continue;
           }
+          case 40: {
+            if (tag !== 322) {
+              break;
+            }
+
+            message.position = ViewPosition.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3230,6 +3779,9 @@ export const WatchLayoutRequest: MessageFns<WatchLayoutRequest> = {
   fromPartial<I extends Exact<DeepPartial<WatchLayoutRequest>, I>>(object: I): WatchLayoutRequest {
     const message = createBaseWatchLayoutRequest();
     message.revision = object.revision ?? 0;
+    message.position = (object.position !== undefined && object.position !== null)
+      ? ViewPosition.fromPartial(object.position)
+      : undefined;
     return message;
   },
 };

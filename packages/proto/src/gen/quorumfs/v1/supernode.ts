@@ -20,6 +20,20 @@ import {
 import { SuperNodeAddresses } from "./cluster.js";
 import { Ballot } from "./types.js";
 
+export interface ReseedRequest {
+  /** host:port of DataNodes to ask in addition to those that the SuperNode can find. */
+  addresses: string[];
+  /** DataNodes that are gone for good, and are declared lost. */
+  lostNodes: number[];
+}
+
+export interface ReseedResponse {
+  /** False if the control state was up to date. */
+  rebuilt: boolean;
+  /** What the operator has to check or to set again, as human-readable sentences. */
+  warnings: string[];
+}
+
 export interface FindLeaderRequest {
 }
 
@@ -158,6 +172,154 @@ export interface ChangeSuperNodesRequest {
 
 export interface ChangeSuperNodesResponse {
 }
+
+function createBaseReseedRequest(): ReseedRequest {
+  return { addresses: [], lostNodes: [] };
+}
+
+export const ReseedRequest: MessageFns<ReseedRequest> = {
+  encode(message: ReseedRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.addresses) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.lostNodes.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.lostNodes) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReseedRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReseedRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.addresses.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.lostNodes.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.lostNodes.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReseedRequest>, I>>(base?: I): ReseedRequest {
+    return ReseedRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReseedRequest>, I>>(object: I): ReseedRequest {
+    const message = createBaseReseedRequest();
+    message.addresses = object.addresses?.map((e) => e) || [];
+    message.lostNodes = object.lostNodes?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseReseedResponse(): ReseedResponse {
+  return { rebuilt: false, warnings: [] };
+}
+
+export const ReseedResponse: MessageFns<ReseedResponse> = {
+  encode(message: ReseedResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.rebuilt !== false) {
+      writer.uint32(8).bool(message.rebuilt);
+    }
+    for (const v of message.warnings) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReseedResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReseedResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.rebuilt = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.warnings.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReseedResponse>, I>>(base?: I): ReseedResponse {
+    return ReseedResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReseedResponse>, I>>(object: I): ReseedResponse {
+    const message = createBaseReseedResponse();
+    message.rebuilt = object.rebuilt ?? false;
+    message.warnings = object.warnings?.map((e) => e) || [];
+    return message;
+  },
+};
 
 function createBaseFindLeaderRequest(): FindLeaderRequest {
   return {};
@@ -1670,6 +1832,16 @@ export const SuperNodeServiceService = {
       asBuffer(ChangeSuperNodesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ChangeSuperNodesResponse => ChangeSuperNodesResponse.decode(value),
   },
+  /** Brings an old copy of the control state up to date from what the DataNodes know. Leaves a current one as it is. */
+  reseed: {
+    path: "/quorumfs.v1.SuperNodeService/Reseed" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReseedRequest): Buffer => asBuffer(ReseedRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReseedRequest => ReseedRequest.decode(value),
+    responseSerialize: (value: ReseedResponse): Buffer => asBuffer(ReseedResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReseedResponse => ReseedResponse.decode(value),
+  },
 } as const;
 
 export interface SuperNodeServiceServer extends UntypedServiceImplementation {
@@ -1678,6 +1850,8 @@ export interface SuperNodeServiceServer extends UntypedServiceImplementation {
   listSuperNodes: handleUnaryCall<ListSuperNodesRequest, ListSuperNodesResponse>;
   /** Gives a spare a vote, removes a SuperNode, or does both in one step. */
   changeSuperNodes: handleUnaryCall<ChangeSuperNodesRequest, ChangeSuperNodesResponse>;
+  /** Brings an old copy of the control state up to date from what the DataNodes know. Leaves a current one as it is. */
+  reseed: handleUnaryCall<ReseedRequest, ReseedResponse>;
 }
 
 export interface SuperNodeServiceClient extends Client {
@@ -1727,6 +1901,22 @@ export interface SuperNodeServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ChangeSuperNodesResponse) => void,
+  ): ClientUnaryCall;
+  /** Brings an old copy of the control state up to date from what the DataNodes know. Leaves a current one as it is. */
+  reseed(
+    request: ReseedRequest,
+    callback: (error: ServiceError | null, response: ReseedResponse) => void,
+  ): ClientUnaryCall;
+  reseed(
+    request: ReseedRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReseedResponse) => void,
+  ): ClientUnaryCall;
+  reseed(
+    request: ReseedRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReseedResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -1,0 +1,111 @@
+/** Serves `quorumfs supernode reseed`: rebuilds the store of a running leader, and with it those of its followers. */
+import { parseEndpoint, QuorumError, type Route, type Semaphore, unaryRoute } from "@quorumfs/core";
+import { NodeRole, type ReseedRequest, type ReseedResponse, SuperNodeServiceService } from "@quorumfs/proto";
+import { checkCallersCluster } from "../caller.js";
+import type { ClusterState } from "../cluster/cluster-state.js";
+import { dataNodes } from "../layout/reason.js";
+import { fetchMemories, type NodeMemory } from "./memory.js";
+import { knowsAll } from "./merge.js";
+import { planSeed, type ReseedOptions, storeSeed } from "./reseed.js";
+import type { Seed } from "./seed.js";
+
+interface ReseedRouteOptions extends Omit<ReseedOptions, "addresses" | "generation" | "lost"> {
+  readonly state: ClusterState;
+  /** The lock that serializes all changes to the cluster. */
+  readonly changes: Semaphore;
+  readonly onReseeded: () => Promise<void>;
+}
+
+export function reseedRoute(options: ReseedRouteOptions): Route {
+  const { state, changes, onReseeded } = options;
+  let result: ReseedResponse | undefined;
+  return unaryRoute(SuperNodeServiceService.reseed, async (request, call) => {
+    checkCallersCluster(call, state.clusterId);
+    const memories = await findMemories(request.addresses.map(parseEndpoint), options);
+    // After a rebuild, `state` no longer describes the store, so concurrent calls share the first result.
+    const isRebuilder = await changes.run(async () => {
+      if (result) return false;
+      result = await rebuild(memories, request, options);
+      return result !== undefined;
+    });
+    if (isRebuilder) await onReseeded();
+    return result ?? { rebuilt: false, warnings: [] };
+  });
+}
+
+/** Asks the named DataNodes, which must answer, the members, and all others that any of them knows. */
+async function findMemories(named: readonly string[], options: ReseedRouteOptions): Promise<readonly NodeMemory[]> {
+  const { state, network } = options;
+  const memories = [...(await fetchMemories(network, named, options))];
+  const asked = new Set(named);
+  const views = () => [state.cluster, ...memories.map(({ cluster }) => cluster)];
+  for (;;) {
+    const nodes = views().flatMap((view) => view.nodes);
+    const known = new Set([...nodes.map(({ address }) => address), ...state.refusedAddresses.values()]);
+    const addresses = [...known].filter((address) => !asked.has(address));
+    if (addresses.length === 0) break;
+    for (const address of addresses) asked.add(address);
+    const answers = await Promise.all(
+      addresses.map((address) => fetchMemories(network, [address], options).catch(() => [])),
+    );
+    memories.push(...answers.flat().filter(({ cluster }) => cluster.clusterId === state.clusterId));
+  }
+  // A node that this store has given up may know a history that a recovery has replaced.
+  const { nodes, formerNodes } = state.cluster;
+  const gone = [...formerNodes, ...nodes.filter(({ role }) => role === NodeRole.NODE_ROLE_LOST).map(({ id }) => id)];
+  return memories.filter(({ node }) => !gone.includes(node));
+}
+
+/** @returns undefined if the store is up to date */
+async function rebuild(
+  memories: readonly NodeMemory[],
+  { lostNodes: lost }: ReseedRequest,
+  options: ReseedRouteOptions,
+): Promise<ReseedResponse | undefined> {
+  const { state } = options;
+  const addresses = memories.map(({ address }) => address);
+  if (memories.length === 0)
+    throw refused("no DataNode answers; start them, or give their addresses with --reseed-from");
+  const generation = Math.max(...memories.map(({ cluster }) => cluster.superNodes?.generation ?? 0));
+  if (generation > (state.cluster.superNodes?.generation ?? 0)) {
+    throw refused(
+      "the DataNodes follow a later group of SuperNodes; join that group with an empty data directory or, if it is " +
+        `lost, start one SuperNode with --reseed-from ${addresses.join(",")} --generation ${generation + 1}`,
+    );
+  }
+  const silent = state.members
+    .filter(({ id, role }) => role !== "lost" && !lost.includes(id) && memories.every(({ node }) => node !== id))
+    .map(({ id }) => id);
+  if (state.isOutdated && silent.length > 0 && knowsAll(state.storedView, memories)) {
+    throw refused(
+      `only ${dataNodes(silent)} can know what the store lacks; start them, or give them up with --reseed-lost`,
+    );
+  }
+  const seed = planSeed(memories, { ...options, lost, isNewGroup: false });
+  if (!seed && lost.length > 0) throw refused("the store is up to date; use quorumfs node remove --lost instead");
+  if (!seed) return undefined;
+  const warnings = warningsFor(seed, memories, state);
+  // This keeps the running services from writing over the seed.
+  await state.markOutdated();
+  await storeSeed(seed, { ...options, addresses });
+  return { rebuilt: true, warnings };
+}
+
+function warningsFor({ buckets }: Seed, memories: readonly NodeMemory[], state: ClusterState): string[] {
+  const remembered = memories.flatMap(({ cluster }) => cluster.buckets);
+  const warnings: string[] = [];
+  for (const { id, name, settingsRevision } of buckets) {
+    const renamed = remembered.find((bucket) => bucket.id === id && bucket.name !== name);
+    if (renamed) warnings.push(`two buckets were named ${renamed.name}; one of them is now ${name}`);
+    if (settingsRevision !== state.buckets.find((bucket) => bucket.id === id)?.settingsRevision) {
+      warnings.push(
+        `bucket ${name} has lost its policy and its lifecycle, CORS and notification rules; set them again`,
+      );
+    }
+  }
+  return [...warnings, "the access keys are those of the old copy; check quorumfs key list, and repeat later changes"];
+}
+
+function refused(message: string): QuorumError {
+  return new QuorumError({ code: "precondition_failed", message });
+}
