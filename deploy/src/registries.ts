@@ -27,6 +27,7 @@ function superNodeRegistry(): Registry {
   declareReadings(metrics, {
     state: {
       members: [],
+      isOutdated: false,
       healthOf: () => "down",
       loadOf: () => undefined,
       shardTables: undefined,

@@ -33,7 +33,10 @@ export interface SuperNodeInstruments {
 /** The sources of the metrics that are read at each scrape. */
 export interface SuperNodeReadings {
   readonly state: CodingReadings &
-    Pick<ClusterState, "members" | "healthOf" | "isOutdated" | "layout" | "targets" | "change" | "buckets" | "quorumsAt">;
+    Pick<
+      ClusterState,
+      "members" | "healthOf" | "isOutdated" | "layout" | "targets" | "change" | "buckets" | "quorumsAt"
+    >;
   readonly heartbeats: { readonly received: number };
   readonly events: {
     readonly counts: ReadonlyMap<string, number>;

@@ -11,7 +11,7 @@ export class Buckets {
   readonly route: Route = unaryRoute(AdminServiceService.getBucket, async ({ name }) => {
     const { cluster } = this.#store;
     const bucket = cluster?.buckets.find((candidate) => candidate.name === name);
-    if (cluster && bucket) return { bucket, replicas: cluster.replicas };
+    if (cluster && bucket && !cluster.overruled) return { bucket, replicas: cluster.replicas };
     throw new QuorumError({ code: "not_found", message: `this DataNode knows no bucket ${JSON.stringify(name)}` });
   });
 
@@ -20,8 +20,10 @@ export class Buckets {
     this.#refresh = options.refresh;
   }
 
+  /** Finds nothing in an overruled view, where a name may stand for another bucket, or a bucket lack its lock. */
   named(name: string): BucketView | undefined {
-    return this.#store.view.bucketNamed(name);
+    const { view } = this.#store;
+    return view.isOverruled ? undefined : view.bucketNamed(name);
   }
 
   /**
@@ -33,7 +35,11 @@ export class Buckets {
     await this.#refresh();
     const bucket = this.named(name);
     if (bucket) return bucket;
-    const { forming } = this.#store.view;
+    const { forming, isOverruled } = this.#store.view;
+    if (isOverruled) {
+      const message = "this DataNode follows a SuperNode whose store is out of date; run quorumfs supernode reseed";
+      throw new QuorumError({ code: "unavailable", message });
+    }
     if (forming !== undefined) throw new QuorumError({ code: "unavailable", message: forming });
     throw new QuorumError({
       code: "not_found",

@@ -108,6 +108,8 @@ export class ClusterView {
   readonly revision: number;
   /** Undefined if the view comes from a release before 0.3.0. */
   readonly position: ViewPosition | undefined;
+  /** Most machines know changes that this view lacks. */
+  readonly isOverruled: boolean;
   readonly superNodes: Cluster["superNodes"];
   /** Undefined while the cluster is forming. */
   readonly layout: Layout | undefined;
@@ -135,6 +137,7 @@ export class ClusterView {
     this.clusterId = cluster.clusterId;
     this.revision = cluster.revision;
     this.position = positionOf(cluster);
+    this.isOverruled = cluster.overruled === true;
     this.superNodes = cluster.superNodes;
     this.layout = cluster.layout && layoutFrom(cluster.layout);
     this.shardTables = cluster.shardTables?.tables.map((table) => ({ ...table, nodes: table.nodes.map(nodeId) })) ?? [];

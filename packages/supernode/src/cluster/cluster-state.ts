@@ -87,6 +87,9 @@ export class ClusterState {
   /** The next bucket id when this epoch began. */
   readonly #firstBucketId: number;
   #wasConfirmed: boolean;
+  /** The members that know changes which this store lacks. */
+  readonly #dissenters = new Set<NodeId>();
+  #isOverruled = false;
   #targets: Targets | undefined;
   #shardTables: ShardTables | undefined;
   /** The revision that last published the shard tables, or a bucket's `store` (its erasure-coding scheme). */
@@ -211,6 +214,14 @@ export class ClusterState {
   /** The current view, with the highest revision that a leader can have published without storing another change. */
   get storedView(): Cluster {
     return { ...this.cluster, revision: (this.#store.durableChanges + 1) * revisionsPerChange - 1 };
+  }
+
+  /** Notes that a member knows changes which this store lacks. Once most machines do, the view says so. */
+  noteDissent(node: NodeId): void {
+    this.#dissenters.add(node);
+    if (this.#isOverruled || !mostMachines(this.#holders, ({ id }) => this.#dissenters.has(id))) return;
+    this.#isOverruled = true;
+    this.#publish();
   }
 
   markOutdated(): Promise<void> {
@@ -373,6 +384,7 @@ export class ClusterState {
       superNodes: this.#superNodes,
       shardTables: this.#shardTables,
       lineage: this.#store.lineage,
+      overruled: this.#isOverruled || undefined,
       tombstones: {
         buckets: [...this.#store.deletedBuckets],
         certificates: this.formers.flatMap(({ id, lostCertificateId }) =>

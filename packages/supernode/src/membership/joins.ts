@@ -51,6 +51,7 @@ export class Joins {
     try {
       const sender = senderOf(view, request, certificateId);
       if (sender && isOutdated) await this.#markOutdated(sender.id, address);
+      if (sender && knowsMore) state.noteDissent(sender.id);
       const { member, displaced } = admit(view, request, certificateId);
       // The node has a bucket that this store lacks. That proves something only now that its own store has passed.
       if (sender && request.refusedEpoch !== undefined && request.refusedEpoch === storedView.lineage?.epoch) {

@@ -9,7 +9,7 @@ let stop;
 afterEach(() => stop.abort());
 
 /** A schedule for one bucket. `runs` gets the minute and the rule ids of each pass. */
-function start({ passMinutes = 0, failure = undefined } = {}) {
+function start({ passMinutes = 0, failure = undefined, isConfirmed = true } = {}) {
   stop = new AbortController();
   const clock = new VirtualClock();
   const startMs = clock.wallMs();
@@ -17,7 +17,11 @@ function start({ passMinutes = 0, failure = undefined } = {}) {
   const [runs, announced] = [[], []];
   let lifecycle, last;
   new LifecycleSchedule({
-    ...{ state: { buckets: [bucket] }, changes: new Semaphore({ unitsMax: 1 }), settingsOf: () => ({ lifecycle }) },
+    ...{
+      state: { buckets: [bucket], isConfirmed },
+      changes: new Semaphore({ unitsMax: 1 }),
+      settingsOf: () => ({ lifecycle }),
+    },
     ...{ dayMs, clock, log: silentLog, stopping: stop.signal },
     passes: { lastOf: () => last, announce: (_name, { error }) => announced.push(error) },
     run: async (_name, { rules }) => {
@@ -41,6 +45,12 @@ test("a new rule waits for an hour, and does not hold up the others", async () =
   await keepFor(90, a, { ...b, disabled: true });
   await keepFor(100, a, b);
   expect(runs).toEqual(["60 a", "120 a", "180 ab"]);
+});
+
+test("no pass starts before most machines have confirmed the store", async () => {
+  const { runs, keepFor } = start({ isConfirmed: false });
+  await keepFor(90, a);
+  expect(runs).toEqual([]);
 });
 
 test("a bucket's next pass waits nine times as long as its last one took", async () => {

@@ -138,7 +138,8 @@ describe("restart of the SuperNode", () => {
     expect(await fixture.health()).toEqual(["1 suspect", "2 suspect", "3 suspect"]);
     const after = await fixture.cluster();
     expect(after.revision).toBeGreaterThan(before.revision);
-    expect({ ...after, revision: 0, nodes: [] }).toEqual({ ...before, revision: 0, nodes: [] });
+    const changing = { revision: 0, nodes: [], lineage: undefined };
+    expect({ ...after, ...changing }).toEqual({ ...before, ...changing });
     expect(after.nodes.map(({ address }) => address)).toEqual(before.nodes.map(({ address }) => address));
     for (const number of [1, 2]) {
       await fixture.node(number).join();

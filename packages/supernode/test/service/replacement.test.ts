@@ -60,12 +60,14 @@ describe("a DataNode is dead", () => {
     expect(await fixture.shares()).toMatch(/ 2:512 /);
   });
 
-  test("if an operator stops the change, the node is not replaced again until it has been up", async () => {
+  test("if an operator stops the change, the node is not replaced until it has been up, even after a restart", async () => {
     await begin(4);
     for (const node of fixture.nodes) node.takesOver = false;
     await fixture.node(2).kill();
     await fixture.clock.advance(deadAfterMs + 5000);
     await fixture.channel.unary(AdminServiceService.stopLayout, {}, {});
+    await fixture.restart();
+    await fixture.reconnect([1, 3, 4]);
     for (const node of fixture.nodes) node.takesOver = true;
     await fixture.clock.advance(3 * deadAfterMs);
     expect(await fixture.changes()).toMatchObject([{ state: stopped, movesDone: 256 }]);

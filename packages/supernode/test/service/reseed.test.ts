@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { LayoutChangeState } from "@quorumfs/proto";
+import { ClusterState } from "../../src/cluster/cluster-state.js";
 import { ControlStore } from "../../src/cluster/control-store.js";
 import { seedFrom } from "../../src/reseed/seed.js";
 import { Fixture } from "./fixture.js";
@@ -43,6 +44,15 @@ describe("the SuperNode's store is lost", () => {
     await fixture.clock.advance(1000);
     expect(await fixture.condition()).toBe("ready");
     expect((await fixture.createBucket("next")).id).toBeGreaterThan(2);
+  });
+
+  test("reseeding remembers the certificates of lost nodes", async () => {
+    const store = ControlStore.peek(fixture.disk, ControlStore.identityOn(fixture.disk));
+    await store.commit({ retired: [{ id: 9, storeId: new Uint8Array(16), leftAtMs: 0, lostCertificateId: "n9" }] });
+    const { cluster } = new ClusterState({ store, wallMs: 0 });
+    const memories = fixture.nodes.map(({ id, storeId }) => ({ node: id, storeId, incarnation: 1, cluster }));
+    const seed = seedFrom(memories, { members: [], formers: [], leftAtMs: 0 });
+    expect(seed?.formers).toMatchObject([{ id: 9, lostCertificateId: "n9" }]);
   });
 
   test("without reseeding, the DataNodes are refused as belonging to another cluster", async () => {

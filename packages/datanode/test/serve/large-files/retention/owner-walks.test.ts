@@ -67,7 +67,9 @@ class Subject {
         notify: (node, { owner: { path } }) => void this.notified.push(`${node}: ${path}`),
         notifyAll: ({ owner: { path } }) => void this.notified.push(`all: ${path}`),
       },
-      store: { view: Object.assign(clusterOf(3, down).view, { isAtRisk: () => this.isAtRisk }) },
+      store: {
+        view: Object.assign(clusterOf(3, down).view, { isAtRisk: () => this.isAtRisk, isDeleted: (id) => id === 77 }),
+      },
       isLocal: (node) => node === local,
       clock: this.clock,
       log: silentLog,
@@ -142,6 +144,16 @@ describe("the walk over uploads with expired leases", () => {
       subject[walk] = [{ bucket: bucketId(77), path: "a" }];
       expect(await subject.walk(walk)).toEqual({ checked: 1, failed: 0 });
       expect(subject).toMatchObject({ refreshed: 1, asked: [], kept: [], released: ["a"] });
+    },
+  );
+
+  test.each(["lapsed", "owners"] as const)(
+    "the %s walk keeps the chunks of a bucket without a tombstone",
+    async (walk) => {
+      const subject = new Subject();
+      subject[walk] = [{ bucket: bucketId(78), path: "a" }];
+      await subject.walk(walk);
+      expect(subject).toMatchObject({ kept: [], released: [] });
     },
   );
 });

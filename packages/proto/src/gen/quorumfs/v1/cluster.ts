@@ -448,7 +448,11 @@ export interface Cluster {
     | undefined;
   /** Both are absent if the view comes from, or has passed through, a release before 0.3.0. */
   lineage?: Lineage | undefined;
-  tombstones?: Tombstones | undefined;
+  tombstones?:
+    | Tombstones
+    | undefined;
+  /** Most machines know changes that this view lacks. A DataNode that has it leaves clients to the others. */
+  overruled?: boolean | undefined;
 }
 
 /** The views that a view continues; see PROTOCOL.md, "Lineage". */
@@ -2864,6 +2868,7 @@ function createBaseCluster(): Cluster {
     shardTables: undefined,
     lineage: undefined,
     tombstones: undefined,
+    overruled: undefined,
   };
 }
 
@@ -2908,6 +2913,9 @@ export const Cluster: MessageFns<Cluster> = {
     }
     if (message.tombstones !== undefined) {
       Tombstones.encode(message.tombstones, writer.uint32(330).fork()).join();
+    }
+    if (message.overruled !== undefined) {
+      writer.uint32(336).bool(message.overruled);
     }
     return writer;
   },
@@ -3031,6 +3039,14 @@ export const Cluster: MessageFns<Cluster> = {
             message.tombstones = Tombstones.decode(reader, reader.uint32());
             continue;
           }
+          case 42: {
+            if (tag !== 336) {
+              break;
+            }
+
+            message.overruled = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3070,6 +3086,7 @@ export const Cluster: MessageFns<Cluster> = {
     message.tombstones = (object.tombstones !== undefined && object.tombstones !== null)
       ? Tombstones.fromPartial(object.tombstones)
       : undefined;
+    message.overruled = object.overruled ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,188 @@
+/** Restores of SuperNodes. Each story ends with a cluster that has to work. */
+import assert from "node:assert/strict";
+import { noop } from "@quorumfs/core";
+import { World } from "../../../src/system/world/world.js";
+import { Bed } from "./bed.js";
+
+const large = Buffer.alloc(200_000, 7);
+const objectLock = { defaultRetention: { mode: "compliance", years: 7 } } as const;
+
+async function fillVault({ client }: Bed): Promise<number> {
+  const { id } = await client.buckets.create("vault", { objectLock });
+  await client.put("vault/large", large);
+  return id;
+}
+
+async function expectVault({ client }: Bed): Promise<void> {
+  assert(
+    client.buckets.known().some(({ name }) => name === "vault"),
+    "a client has lost the bucket",
+  );
+  assert(large.equals((await client.get("vault/large")).content));
+}
+
+export const stories = {
+  async "a restored machine boots first, and gets a bucket of the same name"(bed: Bed) {
+    const [superNode, first, ...others] = await bed.start();
+    await bed.client.buckets.create("gone");
+    const restore = bed.snapshot(superNode, first);
+    await bed.client.buckets.delete("gone");
+    const trueId = await fillVault(bed);
+    await restore();
+    await bed.restartSuperNode(12);
+    const operator = await bed.operator();
+    const { id } = await operator.buckets.create("vault");
+    assert.notEqual(id, trueId, "two buckets have one id");
+    await bed.boot(...others);
+    await assert.rejects(operator.buckets.create("more"), { code: "precondition_failed" });
+    // Some of these writes go to the restored DataNode first.
+    for (let file = 0; file < 10; file += 1) await bed.client.put(`vault/${file}`, "small");
+    await expectVault(bed);
+    await bed.mend();
+    assert.equal(await bed.bucketNames(), `files,vault,vault-${id}`, "the buckets were not merged");
+    await expectVault(bed);
+    await assert.rejects(bed.client.get(`vault-${id}/large`), { code: "not_found" });
+  },
+
+  async "a whole group is restored"(bed: Bed) {
+    const [, ...nodes] = await bed.start({ superNodes: 3 });
+    const restore = bed.snapshot(...bed.cluster.superNodes);
+    await fillVault(bed);
+    await restore();
+    await bed.boot(...nodes);
+    await expectVault(bed);
+    await bed.mend();
+    bed.cluster.superNodes.find(({ running }) => running.isLeader).kill("killed");
+    await bed.world.sleep(3000);
+    assert.deepEqual((await bed.client.buckets.settings("vault")).settings.objectLock.defaultRetention.years, 7);
+  },
+
+  async "the old copy has a lifecycle rule that was removed"(bed: Bed) {
+    const [superNode, first, second, third] = await bed.start();
+    await bed.client.buckets.setSettings("files", { lifecycle: [{ id: "all", expireDays: 1 }] });
+    const restore = bed.snapshot(superNode, first);
+    await bed.client.buckets.setSettings("files", { lifecycle: null });
+    await bed.client.put("files/a", "kept");
+    await restore();
+    await bed.restartSuperNode(6);
+    const operator = await bed.operator();
+    const reason = await operator.lifecycle.run("files").catch(({ message }) => message);
+    assert.match(String(reason), /most machines to confirm/, "a pass began");
+    await bed.boot(second, third);
+    const { revision } = await bed.viewOf(second);
+    // A DataNode asks the SuperNode for its view when it does not know a bucket.
+    for (let file = 0; file < 10; file += 1) await bed.client.get(`unknown/${file}`).catch(noop);
+    assert.equal((await bed.viewOf(second)).revision, revision, "a DataNode follows the fork");
+    await assert.rejects(operator.lifecycle.run("files"), /out of date/);
+    assert.match(await bed.mend(), /bucket files has lost/, "the old rule is back");
+    await operator.lifecycle.run("files");
+    await bed.client.get("files/a");
+  },
+
+  async "the old copy has a key that was deleted"(bed: Bed) {
+    const [superNode, ...nodes] = await bed.start();
+    await bed.client.keys.create("leaked", { allow: ["read:files"] });
+    const restore = bed.snapshot(superNode);
+    await bed.client.keys.delete("leaked");
+    await restore();
+    const keys = bed.client.keys.watch()[Symbol.asyncIterator]().next().catch(noop);
+    assert.equal(await Promise.race([keys, bed.world.sleep(2000)]), undefined, "a gateway got the old keys");
+    await bed.boot(...nodes);
+    await bed.mend();
+  },
+
+  async "the only DataNode with a bucket misses the reseed"(bed: Bed) {
+    const [superNode, first, ...others] = await bed.start();
+    const restore = bed.snapshot(superNode, first);
+    await fillVault(bed);
+    await restore();
+    await (await bed.operator()).buckets.create("scratch");
+    await bed.boot(...others);
+    first.kill("killed");
+    await bed.mend();
+    await bed.boot(first);
+    await bed.mend();
+    assert.equal(await bed.bucketNames(), "files,scratch,vault");
+  },
+
+  async "two machines of three are restored, and the third leaves again"(bed: Bed) {
+    const [superNode, first, second, third] = await bed.start();
+    const restore = bed.snapshot(superNode, first, second);
+    await bed.client.buckets.setSettings("files", { versioning: "enabled", objectLock });
+    await restore();
+    await bed.boot(third);
+    third.kill("killed");
+    await assert.rejects(bed.mend(), /DataNode 3/, "the reseed did without the witness");
+    await bed.boot(third);
+    await bed.mend();
+    assert((await bed.client.buckets.settings("files")).settings.objectLock, "the lock is gone");
+  },
+
+  async "the machines that were not restored boot late"(bed: Bed) {
+    const servers = await bed.start({ nodes: 6, deadAfterMs: 5000 });
+    const restore = bed.snapshot(...servers.slice(0, 4));
+    await fillVault(bed);
+    await restore();
+    await bed.world.sleep(8000);
+    assert.equal((await bed.client.status()).layout, 1, "the old copy has changed the layout");
+    await bed.boot(...servers.slice(4));
+    await bed.mend();
+    await expectVault(bed);
+  },
+
+  async "the restored DataNode has got partitions since the snapshot"(bed: Bed) {
+    const [superNode, first, ...others] = await bed.start({ nodes: 4 });
+    const restore = bed.snapshot(superNode, first);
+    await fillVault(bed);
+    await bed.client.layout.apply([{ node: 4, role: "draining" }]);
+    while ((await bed.client.status()).change) await bed.world.sleep(500);
+    await restore();
+    await bed.boot(...others);
+    await bed.mend();
+    assert.equal(first.ended[0]?.details.storeFault, "rolled_back", "a node counts for partitions that it lacks");
+    await expectVault(bed);
+  },
+
+  async "the old copy restarts more often than a view lists epochs"(bed: Bed) {
+    const [superNode, ...nodes] = await bed.start();
+    await bed.restartSuperNode(70);
+    assert((await bed.viewOf(nodes[0])).lineage.ended.length < 40, "the lineage is not shortened");
+    const restore = bed.snapshot(superNode);
+    await bed.client.buckets.setSettings("files", { versioning: "enabled" });
+    await restore();
+    await bed.restartSuperNode(140);
+    await bed.boot(...nodes);
+    await bed.mend();
+  },
+
+  async "the snapshot is older than the upgrade to lineages"(bed: Bed) {
+    const [superNode, ...nodes] = await bed.start();
+    await bed.client.buckets.create("gone");
+    await bed.client.buckets.delete("gone");
+    await superNode.stop();
+    for (const row of ["lineage", "tombstones"]) superNode.volume.rows("meta").set(row, undefined);
+    const restore = bed.snapshot(superNode);
+    await bed.boot(superNode);
+    await fillVault(bed);
+    assert.deepEqual((await bed.viewOf(nodes[0])).tombstones.buckets, [{ first: 2, last: 2 }]);
+    await restore();
+    await bed.restartSuperNode(6);
+    await bed.boot(...nodes);
+    await expectVault(bed);
+    await bed.mend();
+    await expectVault(bed);
+  },
+
+  async "the whole cluster is restored under a running client"(bed: Bed) {
+    const restore = bed.snapshot(...(await bed.start()));
+    await fillVault(bed);
+    await restore();
+    await bed.world.sleep(6000);
+    assert.equal(bed.client.buckets.known().length, 1);
+  },
+};
+
+export async function play(story: keyof typeof stories): Promise<void> {
+  const bed = new Bed(new World({ seed: 1, readable: false }));
+  await bed.world.run(stories[story](bed).then(() => bed.expectHealthy()));
+}
