@@ -171,6 +171,10 @@ declare const eventKinds: {
     readonly severity: "info";
     readonly meaning: "A SuperNode that was down answers again.";
   };
+  readonly "supernode.outdated": {
+    readonly severity: "error";
+    readonly meaning: "A DataNode has shown that the SuperNode's store is an old copy.";
+  };
   readonly "supernode.reseeded": {
     readonly severity: "warning";
     readonly meaning: "The SuperNode's store was rebuilt from what the DataNodes know.";
@@ -836,8 +840,6 @@ type BucketSettingsChange = { readonly [Kind in keyof BucketSettings]?: BucketSe
  * - `leapt`: the cluster has one machine, and its clock has leapt.
  */
 type TimeState = "agreed" | "starting" | "disputed" | "leapt";
-/** The SDK uses dates only to report times. No code reads the current time through this type. */
-type WallDate = Date;
 declare class BinaryWriter extends BinaryWriter$1 {
   #private;
   /** Returns the idle writer, or a new one. `finish` makes it available again. */
@@ -913,6 +915,8 @@ interface MessageFns<T> {
   create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
   fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
 }
+/** The SDK uses dates only to report times. No code reads the current time through this type. */
+type WallDate = Date;
 /**
  * What the audit log records for a bucket. `writes`: writes, deletes and all requests that were denied permission.
  * `all`: reads and listings too.
@@ -1180,6 +1184,8 @@ interface UploadedPart {
    * valid.
    */
   readonly chunks: string;
+  /** Lets a key that may only write complete the upload. Only parts of up to 128 KiB or above 256 MiB have one. */
+  readonly proof?: string;
 }
 /** What every operation takes. */
 interface OperationOptions {
@@ -1347,7 +1353,7 @@ interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailur
 interface SetAttributesOptions extends OperationOptions, ConditionOptions {
   /**
    * In a versioned bucket, changes this version in place instead of making a new one. Conditions apply to the current
-   * one.
+   * one. While the version is locked, only `s3:tags` and `s3:acl` can change.
    */
   readonly versionId?: string;
 }
@@ -2379,6 +2385,23 @@ interface SuperNodes {
   /** The SuperNode exits if it is running, and its data directory cannot be used again. It may be the leader. */
   remove(address: string, options?: OperationOptions): Promise<void>;
   /**
+   * Brings an old copy of the SuperNodes' store up to date from what the DataNodes know, while all keep running. It
+   * leaves a current store as it is, so it is safe to repeat. `warnings` say what has to be checked or set again.
+   *
+   * @param options.from `host:port` of DataNodes that the SuperNode cannot find by itself
+   * @param options.lost the ids of DataNodes that are gone for good; they can never join again
+   * @throws QuorumError `precondition_failed` if too few DataNodes answer
+   */
+  reseed(
+    options?: OperationOptions & {
+      readonly from?: readonly string[];
+      readonly lost?: readonly number[];
+    },
+  ): Promise<{
+    readonly rebuilt: boolean;
+    readonly warnings: readonly string[];
+  }>;
+  /**
    * Creates a token with which SuperNodes join a cluster with TLS and receive the key of its certificate authority.
    * Valid for an hour by default.
    */
@@ -2465,6 +2488,8 @@ interface ClusterStatus {
   readonly ready: boolean;
   /** A human-readable sentence: `ready`, or what is missing. */
   readonly condition: string;
+  /** Present while the SuperNode's store is known to be an old copy. `superNodes.reseed()` mends that. */
+  readonly outdated?: true;
   /** N: the number of replicas of each file. */
   readonly replicas: number;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
@@ -3006,7 +3031,9 @@ interface QuorumFs extends AsyncDisposable {
   undelete(name: string, options?: OperationOptions): Promise<PutResult>;
   /**
    * Changes the retention or the legal hold of a version, in a bucket with Object Lock. A retention that has not ended
-   * can only be extended in the same mode, unless it is in governance mode and `bypassGovernance` is set.
+   * can only be extended in the same mode, unless it is in governance mode and `bypassGovernance` is set. It can end
+   * at most 100 years from now. For a key that may neither read nor list the file, the result's size, etag, time and
+   * attributes are empty.
    *
    * @throws QuorumError `permission_denied` with `details.locked`; `invalid_argument` if the bucket has no Object Lock;
    *   otherwise the same errors as {@link restore}

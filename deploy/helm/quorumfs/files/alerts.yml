@@ -29,6 +29,14 @@ groups:
           summary: No SuperNode leads
           description: SuperNodes are running, but none has a majority behind it.
           runbook_url: docs/ALERTS.md#quorumfsnoleader
+      - alert: QuorumFSSuperNodeOutdated
+        expr: quorumfs_supernode_outdated > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: The SuperNode's store is an old copy
+          description: A DataNode knows of changes that the SuperNode lacks.
+          runbook_url: docs/ALERTS.md#quorumfssupernodeoutdated
       - alert: QuorumFSSuperNodeDown
         expr: quorumfs_supernode_peers_down > 0
         for: 5m

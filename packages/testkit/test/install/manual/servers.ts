@@ -167,6 +167,29 @@ export function describeServers(installation: Installation): void {
       await expectServing(host(11));
     });
 
+    step(
+      "docs/SUPERNODES.md",
+      "quorumfs supernode reseed",
+      "restore all SuperNodes, and mend their store",
+      async (block) => {
+        const onAll = (script: string) => Promise.all([11, 12, 14].map((number) => host(number).run(script)));
+        const store = "/var/lib/quorumfs/server/supernode";
+        const whileStopped = async (script: string): Promise<void> => {
+          await onAll(`systemctl stop quorumfs-server; ${script}`);
+          await onAll("systemctl start quorumfs-server");
+        };
+        await whileStopped(`cp -a ${store} snapshot`);
+        await Promise.all([host(11), host(12), host(14)].map(ready));
+        await admin(`${retryingWrapper}\nquorumfs bucket create later; echo new | quorumfs put - later/a`);
+        await whileStopped(`rm -r ${store}; cp -a snapshot ${store}`);
+        await host(11).until(`${readyz(host(11))} | grep 'supernode reseed'`);
+        await host(11).until("(quorumfs doctor || true) | grep 'then run quorumfs supernode reseed'");
+        await host(11).until(block.text.trim());
+        await expectServing(host(12));
+        expect(await admin("quorumfs cat later/a")).toBe("new");
+      },
+    );
+
     if (isInstalled("nft")) {
       step(
         "docs/OPERATIONS.md",
@@ -183,6 +206,14 @@ export function describeServers(installation: Installation): void {
         },
       );
     } else notRun("docs/OPERATIONS.md", "nft add table", "nft is not installed");
+
+    step("docs/RECOVERY.md", "RESEED_LOST", "lose two machines, and get a SuperNode on the third", async (block) => {
+      const lost = [await nodeAt(host(12)), await nodeAt(host(14))];
+      await Promise.all([host(12), host(14)].map((machine) => machine.run("systemctl stop quorumfs-server")));
+      await admin(block.fill({ "10.0.0.13": "10.0.0.11", "1,2": lost.join() }));
+      await host(11).until("quorumfs node list | grep '10.0.0.11:7001.* up '");
+      expect(await admin(`quorumfs recover start ${lost.join(" ")} --yes; quorumfs cat builds/ci/a`)).toMatch(/kept$/);
+    });
 
     test(
       "the server exits with code 2 if one of its processes rejects a setting",
