@@ -51,6 +51,7 @@ import {
   rangesFromWire,
   uploadFromWire,
 } from "../../store/chunks/chunk-wire.js";
+import { SlowCalls } from "./slow-calls.js";
 import { WriteCall } from "./write-call.js";
 import { checkRanges } from "../../store/chunks/retention/chunk-set.js";
 import { queueFullRefusal } from "../../store/chunks/queue-full-refusal.js";
@@ -123,6 +124,7 @@ export function chunkRoutes(options: ChunkRoutesOptions): ChunkRoutes {
 
 class ChunkService {
   readonly #options: ChunkRoutesOptions;
+  readonly #slowCalls: SlowCalls;
   readonly #reads = readLimit();
   /**
    * A separate limit for piece reads. Reads that assemble a chunk wait for them, so a shared limit could deadlock two
@@ -137,6 +139,7 @@ class ChunkService {
 
   constructor(options: ChunkRoutesOptions) {
     this.#options = options;
+    this.#slowCalls = new SlowCalls(options.clock);
   }
 
   writeChunk(stream: ServedDuplex<WriteChunkResponse, WriteChunkRequest>, call: CallContext): void {
@@ -147,6 +150,7 @@ class ChunkService {
       stream,
       signal,
       clock,
+      slowCalls: this.#slowCalls,
       counts,
       begin: (key, content) => this.#begin(key, content, call),
       keyOf: (header) => this.#keyToWrite(header, call),
@@ -176,6 +180,7 @@ class ChunkService {
       stream,
       signal,
       clock,
+      slowCalls: this.#slowCalls,
       counts: traffic.of(call),
       sourceOf: (request) => this.#sourceOf(request, call),
     });
@@ -194,8 +199,12 @@ class ChunkService {
         ? assembler.read(key, request, { pieceBytes, signal: call.signal })
         : store.read(key, request, pieceBytes);
     const reads = request.stored ? this.#pieceReads : this.#reads;
-    if (!contentProof || this.#hasAnyRight(call, key.owner, ["read"])) return { reads, read };
-    return { reads, read: (pieceBytes) => this.#readIfProved({ key, contentProof, call }, () => read(pieceBytes)) };
+    if (!contentProof || this.#hasAnyRight(call, key.owner, ["read"])) return { reads, mayAssemble, read };
+    return {
+      reads,
+      mayAssemble,
+      read: (pieceBytes) => this.#readIfProved({ key, contentProof, call }, () => read(pieceBytes)),
+    };
   }
 
   async *#readIfProved(

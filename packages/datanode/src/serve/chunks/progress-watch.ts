@@ -20,6 +20,10 @@ export class ProgressWatch {
     this.#options = options;
   }
 
+  get isWaiting(): boolean {
+    return this.#sinceMs !== undefined;
+  }
+
   /** Starts waiting for the peer, and resets the timeout. */
   wait(): void {
     this.#sinceMs = this.#options.clock.nowMs();

@@ -1,6 +1,7 @@
 import {
   bulkPieceBytesMax,
   type CancelSignal,
+  chunkBytesMax,
   type Clock,
   invalidArgument,
   noop,
@@ -14,6 +15,7 @@ import type { TrafficCounts } from "../../observe/chunk-traffic.js";
 import type { StoredPiece } from "../../store/chunks/chunk.js";
 import { stallMs } from "./write-call.js";
 import { ProgressWatch } from "./progress-watch.js";
+import type { SlowCalls } from "./slow-calls.js";
 
 /** Each read buffers up to four pieces. To bound memory, reads beyond this many at once use small pieces. */
 const largeReadsMax = 16;
@@ -23,6 +25,7 @@ export interface ReadCallOptions {
   /** Aborted when the caller disconnects. */
   readonly signal: CancelSignal;
   readonly clock: Clock;
+  readonly slowCalls: SlowCalls;
   /** Traffic counters for this kind of caller. */
   readonly counts: TrafficCounts;
   /** Validates the request, and finds out how to serve it. @throws QuorumError */
@@ -32,6 +35,8 @@ export interface ReadCallOptions {
 export interface ReadSource {
   /** Limits concurrent reads. */
   readonly reads: Semaphore;
+  /** Whether the read may have to build its whole range in memory. */
+  readonly mayAssemble: boolean;
   /** Works like `ChunkStore.read`. */
   readonly read: (pieceBytes: number) => AsyncIterable<StoredPiece>;
 }
@@ -66,11 +71,16 @@ export class ReadCall {
   }
 
   async #serve(request: ReadChunkRequest): Promise<void> {
-    const { stream, signal, counts, sourceOf } = this.#options;
-    const { reads, read } = sourceOf(request);
+    const { stream, signal, counts, sourceOf, slowCalls } = this.#options;
+    const { reads, read, mayAssemble } = sourceOf(request);
     const release = await reads.acquire(1, signal);
+    const isLarge = request.largePieces && stream.isBulk && reads.taken <= largeReadsMax;
+    const stopWatchingPace = slowCalls.watch({
+      bytes: isLarge || mayAssemble ? chunkBytesMax : 4 * pieceBytesMax,
+      isWaitingForCaller: () => this.#watch.isWaiting,
+      releaseSlot: release,
+    });
     try {
-      const isLarge = request.largePieces && stream.isBulk && reads.taken <= largeReadsMax;
       let isFirst = true;
       for await (const piece of read(isLarge ? bulkPieceBytesMax : pieceBytesMax)) {
         await this.#untilUnsentAtMost(1);
@@ -90,6 +100,7 @@ export class ReadCall {
       await this.#untilUnsentAtMost(0);
       this.#end();
     } finally {
+      stopWatchingPace();
       release();
     }
   }

@@ -4,6 +4,7 @@ import {
   type CancelSignal,
   type Clock,
   invalidArgument,
+  noop,
   pieceBytesMax,
   QuorumError,
   type ServedDuplex,
@@ -14,6 +15,7 @@ import { corruptedInTransit } from "../../store/chunks/write/chunk-file-write.js
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent, ChunkWrite } from "../../store/chunks/chunk.js";
 import { ProgressWatch } from "./progress-watch.js";
+import type { SlowCalls } from "./slow-calls.js";
 
 /**
  * A sender that delivers no block within this time is disconnected, since it holds buffer space that others are waiting
@@ -32,6 +34,7 @@ export interface WriteCallOptions {
   /** Aborted when the caller disconnects. */
   readonly signal: CancelSignal;
   readonly clock: Clock;
+  readonly slowCalls: SlowCalls;
   /** Traffic counters for this kind of caller. */
   readonly counts: TrafficCounts;
   /** Works like `ChunkStore.begin`. */
@@ -56,6 +59,7 @@ export class WriteCall {
   #writes: Promise<void> = Promise.resolve();
   #halfClosed = false;
   #ended = false;
+  #stopWatchingPace: () => void = noop;
 
   constructor(options: WriteCallOptions) {
     this.#options = options;
@@ -89,7 +93,7 @@ export class WriteCall {
   }
 
   async #begin(header: ChunkHeader): Promise<void> {
-    const { stream, keyOf, begin } = this.#options;
+    const { stream, keyOf, begin, slowCalls } = this.#options;
     const whole = header.whole && { size: header.whole.size, blocks: header.whole.blockCrc32c };
     const content = { size: header.size, checksum: header.crc32c, whole };
     const chunkWrite = await begin(keyOf(header), content);
@@ -100,6 +104,11 @@ export class WriteCall {
       return this.#fail(corruptedInTransit(`expected ${header.size} bytes, got 0`));
     }
     this.#chunk = chunkWrite;
+    this.#stopWatchingPace = slowCalls.watch({
+      bytes: Math.min(header.size + blockBytes, bulkPieceBytesMax),
+      isWaitingForCaller: () => this.#watch.isWaiting && this.#unwrittenBytes === 0,
+      releaseSlot: () => chunkWrite.releaseBufferSpace(),
+    });
     this.#watch.wait();
     if (header.eager) stream.resume();
     else stream.write({ step: { $case: "proceed", value: {} } });
@@ -214,6 +223,7 @@ export class WriteCall {
   #end(): void {
     this.#ended = true;
     this.#watch.end();
+    this.#stopWatchingPace();
   }
 }
 

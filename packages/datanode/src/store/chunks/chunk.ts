@@ -59,6 +59,8 @@ export interface ChunkWrite {
    * is then discarded
    */
   commit(): Promise<void>;
+  /** Lets another write begin. The caller accounts for the memory of this one from now on. Idempotent. */
+  releaseBufferSpace(): void;
   /** Drops what was written. Does nothing after `commit`. Never throws. */
   discard(): Promise<void>;
 }

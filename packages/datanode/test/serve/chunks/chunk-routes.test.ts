@@ -552,6 +552,19 @@ describe("stalled callers", () => {
     expect(server.node.store.usage().chunks).toBe(1000);
   }, 60_000);
 
+  test("slow writers let a waiting one pass, and can still finish", async () => {
+    const server = await serve();
+    const channel = connect(server);
+    const bytes = new Uint8Array(4 * 1024 * kib);
+    const slow = Array.from({ length: 8 }, () => new Writer(channel));
+    for (const [index, writer] of slow.entries()) writer.stream.write(headerOf(bytes, { index }));
+    for (const writer of slow) await writer.step();
+    await server.node.clock.pass(1000);
+    expect(await write(channel, bytesOf(1, 1000), { index: 8 })).toEqual(["proceed", "stored"]);
+    slow[0].sendAll(bytes);
+    expect(await slow[0].step(2)).toBe("stored");
+  });
+
   test("removes waiting writers from the queue when they disconnect", async () => {
     const server = await serve();
     const channel = connect(server);

@@ -1,5 +1,6 @@
 import { expect, jest, test } from "@jest/globals";
 import { blockBytes, noop } from "@quorumfs/core";
+import { SlowCalls } from "../../../src/serve/chunks/slow-calls.js";
 import { stallMs, WriteCall } from "../../../src/serve/chunks/write-call.js";
 import { keyOf, never, TestStore } from "../../store/chunks/fixture.js";
 import { settle } from "../../support/step-clock.js";
@@ -16,7 +17,15 @@ test("a large piece may take minutes, as long as one of its blocks arrives every
     fail: jest.fn(),
   };
   const begin = (key, content) => store.begin(key, content, never);
-  new WriteCall({ stream, signal: never, begin, clock, counts: {}, keyOf: () => keyOf(1, 0) });
+  new WriteCall({
+    stream,
+    signal: never,
+    begin,
+    clock,
+    slowCalls: new SlowCalls(clock),
+    counts: {},
+    keyOf: () => keyOf(1, 0),
+  });
   deliver({ part: { $case: "header", value: { size: 16 * blockBytes, crc32c: 0 } } });
   await settle();
 

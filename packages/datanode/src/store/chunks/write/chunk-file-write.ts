@@ -23,7 +23,7 @@ export interface ChunkFileWriteOptions {
   readonly addToIndex: (place: string) => Promise<void>;
   /** Called if the file cannot be written, or may not be durable. */
   readonly onDiskError: (error: QuorumError) => void;
-  /** Called, possibly more than once, when no more bytes will arrive, so that their reserved memory can be released. */
+  /** Called, possibly more than once, when the memory that was reserved for arriving bytes can be released. */
   readonly onReceived: () => void;
   readonly onEnd: () => void;
 }
@@ -61,6 +61,10 @@ export class ChunkFileWrite implements ChunkWrite {
     } finally {
       this.#writing = undefined;
     }
+  }
+
+  releaseBufferSpace(): void {
+    this.#options.onReceived();
   }
 
   commit(): Promise<void> {
