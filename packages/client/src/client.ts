@@ -96,6 +96,7 @@ import { type SuperNodes, superNodesOf } from "./admin/super-nodes.js";
 import { type WorkloadReports, workloadReportsOf } from "./admin/workload-reports.js";
 import type { ChunkCache } from "./transfer/chunk-cache.js";
 import { type CheckedPutOptions, errorOfRepeatedPut } from "./transfer/file-put.js";
+import type { SpillFile } from "./transfer/staging.js";
 import { Transfers } from "./transfer/transfers.js";
 import { toHex } from "./model/hex.js";
 
@@ -107,6 +108,7 @@ export interface ClientOptions {
   readonly log: Log;
   readonly tracer: Tracer;
   readonly cache?: ClusterCache | undefined;
+  readonly newSpillFile: () => SpillFile;
   readonly chunkCache?: ChunkCache | undefined;
   readonly actsFor?: OperationDeps["actsFor"];
   readonly pinWrites: boolean;
@@ -181,6 +183,7 @@ export class Client implements QuorumFs {
       calls: this.#calls,
       files: this,
       view,
+      newSpillFile: options.newSpillFile,
       chunkCache: options.chunkCache,
     });
     setMaxListeners(0, this.#closeController.signal);

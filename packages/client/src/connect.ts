@@ -16,6 +16,7 @@ import { grpcNetwork } from "@quorumfs/rpc";
 import { knownAuthority, type Login, proveAccess } from "@quorumfs/security";
 import { type ChunkCacheOptions, DiskChunkCache } from "./adapters/disk-chunk-cache.js";
 import { holdProcess } from "./adapters/hold-process.js";
+import { DiskSpillFile } from "./adapters/spill-file.js";
 import { storedLogin } from "./adapters/stored-logins.js";
 import { Client } from "./client.js";
 import { ClusterCache } from "./cluster/cluster-cache.js";
@@ -37,6 +38,11 @@ export interface ConnectOptions {
    * still votes on the version, so it is never stale. Default: no cache.
    */
   readonly chunkCache?: ChunkCacheOptions | undefined;
+  /**
+   * An existing directory for the content of slow uploads once they hold 32 MiB of memory: up to 4 MiB each, in
+   * encrypted files without names. Default: the system's temporary directory.
+   */
+  readonly spillDirectory?: string | undefined;
   /**
    * Credentials for a cluster with TLS, as `parseLogin` reads them from a file. Default: what `quorumfs login` has
    * stored for the endpoints, or the file that the environment variable `QUORUMFS_LOGIN` names. `false` means none.
@@ -99,6 +105,7 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     tracer,
     cache,
     chunkCache,
+    newSpillFile: () => new DiskSpillFile(options.spillDirectory),
     actsFor: options.actsFor,
     pinWrites: options.pinWrites ?? true,
     onClosed: releaseProcess,

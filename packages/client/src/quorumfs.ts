@@ -125,11 +125,11 @@ export interface QuorumFs extends AsyncDisposable {
    *
    * Up to 128 KiB goes in one message. Larger content is sent as it is read, in chunks of 4 MiB, each to its own
    * replicas. Once every chunk is durable on W replicas, the nodes vote on the new version; until then, readers see the
-   * old one. A client holds at most 24 MiB of all its uploads in memory. If a put fails halfway, its error has the
+   * old one. A client sends at most 24 MiB of all its uploads at a time. If a put fails halfway, its error has the
    * `details.requestId` that `resume` needs.
    *
-   * A stream holds up to 4 MiB of that memory while it waits for more content, so six slow streams make further large
-   * uploads wait. These fail with `resource_exhausted` if none of the six yields anything for `timeoutMs`.
+   * Streams share about 64 MiB more for chunks that are not complete yet. Slow ones spill to `spillDirectory`, and do not
+   * delay the others. If that fails, an upload that finds no room for `timeoutMs` fails with `resource_exhausted`.
    *
    * @param content 0 bytes to 5 TiB, of known length or not.
    * @throws QuorumError `precondition_failed` (with `details.currentVersion`, unless only an earlier attempt saw it),

@@ -17,10 +17,6 @@ export class ChunkBuffer {
     return this.#size;
   }
 
-  get full(): boolean {
-    return this.#size === this.capacity;
-  }
-
   clear(): void {
     this.#size = 0;
   }
@@ -31,6 +27,12 @@ export class ChunkBuffer {
     this.#memory.set(taken === bytes.length ? bytes : bytes.subarray(0, taken), this.#size);
     this.#size += taken;
     return taken;
+  }
+
+  /** Adds `bytes` to the size. @returns the memory for them, which the caller fills */
+  extend(bytes: number): Uint8Array {
+    this.#size += bytes;
+    return this.#memory.subarray(this.#size - bytes, this.#size);
   }
 
   /** The content; not a copy, so it is valid until the buffer is reused. */

@@ -2,16 +2,20 @@
  * Delivers a range of a file in order. Chunks are prefetched, each from one of its replicas or shard by shard, as far
  * as the client's read-ahead memory allows.
  */
-import { blockBytes, type ChunkPiece, chunksOf, type Extent, noop } from "@quorumfs/core";
+import { assert, blockBytes, type ChunkPiece, chunksOf, type Extent, noop } from "@quorumfs/core";
+import { plainBuffers } from "@quorumfs/platform";
 import type { ShardRoute } from "../cluster/shard-route.js";
 import type { ChunkSpan } from "./block-check.js";
 import { CachedSpanRead } from "./chunk-cache.js";
 import { DecodingRead, type ShardSources, sourcesToDecode } from "./decoding-read.js";
 import type { Lifetime } from "./lifetime.js";
-import type { ReadAhead } from "./read-ahead.js";
+import { ReadShare } from "./read-ahead.js";
 import { SpanRead } from "./span-read.js";
 import type { ChunkOwner } from "./chunk-owner.js";
 import type { TransferContext } from "./transfer-context.js";
+
+// A download that waits for a stalled DataNode passes its turn on after this time.
+const turnMsMax = 2_000;
 
 export interface DownloadOptions {
   /** `bucket/path`, for messages. */
@@ -35,14 +39,16 @@ interface ChunkRemainder {
 export class Download {
   readonly #context: TransferContext;
   readonly #options: DownloadOptions;
-  readonly #readAhead: ReadAhead;
-  readonly #chunks: Iterator<ChunkPiece, void, undefined>;
+  readonly #share: ReadShare;
+  /** The offset in the file of the next byte to deliver. */
+  #position: number;
+  #chunks: Iterator<ChunkPiece, void, undefined>;
   /** The part of the current chunk that has not been requested yet. */
   #remainder: ChunkRemainder | undefined;
   /** In file order; the first is being read. */
   readonly #spans: (SpanRead | CachedSpanRead | DecodingRead)[] = [];
-  /** The bytes of the read-ahead budget that this download holds. */
-  #reservedBytes = 0;
+  /** What is left of a piece that is delivered in blocks. */
+  #rest: Uint8Array | undefined;
   #hasDelivered = false;
   #wake: () => void = noop;
 
@@ -50,12 +56,17 @@ export class Download {
     const { extents, range, lifetime } = options;
     this.#context = context;
     this.#options = options;
-    this.#readAhead = context.readAhead;
+    this.#share = new ReadShare(context.readAhead, () => this.#rewind());
+    this.#position = range.offset;
     this.#chunks = chunksOf(extents, range);
     lifetime.onEnd(() => this.#wake());
-    lifetime.finally(() => this.#stop());
-    // Start fetching before the first read.
-    this.#prefetch();
+    // The reader is away until its first read. Fetching starts before that.
+    this.#share.onDelivered(0);
+    lifetime.finally(() => {
+      this.#discard();
+      this.#share.onRead();
+    });
+    if (!lifetime.ended) this.#prefetch();
   }
 
   /**
@@ -63,12 +74,38 @@ export class Download {
    *
    * @throws QuorumError `unavailable`, `corrupt`, or why the lifetime has ended
    */
-  async next(): Promise<Uint8Array | undefined> {
+  next(): Promise<Uint8Array | undefined> {
+    this.#share.onRead();
+    return this.#share.needsTurn && this.#remainingBytes > 0 ? this.#nextInTurn() : this.#next();
+  }
+
+  get #remainingBytes(): number {
+    const { offset, length } = this.#options.range;
+    return offset + length - this.#position;
+  }
+
+  async #nextInTurn(): Promise<Uint8Array | undefined> {
+    const { clock, readAhead } = this.#context;
+    const fetching = readAhead.turns.acquire().then((release) => {
+      const cancelTimer = clock.after(turnMsMax, release);
+      return this.#next().finally(() => {
+        cancelTimer();
+        release();
+      });
+    });
+    return await this.#options.lifetime.race(fetching);
+  }
+
+  async #next(): Promise<Uint8Array | undefined> {
     for (;;) {
       this.#options.lifetime.check();
+      if (this.#rest) return this.#deliver(this.#rest);
       this.#prefetch();
       const [span] = this.#spans;
-      if (!span) return undefined;
+      if (!span) {
+        assert(this.#remainingBytes === 0, "a download ended before its last byte");
+        return undefined;
+      }
       const bytes = span.take();
       if (bytes) return this.#deliver(bytes);
       if (span.error) throw span.error;
@@ -77,12 +114,23 @@ export class Download {
     }
   }
 
-  #deliver(bytes: Uint8Array): Uint8Array {
-    this.#reservedBytes -= bytes.length;
-    this.#readAhead.free(bytes.length);
+  #deliver(piece: Uint8Array): Uint8Array {
+    const isSplit = this.#rest !== undefined || (piece.length > blockBytes && this.#context.readAhead.isCrowded);
+    const bytes = isSplit ? this.#splitBlock(piece) : piece;
+    this.#position += bytes.length;
+    this.#share.onDelivered(bytes.length);
     this.#hasDelivered = true;
     this.#prefetch();
     return bytes;
+  }
+
+  /** Copies the first block, since a view would keep the whole piece in memory for as long as the reader takes. */
+  #splitBlock(piece: Uint8Array): Uint8Array {
+    const block = plainBuffers.take(Math.min(piece.length, blockBytes));
+    block.set(piece.subarray(0, block.length));
+    this.#rest = piece.length > block.length ? piece.subarray(block.length) : undefined;
+    if (!this.#rest) plainBuffers.giveBack(piece);
+    return block;
   }
 
   #prefetch(): void {
@@ -94,17 +142,12 @@ export class Download {
       const route = this.#routeOf(remainder);
       const sources = route && this.#sourcesToDecode(remainder, route);
       const wantedEnd = route && !sources ? Math.min(remainder.end, route.end) : remainder.end;
-      const grantedBytes = this.#readAhead.take(wantedEnd - remainder.offset, {
-        reservedBytes: this.#reservedBytes,
-        isIdle: this.#spans.length === 0,
-      });
+      const grantedBytes = this.#share.take(wantedEnd - remainder.offset);
       if (grantedBytes === 0) return;
-      this.#reservedBytes += grantedBytes;
       // Reads cost whole blocks, so cut at a block boundary to avoid reading a block twice.
       const grantedEnd = remainder.offset + grantedBytes;
       const end = grantedEnd === wantedEnd ? grantedEnd : grantedEnd - (grantedEnd % blockBytes);
-      this.#readAhead.free(grantedEnd - end);
-      this.#reservedBytes -= grantedEnd - end;
+      this.#share.free(grantedEnd - end);
       this.#startRead(
         remainder.piece,
         { offset: remainder.offset, end },
@@ -139,7 +182,7 @@ export class Download {
     const piece = next.value;
     return {
       piece,
-      offset: Math.max(0, range.offset - piece.fileOffset),
+      offset: Math.max(0, this.#position - piece.fileOffset),
       end: Math.min(piece.bytes, range.offset + range.length - piece.fileOffset),
     };
   }
@@ -171,9 +214,20 @@ export class Download {
     read.start();
   }
 
-  #stop(): void {
-    for (const span of this.#spans) span.cancel();
-    this.#readAhead.free(this.#reservedBytes);
-    this.#reservedBytes = 0;
+  /** Gives up what was fetched ahead. The next read requests it again. */
+  #rewind(): void {
+    this.#discard();
+    this.#remainder = undefined;
+    this.#chunks = chunksOf(this.#options.extents, { offset: this.#position, length: this.#remainingBytes });
+  }
+
+  #discard(): void {
+    for (const span of this.#spans.splice(0)) {
+      span.cancel();
+      for (let piece = span.take(); piece; piece = span.take()) plainBuffers.giveBack(piece);
+    }
+    if (this.#rest) plainBuffers.giveBack(this.#rest);
+    this.#rest = undefined;
+    this.#share.free();
   }
 }

@@ -33,6 +33,7 @@ import { contentionError, backOffAfterConflict } from "./conflict-backoff.js";
 import { type ChunkOwner, ownerOf } from "./chunk-owner.js";
 import { Progress } from "./progress.js";
 import type { SavedSha256 } from "./saved-sha256.js";
+import { StagedChunk } from "./staged-chunk.js";
 import type { TransferContext } from "./transfer-context.js";
 import { withRequestId, Upload } from "./upload.js";
 import { type NextPiece, uploadContent } from "./upload-content.js";
@@ -99,19 +100,38 @@ class Append {
       // Find out how large the content is: first read up to the inline limit, then, if there is more, up to one chunk.
       const head = await readHead(reader, lifetime);
       if (head.ended) return await this.#appendPieces(head.pieces);
+      if (reader.keepsPieces && head.bytes === reader.size && head.bytes <= chunkBytesMax) {
+        return await lifetime.within(this.#context.largeAppends, () => this.#appendPieces(head.pieces));
+      }
       const next = prependPieces(head.pieces, reader);
-      // `largeAppends` is a semaphore. It limits how many appends hold a chunk in memory at once.
-      return await lifetime.within(this.#context.largeAppends, async () => {
-        const chunk = await readHead({ next, keepsPieces: reader.keepsPieces }, lifetime, chunkBytesMax);
-        return chunk.ended
-          ? this.#appendPieces(chunk.pieces)
-          : this.#appendStream(prependPieces(chunk.pieces, { next }));
-      });
+      return await ((reader.size ?? 0) > chunkBytesMax ? this.#appendStream(next) : this.#appendStaged(next));
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       // An append cannot be resumed.
       if (this.#lastUpload) await freeFailedUpload(this.#context, this.#lastUpload.options, error);
       throw withRequestId(error, toHex(this.#requestId));
+    }
+  }
+
+  /** Stages up to a chunk, so that a slow source holds nothing that other appends wait for. */
+  async #appendStaged(next: NextPiece): Promise<PutResult> {
+    const { lifetime } = this.#scope;
+    const staged = new StagedChunk(this.#context.staging, this.#scope);
+    try {
+      for (let piece = await lifetime.race(next()); piece; piece = await lifetime.race(next())) {
+        const roomBytes = chunkBytesMax - staged.size;
+        await staged.append(piece.subarray(0, roomBytes));
+        if (piece.length <= roomBytes) continue;
+        return await this.#appendStream(prependPieces([piece.subarray(roomBytes)], { next }), staged);
+      }
+      // The chunk goes on starving, so that it can be spilled if the appends ahead of it need its pages.
+      return await lifetime.within(this.#context.largeAppends, async () => {
+        const bytes = Buffer.allocUnsafeSlow(staged.size);
+        await staged.moveTo(bytes);
+        return this.#appendPieces([bytes]);
+      });
+    } finally {
+      staged.close();
     }
   }
 
@@ -191,12 +211,12 @@ class Append {
   }
 
   /** Appends more than a chunk: stores it while reading, then retries the vote as needed. */
-  async #appendStream(next: NextPiece): Promise<PutResult> {
+  async #appendStream(next: NextPiece, head?: StagedChunk): Promise<PutResult> {
     const owner = await this.#owner();
     const firstBase = await this.#readBase();
     let hash: SavedSha256 | undefined = await firstBase.hash(owner);
     let upload = this.#newUpload(owner, this.#progress);
-    const stored = await uploadContent(upload, next, { first: 0, hash });
+    const stored = await uploadContent(upload, next, { first: 0, hash, ...(head && { head }) });
     const { size } = stored;
     this.#progress.totalBytes = size;
     let addedExtent = stored.extent;

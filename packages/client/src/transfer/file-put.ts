@@ -97,7 +97,8 @@ export async function putContent(
   const reader = new ContentReader(name, content, options);
   let upload: Upload | undefined;
   try {
-    const head = await readHead(reader, lifetime);
+    // Content that is known to be large goes to the staging area from its first piece on.
+    const head = await readHead(reader, lifetime, (reader.size ?? 0) > inlineBytesMax ? 0 : inlineBytesMax);
     const progress = new Progress(context.clock, { onProgress, totalBytes: reader.size, lifetime });
     if (head.ended) {
       const bytes = Buffer.concat(head.pieces);
@@ -180,7 +181,7 @@ export async function readHead(
   reader: Pick<ContentReader, "next" | "keepsPieces">,
   lifetime: Lifetime,
   bytesMax: number = inlineBytesMax,
-): Promise<{ readonly pieces: readonly Uint8Array[]; readonly ended: boolean; readonly bytes: number }> {
+): Promise<{ readonly pieces: Uint8Array[]; readonly ended: boolean; readonly bytes: number }> {
   const pieces: Uint8Array[] = [];
   let bytes = 0;
   while (bytes <= bytesMax) {
@@ -194,10 +195,9 @@ export async function readHead(
   return { pieces, ended: false, bytes };
 }
 
-/** Yields the pieces that were already read, then the rest. */
-export function prependPieces(pieces: readonly Uint8Array[], reader: { readonly next: NextPiece }): NextPiece {
-  const head = [...pieces];
-  return async () => head.shift() ?? reader.next();
+/** Yields the pieces that were already read, then the rest. Empties `pieces`, so that their memory is freed. */
+export function prependPieces(pieces: Uint8Array[], reader: { readonly next: NextPiece }): NextPiece {
+  return () => (pieces.length > 0 ? Promise.resolve(pieces.shift()) : reader.next());
 }
 
 /**

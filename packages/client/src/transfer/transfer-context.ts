@@ -5,6 +5,7 @@ import type { DataNodes } from "../routing/data-nodes.js";
 import type { ChunkCache } from "./chunk-cache.js";
 import type { ChunkHedging } from "./chunk-hedging.js";
 import type { ReadAhead } from "./read-ahead.js";
+import type { Staging } from "./staging.js";
 import type { UploadBuffers } from "./upload-buffers.js";
 
 /** What the transfers of one client share. */
@@ -18,6 +19,7 @@ export interface TransferContext {
    * The newest cluster view. @throws QuorumError `unavailable` while the cluster is forming, `cancelled` after close
    */
   readonly view: () => ClusterView;
+  readonly staging: Staging;
   readonly buffers: UploadBuffers;
   readonly readAhead: ReadAhead;
   readonly chunkCache?: ChunkCache | undefined;

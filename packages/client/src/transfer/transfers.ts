@@ -23,6 +23,7 @@ import { Lifetime } from "./lifetime.js";
 import { overwrittenOr } from "./overwritten.js";
 import { PartUploads } from "./part-uploads.js";
 import { ReadAhead } from "./read-ahead.js";
+import { type SpillFile, Staging } from "./staging.js";
 import { type FileChunks, toFileChunks } from "../model/file-chunks.js";
 import { ownerOf } from "./chunk-owner.js";
 import { extentsOf } from "./file-extents.js";
@@ -39,13 +40,14 @@ const bufferedBytesMax = 256 * 1024 * 1024;
 // be read as a stream.
 const versionsMax = 5;
 
-// Concurrent large appends. Each holds a 4 MiB chunk, and a second one while assembling it from a stream's pieces.
+// Concurrent large appends. Each holds a 4 MiB chunk.
 const largeAppendsMax = 3;
 
 export interface TransfersOptions {
   readonly deps: OperationDeps;
   readonly calls: FileCalls;
   readonly chunkCache?: ChunkCache | undefined;
+  readonly newSpillFile: () => SpillFile;
   readonly files: UploadsContext["files"];
   /** @throws QuorumError `unavailable` while the cluster is forming, `cancelled` after close */
   readonly view: () => ClusterView;
@@ -62,10 +64,10 @@ export class Transfers {
 
   constructor(options: TransfersOptions) {
     const { clock, random, log, dataNodes } = options.deps;
-    const { calls, files, view } = options;
+    const { calls, files, view, newSpillFile } = options;
     this.#options = options;
     const buffers = new UploadBuffers(clock);
-    const readAhead = new ReadAhead();
+    const readAhead = new ReadAhead(clock);
     const hedging = new ChunkHedging();
     const largeAppends = new Semaphore({ unitsMax: largeAppendsMax });
     this.#context = {
@@ -75,6 +77,7 @@ export class Transfers {
       dataNodes,
       calls,
       view,
+      staging: new Staging({ clock, log, newSpillFile }),
       buffers,
       readAhead,
       chunkCache: options.chunkCache,
@@ -346,6 +349,7 @@ export class Transfers {
   close(): void {
     const error = new QuorumError({ code: "cancelled", message: "the client was closed" });
     for (const lifetime of [...this.#lifetimes]) lifetime.end(error);
+    this.#context.staging.close();
     this.#context.buffers.close();
   }
 }

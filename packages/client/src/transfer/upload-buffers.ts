@@ -1,9 +1,10 @@
 /**
- * The buffer pool for all uploads of one client, six chunks in size. A buffer is taken, filled, sent, and returned when
- * the last replica is done with it. A *straggler* is a chunk that is durable on a quorum but still being sent to a slow
- * replica. Stragglers may hold half of the memory, so that a slow replica gets what it can without slowing the others.
+ * The buffer pool for all uploads of one client, six chunks in size. A buffer is taken for a complete chunk, and
+ * returned when the last replica is done with it. A *straggler* is a chunk that is durable on a quorum but still being
+ * sent to a slow replica. Stragglers may hold half of the memory, so that a slow replica gets what it can without
+ * slowing the others.
  */
-import { assert, type CancelTimer, chunkBytesMax, type Clock, noop, QuorumError } from "@quorumfs/core";
+import { assert, type CancelTimer, chunkBytesMax, type Clock } from "@quorumfs/core";
 import { ChunkBuffer } from "./chunk-buffer.js";
 import type { Lifetime } from "./lifetime.js";
 
@@ -37,9 +38,6 @@ export class UploadBuffers {
   readonly #clock: Clock;
   #free: ChunkBuffer[] = [];
   #takenBytes = 0;
-  /** The part of `#takenBytes` whose holders wait for their sources, and when the last of those waits began. */
-  #starvedBytes = 0;
-  #starvedAtMs = 0;
   readonly #waiters = new Set<Waiter>();
   /** Each straggler with the time at which it became one, oldest first. */
   readonly #stragglers = new Map<Straggler, number>();
@@ -77,10 +75,8 @@ export class UploadBuffers {
    * Waits for an empty buffer; callers are served in order.
    *
    * @param expectedBytes the expected content size, if known; the buffer holds at least that, up to a chunk
-   * @param timeoutMs how long all buffers may be held by uploads whose sources yield nothing; by default for ever
-   * @throws QuorumError `resource_exhausted` after that time, or the error that ended the lifetime
    */
-  async take(lifetime: Lifetime, expectedBytes: number = chunkBytesMax, timeoutMs?: number): Promise<ChunkBuffer> {
+  async take(lifetime: Lifetime, expectedBytes: number = chunkBytesMax): Promise<ChunkBuffer> {
     lifetime.check();
     const capacity = capacities.find((each) => each >= expectedBytes) ?? chunkBytesMax;
     if (this.#waiters.size === 0 && this.#takenBytes + capacity <= uploadBytesMax) return this.#lend(capacity);
@@ -89,47 +85,17 @@ export class UploadBuffers {
         capacity,
         take: (buffer: ChunkBuffer): void => {
           unsubscribe();
-          cancelTimer();
           resolve(buffer);
         },
       };
-      const fail = (error: QuorumError): void => {
-        unsubscribe();
-        cancelTimer();
+      const unsubscribe = lifetime.onEnd((error) => {
         this.#waiters.delete(waiter);
         reject(error);
         this.#serveWaiters();
-      };
-      const unsubscribe = lifetime.onEnd(fail);
-      const cancelTimer = timeoutMs === undefined ? noop : this.#afterStall(timeoutMs, () => fail(stalledError()));
+      });
       this.#waiters.add(waiter);
       this.#abandonStragglers();
     });
-  }
-
-  /** Waits for the next piece of content, on behalf of the upload that is filling `buffer`. */
-  async waitForSource<Piece>(buffer: ChunkBuffer, piece: Promise<Piece>): Promise<Piece> {
-    this.#starvedBytes += buffer.capacity;
-    this.#starvedAtMs = this.#clock.nowMs();
-    try {
-      return await piece;
-    } finally {
-      this.#starvedBytes -= buffer.capacity;
-    }
-  }
-
-  /**
-   * Calls `action` once all buffers have waited for their sources for `timeoutMs`. Chunks that are being sent have
-   * their own timeouts, and on a slow link they rightly take longer.
-   */
-  #afterStall(timeoutMs: number, action: () => void): CancelTimer {
-    const check = (): void => {
-      const stalledMs = this.#starvedBytes === this.#takenBytes ? this.#clock.nowMs() - this.#starvedAtMs : 0;
-      if (stalledMs >= timeoutMs) action();
-      else cancel = this.#clock.after(Math.ceil(timeoutMs - stalledMs), check);
-    };
-    let cancel = this.#clock.after(timeoutMs, check);
-    return () => cancel();
   }
 
   #lend(capacity: number): ChunkBuffer {
@@ -204,13 +170,4 @@ export class UploadBuffers {
     this.#stragglers.clear();
     this.#free = [];
   }
-}
-
-function stalledError(): QuorumError {
-  return new QuorumError({
-    code: "resource_exhausted",
-    message:
-      "all upload buffers of this client are held by uploads whose content has stopped arriving; " +
-      "upload at most six streams at once, or use more clients",
-  });
 }

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { assert, chunkBytesMax, type Extent } from "@quorumfs/core";
 import type { ChunkBuffer } from "./chunk-buffer.js";
+import type { StagedChunk } from "./staged-chunk.js";
 import type { Upload } from "./upload.js";
 
 /** Bytes, one piece after another; undefined at the end. */
@@ -22,36 +23,52 @@ export interface UploadedContent {
  * overlap with sending.
  *
  * @param options.size the total length, if known
+ * @param options.head a whole chunk that precedes what `next` yields
  * @throws QuorumError the error that ended the upload's lifetime, or what `next` throws
  */
 export async function uploadContent(
   upload: Upload,
   next: NextPiece,
-  options: { readonly first: number; readonly hash?: IncrementalHash; readonly size?: number | undefined },
+  options: {
+    readonly first: number;
+    readonly hash?: IncrementalHash;
+    readonly size?: number | undefined;
+    readonly head?: StagedChunk;
+  },
 ): Promise<UploadedContent> {
-  const { first, hash, size: declaredSize } = options;
+  const { first, hash, head, size: declaredSize } = options;
   const { lifetime } = upload.options;
   const checksums: number[] = [];
   let size = 0;
-  let buffer: ChunkBuffer | undefined;
-  const send = async (filled: ChunkBuffer): Promise<void> => {
-    buffer = undefined;
-    checksums.push(await upload.send(first + checksums.length, filled));
+  let staged = upload.stage();
+  const send = async (buffer: ChunkBuffer): Promise<void> => {
+    staged = upload.stage();
+    checksums.push(await upload.send(first + checksums.length, buffer));
   };
   try {
-    for (let piece = await lifetime.race(next()); piece; piece = await upload.waitForSource(buffer, next())) {
+    if (head) {
+      const buffer = await upload.assemble(head);
+      hash?.update(buffer.bytes);
+      size = buffer.size;
+      await send(buffer);
+    }
+    for (let piece = await lifetime.race(next()); piece; piece = await lifetime.race(next())) {
       for (let from = 0; from < piece.length;) {
-        buffer ??= await upload.buffer(declaredSize === undefined ? undefined : declaredSize - size);
-        const taken = buffer.append(piece.subarray(from));
-        hash?.update(piece.subarray(from, from + taken));
-        from += taken;
-        size += taken;
-        if (buffer.full) await send(buffer);
+        const part = piece.subarray(from, from + chunkBytesMax - staged.size);
+        hash?.update(part);
+        from += part.length;
+        size += part.length;
+        // The part that completes a chunk is not staged, so content that is in memory already is copied only once.
+        if (size % chunkBytesMax === 0 || size === declaredSize) await send(await upload.assemble(staged, part));
+        else {
+          const waiting = staged.append(part);
+          if (waiting) await waiting;
+        }
       }
     }
-    if (buffer) await send(buffer);
+    if (staged.size > 0) await send(await upload.assemble(staged));
   } finally {
-    if (buffer) upload.giveBack(buffer);
+    staged.close();
   }
   await upload.settle();
   return { extent: extentOf(upload.options.upload, { first, checksums, size }), size };

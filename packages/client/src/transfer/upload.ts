@@ -9,6 +9,7 @@ import type { ChunkBuffer } from "./chunk-buffer.js";
 import { ChunkUpload } from "./chunk-upload.js";
 import type { Lifetime } from "./lifetime.js";
 import type { Progress } from "./progress.js";
+import { StagedChunk } from "./staged-chunk.js";
 import type { ChunkOwner } from "./chunk-owner.js";
 import type { TransferContext } from "./transfer-context.js";
 
@@ -57,22 +58,35 @@ export class Upload {
   /**
    * Waits for an empty buffer.
    *
-   * @param remainingBytes how much is still to come, if that is known
-   * @throws QuorumError if the upload has failed meanwhile; `resource_exhausted` if idle uploads hold all buffers
+   * @param bytes the size of the chunk
+   * @throws QuorumError if the upload has failed meanwhile
    */
-  async buffer(remainingBytes?: number): Promise<ChunkBuffer> {
-    const { lifetime, timeoutMs } = this.#options;
-    const buffer = await this.#context.buffers.take(lifetime, remainingBytes, timeoutMs);
+  async buffer(bytes: number): Promise<ChunkBuffer> {
+    const { lifetime } = this.#options;
+    const buffer = await this.#context.buffers.take(lifetime, bytes);
     // The failure that ended the upload may be what freed this buffer.
     if (lifetime.ended) this.giveBack(buffer);
     lifetime.check();
     return buffer;
   }
 
-  /** Waits for more content. @param buffer the partly filled buffer that the caller holds meanwhile, if any */
-  waitForSource<Piece>(buffer: ChunkBuffer | undefined, piece: Promise<Piece>): Promise<Piece> {
-    const pieceOrEnd = this.#options.lifetime.race(piece);
-    return buffer ? this.#context.buffers.waitForSource(buffer, pieceOrEnd) : pieceOrEnd;
+  /** Starts collecting the bytes of a chunk. The caller closes it. */
+  stage(): StagedChunk {
+    return new StagedChunk(this.#context.staging, this.#options);
+  }
+
+  /** Waits for a buffer, and moves a complete chunk into it: the staged bytes, followed by `last`. */
+  async assemble(staged: StagedChunk, last?: Uint8Array): Promise<ChunkBuffer> {
+    staged.stopStarving();
+    const buffer = await this.buffer(staged.size + (last?.length ?? 0));
+    try {
+      await staged.moveTo(buffer.extend(staged.size));
+    } catch (thrown) {
+      this.giveBack(buffer);
+      throw thrown;
+    }
+    if (last) buffer.append(last);
+    return buffer;
   }
 
   giveBack(buffer: ChunkBuffer): void {

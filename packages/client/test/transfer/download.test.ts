@@ -4,7 +4,7 @@ import { blockBytes, QuorumError } from "@quorumfs/core";
 import { ErrorCode } from "@quorumfs/proto";
 import { decodeManifest, encodeManifest } from "@quorumfs/rpc";
 import type { TransferProgress } from "../../src/index.js";
-import { readBytesMin, readAheadBytesMax, downloadBytesMax } from "../../src/transfer/read-ahead.js";
+import { readAheadBytesMax, downloadBytesMax } from "../../src/transfer/read-ahead.js";
 import { errorResult } from "../fakes/fake-cluster.js";
 import type { FakeFile } from "../fakes/fake-files.js";
 import { type Bench, openBench } from "../fakes/open-client.js";
@@ -42,6 +42,35 @@ function askedBytes(): number {
 }
 
 describe("download", () => {
+  it("lets many readers take turns, which a silent DataNode cannot keep", async () => {
+    const { fs, settle, cluster, chunks } = bench;
+    for (const id of nodes) chunks(id).onRead = () => "mute";
+    const reads = Array.from({ length: 200 }, (_, offset) => fs.read("files/x", { offset }));
+    for (const { body } of await settle(Promise.all(reads))) collect(body).catch(() => undefined);
+    const asking = () => new Set(nodes.flatMap((id) => chunks(id).reads.map(({ offset }) => offset))).size;
+    await cluster.clock.advance(1);
+    expect(asking()).toBe(16 + 32);
+    await cluster.clock.advance(2000);
+    expect(asking()).toBe(16 + 64);
+  });
+
+  it("gives paused readers small pieces once they hold too much, and lets them go on where they stopped", async () => {
+    const { fs, settle, cluster } = bench;
+    const paused = [];
+    for (let offset = 0; offset < 140; offset += 1) {
+      const { body } = await settle(fs.read("files/x", { offset, length: (offset < 20 ? 5 : 0.5) * mebibyte }));
+      const reader = body.getReader();
+      paused.push({ offset, body, first: (await settle(reader.read())).value });
+      reader.releaseLock();
+      await cluster.clock.advance(300);
+    }
+    expect(paused.at(-1).first).toHaveLength(blockBytes);
+    for (const { offset, body, first } of [...paused.slice(-2), ...paused.slice(0, 2)]) {
+      const bytes = Buffer.concat([first, await settle(collect(body))]);
+      expect([bytes.length, isContent(bytes, offset)]).toEqual([(offset < 20 ? 5 : 0.5) * mebibyte, true]);
+    }
+  });
+
   it("returns a whole file as one buffer or as a stream", async () => {
     const { fs, settle } = bench;
     const got = await settle(fs.get("files/x"));
@@ -331,7 +360,6 @@ describe("download", () => {
     }
     const before = askedBytes();
     const { body } = await settle(fs.read("files/x"));
-    expect(askedBytes() - before).toBe(readBytesMin);
     expect(isContent(await settle(collect(body)))).toBe(true);
     for (const reader of sleeping) await reader.cancel();
     const { body: next } = await settle(fs.read("files/x"));

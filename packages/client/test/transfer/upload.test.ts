@@ -248,9 +248,9 @@ describe("upload", () => {
     expect(most).toBeLessThanOrEqual(6);
   });
 
-  describe("when all six buffers are in use", () => {
-    /** Six puts that each hold a buffer, and whose sources yield a byte after each pause. */
-    function slowPuts(pausesMs: readonly number[]): Promise<unknown> {
+  describe("beside six other uploads", () => {
+    /** Six puts whose sources yield a byte after each pause. */
+    function slowPuts(pausesMs: readonly number[], method: "put" | "append" = "put"): Promise<unknown> {
       async function* source(): AsyncGenerator<Uint8Array> {
         yield content.subarray(0, 200_000);
         for (const pauseMs of pausesMs) {
@@ -258,7 +258,7 @@ describe("upload", () => {
           yield content.subarray(0, 1);
         }
       }
-      return Promise.all([1, 2, 3, 4, 5, 6].map((index) => bench.fs.put(`files/${index}`, source())));
+      return Promise.all([1, 2, 3, 4, 5, 6].map((index) => bench.fs[method](`files/${index}`, source())));
     }
 
     async function seventhPut(): Promise<unknown> {
@@ -266,18 +266,13 @@ describe("upload", () => {
       return bench.settle(bench.fs.put("files/x", content.subarray(0, 200_000), { timeoutMs: 5000 }));
     }
 
-    it("fails after its timeout if their sources are idle", async () => {
-      const others = slowPuts([20_000]);
-      await expect(seventhPut()).rejects.toMatchObject({ code: "resource_exhausted" });
-      expect(bench.cluster.clock.nowMs()).toBeLessThan(6000);
+    it.each(["put", "append"] as const)("%s does not wait for their slow sources", async (method) => {
+      const others = slowPuts([4000, 60_000], method);
+      await bench.cluster.clock.advance(100);
+      await bench.settle(bench.fs[method]("files/x", inPieces(content.subarray(0, chunkBytes + 9), 100_000)));
+      expect(bench.cluster.clock.nowMs()).toBeLessThan(1000);
       await bench.settle(others);
-      await seventhPut();
-    });
-
-    it("waits beyond its timeout while their sources make progress", async () => {
-      const others = slowPuts([4000, 4000, 4000]);
-      await expect(seventhPut()).resolves.toMatchObject({ file: { size: 200_000 } });
-      await bench.settle(others);
+      expect(equal(await contentOf("files/x"), content.subarray(0, chunkBytes + 9))).toBe(true);
     });
 
     it("waits beyond its timeout while their chunks cross a slow link", async () => {

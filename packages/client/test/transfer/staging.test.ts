@@ -1,0 +1,95 @@
+import { expect, test } from "@jest/globals";
+import { silentLog } from "@quorumfs/core";
+import { Lifetime } from "../../src/transfer/lifetime.js";
+import { StagedChunk } from "../../src/transfer/staged-chunk.js";
+import { type SpillFile, Staging } from "../../src/transfer/staging.js";
+import { pattern } from "../fakes/pattern.js";
+import { VirtualClock } from "../fakes/virtual-clock.js";
+
+const mebibyte = 1024 * 1024;
+const content = pattern(3 * mebibyte);
+const pieceBytes = 250_001;
+
+function setUp() {
+  const clock = new VirtualClock();
+  const pause = (ms: number) => new Promise<void>((resolve) => void clock.after(ms, resolve));
+  const seen = { files: 0, openFiles: 0, peakBytes: 0 };
+  const disk = { isFull: false };
+  const newSpillFile = (): SpillFile => {
+    const stored: Uint8Array[] = [];
+    seen.files += 1;
+    seen.openFiles += 1;
+    return {
+      append: async (pieces) => {
+        await pause(70);
+        if (disk.isFull) throw new Error("the disk is full");
+        stored.push(Buffer.concat(pieces));
+      },
+      readInto: async (target) => target.set(Buffer.concat(stored)),
+      close: () => void (seen.openFiles -= 1),
+    };
+  };
+  const staging = new Staging({ clock, log: silentLog, newSpillFile });
+  const upload = async (index: number, pauseMs: number, lifetime: Lifetime): Promise<void> => {
+    const bytes = content.subarray(index);
+    const chunk = new StagedChunk(staging, { lifetime, timeoutMs: 30_000 });
+    try {
+      for (let at = 0; at < bytes.length; at += pieceBytes) {
+        await chunk.append(bytes.subarray(at, at + pieceBytes));
+        seen.peakBytes = Math.max(seen.peakBytes, staging.takenBytes);
+        await lifetime.race(pause(pauseMs));
+      }
+      const target = Buffer.alloc(chunk.size);
+      await chunk.moveTo(target);
+      expect(target.equals(bytes)).toBe(true);
+    } finally {
+      chunk.close();
+    }
+  };
+  const uploads = (count: number, pauseMs: number, lifetime = new Lifetime()) =>
+    Promise.all(Array.from({ length: count }, (_, index) => upload(index, pauseMs, lifetime)));
+  return { clock, staging, seen, disk, uploads };
+}
+
+test("fast sources take turns in bounded memory, and never touch the disk", async () => {
+  const { clock, seen, uploads } = setUp();
+  await clock.settle(uploads(40, 1));
+  expect(seen.files).toBe(0);
+  expect(seen.peakBytes).toBeLessThan(64 * mebibyte);
+});
+
+test.each([50, 1000])("sources that pause for %i ms are spilled, and get their bytes back", async (pauseMs) => {
+  const { clock, staging, seen, uploads } = setUp();
+  await clock.settle(uploads(40, pauseMs));
+  await clock.quiet();
+  expect(seen.files).toBeGreaterThan(0);
+  expect(seen.peakBytes).toBeLessThan(64 * mebibyte);
+  expect([seen.openFiles, staging.takenBytes]).toEqual([0, 0]);
+});
+
+test("a fast source does not wait among slow ones, and cancelled ones leave nothing behind", async () => {
+  const { clock, staging, seen, uploads } = setUp();
+  const lifetime = new Lifetime();
+  const slow = uploads(40, 1000, lifetime).catch(() => undefined);
+  await clock.advance(8900);
+  await clock.settle(uploads(1, 0));
+  expect(clock.nowMs()).toBe(8900);
+  lifetime.end(new Error("cancelled"));
+  await slow;
+  await clock.advance(1000);
+  expect([seen.openFiles, staging.takenBytes]).toEqual([0, 0]);
+});
+
+test("nothing is lost while the disk is full for a while", async () => {
+  const { clock, disk, uploads } = setUp();
+  disk.isFull = true;
+  clock.after(7000, () => (disk.isFull = false));
+  await expect(clock.settle(uploads(30, 1000))).resolves.toHaveLength(30);
+});
+
+test("an upload that finds room neither in memory nor on disk fails after its timeout", async () => {
+  const { clock, disk, uploads } = setUp();
+  disk.isFull = true;
+  await expect(clock.settle(uploads(200, 60_000))).rejects.toMatchObject({ code: "resource_exhausted" });
+  expect(clock.nowMs()).toBe(30_000);
+});
