@@ -86,6 +86,8 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
     actsFor,
     pinWrites,
     chunkCache,
+    // The temporary directory may be in memory.
+    spillDirectory: dataDirectory,
   });
   tls.renewAt(() => fs.superNodes.known());
   const random = systemRandom();

@@ -23,12 +23,17 @@ export interface S3GatewayConfig {
   readonly allowsHttp: boolean;
   /** A multipart upload is aborted if no part arrives for this long. */
   readonly uploadsAbandonedAfterMs: number;
+  /** How many uploads may run at once, and how many downloads. Further ones get `SlowDown`. */
+  readonly transfersMax: number;
 }
 
 const dayMs = 86_400_000;
 
 /** MinIO's default port, so that existing scripts keep working. */
 const portDefault = 9000;
+
+/** A slow transfer holds 100 to 200 KiB of memory, and an upload also up to 4 MiB of disk. */
+const transfersMaxDefault = 2000;
 
 const domainName = /^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/;
 
@@ -42,9 +47,13 @@ export function s3GatewayConfig(given: Partial<S3GatewayConfig> = {}): S3Gateway
     publicAcls: "ignore",
     allowsHttp: false,
     uploadsAbandonedAfterMs: 7 * dayMs,
+    transfersMax: transfersMaxDefault,
     ...given,
   };
-  const { port, corsOrigins } = config;
+  const { port, corsOrigins, transfersMax } = config;
+  if (!Number.isInteger(transfersMax) || transfersMax < 1) {
+    throw invalidArgument(`--max-transfers must be a whole number above 0, got ${transfersMax}`);
+  }
   if (!Number.isInteger(port) || port < 0 || port > 65_535) {
     throw invalidArgument(`the port must be a whole number from 0 to 65535, got ${port}`);
   }
@@ -137,6 +146,11 @@ export const flags = {
     default: "7d",
     describe: "Delete the parts of an unfinished multipart upload when no new part has arrived for this long",
   },
+  "max-transfers": {
+    type: "number",
+    default: transfersMaxDefault,
+    describe: "Uploads that each process serves at once, and as many downloads; further ones get SlowDown",
+  },
   "pin-writes": {
     type: "boolean",
     default: true,
@@ -158,7 +172,7 @@ export const flags = {
   "data-dir": {
     type: "string",
     default: "data/s3",
-    describe: "Directory for copies of the access keys, bucket settings and layout, to start without a SuperNode",
+    describe: "Directory for slow uploads, and for copies of keys, settings and layout to start without a SuperNode",
   },
   ...logFlags,
 } as const;
@@ -191,6 +205,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       ...(values["public-url"] !== "" && { publicUrl: parseGatewayUrl(values["public-url"]) }),
       domains: values.domain.map(String),
       uploadsAbandonedAfterMs: parseDuration(values["abandon-uploads"]),
+      transfersMax: values["max-transfers"],
       publicAcls: values["public-acls"],
       allowsHttp: values["allow-http"],
       corsOrigins: values["cors-origin"].map(String).filter((origin) => origin !== "none"),

@@ -15,10 +15,9 @@ import type { DeletedFile, StoredFile } from "../api/index.js";
 import { fileView, voteView } from "../views/file-view.js";
 import type { RequestContext, Routes } from "./route.js";
 
-/** A client buffers at most 24 MiB across all its uploads, so more concurrent uploads would only share that. */
-export const uploadsMax = 8;
-/** Each download reads a few chunks of 4 MiB ahead. */
-export const downloadsMax = 16;
+/** Transfers share the client's memory. These limits leave half of the console's connections to its pages. */
+export const uploadsMax = 96;
+export const downloadsMax = 128;
 const retryAfterMs = 2_000;
 /** For larger uploads, the condition is also checked up front, so that it does not fail only after gigabytes. */
 const precheckBytes = 1024 * 1024;

@@ -14,7 +14,7 @@ import { readFields, required } from "./fields.js";
 import type { RequestContext, Routes } from "./route.js";
 
 const changesMax = 1000;
-const archivesMax = 4;
+const archivesMax = 32;
 /** Tickets are used within a moment. Beyond this many, the oldest is dropped. */
 const ticketsMax = 16;
 

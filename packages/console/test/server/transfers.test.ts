@@ -98,7 +98,7 @@ describe("transfers", () => {
   test("an aborted upload stores nothing and frees its slot", async () => {
     for (let round = 0; round < uploadsMax + 1; round += 1) {
       const { asked } = beginUpload("cut", 8 * MiB);
-      await new Promise<void>((resolve) => asked.write(randomBytes(MiB), () => resolve()));
+      await new Promise<void>((resolve) => asked.write(randomBytes(MiB / 4), () => resolve()));
       asked.destroy();
     }
     await until(
@@ -109,8 +109,9 @@ describe("transfers", () => {
   });
 
   test("rejects an upload over the concurrency limit immediately, with Retry-After", async () => {
-    const held = Array.from({ length: uploadsMax }, (_, index) => beginUpload(`held-${index}`, 2 * MiB));
-    for (const { asked } of held) await new Promise<void>((resolve) => asked.write(randomBytes(MiB), () => resolve()));
+    const held = Array.from({ length: uploadsMax }, (_, index) => beginUpload(`held-${index}`, MiB / 2));
+    for (const { asked } of held)
+      await new Promise<void>((resolve) => asked.write(randomBytes(MiB / 4), () => resolve()));
     await until("it is refused", async () => {
       const { status, json, headers } = await ask(url, pathOf("more"), { method: "PUT", body: "x" });
       if (status === 200) return false;
@@ -121,7 +122,7 @@ describe("transfers", () => {
     });
     // Reads are not affected.
     expect((await ask(url, "/api/files?bucket=files")).status).toBe(200);
-    for (const { asked } of held) asked.end(randomBytes(MiB));
+    for (const { asked } of held) asked.end(randomBytes(MiB / 4));
     for (const { answer } of held) expect((await answer).statusCode).toBe(200);
   });
 

@@ -65,13 +65,14 @@ export class CheckedBody implements RequestBody {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void, undefined> {
-    // One piece is held back: a consumer that has all bytes may stop reading, and would miss an error that follows.
+    // The last piece is held back: a consumer that has all bytes may stop reading, and would miss an error after them.
     let heldBackPiece: Uint8Array | undefined;
     try {
       for (let pieces = await this.#start(); pieces; pieces = await this.#next()) {
         for (const piece of pieces) {
           if (heldBackPiece) yield heldBackPiece;
-          heldBackPiece = piece;
+          if (this.#bytesRead < (this.size ?? 0)) yield piece;
+          else heldBackPiece = piece;
         }
       }
     } finally {

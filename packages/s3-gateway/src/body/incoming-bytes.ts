@@ -4,8 +4,6 @@ import { S3Error } from "../s3-error.js";
 
 /** A client that sends nothing for this long is treated as disconnected. */
 export const idleMsMax = 60_000;
-// How much is buffered while earlier bytes are still being stored.
-const queuedBytesMax = 256 * 1024;
 
 /**
  * The bytes of a request body as they arrive. Only time spent waiting for the client counts toward the idle timeout,
@@ -15,7 +13,6 @@ export class IncomingBytes {
   readonly #request: IncomingMessage;
   readonly #clock: Clock;
   #queue: Buffer[] = [];
-  #queuedBytes = 0;
   #outcome: "open" | "ended" | S3Error = "open";
   #isClosed = false;
   /** Set only while `next` is waiting for the client. */
@@ -39,8 +36,6 @@ export class IncomingBytes {
     if (this.#queue.length > 0) {
       const pieces = this.#queue;
       this.#queue = [];
-      if (this.#queuedBytes >= queuedBytesMax) this.#request.resume();
-      this.#queuedBytes = 0;
       return pieces;
     }
     if (this.#outcome instanceof S3Error) throw this.#outcome;
@@ -57,6 +52,7 @@ export class IncomingBytes {
   }
 
   #wait(): Promise<void> {
+    this.#request.resume();
     this.#waitingSinceMs = this.#clock.nowMs();
     this.#cancelTimer ??= this.#clock.after(idleMsMax, this.#onTimer);
     return new Promise((resolve) => (this.#wake = resolve));
@@ -64,8 +60,8 @@ export class IncomingBytes {
 
   readonly #onData = (bytes: Buffer): void => {
     this.#queue.push(bytes);
-    this.#queuedBytes += bytes.length;
-    if (this.#queuedBytes >= queuedBytesMax) this.#request.pause();
+    // While the consumer is busy, further bytes wait in the socket, which slows the client down.
+    if (!this.#wake) this.#request.pause();
     this.#wakeUp();
   };
 

@@ -36,7 +36,7 @@ export interface RequestHandlerOptions {
   readonly credentials: Credentials;
   readonly refusals: RefusalAudit;
   readonly reports: Pick<Reports, "keyUsed">;
-  readonly config: Pick<S3GatewayConfig, "domains" | "corsOrigins">;
+  readonly config: Pick<S3GatewayConfig, "domains" | "corsOrigins" | "transfersMax">;
   /** If set, requests from other machines must use TLS. */
   readonly needsTls?: boolean;
   readonly instruments: GatewayInstruments;
@@ -46,6 +46,7 @@ export class RequestHandler {
   readonly #options: RequestHandlerOptions;
   readonly #failures: FailureLog;
   readonly #health: Health;
+  #downloads = 0;
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options;
@@ -109,6 +110,7 @@ export class RequestHandler {
     }
     if (sendsBody) inProgress.bodiesSent -= 1;
     if (state.isReadingBody) inProgress.bodiesReceived -= 1;
+    if (state.isDownload) this.#downloads -= 1;
     inProgress.requests -= 1;
     instruments.recordRequest({
       operation: state.operation,
@@ -170,8 +172,16 @@ export class RequestHandler {
     if (head.query.length > 0) checkParameters(operation, head, authentication.isPresigned);
     checkHeaders(operation.name, headers);
     const { clock } = context;
+    if (operation.name === "GetObject") {
+      this.#checkRoom("downloads", this.#downloads);
+      this.#downloads += 1;
+      state.isDownload = true;
+    }
     const beginReadingBody = (): void => {
-      if (!state.isReadingBody) instruments.inProgress.bodiesReceived += 1;
+      if (!state.isReadingBody) {
+        this.#checkRoom("uploads", instruments.inProgress.bodiesReceived);
+        instruments.inProgress.bodiesReceived += 1;
+      }
       state.isReadingBody = true;
       if (exchange.expectsContinue && !state.hasSentContinue) response.writeContinue();
       state.hasSentContinue = true;
@@ -212,6 +222,13 @@ export class RequestHandler {
     return context.buckets.areAudited ? actingFor(authentication.identity.name, run) : run();
   }
 
+  #checkRoom(kind: "uploads" | "downloads", running: number): void {
+    if (running < this.#options.config.transfersMax) return;
+    throw new S3Error("SlowDown", `This gateway is at its limit of ${running} ${kind}. Please try again.`, {
+      headers: { "Retry-After": 1 },
+    });
+  }
+
   /** A bucket's own rules replace the gateway's. */
   async #corsHeaders(head: RequestHead): Promise<AnswerHeaders | undefined> {
     const { context, config } = this.#options;
@@ -232,6 +249,7 @@ interface RequestState {
   readonly headers: AnswerHeaders;
   hasSentContinue?: boolean;
   isReadingBody?: boolean;
+  isDownload?: boolean;
   /** Audited if the request is refused. Undefined until the request is parsed, and once its refusal is recorded. */
   attempt?: Attempt | undefined;
 }

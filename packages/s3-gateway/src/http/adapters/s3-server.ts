@@ -164,7 +164,8 @@ function listen(server: Server, where: { readonly host: string; readonly port: n
       reject(new QuorumError({ code: cause.code === "EACCES" ? "invalid_argument" : "unavailable", message, cause }));
     };
     server.once("error", onError);
-    server.listen(where, () => {
+    // With the default backlog of 511, a burst of clients would have to repeat their connection attempts.
+    server.listen({ ...where, backlog: connectionsMax }, () => {
       server.off("error", onError);
       resolve();
     });
