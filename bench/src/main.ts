@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls|versions|mount|coding`: measures the
- * performance and resource use of the smallest real cluster. See docs/BENCHMARKS.md.
+ * `npm run bench -- small|peers|large|cores|s3|slow|overload|state|catalog|observe|tls|versions|mount|coding`: measures
+ * the performance and resource use of the smallest real cluster. See docs/BENCHMARKS.md.
  */
 import { benchCores } from "./cores/cores.js";
 import { benchCatalog } from "./catalog.js";
@@ -11,6 +11,7 @@ import { benchObserve } from "./observe/observe.js";
 import { benchOverload } from "./overload/overload.js";
 import { benchPeers } from "./peers/peers.js";
 import { benchS3 } from "./s3/s3.js";
+import { benchSlow } from "./s3/slow.js";
 import { benchSmall } from "./small.js";
 import { benchState } from "./state.js";
 import { benchTls } from "./tls/tls.js";
@@ -32,6 +33,9 @@ switch (what) {
     break;
   case "s3":
     await benchS3(args);
+    break;
+  case "slow":
+    await benchSlow(args);
     break;
   case "overload":
     await benchOverload(args);
@@ -60,7 +64,7 @@ switch (what) {
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls|versions|mount|coding [options]; --help after one of them tells them\n",
+      "npm run bench -- small|peers|large|cores|s3|slow|overload|state|catalog|observe|tls|versions|mount|coding [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }

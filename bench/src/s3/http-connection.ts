@@ -10,7 +10,12 @@ export interface Endpoint {
   readonly address: string;
   /** The certificate authority to trust, as PEM. Without it, the connection is plaintext. */
   readonly authority?: string | undefined;
+  /** Default: full speed. */
+  readonly pace?: Pace;
 }
+
+/** How many milliseconds to wait after moving these bytes. */
+export type Pace = (bytes: number) => number;
 
 /** Receives a body piece by piece. The bytes are valid only during the call. */
 export type BodySink = (bytes: Buffer) => void;
@@ -30,20 +35,25 @@ interface Exchange {
 const receiveBuffer = Buffer.allocUnsafeSlow(256 * 1024);
 /** Bodies are written in pieces, because TLS encrypts a whole write before it sends any of it. */
 const writeBytesMax = 2 ** 20;
+const pacedWriteBytes = 16 * 1024;
 const refusalCharsMax = 500;
 const silenceMaxMs = 120_000;
 
 export class HttpConnection {
   readonly #socket: Socket;
+  readonly #pace: Pace | undefined;
   #exchange: Exchange | undefined;
   /** The start of a head or line whose end has not arrived. */
   #partial: Buffer | undefined;
 
-  constructor({ address, authority }: Endpoint) {
+  constructor({ address, authority, pace }: Endpoint) {
+    this.#pace = pace;
     const { hostname: host, port } = new URL(`http://${address}`);
     const callback = (length: number): boolean => {
       this.#receive(receiveBuffer.subarray(0, length));
-      return true;
+      const delayMs = pace?.(length) ?? 0;
+      if (delayMs > 0) setTimeout(() => this.#socket.resume(), delayMs);
+      return delayMs <= 0;
     };
     const options = { host, port: Number(port), onread: { buffer: receiveBuffer, callback } };
     this.#socket = authority === undefined ? connect(options) : connectTls({ ...options, ca: authority });
@@ -74,7 +84,10 @@ export class HttpConnection {
 
   #send(body: Buffer): void {
     if (body.length === 0 || !this.isOpen) return;
-    this.#socket.write(body.subarray(0, writeBytesMax), () => this.#send(body.subarray(writeBytesMax)));
+    const piece = body.subarray(0, this.#pace ? pacedWriteBytes : writeBytesMax);
+    const delayMs = this.#pace?.(piece.length) ?? 0;
+    const sendRest = (): void => this.#send(body.subarray(piece.length));
+    this.#socket.write(piece, delayMs > 0 ? () => void setTimeout(sendRest, delayMs) : sendRest);
   }
 
   #receive(received: Buffer): void {
