@@ -39,6 +39,7 @@ export type * from "./explain/trace.js";
 export * from "./explain/verdict.js";
 export * from "./explain/words.js";
 export * from "./file/attributes.js";
+export * from "./file/posix-mode.js";
 export * from "./file/bucket-name.js";
 export * from "./file/feed-retention.js";
 export * from "./file/path.js";

@@ -2,6 +2,7 @@
  * The mode and modification time of a local file, stored as the attributes `mode` (octal: `100644`) and `mtime`
  * (seconds since 1970). rclone uses the same names and formats on S3.
  */
+import { fileTypeBits, parsePosixMode } from "@quorumfs/core";
 import type { Settings } from "@quorumfs/service/settings";
 
 export interface FileMetadata {
@@ -11,7 +12,6 @@ export interface FileMetadata {
 }
 
 export const permissionBits = 0o777;
-const regularFile = 0o100000;
 
 export const preserveOption = {
   preserve: {
@@ -24,15 +24,16 @@ export const preserveOption = {
 
 export function metadataAttributes({ mode, modifiedMs }: FileMetadata): Record<string, string> {
   return {
-    ...(mode !== undefined && { mode: (regularFile | (mode & permissionBits)).toString(8) }),
+    ...(mode !== undefined && { mode: (fileTypeBits.file | (mode & permissionBits)).toString(8) }),
     ...(modifiedMs !== undefined && { mtime: (modifiedMs / 1000).toFixed(6) }),
   };
 }
 
 /** Ignores values in other formats: programs may use these names for their own purposes. */
-export function metadataOf({ mode = "", mtime = "" }: Readonly<Record<string, string>>): FileMetadata {
+export function metadataOf({ mode, mtime = "" }: Readonly<Record<string, string>>): FileMetadata {
+  const bits = parsePosixMode(mode, "file");
   return {
-    ...(/^10[0-7]{4}$/.test(mode) && { mode: parseInt(mode, 8) & permissionBits }),
+    ...(bits !== undefined && { mode: bits & permissionBits }),
     ...(/^-?\d{1,10}(\.\d+)?$/.test(mtime) && { modifiedMs: Number(mtime) * 1000 }),
   };
 }

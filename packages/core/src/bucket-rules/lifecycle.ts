@@ -1,6 +1,7 @@
 /**
  * Lifecycle rules, and what they decide about a file's versions and about unfinished uploads. The semantics are S3's.
  */
+import { parsePosixMode } from "../file/posix-mode.js";
 import { checkRules, checkTags, ensure } from "../access/document-checks.js";
 import { s3TagsAttribute } from "../content/s3-facts.js";
 import { checkPrefix } from "../file/path.js";
@@ -117,6 +118,7 @@ export class LifecyclePolicy {
 
   /** The expiry of a current version, or of a delete marker that has no older versions. */
   current(file: LifecycleSubject, createdAtMs: number): Expiry | undefined {
+    if (guardsDirectory(file)) return undefined;
     return this.#earliest(file, ({ expireDays, expireAtMs, expireMarkers }) => {
       if (expireMarkers) return file.isDeleteMarker ? 0 : undefined;
       return expireAtMs ?? this.#daysAfter(createdAtMs, expireDays);
@@ -156,6 +158,15 @@ export class LifecyclePolicy {
     const atMs = startMs + days * this.#dayMs;
     return this.#dayMs === dayMs ? Math.ceil(atMs / dayMs) * dayMs : atMs;
   }
+}
+
+/**
+ * Whether the file is the marker of a mounted directory that has an owner or a mode of its own. Without the marker, the
+ * directory would have the mode 755. Even an empty one may be in use, since a new file is stored only at its close.
+ */
+function guardsDirectory({ path, size, attributes }: LifecycleSubject): boolean {
+  const mode = path.endsWith("/") && size === 0 ? parsePosixMode(attributes["mode"], "directory") : undefined;
+  return mode !== undefined && (mode !== 0o755 || "uid" in attributes || "gid" in attributes);
 }
 
 function matches({ prefix = "", tags, largerThan, smallerThan }: LifecycleRule, subject: LifecycleSubject): boolean {

@@ -60,3 +60,15 @@ test.each([
     expect.objectContaining({ code: "invalid_argument" }),
   );
 });
+
+test.each([
+  ["d/", { mode: "40700" }, false],
+  ["d/", { mode: "16832" }, false],
+  ["d/", { mode: "40755", uid: "7" }, false],
+  ["d/", { mode: "40755" }, true],
+  ["d/", {}, true],
+  ["f", { mode: "100600" }, true],
+])("an expiry never changes who may use a mounted directory: %s with %j", (path, attributes, expires) => {
+  const policy = new LifecyclePolicy([{ id: "all", expireDays: 1 }]);
+  expect(policy.current({ path, size: 0, attributes }, 0) !== undefined).toBe(expires);
+});
