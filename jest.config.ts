@@ -48,6 +48,7 @@ const patterns = {
     "/compat/test/",
     "/packages/local-cluster/test/feed/(catalog|command-line|history)",
     "/packages/local-cluster/test/large/(damage|full-disk|hostile-chunks|transfers)",
+    "/packages/local-cluster/test/mount/device",
     "/packages/local-cluster/test/observe/(deploy|metrics-page|prometheus|terminal-tools|traces)",
     "/packages/local-cluster/test/(backup|processes|s3|security)/",
     "/packages/console/test/server/(binaries|stream|workload)",

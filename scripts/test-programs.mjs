@@ -19,7 +19,10 @@ const debian = {
   openssl: "openssl",
   rclone: "rclone",
   restic: "restic",
+  rsync: "rsync",
   s3cmd: "s3cmd",
+  sqlite3: "sqlite3",
+  strace: "strace",
   "systemd-sysusers": "systemd-standalone-sysusers",
 };
 const condaForge = {

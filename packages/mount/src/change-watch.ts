@@ -1,3 +1,4 @@
+import { isCursorExpired } from "@quorumfs/client";
 import { type CancelTimer, type Log, noop, pause, QuorumError } from "@quorumfs/core";
 import type { InodeTable } from "./inode-table.js";
 import type { RemoteOptions } from "./remote.js";
@@ -16,10 +17,15 @@ export async function watchChanges(
 ): Promise<void> {
   let cancelTimer: CancelTimer = noop;
   let lastLoggedCode = "";
+  // The times of directories depend on every change, so the watch resumes where it broke.
+  let resume: { since?: string } = {};
   while (!signal.aborted) {
     try {
-      for await (const { changes, caughtUp } of cluster.watch(bucket, { prefix, signal }).batches()) {
-        for (const { path, version } of changes) inodes.onFeedChange(path.slice(prefix.length), version);
+      for await (const { changes, caughtUp, cursor } of cluster
+        .watch(bucket, { prefix, signal, ...resume })
+        .batches()) {
+        for (const change of changes) inodes.onFeedChange(change.path.slice(prefix.length), change);
+        resume = { since: cursor };
         if (!caughtUp) continue;
         inodes.setWatched(true);
         cancelTimer();
@@ -30,6 +36,7 @@ export async function watchChanges(
       cancelTimer();
       if (signal.aborted) return;
       inodes.setWatched(false);
+      if (isCursorExpired(thrown)) resume = {};
       const { code, message } = QuorumError.from(thrown);
       if (code !== lastLoggedCode) log.warn("mount.not-watching", { error: message });
       lastLoggedCode = code;

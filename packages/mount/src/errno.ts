@@ -8,13 +8,14 @@ export const errnos = {
   EINTR: 4,
   EIO: 5,
   EBADF: 9,
+  EAGAIN: 11,
   EACCES: 13,
   EEXIST: 17,
-  EXDEV: 18,
   EINVAL: 22,
   EFBIG: 27,
   ENOSPC: 28,
   ERANGE: 34,
+  EDEADLK: 35,
   ENAMETOOLONG: 36,
   ENOLCK: 37,
   ENOSYS: 38,
@@ -23,6 +24,7 @@ export const errnos = {
   EILSEQ: 84,
   ENOTSUP: 95,
   ESTALE: 116,
+  EDQUOT: 122,
 } as const;
 
 export type Errno = keyof typeof errnos;
@@ -50,7 +52,8 @@ const errnoOfCode: Partial<Record<ErrorCode, Errno>> = {
 
 export function errnoOf(thrown: unknown): Errno {
   if (thrown instanceof SystemError) return thrown.code;
-  if (thrown instanceof QuorumError) return errnoOfCode[thrown.code] ?? "EIO";
+  if (thrown instanceof QuorumError)
+    return thrown.details.quotaExceeded ? "EDQUOT" : (errnoOfCode[thrown.code] ?? "EIO");
   return isNodeError(thrown) && (thrown.code === "ENOSPC" || thrown.code === "EDQUOT") ? "ENOSPC" : "EIO";
 }
 

@@ -5,13 +5,15 @@
  * file below it. A file hides a directory of the same name.
  */
 import type { FileHandle, FileInfo } from "@quorumfs/client";
-import { comparePaths, costOf, type Log, pathBytesMax } from "@quorumfs/core";
+import { comparePaths, costOf, type Log } from "@quorumfs/core";
 import { watchChanges } from "./change-watch.js";
+import { contentTypeOf } from "./content-type.js";
+import { DirectoryTimes } from "./directory-times.js";
 import type { Scratch } from "./draft.js";
 import { ignore, SystemError } from "./errno.js";
 import { type Found, InodeTable } from "./inode-table.js";
 import { directoryPrefix, type Inode, type InodeContext } from "./inode.js";
-import { type DirectoryEntry, Listing, nameBytesMax, unsavedIn } from "./listing.js";
+import { type DirectoryEntry, isEmptyDirectory, Listing, nameBytesMax } from "./listing.js";
 import {
   decodeValue,
   edited,
@@ -28,6 +30,7 @@ import {
 } from "./metadata.js";
 import { type Caller, type OpenFile, OpenFiles, type OpenFilesOptions, type OpenMode } from "./open-files.js";
 import { type Call, Remote, type RemoteOptions } from "./remote.js";
+import { Renames } from "./renames.js";
 
 export interface FileSystemOptions extends RemoteOptions, OpenFilesOptions {
   readonly scratch: Scratch;
@@ -53,10 +56,13 @@ const linkBytesMax = 4095;
 const spaceTimeoutMs = 2000;
 // Programs refuse to write to a file system that reports no free space.
 const unknownSpace: Space = { totalBytes: 2 ** 50, freeBytes: 2 ** 50 };
+// These programs pass O_EXCL only so as not to overwrite a file, and they check `close`. Any other may be taking a lock.
+const copyingPrograms = new Set("bsdtar bzip2 cp cpio gzip install mv rsync sed tar xz zstd".split(" "));
 
 export class FileSystem {
   readonly inodes: InodeTable;
   readonly files: OpenFiles;
+  readonly renames: Renames;
   readonly #options: FileSystemOptions;
   readonly #context: InodeContext;
   readonly #remote: Remote;
@@ -70,9 +76,19 @@ export class FileSystem {
     const { scratch, clock, log, owner, kernel, asOf } = options;
     this.#options = options;
     this.#remote = new Remote(options);
-    this.#context = { remote: this.#remote, scratch, clock, log, owner, mountedAtMs: clock.wallMs(), dirty: new Set() };
+    this.#context = {
+      remote: this.#remote,
+      scratch,
+      clock,
+      log,
+      owner,
+      mountedAtMs: clock.wallMs(),
+      dirty: new Set(),
+      directoryTimes: new DirectoryTimes(),
+    };
     this.inodes = new InodeTable(this.#context, kernel);
     this.files = new OpenFiles(this.#context, this.inodes, options);
+    this.renames = new Renames(this.#context, this.inodes, this.files);
     // A view of the past never changes, so it can be cached without the feed.
     if (asOf) this.inodes.setWatched(true);
     else this.#watching = watchChanges(options, this.inodes, this.#closed.signal);
@@ -80,7 +96,7 @@ export class FileSystem {
 
   /** Always asks the cluster, so that a file is found as soon as another machine has closed it. */
   async lookup(place: NameInDirectory, caller: Caller): Promise<Inode> {
-    const path = this.#pathOf(place);
+    const path = await this.#pathOf(place, caller);
     const { earlyOpens } = this.files;
     let handle: FileHandle | undefined;
     // If the open fails, fall back to `stat`: an unreadable file must still be found, so that it can be deleted.
@@ -99,11 +115,11 @@ export class FileSystem {
   /** The inode for what is at `path` now, if anything. `stat` replaces the request that looks for a file there. */
   async #find(path: string, call: Call, stat?: StatFile): Promise<Inode | undefined> {
     const known = this.inodes.at(path);
-    if (known?.isDirty) return known;
+    if (known && (known.isDirty || this.renames.isMoving(known))) return known;
     const { epoch } = this.inodes;
     const found = await this.#fetch(path, call, stat);
     if (found) return this.inodes.findOrAdd(path, found, epoch);
-    if (known && !known.isDirty) this.inodes.detach(known);
+    if (known?.path === path && !known.isDirty) this.inodes.detach(known);
     return undefined;
   }
 
@@ -124,7 +140,7 @@ export class FileSystem {
     }
     const file = await stat();
     if (file) return { kind: kindOfFile(file.attributes), file };
-    const [first] = this.#fitsPathLimit(prefix) ? await this.#remote.list(prefix, { count: 1 }, call) : [];
+    const [first] = this.#remote.fitsPathLimit(prefix) ? await this.#remote.list(prefix, { count: 1 }, call) : [];
     this.#lastWasMissing = !first;
     return first && { kind: "directory", file: first.path === prefix ? first.file : undefined };
   }
@@ -139,8 +155,8 @@ export class FileSystem {
     return inode;
   }
 
-  list({ path }: Inode): Listing {
-    return new Listing(this.#context, this.inodes, path);
+  list(directory: Inode): Listing {
+    return new Listing(this.#context, this.inodes, directory);
   }
 
   /** The inode of a listed file, if the listing is recent enough to save a lookup. */
@@ -151,20 +167,22 @@ export class FileSystem {
 
   /**
    * With O_EXCL or O_APPEND, the file is stored at once, because other machines must see it. Any other new file is
-   * stored when it is closed.
+   * stored when it is closed. So is that of a copying program, whose O_EXCL is decided then.
    */
   async create(
     place: NameInDirectory,
     openMode: OpenMode & { mode: number; isExclusive: boolean },
     caller: Caller,
   ): Promise<OpenFile> {
-    const path = this.#pathOf(place);
+    const path = await this.#pathOf(place, caller);
     const edits = this.#editsForNew(place, "file", openMode.mode, caller);
-    if (!openMode.isExclusive && !openMode.appends) {
+    const { isExclusive } = openMode;
+    if (!openMode.appends && (!isExclusive || copyingPrograms.has(this.#options.processes.nameOf(caller.pid)))) {
       const inode = this.inodes.add(path, "file");
-      inode.create(edits);
+      inode.create(edits, { pid: caller.pid, isExclusive });
+      this.inodes.noteOwnEntry(path);
       this.inodes.refresh(inode, this.inodes.epoch);
-      return this.files.attach(inode, openMode);
+      return this.files.attach(inode, openMode, caller);
     }
     // A file that is appended to stores no `mtime`, so that it shows the time of its latest version.
     const creating = this.#storeNew(
@@ -174,8 +192,8 @@ export class FileSystem {
       "",
       caller,
     );
-    const created = await (openMode.isExclusive ? creating : creating.catch(ignore("precondition_failed")));
-    if (created) return this.files.attach(created, openMode);
+    const created = await (isExclusive ? creating : creating.catch(ignore("precondition_failed")));
+    if (created) return this.files.attach(created, openMode, caller);
     // Another machine has created the file first. Without O_EXCL, open that one instead.
     const other = await this.#find(path, caller);
     // The kernel checks the permissions of a file only if it has looked the file up. ESTALE makes it do so.
@@ -189,26 +207,28 @@ export class FileSystem {
     { kind, mode, target = "" }: { kind: Kind; mode: number; target?: string },
     caller: Caller,
   ): Promise<Inode> {
-    const path = this.#pathOf(place);
-    if (kind === "directory" && !this.#fitsPathLimit(directoryPrefix(path))) throw new SystemError("ENAMETOOLONG");
+    const path = await this.#pathOf(place, caller);
+    if (kind === "directory" && !this.#remote.fitsPathLimit(directoryPrefix(path)))
+      throw new SystemError("ENAMETOOLONG");
     return this.#storeNew(path, kind, this.#editsForNew(place, kind, mode, caller), target, caller);
   }
 
-  async #storeNew(path: string, kind: Kind, edits: Edits, text: string, call: Call): Promise<Inode> {
+  async #storeNew(path: string, kind: Kind, edits: Edits, text: string, caller: Caller): Promise<Inode> {
     const { epoch } = this.inodes;
     const version = { content: () => Buffer.from(text), attributes: edited({}, edits) };
-    const file = await this.#remote.put(kind === "directory" ? directoryPrefix(path) : path, version, call);
+    const file = await this.#remote.put(kind === "directory" ? directoryPrefix(path) : path, version, caller);
     const inode = this.inodes.add(path, kind);
-    inode.file = file;
+    inode.created(file, { pid: caller.pid, isExclusive: true });
+    this.inodes.noteOwnEntry(path);
     this.inodes.refresh(inode, epoch);
     return inode;
   }
 
-  #editsForNew({ parent }: NameInDirectory, kind: Kind, mode: number, caller: Caller): Edits {
+  #editsForNew({ parent, name }: NameInDirectory, kind: Kind, mode: number, caller: Caller): Edits {
     const { owner, clock } = this.#options;
     const inherited = parent.stat.mode & setGid;
     const gid = inherited ? parent.stat.gid : caller.gid;
-    return editsOf(kind, {
+    const edits = editsOf(kind, {
       mode: kind === "directory" ? mode | inherited : mode,
       mtimeNs: nanoseconds(clock.wallMs()),
       // No owner is stored for the mounting user's files, so on each machine they belong to whoever mounted the bucket
@@ -216,6 +236,7 @@ export class FileSystem {
       ...(caller.uid !== owner.uid && { uid: caller.uid }),
       ...(gid !== owner.gid && { gid }),
     });
+    return kind === "file" ? { ...edits, ...contentTypeOf(name) } : edits;
   }
 
   async readLink({ path }: Inode, call: Call): Promise<Uint8Array> {
@@ -226,75 +247,37 @@ export class FileSystem {
   }
 
   async unlink(place: NameInDirectory, call: Call): Promise<void> {
-    const path = this.#pathOf(place);
+    const path = await this.#pathOf(place, call);
     await this.#ensureMarker(place.parent, call);
-    await this.#replaceOrDelete(path, call, async (inode) => {
+    await this.files.replace(path, call, async (inode) => {
       const isStored = !inode || inode.file !== undefined;
       if (isStored) await this.#remote.delete(path, {}, call);
     });
+    this.inodes.noteOwnEntry(path);
   }
 
   async removeDirectory(place: NameInDirectory, call: Call): Promise<void> {
-    const path = this.#pathOf(place);
-    const prefix = directoryPrefix(path);
-    // One entry may be the directory's own marker, so it takes two to tell whether there is anything else.
-    const entries = await this.#remote.list(prefix, { count: 2 }, call);
-    const isEmpty = entries.every((entry) => entry.path === prefix) && unsavedIn(this.#context, path).length === 0;
-    if (!isEmpty) throw new SystemError("ENOTEMPTY");
+    const path = await this.#pathOf(place, call);
+    if (!(await isEmptyDirectory(this.#context, path, call))) throw new SystemError("ENOTEMPTY");
     await this.#ensureMarker(place.parent, call);
-    await this.#replaceOrDelete(path, call, () => this.#remote.delete(prefix, {}, call));
+    await this.files.replace(path, call, () => this.#remote.delete(directoryPrefix(path), {}, call));
+    this.inodes.noteOwnEntry(path);
   }
 
-  /**
-   * Copies the file, then deletes the version that was copied. A version that another machine writes in between stays
-   * at the old name.
-   */
   async rename(
     from: NameInDirectory,
     to: NameInDirectory,
     { ifAbsent }: { ifAbsent: boolean },
-    call: Call,
+    caller: Caller,
   ): Promise<void> {
-    const [source, target] = [this.#pathOf(from), this.#pathOf(to)];
-    const inode = this.inodes.at(source) ?? (await this.#find(source, call));
+    const [source, path] = [await this.#pathOf(from, caller), await this.#pathOf(to, caller)];
+    const inode = this.inodes.at(source) ?? (await this.#find(source, caller));
     if (!inode) throw new SystemError("ENOENT");
-    // EXDEV makes `mv` fall back to copying the directory, as it does between file systems.
-    if (inode.kind === "directory") throw new SystemError("EXDEV");
-    if (from.parent !== to.parent) await this.#ensureMarker(from.parent, call);
-    if (inode.isDirty) await this.files.sync(inode, call);
-    await inode.exclusive(call, async () => {
-      const file = await this.#remote.stat(source, call);
-      if (!file) throw new SystemError("ENOENT");
-      const copy = await this.#replaceOrDelete(target, call, () => this.#remote.copy(file, target, { ifAbsent }, call));
-      const { epoch } = this.inodes;
-      await this.#remote
-        .delete(source, { ifVersion: file.version }, call)
-        .catch(ignore("precondition_failed"))
-        .catch(ignore("not_found"));
-      this.inodes.noteChange(source);
-      this.inodes.move(inode, target);
-      this.inodes.refresh(inode, epoch);
-      inode.renamed(copy);
-    });
-  }
-
-  /**
-   * Runs `act`, which deletes or overwrites `path`, and detaches the old inode. Programs that have the file open can
-   * still read it.
-   */
-  async #replaceOrDelete<Result>(path: string, call: Call, act: (inode?: Inode) => Promise<Result>): Promise<Result> {
-    const inode = this.inodes.at(path);
-    const replace = async (): Promise<Result> => {
-      await inode?.retainContent(call);
-      const result = await act(inode);
-      this.inodes.noteChange(path);
-      if (inode) {
-        inode.isRemoved = true;
-        this.inodes.detach(inode);
-      }
-      return result;
-    };
-    return inode ? inode.exclusive(call, replace) : replace();
+    if (from.parent !== to.parent) await this.#ensureMarker(from.parent, caller);
+    if (inode.kind === "directory") await this.renames.renameDirectory(inode, { path, ifAbsent }, caller);
+    else await this.renames.renameFile(inode, { path, ifAbsent }, caller);
+    this.inodes.noteOwnEntry(source);
+    this.inodes.noteOwnEntry(path);
   }
 
   /** Gives a directory a marker, so that it does not vanish with its last file. */
@@ -306,6 +289,7 @@ export class FileSystem {
   }
 
   async setMetadata(inode: Inode, metadata: Partial<Metadata>, call: Call): Promise<void> {
+    await this.renames.settled(inode, call);
     const changesOwner = metadata.uid !== undefined || metadata.gid !== undefined;
     const edits = { ...(changesOwner && inode.withoutPrivileges()), ...editsOf(inode.kind, metadata) };
     if (Object.keys(edits).length > 0) await inode.exclusive(call, () => inode.edit(edits, call));
@@ -332,6 +316,7 @@ export class FileSystem {
   ): Promise<void> {
     const { name, value, exists } = change;
     if (!isExtended(name)) throw new SystemError("ENOTSUP");
+    await this.renames.settled(inode, call);
     if (exists !== undefined && exists !== ((await this.getExtended(inode, name, call)) !== undefined)) {
       throw new SystemError(exists ? "ENODATA" : "EEXIST");
     }
@@ -358,13 +343,11 @@ export class FileSystem {
     await Promise.all([this.files.close(), this.#watching]);
   }
 
-  #pathOf({ parent, name }: NameInDirectory): string {
+  async #pathOf({ parent, name }: NameInDirectory, call: Call): Promise<string> {
+    await this.renames.settled(parent, call);
     const path = directoryPrefix(parent.path) + name;
-    if (Buffer.byteLength(name) > nameBytesMax || !this.#fitsPathLimit(path)) throw new SystemError("ENAMETOOLONG");
+    if (Buffer.byteLength(name) > nameBytesMax || !this.#remote.fitsPathLimit(path))
+      throw new SystemError("ENAMETOOLONG");
     return path;
-  }
-
-  #fitsPathLimit(path: string): boolean {
-    return Buffer.byteLength(this.#options.prefix + path) <= pathBytesMax;
   }
 }

@@ -2,10 +2,10 @@
  * The inodes that the kernel knows, and how long it may cache them. While the change feed works, it tells us what to
  * invalidate, so entries can be cached for a long time. Opening a file never relies on this cache.
  */
-import type { FileInfo } from "@quorumfs/client";
+import type { FileChange, FileInfo } from "@quorumfs/client";
 import { SystemError } from "./errno.js";
-import { Inode, type InodeContext, splitPath } from "./inode.js";
-import type { Kind } from "./metadata.js";
+import { Inode, type InodeContext, isWithin, splitPath } from "./inode.js";
+import { type Kind, nanoseconds } from "./metadata.js";
 
 /** The kernel's caches. */
 export interface KernelCache {
@@ -46,6 +46,8 @@ export class InodeTable {
   #isWatched = false;
   /** The recently changed paths, each with the `epoch` of its last change. */
   readonly #changes = new Map<string, number>();
+  /** When this mount has recently added or removed each of these paths, by its wall clock. */
+  readonly #ownEntries = new Map<string, number>();
   /** The epoch at which `#changes` was last cleared. Any path may have changed up to then. */
   #clearedAtEpoch = 0;
   /**
@@ -69,6 +71,11 @@ export class InodeTable {
 
   at(path: string): Inode | undefined {
     return this.#byPath.get(path);
+  }
+
+  /** The inodes of a directory and of everything below it. */
+  within(directory: string): Inode[] {
+    return [...this.#byPath.values()].filter(({ path }) => isWithin(path, directory));
   }
 
   /** Creates an inode for a path, replacing any inode that had it. */
@@ -120,6 +127,13 @@ export class InodeTable {
     this.#byPath.set(path, inode);
   }
 
+  moveDirectory(inode: Inode, path: string, marker: FileInfo | undefined): void {
+    this.noteChange(inode.path);
+    this.#context.directoryTimes.forget(path);
+    this.move(inode, path);
+    inode.file = marker;
+  }
+
   /**
    * Counts one lookup by the kernel. Also registers the id again, because a lookup can find an inode that the kernel
    * has forgotten: `forget` leaves one with unsaved changes at its path.
@@ -142,6 +156,29 @@ export class InodeTable {
     this.#changes.set(path, this.epoch);
   }
 
+  /** Advances the time of the directory in which this mount has added or removed a name. */
+  noteOwnEntry(path: string): void {
+    const { clock, directoryTimes } = this.#context;
+    const { directory } = splitPath(path);
+    if (this.#ownEntries.size >= changesMax) this.#ownEntries.clear();
+    this.#ownEntries.set(path, clock.wallMs());
+    // The marker's time comes from a DataNode, whose clock may be ahead.
+    const markerMs = this.at(directory)?.file?.modifiedAt.getTime() ?? 0;
+    directoryTimes.advance(directory, nanoseconds(Math.max(clock.wallMs(), markerMs)));
+  }
+
+  /** The feed cannot tell a new entry from a rewritten one, so both advance the time of their directory. */
+  #noteOthersEntry(path: string, atMs: number): void {
+    const { directoryTimes } = this.#context;
+    const { directory } = splitPath(path);
+    const inode = this.at(directory);
+    // A directory without a marker comes into being with its first file, and is then a new entry of its own parent.
+    const mayBeNew = directory !== "" && !inode?.file && directoryTimes.get(directory) === undefined;
+    directoryTimes.advance(directory, nanoseconds(atMs));
+    if (inode) this.#kernel.expireAttributes(inode.id);
+    if (mayBeNew) this.#noteOthersEntry(directory, atMs);
+  }
+
   hasChanged(path: string, epoch: number): boolean {
     return (this.#changes.get(path) ?? this.#clearedAtEpoch) > epoch;
   }
@@ -149,13 +186,16 @@ export class InodeTable {
   /**
    * Handles a change from the feed. The feed also reports this mount's own changes, which are skipped by their version.
    */
-  onFeedChange(filePath: string, version: number): void {
+  onFeedChange(filePath: string, { version, modifiedAt }: FileChange): void {
     const path = filePath.replace(/\/$/, "");
     const inode = this.at(path);
     // The file `a` and the marker `a/` count their versions separately, so compare only within the same kind.
     if (inode?.file && version <= inode.file.version && (inode.kind === "directory") === (path !== filePath)) return;
     this.noteChange(path);
     if (inode) this.expire(inode);
+    // A delete whose record is gone has no time.
+    const atMs = modifiedAt.getTime() || this.#context.clock.wallMs();
+    if (path !== "" && atMs > (this.#ownEntries.get(path) ?? 0)) this.#noteOthersEntry(path, atMs);
   }
 
   /** Records whether the feed is currently reporting all changes. */
@@ -167,10 +207,11 @@ export class InodeTable {
     if (!isWatched) for (const inode of this.#byPath.values()) if (this.validMs(inode) > 0) this.expire(inode);
   }
 
-  expire(inode: Inode): void {
+  /** @param path where the kernel has the inode */
+  expire(inode: Inode, path = inode.path): void {
     inode.freshUntilMs = 0;
     this.#kernel.expireAttributes(inode.id);
-    this.#expireName(inode, { evict: false });
+    this.#expireName({ id: inode.id, path }, { evict: false });
   }
 
   #clearChanges(): void {
@@ -187,7 +228,7 @@ export class InodeTable {
     }
   }
 
-  #expireName({ id, path }: Inode, options: { readonly evict: boolean }): void {
+  #expireName({ id, path }: Pick<Inode, "id" | "path">, options: { readonly evict: boolean }): void {
     const { directory, name } = splitPath(path);
     const parent = this.at(directory);
     if (parent && id !== rootId) this.#kernel.expireName(parent.id, name, options);

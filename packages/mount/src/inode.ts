@@ -7,6 +7,7 @@
  */
 import type { FileHandle, FileInfo } from "@quorumfs/client";
 import { assert, chunkBytesMax, type Clock, inlineBytesMax, type Log, noop, Semaphore } from "@quorumfs/core";
+import type { DirectoryTimes } from "./directory-times.js";
 import { Draft, type ReadBase, type Scratch } from "./draft.js";
 import { errnoOf, ignore, SystemError } from "./errno.js";
 import {
@@ -38,6 +39,7 @@ export interface InodeContext {
   readonly mountedAtMs: number;
   /** The inodes that have unsaved changes. */
   readonly dirty: Set<Inode>;
+  readonly directoryTimes: DirectoryTimes;
 }
 
 export interface Stat extends Metadata {
@@ -48,11 +50,19 @@ export interface Stat extends Metadata {
   readonly links: 0 | 1;
 }
 
+/** How a file was created through this mount. */
+interface Creation {
+  readonly pid: number;
+  readonly isExclusive: boolean;
+}
+
 type Reader = Pick<FileHandle, "read" | "close">;
 
 // The limit for concurrent streaming puts, since each holds a buffer even while its writer pauses. Files beyond the
 // limit are uploaded when they are closed.
 const streamingPutsMax = 16;
+// Programs set a file's time, mode and name right after they have closed it. For this long, that is part of the save.
+const saveMs = 60_000;
 
 export class Inode {
   readonly id: number;
@@ -72,6 +82,8 @@ export class Inode {
   nonAppenders = 0;
   /** Those of `nonAppenders` that can write. Unsaved changes are stored at the latest when the last one goes. */
   editors = 0;
+  /** Handles that can write, including those that append. */
+  writers = 0;
   /** `file` counts as current until this time. */
   freshUntilMs = 0;
   /**
@@ -97,6 +109,14 @@ export class Inode {
   #readsLatest = false;
   /** The result of the last append. It is later than `file` if the inode had to keep its version. */
   #appended: FileInfo | undefined;
+  /** Set until the file has more history than its first save. */
+  #creation: Creation | undefined;
+  /** The empty version that claimed the name of a new file, until the first save replaces it. */
+  #claim: FileInfo | undefined;
+  /** The version that this inode has stored last. */
+  #saved: { readonly versionId: string | undefined; readonly atMs: number } | undefined;
+  /** The draft that the cluster has said it would accept. */
+  #checkedDraft: Draft | undefined;
 
   constructor(context: InodeContext, { id, kind, path }: Pick<Inode, "id" | "kind" | "path">) {
     this.#context = context;
@@ -144,8 +164,46 @@ export class Inode {
     const { owner, mountedAtMs } = this.#context;
     const storedNs = nanoseconds(this.file?.modifiedAt.getTime() ?? mountedAtMs);
     const metadata = metadataOf(this.kind, this.attributes, { ...owner, mtimeNs: storedNs });
-    const ctimeNs = this.file ? storedNs : metadata.mtimeNs;
-    return { id: this.id, kind: this.kind, size: this.size, ctimeNs, links: this.isRemoved ? 0 : 1, ...metadata };
+    const changedNs = this.#entriesChangedNs;
+    const ctimeNs = changedNs ?? (this.file ? storedNs : metadata.mtimeNs);
+    const times = { ctimeNs, mtimeNs: changedNs ?? metadata.mtimeNs };
+    return { id: this.id, kind: this.kind, size: this.size, links: this.isRemoved ? 0 : 1, ...metadata, ...times };
+  }
+
+  /** When a directory's entries last changed, if that was after its marker was stored. */
+  get #entriesChangedNs(): bigint | undefined {
+    const atNs = this.kind === "directory" ? this.#context.directoryTimes.get(this.path) : undefined;
+    return atNs !== undefined && atNs > nanoseconds(this.file?.modifiedAt.getTime() ?? 0) ? atNs : undefined;
+  }
+
+  /** The edit that makes a directory's next marker keep the time that it shows now. */
+  unsavedTime(): Edits {
+    const mtimeNs = this.#entriesChangedNs;
+    return mtimeNs === undefined ? {} : editsOf("directory", { mtimeNs });
+  }
+
+  /**
+   * Whether `file` was written only to be renamed: it is the only version of a file that this mount has just created,
+   * either as `mkstemp` does and by the thread that renames it, or under a name such as `report.tmp` for `report`.
+   */
+  isTemporary(file: FileInfo, { pid, to }: { readonly pid: number; readonly to: string }): boolean {
+    if (!this.#creation || !this.#isJustSaved(file)) return false;
+    const isOwn = this.#creation.isExclusive && pid !== 0 && pid === this.#creation.pid;
+    return (
+      isOwn ||
+      splitPath(this.path)
+        .name.replace(/^\./, "")
+        .startsWith(`${splitPath(to).name}.`)
+    );
+  }
+
+  #isJustSaved({ versionId }: FileInfo): boolean {
+    const saved = this.#saved;
+    return saved !== undefined && saved.versionId === versionId && this.#context.clock.nowMs() < saved.atMs + saveMs;
+  }
+
+  #noteSaved({ versionId }: FileInfo): void {
+    this.#saved = { versionId, atMs: this.#context.clock.nowMs() };
   }
 
   /**
@@ -169,6 +227,9 @@ export class Inode {
   renamed(copy: FileInfo): void {
     // Each path counts its own versions.
     this.#appended = undefined;
+    this.#creation = undefined;
+    this.#claim = undefined;
+    this.#noteSaved(copy);
     if (copy.etag === this.file?.etag || !this.isPinned) {
       if (copy.etag !== this.file?.etag) this.closeReader();
       this.file = copy;
@@ -249,9 +310,28 @@ export class Inode {
   }
 
   /** Starts a new, empty file, which is not stored yet. */
-  create(edits: Edits): void {
+  create(edits: Edits, creation: Creation): void {
     this.#beginChange();
     this.#edits = edits;
+    this.#creation = creation;
+  }
+
+  /** Records that this mount has just stored the inode's first version. */
+  created(file: FileInfo, creation: Creation): void {
+    this.file = file;
+    this.#creation = creation;
+    if (this.kind === "file") this.#claim = file;
+    this.#noteSaved(file);
+  }
+
+  /** Purges the empty version of a new file, if that is what `stored` has replaced. */
+  async #dropClaim({ base, stored }: { base: FileInfo | undefined; stored: FileInfo }, call: Call): Promise<void> {
+    const claim = this.#claim;
+    this.#claim = undefined;
+    if (!base) return;
+    const isClaim = claim !== undefined && claim.versionId === base.versionId;
+    const isPurged = isClaim && (await this.#context.remote.purge(base, { ifVersion: stored.version }, call));
+    if (!isPurged) this.#creation = undefined;
   }
 
   async append(bytes: Uint8Array, call: Call): Promise<void> {
@@ -262,19 +342,53 @@ export class Inode {
     const edits = { mtime: undefined, ...this.withoutPrivileges() };
     if (Object.keys(edits).some((name) => name in (latest?.attributes ?? {})))
       latest = await remote.edit(this.path, edits, latest, call);
-    // Versions have gaps, so only a conditional append can tell that it continues the content that is open here.
-    while (this.nonAppenders > 0 && latest && latest.etag === this.file?.etag) {
-      const extending = remote.extend(this.path, { base: latest, content: () => bytes }, call);
-      const grown = await extending.catch(ignore("precondition_failed"));
-      if (grown) return this.#follow(grown, call);
-      latest = await remote.stat(this.path, call);
+    // Versions have gaps, so only a conditional append can tell that it continues the content that is open here. It
+    // also notices that the file is gone, which an unconditional one would create without its mode.
+    let grown: FileInfo | undefined;
+    while (!grown) {
+      const base = latest;
+      grown = await this.#appendTo(base, bytes, call).catch(ignore("precondition_failed"));
+      if (grown) {
+        await this.#dropClaim({ base, stored: grown }, call);
+        if (this.#isOpenContent(base)) return this.#follow(grown, call);
+      } else {
+        latest = await remote.stat(this.path, call);
+        if (latest && !this.#isOpenContent(latest)) grown = await this.#appendToLatest(bytes, call);
+      }
     }
-    this.#appended = await remote.append(this.path, bytes, call);
+    this.#appended = grown;
     if (this.nonAppenders > 0) return;
     if (this.isBehind) this.file = this.#appended;
     this.closeReader();
     this.#readsLatest = true;
     this.cachedEtag = undefined;
+  }
+
+  #isOpenContent(file: FileInfo | undefined): boolean {
+    return this.nonAppenders > 0 && file !== undefined && file.etag === this.file?.etag;
+  }
+
+  /** Appends to `base`, or creates the file again if there is none. @throws QuorumError `precondition_failed` */
+  #appendTo(base: FileInfo | undefined, bytes: Uint8Array, call: Call): Promise<FileInfo> {
+    const { remote } = this.#context;
+    const content = () => bytes;
+    if (base) return remote.extend(this.path, { base, content }, call);
+    return remote.put(this.path, { content, attributes: this.#lastingAttributes() }, call);
+  }
+
+  /** Appends without a condition, which always gets its turn among the appends of other machines. */
+  async #appendToLatest(bytes: Uint8Array, call: Call): Promise<FileInfo> {
+    const { remote } = this.#context;
+    const file = await remote.append(this.path, bytes, call);
+    const isRecreated = file.size === bytes.length && Object.keys(file.attributes).length === 0;
+    if (!isRecreated) return file;
+    return (await remote.edit(this.path, { ...this.#lastingAttributes(), mtime: undefined }, file, call)) ?? file;
+  }
+
+  /** What a log keeps when it is created again, after another machine has renamed or deleted it. */
+  #lastingAttributes(): Attributes {
+    const { mode, uid, gid, "content-type": type } = this.attributes;
+    return merged({}, { mode, uid, gid, "content-type": type, ...this.withoutPrivileges() });
   }
 
   /** Moves the open handles to `grown`, which continues their version. If it cannot be opened, they keep theirs. */
@@ -291,21 +405,23 @@ export class Inode {
   /** Changes attributes. They are stored at once, or together with the content if that has unsaved changes. */
   async edit(edits: Edits, call: Call): Promise<void> {
     const { remote } = this.#context;
-    const attributes = edited(this.attributes, edits);
+    // Throws ENOSPC if the attributes would be too large.
+    edited(this.attributes, edits);
     if (this.isDirty || this.isRemoved) {
       this.#edits = { ...this.#edits, ...edits };
       return;
     }
-    if (this.kind === "directory") return this.#editMarker(edits, attributes, call);
-    const file = await remote.edit(this.path, edits, this.file, call);
+    if (this.kind === "directory") return this.#editMarker({ ...this.unsavedTime(), ...edits }, call);
+    const amended = this.file && this.#isJustSaved(this.file) ? await remote.amend(this.file, edits, call) : undefined;
+    const file = amended ?? (await remote.edit(this.path, edits, this.file, call));
     if (!file) throw new SystemError("ESTALE");
     this.adopt(kindOfFile(file.attributes), file);
   }
 
-  async #editMarker(edits: Edits, attributes: Attributes, call: Call): Promise<void> {
-    const { remote } = this.#context;
+  async #editMarker(edits: Edits, call: Call): Promise<void> {
+    const { remote, directoryTimes } = this.#context;
     const path = directoryPrefix(this.path);
-    const marker = { content: () => new Uint8Array(0), attributes };
+    const marker = { content: () => new Uint8Array(0), attributes: edited(this.attributes, edits) };
     let file = this.file && (await remote.edit(path, edits, this.file, call));
     // Create the marker. If another machine has just done so, edit that one, which may in turn be gone again.
     while (!file) {
@@ -313,6 +429,7 @@ export class Inode {
       file ??= await remote.edit(path, edits, undefined, call);
     }
     this.file = file;
+    directoryTimes.forget(this.path);
   }
 
   /** The edits that clear setuid and setgid, as a change of a file's content or owner must. */
@@ -321,6 +438,15 @@ export class Inode {
     // Without the group's execute bit, setgid grants nothing.
     const privileges = mode & (setUid | (mode & 0o010 ? setGid : 0));
     return this.kind === "file" && privileges ? editsOf("file", { mode: mode & ~privileges }) : {};
+  }
+
+  /** Whether the cluster would accept the unsaved changes. It is asked once for each version. */
+  async isStorable(call: Call): Promise<boolean> {
+    const draft = this.#draft;
+    if (draft !== this.#checkedDraft && !(await this.#context.remote.wouldAccept(this.path, this.file, call)))
+      return false;
+    this.#checkedDraft = draft;
+    return true;
   }
 
   /**
@@ -339,8 +465,10 @@ export class Inode {
       const stored = await this.#put(draft, small, call).catch(ignore("precondition_failed"));
       if (stored) return this.#afterStore(stored, small, call);
       const current = await remote.stat(this.path, call);
-      // A change of attributes is not a conflict, and neither is an empty file that another machine has created first.
-      const isUnchanged = this.file ? current?.etag === this.file.etag : !current?.size;
+      // A change of attributes is not a conflict. Nor is an empty file that another machine has created first, unless
+      // this one was created with O_EXCL.
+      const isFree = this.#creation?.isExclusive ? !current : !current?.size;
+      const isUnchanged = this.file ? current?.etag === this.file.etag : isFree;
       if (!isUnchanged) break;
       this.file = current;
     }
@@ -361,7 +489,8 @@ export class Inode {
     // A large file that has only grown is appended to, so that it need not be sent again.
     if (base && base.size >= chunkBytesMax && draft.size > base.size && draft.isUnchangedUpTo(base.size)) {
       const grown = await remote.extend(path, { base, content: contentFrom(base.size) }, call);
-      const file = await remote.edit(path, this.#edits, grown, call);
+      const file =
+        (await remote.amend(grown, this.#edits, call)) ?? (await remote.edit(path, this.#edits, grown, call));
       // Another machine may have replaced or deleted the file since the append. Then keep the version that we wrote.
       return file?.etag === grown.etag ? file : grown;
     }
@@ -374,6 +503,8 @@ export class Inode {
   }
 
   async #afterStore(file: FileInfo, small: Uint8Array | undefined, call: Call): Promise<void> {
+    const base = this.file;
+    this.#noteSaved(file);
     this.discard();
     this.closeReader();
     this.file = file;
@@ -382,6 +513,7 @@ export class Inode {
     if (small)
       this.#reader = { read: async ({ offset, length }) => small.subarray(offset, offset + length), close: noop };
     else await this.retainContent(call);
+    await this.#dropClaim({ base, stored: file }, call);
   }
 
   /** Moves the unsaved content to a local file, and logs where that is. */
@@ -443,6 +575,11 @@ export class Inode {
 /** The prefix of all paths in a directory, which is also the path of the directory's marker. */
 export function directoryPrefix(path: string): string {
   return path === "" ? "" : `${path}/`;
+}
+
+/** Whether a path is that of the directory, or lies below it. */
+export function isWithin(path: string, directory: string): boolean {
+  return path === directory || path.startsWith(directoryPrefix(directory));
 }
 
 export function splitPath(path: string): { readonly directory: string; readonly name: string } {

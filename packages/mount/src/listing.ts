@@ -2,7 +2,7 @@
 import type { FileInfo } from "@quorumfs/client";
 import { comparePaths } from "@quorumfs/core";
 import type { InodeTable } from "./inode-table.js";
-import { directoryPrefix, type InodeContext, splitPath } from "./inode.js";
+import { directoryPrefix, type Inode, type InodeContext, splitPath } from "./inode.js";
 import { type Kind, kindOfFile } from "./metadata.js";
 import type { Call, Listed } from "./remote.js";
 
@@ -19,20 +19,20 @@ const pageEntries = 1000;
 export class Listing {
   readonly #context: InodeContext;
   readonly #inodes: InodeTable;
-  readonly #directory: string;
+  readonly #directory: Inode;
   #entries: DirectoryEntry[] = [];
   /** The position of `entries[0]` in the directory. Infinity before the first read. */
   #start = Infinity;
-  /** The last path that was fetched; undefined at the end. */
+  /** The last path that was fetched, relative to the directory, which may be renamed; undefined at the end. */
   #after: string | undefined;
-  /** New files that were not stored yet when the pass began, in order. */
+  /** The names of new files that were not stored yet when the pass began, in order. */
   #unsaved: string[] = [];
   /**
    * Names of listed files that may hide a directory still to come: `a` sorts before `a.txt`, which sorts before `a/`.
    */
   #fileNames: string[] = [];
 
-  constructor(context: InodeContext, inodes: InodeTable, directory: string) {
+  constructor(context: InodeContext, inodes: InodeTable, directory: Inode) {
     this.#context = context;
     this.#inodes = inodes;
     this.#directory = directory;
@@ -52,21 +52,21 @@ export class Listing {
   async #rewind(call: Call): Promise<void> {
     this.#start = Infinity;
     this.#fileNames = [];
-    this.#unsaved = unsavedIn(this.#context, this.#directory).sort(comparePaths);
+    this.#unsaved = unsavedIn(this.#context, this.#directory.path).sort(comparePaths);
     const dots = [".", ".."].map((name) => ({ name, kind: "directory" }) as const);
     this.#entries = [...dots, ...(await this.#fetch("", call))];
     this.#start = 0;
   }
 
   async #fetch(after: string, call: Call): Promise<DirectoryEntry[]> {
-    const prefix = directoryPrefix(this.#directory);
+    const prefix = directoryPrefix(this.#directory.path);
     const { epoch } = this.#inodes;
-    const page = await this.#context.remote.list(prefix, { after, count: pageEntries }, call);
-    const last = page.length < pageEntries ? undefined : page.at(-1)?.path;
+    const page = await this.#context.remote.list(prefix, { after: after && prefix + after, count: pageEntries }, call);
+    const last = page.length < pageEntries ? undefined : page.at(-1)?.path.slice(prefix.length);
     this.#after = last;
-    const unsavedInPage = this.#unsaved.filter((path) => last === undefined || comparePaths(path, last) <= 0);
+    const unsavedInPage = this.#unsaved.filter((name) => last === undefined || comparePaths(name, last) <= 0);
     this.#unsaved = this.#unsaved.slice(unsavedInPage.length);
-    const listed: Listed[] = [...page, ...unsavedInPage.map((path) => ({ path }))].sort((a, b) =>
+    const listed: Listed[] = [...page, ...unsavedInPage.map((name) => ({ path: prefix + name }))].sort((a, b) =>
       comparePaths(a.path, b.path),
     );
     return listed.flatMap(({ path, file }): DirectoryEntry[] => {
@@ -81,10 +81,17 @@ export class Listing {
   }
 }
 
-/** The paths of the files in a directory that have unsaved changes. */
-export function unsavedIn({ dirty }: InodeContext, directory: string): string[] {
+export async function isEmptyDirectory(context: InodeContext, directory: string, call: Call): Promise<boolean> {
+  const prefix = directoryPrefix(directory);
+  // One entry may be the directory's own marker, so it takes two to tell whether there is anything else.
+  const entries = await context.remote.list(prefix, { count: 2 }, call);
+  return entries.every(({ path }) => path === prefix) && unsavedIn(context, directory).length === 0;
+}
+
+/** The names of the files in a directory that have unsaved changes. */
+function unsavedIn({ dirty }: InodeContext, directory: string): string[] {
   return [...dirty].flatMap(({ path, isRemoved }) =>
-    !isRemoved && splitPath(path).directory === directory ? path : [],
+    !isRemoved && splitPath(path).directory === directory ? splitPath(path).name : [],
   );
 }
 

@@ -1,17 +1,16 @@
 /**
  * Modes, owners, times and extended attributes, stored as attributes of the file. `mode` (octal: `100644`) and `mtime`
- * (seconds since 1970) are written as `quorumfs put --preserve` and rclone write them. Values in other formats are
- * ignored.
+ * (seconds since 1970) are written as `quorumfs put --preserve` and rclone write them. s3fs's decimal modes are
+ * read too, and values in other formats are ignored.
  */
-import { checkAttributes } from "@quorumfs/core";
+import { checkAttributes, fileTypeBits, parsePosixMode } from "@quorumfs/core";
 import { SystemError } from "./errno.js";
 
 export type Attributes = Readonly<Record<string, string>>;
 /** Changes to attributes; `undefined` removes one. */
 export type Edits = Readonly<Record<string, string | undefined>>;
 
-export const typeBits = { file: 0o100000, directory: 0o040000, symlink: 0o120000 } as const;
-export type Kind = keyof typeof typeBits;
+export type Kind = keyof typeof fileTypeBits;
 
 export const setUid = 0o4000;
 export const setGid = 0o2000;
@@ -34,15 +33,15 @@ export function nanoseconds(ms: number): bigint {
   return BigInt(Math.floor(ms)) * 1_000_000n;
 }
 
-export function kindOfFile({ mode = "" }: Attributes): Kind {
-  return /^12[0-7]{4}$/.test(mode) ? "symlink" : "file";
+export function kindOfFile({ mode }: Attributes): Kind {
+  return parsePosixMode(mode, "symlink") === undefined ? "file" : "symlink";
 }
 
 export function metadataOf(kind: Kind, attributes: Attributes, defaults: Omit<Metadata, "mode">): Metadata {
-  const { mode = "", uid = "", gid = "", mtime = "" } = attributes;
+  const { mode, uid = "", gid = "", mtime = "" } = attributes;
   const [, sign, seconds, fraction = ""] = /^(-?)(\d{1,18})(?:\.(\d+))?$/.exec(mtime) ?? [];
   return {
-    mode: /^(10|12|4)[0-7]{4}$/.test(mode) ? parseInt(mode, 8) & 0o7777 : defaultModes[kind],
+    mode: parsePosixMode(mode, kind) ?? defaultModes[kind],
     uid: idOf(uid) ?? defaults.uid,
     gid: idOf(gid) ?? defaults.gid,
     mtimeNs: seconds ? BigInt(`${sign}${seconds}${fraction.padEnd(9, "0").slice(0, 9)}`) : defaults.mtimeNs,
@@ -55,7 +54,7 @@ function idOf(text: string): number | undefined {
 
 export function editsOf(kind: Kind, { mode, uid, gid, mtimeNs }: Partial<Metadata>): Edits {
   return {
-    ...(mode !== undefined && { mode: (typeBits[kind] | (mode & 0o7777)).toString(8) }),
+    ...(mode !== undefined && { mode: (fileTypeBits[kind] | (mode & 0o7777)).toString(8) }),
     ...(uid !== undefined && { uid: String(uid) }),
     ...(gid !== undefined && { gid: String(gid) }),
     ...(mtimeNs !== undefined && { mtime: secondsText(mtimeNs) }),

@@ -2,24 +2,25 @@
 import { checkPrefix, invalidArgument, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { Device } from "./adapters/device.js";
-import { type AttachOptions, MountPoint } from "./adapters/mount-point.js";
+import type { MountPoint } from "./adapters/mount-point.js";
+import { processesOf } from "./adapters/proc.js";
 import { scratchDirectory } from "./adapters/scratch-directory.js";
 import { wallDate } from "./adapters/wall-date.js";
 import { Session, type SessionOptions } from "./fuse/session.js";
 
-export interface MountOptions
-  extends
-    AttachOptions,
-    Pick<SessionOptions, "cluster" | "bucket" | "timeoutMs" | "scratchBytesMax" | "localLocks" | "clock" | "log"> {
+export interface MountOptions extends Pick<
+  SessionOptions,
+  "cluster" | "bucket" | "timeoutMs" | "scratchBytesMax" | "localLocks" | "clock" | "log"
+> {
   /** The directory of the bucket to show, with or without a slash at its end; empty for all of it. */
   readonly prefix: string;
-  readonly directory: string;
-  /** Shows the versions that were current at this time, in ms since 1970, and refuses changes. */
+  readonly point: MountPoint;
+  /** Has this process or another one attach the mount point; read-only if there is `asOfMs`. */
+  readonly attach: () => Promise<void>;
+  /** Shows the versions that were current at this time, in ms since 1970. */
   readonly asOfMs?: number | undefined;
   /** Holds unsaved changes, and changes that could not be stored. */
   readonly stateDirectory: string;
-  /** Where the client caches chunks, if it does. */
-  readonly cacheDirectory?: string | undefined;
 }
 
 export interface Mount {
@@ -35,18 +36,13 @@ export interface Mount {
  * @throws QuorumError `not_found`, `invalid_argument`, `permission_denied`, or why the bucket cannot be listed
  */
 export async function startMount(options: MountOptions): Promise<Mount> {
-  const { log, stateDirectory, cacheDirectory } = options;
+  const { log, stateDirectory, point } = options;
   const prefix = checkPrefix(options.prefix.replace(/[^/]$/, "$&/"));
-  const point = await MountPoint.prepare(options.directory);
-  for (const directory of [stateDirectory, cacheDirectory]) {
-    if (directory !== undefined && point.contains(directory))
-      throw invalidArgument(`${directory} must not be inside the mount`);
-  }
   const asOf = options.asOfMs === undefined ? undefined : wallDate(options.asOfMs);
   await checkBucket({ ...options, prefix });
   const scratch = scratchDirectory(stateDirectory);
-  const readOnly = options.readOnly || asOf !== undefined;
-  const device = new Device(await point.attach({ ...options, readOnly }), log);
+  await options.attach();
+  const device = new Device(point.fd, log);
   const session = new Session({
     ...options,
     prefix,
@@ -55,11 +51,11 @@ export async function startMount(options: MountOptions): Promise<Mount> {
     channel: device,
     owner: point.user,
     random: systemRandom(),
-    isOpenIn: (pid, path) => point.isOpenIn(pid, path),
+    processes: processesOf(point.path),
+    onInitialized: () => void point.widenReadAhead(),
   });
   let isMounted = true;
   const unmounted = device.serve((request) => session.receive(request)).then(() => void (isMounted = false));
-  await point.widenReadAhead();
   const close = async (): Promise<void> => {
     if (isMounted) {
       await point

@@ -5,6 +5,7 @@ import { EarlyOpens } from "./early-opens.js";
 import { errnoOf, SystemError } from "./errno.js";
 import type { InodeTable, KernelCache } from "./inode-table.js";
 import type { Inode, InodeContext } from "./inode.js";
+import { LocalLocks } from "./local-locks.js";
 import { kindOfFile, type Owner } from "./metadata.js";
 import type { Call } from "./remote.js";
 
@@ -22,10 +23,22 @@ export interface OpenMode {
 
 export interface OpenFile extends OpenMode {
   readonly inode: Inode;
+  /** The thread that opened the file. */
+  readonly opener: number;
   /** Whether the kernel's cached content of the file is still valid. */
   readonly keepsCache: boolean;
   /** Whether reads and writes bypass the kernel's page cache. */
   readonly isDirect: boolean;
+}
+
+/** The programs that use the mount, by the id of any of their threads. */
+export interface Processes {
+  nameOf(pid: number): string;
+  /**
+   * Whether the process that is closing a descriptor of the file has another one for writing. If it has inherited the
+   * descriptor, those of the opener and of its parent count too. False in doubt.
+   */
+  staysOpen(file: OpenFile, closer: number): boolean;
 }
 
 export interface OpenFilesOptions {
@@ -34,8 +47,7 @@ export interface OpenFilesOptions {
    * waiting for its close.
    */
   readonly scratchBytesMax: number;
-  /** Whether a process still has a descriptor of the file at this path. */
-  readonly isOpenIn: (pid: number, path: string) => boolean;
+  readonly processes: Processes;
   readonly kernel: KernelCache;
 }
 
@@ -47,6 +59,7 @@ const stalledMs = 10_000;
 
 export class OpenFiles {
   readonly earlyOpens: EarlyOpens;
+  readonly locks = new LocalLocks();
   readonly #context: InodeContext;
   readonly #inodes: InodeTable;
   readonly #options: OpenFilesOptions;
@@ -77,7 +90,7 @@ export class OpenFiles {
       // Filling the page cache saves a READ. It cannot block, since the inode has never been open for reading.
       const content = mode.reads && !mode.appends && !inode.usesPageCache ? await inode.inlineContent() : undefined;
       if (content) this.#options.kernel.storePages(inode.id, content);
-      return this.attach(inode, mode);
+      return this.attach(inode, mode, caller);
     });
   }
 
@@ -111,7 +124,7 @@ export class OpenFiles {
   }
 
   /** Opens an inode that is known to be current. */
-  attach(inode: Inode, mode: OpenMode): OpenFile {
+  attach(inode: Inode, mode: OpenMode, { pid }: Caller): OpenFile {
     const etag = inode.file?.etag;
     const keepsCache = inode.cachedEtag === etag;
     inode.cachedEtag = etag;
@@ -121,11 +134,12 @@ export class OpenFiles {
     if (pinsVersion(mode)) inode.pins += 1;
     if (!mode.appends) inode.nonAppenders += 1;
     if (mode.writes && !mode.appends) inode.editors += 1;
+    if (mode.writes) inode.writers += 1;
     // Appends bypass the page cache, because the kernel does not know at which offset they will land. So do writes to a
     // file that nobody reads, where the cache would only cost a copy.
     const isDirect = mode.appends === true || (!mode.reads && !inode.usesPageCache);
     if (!isDirect) inode.usesPageCache = true;
-    return { ...mode, inode, keepsCache, isDirect };
+    return { ...mode, inode, opener: pid, keepsCache, isDirect };
   }
 
   /** @param offset undefined to append */
@@ -181,11 +195,23 @@ export class OpenFiles {
   }
 
   /** Called for each `close` of a descriptor, of which one open file can have many. */
-  async flush({ inode, writes }: OpenFile, caller: Caller): Promise<void> {
+  async flush(file: OpenFile, caller: Caller): Promise<void> {
+    const { inode, writes } = file;
     if (!writes || !(inode.isDirty || inode.hasConflict)) return;
-    // A shell's `> file` closes a duplicate descriptor before it writes. Other machines should not see that empty file.
-    if (inode.size === 0 && !inode.hasConflict && this.#options.isOpenIn(caller.pid, inode.path)) return;
-    await this.sync(inode, caller);
+    if (!(await this.#mayAwaitLastClose(file, caller))) await this.sync(inode, caller);
+  }
+
+  /**
+   * In `(a; b) > file`, the shell closes a duplicate before anything is written, and each command closes the descriptor
+   * that it has inherited. The file is complete only at the last close, which FUSE does not mark.
+   */
+  async #mayAwaitLastClose(file: OpenFile, caller: Caller): Promise<boolean> {
+    const { inode } = file;
+    // With several opens, the remaining descriptor may belong to another one, and this close may be the last of its own.
+    if (inode.hasConflict || inode.isRemoved || (inode.writers > 1 && inode.size > 0)) return false;
+    if (!this.#options.processes.staysOpen(file, caller.pid)) return false;
+    // A command checks its close and the shell does not, so a refusal must come now.
+    return inode.size === 0 || inode.isStorable(caller);
   }
 
   /** Stores the unsaved changes. If the call is interrupted, the store goes on. */
@@ -226,12 +252,33 @@ export class OpenFiles {
     if (pinsVersion(file)) inode.pins -= 1;
     if (!file.appends) inode.nonAppenders -= 1;
     if (file.writes && !file.appends) inode.editors -= 1;
+    if (file.writes) inode.writers -= 1;
     if (inode.editors > 0) return;
     await inode.exclusive(neverInterrupted, async () => {
       if (inode.editors > 0) return;
       await this.#storeOrKeep(inode);
       if (inode.handles === 0) inode.closeReader();
     });
+  }
+
+  /**
+   * Runs `act`, which deletes or overwrites `path`, and detaches the old inode. Programs that have the file open can
+   * still read it.
+   */
+  async replace<Result>(path: string, call: Call, act: (inode?: Inode) => Promise<Result>): Promise<Result> {
+    const inode = this.#inodes.at(path);
+    const replace = async (): Promise<Result> => {
+      await inode?.retainContent(call);
+      const result = await act(inode);
+      this.#inodes.noteChange(path);
+      this.locks.onMove({ from: path });
+      if (inode) {
+        inode.isRemoved = true;
+        this.#inodes.detach(inode);
+      }
+      return result;
+    };
+    return inode ? inode.exclusive(call, replace) : replace();
   }
 
   /** Stores the unsaved changes, or else keeps them locally. */

@@ -3,7 +3,7 @@
  * until their signal aborts.
  */
 import type { FileHandle, FileInfo, QuorumFs } from "@quorumfs/client";
-import { backOffMs, type Clock, pause, QuorumError, type Random } from "@quorumfs/core";
+import { backOffMs, type Clock, pathBytesMax, pause, QuorumError, type Random } from "@quorumfs/core";
 import { ignore, SystemError } from "./errno.js";
 import { type Attributes, edited, type Edits, editsOf, kindOfFile, nanoseconds } from "./metadata.js";
 
@@ -42,10 +42,13 @@ const backOff = { firstMs: 50, longestMs: 1000 } as const;
 const appendTimeoutMs = 60 * 60_000;
 // Give up after this many unknown outcomes that were not timeouts: the cluster is answering, and still cannot tell.
 const quickUnknownsMax = 3;
+const walkPageEntries = 1000;
 
 export class Remote {
   readonly #options: RemoteOptions;
   readonly #cluster: QuorumFs;
+  /** False once the key has been refused a purge. */
+  #mayPurge = true;
 
   constructor(options: RemoteOptions) {
     this.#options = options;
@@ -55,6 +58,10 @@ export class Remote {
   /** `bucket/path`. The root of a bucket keeps its metadata in the file `/`, as with s3fs. */
   nameOf(path: string): string {
     return `${this.#options.bucket}/${this.#options.prefix + path || "/"}`;
+  }
+
+  fitsPathLimit(path: string): boolean {
+    return Buffer.byteLength(this.#options.prefix + path) <= pathBytesMax;
   }
 
   async stat(path: string, call: Call): Promise<FileInfo | undefined> {
@@ -89,9 +96,17 @@ export class Remote {
   }
 
   /** Lists up to `count` entries after `after` whose paths begin with `start`. Fewer mean that there are no more. */
-  list(start: string, page: { readonly after?: string; readonly count: number }, call: Call): Promise<Listed[]> {
+  list(
+    start: string,
+    page: { readonly after?: string; readonly count: number; readonly delimiter?: string },
+    call: Call,
+  ): Promise<Listed[]> {
     const { prefix } = this.#options;
-    const range = { prefix: prefix + start, after: page.after ? prefix + page.after : "", delimiter: "/" };
+    const range = {
+      prefix: prefix + start,
+      after: page.after ? prefix + page.after : "",
+      delimiter: page.delimiter ?? "/",
+    };
     return this.#retry(call, async (attemptOptions) => {
       const listed: Listed[] = [];
       for await (const { path, ...rest } of this.#entries({ ...range, ...attemptOptions }, page.count)) {
@@ -99,6 +114,16 @@ export class Remote {
       }
       return listed;
     });
+  }
+
+  /** All files and markers whose paths begin with `start`, in order. */
+  async *walk(start: string, call: Call): AsyncGenerator<Required<Listed>> {
+    for (let after: string | undefined = ""; after !== undefined;) {
+      const page = await this.list(start, { after, count: walkPageEntries, delimiter: "" }, call);
+      call.onProgress();
+      for (const { path, file } of page) if (file) yield { path, file };
+      after = page[walkPageEntries - 1]?.path;
+    }
   }
 
   async *#entries(
@@ -150,6 +175,17 @@ export class Remote {
     return (await putting).file;
   }
 
+  /**
+   * Whether the key's rights, the quota and the current version would let a put replace `base` now. It finds out with a
+   * put whose condition cannot hold.
+   */
+  async wouldAccept(path: string, base: FileInfo | undefined, call: Call): Promise<boolean> {
+    const refusal: unknown = await this.#retry(call, (attemptOptions) =>
+      this.#cluster.put(this.nameOf(path), "", { ...attemptOptions, ifMatch: "f".repeat(64) }),
+    ).catch((thrown: unknown) => thrown);
+    return refusal instanceof QuorumError && refusal.details.currentVersion === (base?.version ?? 0);
+  }
+
   /** Appends to `base`. @throws QuorumError `precondition_failed` */
   async extend(path: string, { base, content }: { base: FileInfo; content: Content }, call: Call): Promise<FileInfo> {
     const options = { ifVersion: base.version, onProgress: call.onProgress, timeoutMs: appendTimeoutMs };
@@ -176,7 +212,9 @@ export class Remote {
   async edit(path: string, edits: Edits, known: FileInfo | undefined, call: Call): Promise<FileInfo | undefined> {
     for (let file = known ?? (await this.stat(path, call)); file; file = await this.stat(path, call)) {
       // The mode includes the file type. If a link has become a file meanwhile, or the reverse, do not change it back.
-      if (edits.mode !== undefined && kindOfFile({ mode: edits.mode }) !== kindOfFile(file.attributes)) break;
+      const isMarker = file.path.endsWith("/");
+      if (!isMarker && edits.mode !== undefined && kindOfFile({ mode: edits.mode }) !== kindOfFile(file.attributes))
+        break;
       // After a conflict or an unknown outcome, the loop reads the file again and applies the edits to that version.
       const [attributes, ifVersion] = [edited(withMtime(file), edits), file.version];
       const result = await this.#retry(call, (attemptOptions) =>
@@ -190,8 +228,43 @@ export class Remote {
     return undefined;
   }
 
-  async copy(source: FileInfo, to: string, { ifAbsent }: { ifAbsent: boolean }, call: Call): Promise<FileInfo> {
-    const options = { ifAbsent, attributes: withMtime(source), onProgress: call.onProgress };
+  /** Edits the current version of a versioned file in place. @returns undefined if that has not worked */
+  async amend(file: FileInfo, edits: Edits, call: Call): Promise<FileInfo | undefined> {
+    const { name, versionId, version: ifVersion, lock } = file;
+    if (!isNumbered(versionId) || lock) return undefined;
+    const attributes = edited(withMtime(file), edits);
+    const amending = this.#retry(call, (attemptOptions) =>
+      this.#cluster.setAttributes(name, attributes, { ...attemptOptions, versionId, ifVersion }),
+    );
+    return (await amending.catch(() => undefined))?.file;
+  }
+
+  /**
+   * Removes a version that was only a step of a save from a versioned bucket. Never fails, since that only saves room.
+   *
+   * @returns whether the version is known to be gone
+   */
+  async purge({ name, versionId, lock }: FileInfo, condition: { ifVersion: number }, call: Call): Promise<boolean> {
+    if (!isNumbered(versionId) || lock || !this.#mayPurge) return false;
+    try {
+      await this.#mutate(call, (attemptOptions) =>
+        this.#cluster.delete(name, { ...attemptOptions, ...condition, versionId }),
+      );
+      return true;
+    } catch (thrown) {
+      const { code, details } = QuorumError.from(thrown);
+      if (code === "permission_denied" && !details.locked) this.#mayPurge = false;
+      return false;
+    }
+  }
+
+  async copy(
+    source: FileInfo,
+    to: string,
+    { ifAbsent, edits = {} }: { ifAbsent: boolean; edits?: Edits },
+    call: Call,
+  ): Promise<FileInfo> {
+    const options = { ifAbsent, attributes: edited(withMtime(source), edits), onProgress: call.onProgress };
     const copying = this.#mutate(call, (attemptOptions) =>
       this.#cluster.copy(source.name, this.nameOf(to), { ...options, ...attemptOptions }),
     );
@@ -253,6 +326,11 @@ interface AttemptOptions {
 interface Repeat {
   readonly requestId?: string;
   readonly mayHaveRun?: boolean;
+}
+
+/** Whether the version was written while versioning was on. */
+function isNumbered(versionId: string | undefined): versionId is string {
+  return versionId !== undefined && versionId !== "null";
 }
 
 function isTemporary(thrown: unknown): boolean {

@@ -1,4 +1,6 @@
 /** The bytes that go to the kernel. Offsets and sizes are those of `linux/fuse.h`. */
+import { PassThrough } from "node:stream";
+import { setImmediate } from "node:timers/promises";
 import { describe, expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
 import { VirtualClock } from "../../client/test/fakes/virtual-clock.js";
@@ -7,11 +9,14 @@ import { Session } from "../src/fuse/session.js";
 
 const file = { version: 1, size: 5, modifiedAt: new Date(0), attributes: { mode: "100640", mtime: "12.5" } };
 
-function start({ localLocks = false } = {}) {
+function start() {
   const clock = new VirtualClock();
   const waiting = new Map();
+  const feed = new PassThrough({ objectMode: true });
+  const expiredNames = [];
   const session = new Session({
     cluster: {
+      watch: () => ({ batches: () => feed }),
       stat: (name, { signal }) =>
         new Promise((resolve, reject) => {
           if (name === "files/f") resolve({ file });
@@ -19,19 +24,18 @@ function start({ localLocks = false } = {}) {
         }),
     },
     channel: {
+      sendInBackground: (_queue, parts) => expiredNames.push(String(parts.at(-1))),
       send(parts) {
         const reply = Buffer.concat(parts);
         expect(reply.readUInt32LE(0)).toBe(reply.length);
-        waiting.get(reply.readBigUInt64LE(8))({ error: -reply.readInt32LE(4) || 0, body: reply.subarray(16) });
+        waiting.get(reply.readBigUInt64LE(8))?.({ error: -reply.readInt32LE(4) || 0, body: reply.subarray(16) });
       },
     },
     bucket: "files",
     prefix: "",
-    asOf: new Date(0),
     owner: { uid: 7, gid: 8 },
     log: silentLog,
     clock,
-    localLocks,
   });
   const send = (opcode, body, inode = 1n) =>
     new Promise((resolve) => {
@@ -39,16 +43,29 @@ function start({ localLocks = false } = {}) {
       waiting.set(unique, resolve);
       session.receive(Buffer.concat([struct(40 + body.length, opcode, unique, inode, 7, 8, 9, 0), Buffer.from(body)]));
     });
-  return { clock, send };
+  const report = (changes) => {
+    feed.write({ changes, caughtUp: true });
+    return setImmediate();
+  };
+  return { clock, send, report, expiredNames };
 }
 
 describe("a FUSE session", () => {
+  test("INIT asks the kernel for lock requests", async () => {
+    const { body } = await start().send(opcodes.init, struct(7, 40, 131_072, -1));
+    expect([body.length, body.readUInt32LE(0), body.readUInt32LE(12) & 0x402]).toEqual([64, 7, 0x402]);
+  });
+
   test.each([
-    [false, 0x402],
-    [true, 0],
-  ])("INIT asks the kernel for lock requests unless locks are local (localLocks: %s)", async (localLocks, flags) => {
-    const { body } = await start({ localLocks }).send(opcodes.init, struct(7, 40, 131_072, -1));
-    expect([body.length, body.readUInt32LE(0), body.readUInt32LE(12) & 0x402]).toEqual([64, 7, flags]);
+    [37, 1, []],
+    [38, 60, ["f\0"]],
+  ])("a kernel with protocol 7.%i caches names for %i s, and is told to expire %j", async (minor, seconds, names) => {
+    const { send, report, expiredNames } = start();
+    await send(opcodes.init, struct(7, minor, 131_072, -1));
+    await report([]);
+    const { body } = await send(opcodes.lookup, "f\0");
+    await report([{ ...file, path: "f", version: 2 }]);
+    expect([body.readUInt32LE(16), expiredNames]).toEqual([seconds, names]);
   });
 
   test("a lookup returns the file's attributes, and the inode is gone once it is forgotten", async () => {

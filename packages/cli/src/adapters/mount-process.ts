@@ -1,16 +1,24 @@
-/** Starts a mount's process as a helper of mount(8), or as a daemon. */
+/**
+ * Starts a mount's process as a helper of mount(8), or as a daemon.
+ *
+ * While an automounter waits for its helper, the kernel blocks every other process group that touches the directory.
+ * The daemon has a group of its own, so its parent checks the directory, and attaches it when the daemon asks.
+ */
 import { spawn } from "node:child_process";
 import { closeSync, fstatSync, mkdirSync, openSync, readSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, join } from "node:path";
 import { QuorumError } from "@quorumfs/core";
+import type { MountPoint } from "@quorumfs/mount";
 import { localError } from "@quorumfs/platform";
 import type { Environment } from "../settings.js";
 import type { Terminal } from "../terminal.js";
 import { Reported } from "../transfer/for-each-file.js";
 
-// Set for the background process, which gets the same arguments as its parent.
+// The mount point. Set for the background process, which gets the same arguments as its parent.
 const daemonVariable = "_QUORUMFS_DAEMON";
+// Where the daemon finds its descriptor of `/dev/fuse`.
+const deviceFd = 4;
 const reportBytesMax = 4096;
 
 /** Translates the arguments if the command was run through a link named `mount.quorumfs`. */
@@ -26,31 +34,39 @@ export function timeText(wallMs: number): string {
   return new Date(wallMs).toISOString();
 }
 
+interface DaemonOptions {
+  readonly point: MountPoint;
+  readonly attach: () => Promise<void>;
+  readonly stateDirectory: string;
+  readonly terminal: Terminal;
+}
+
 /**
  * Runs this command again in the background, and waits until it has mounted.
  *
- * @returns false if this process is already the daemon
  * @throws Reported if the daemon exits before it has mounted
  */
-export async function startDaemon(stateDirectory: string, terminal: Terminal): Promise<boolean> {
-  if (process.env[daemonVariable]) return false;
+export async function startDaemon({ point, attach, stateDirectory, terminal }: DaemonOptions): Promise<void> {
   const log = openLog(stateDirectory);
   // If the daemon fails, what it has appended to the log from this offset on is its error message.
   const { size } = fstatSync(log);
   const [, script = "", ...args] = process.argv;
   const child = spawn(process.execPath, [...process.execArgv, realpathSync(script), ...commandArguments(args)], {
     detached: true,
-    stdio: ["ignore", log, log, "ipc"],
-    env: { ...process.env, [daemonVariable]: "1" },
+    stdio: ["ignore", log, log, "ipc", point.fd],
+    env: { ...process.env, [daemonVariable]: point.path },
   });
   try {
     // Undefined once the daemon says that it has mounted; see `announceReady`.
     const exitCode = await new Promise<number | undefined>((resolve, reject) => {
-      child.on("message", () => resolve(undefined));
+      child.on("message", (message) => {
+        if (message === "attach") attach().then(() => child.send("attached"), reject);
+        else resolve(undefined);
+      });
       child.on("exit", (code) => resolve(code || 1));
       child.on("error", reject);
     });
-    if (exitCode === undefined) return true;
+    if (exitCode === undefined) return;
     const report = Buffer.alloc(reportBytesMax);
     const text = report.toString("utf8", 0, readSync(log, report, 0, report.length, size));
     terminal.writeError(text.trimEnd());
@@ -67,6 +83,21 @@ function openLog(directory: string): number {
   } catch (error) {
     throw localError(`cannot write the log in ${directory}`, error);
   }
+}
+
+/** In the daemon, the mount point that its parent has prepared. */
+export function inheritedMountPoint(): Pick<MountPoint, "path" | "fd"> | undefined {
+  const path = process.env[daemonVariable];
+  return path ? { path, fd: deviceFd } : undefined;
+}
+
+/** @throws QuorumError `cancelled` if the parent ends instead, as it does when it cannot mount */
+export function attachByParent(): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const fail = (): void => reject(new QuorumError({ code: "cancelled", message: "the directory was not mounted" }));
+    process.once("message", () => resolve()).once("disconnect", fail);
+    process.send?.("attach", (error: Error | null) => error && fail());
+  });
 }
 
 /** Tells the waiting parent, if there is one, that the directory is mounted. */

@@ -1,6 +1,13 @@
 import { resolve } from "node:path";
 import { invalidArgument, type Log, noop, parseBytes } from "@quorumfs/core";
-import { announceReady, defaultStateDirectory, startDaemon, timeText } from "../adapters/mount-process.js";
+import {
+  announceReady,
+  attachByParent,
+  defaultStateDirectory,
+  inheritedMountPoint,
+  startDaemon,
+  timeText,
+} from "../adapters/mount-process.js";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
 import { parseMoment } from "../options/moment.js";
@@ -57,27 +64,29 @@ export const mount = command({
     const bytesMax = parseBytes(values["cache-size"] ?? "10GiB");
     const stateDirectory = resolve(values["state-dir"] ?? defaultStateDirectory(context.environment));
     if (values["dry-run"]) return;
-    // The parent ends here once the daemon has mounted. The daemon runs the same command, and continues below.
-    if (values.daemon && (await startDaemon(stateDirectory, terminal))) return;
 
-    const { startMount } = await import("@quorumfs/mount");
+    const { MountPoint, startMount } = await import("@quorumfs/mount");
+    const inherited = inheritedMountPoint();
+    const ownDirectories = [stateDirectory, cacheDirectory ?? []].flat();
+    const point = inherited ? new MountPoint(inherited) : await MountPoint.prepare(directory, ownDirectories);
+    const readOnly = values["read-only"] || asOfMs !== undefined;
+    const attach = () => point.attach({ source, readOnly, allowOther: values["allow-other"], noExec: values.noexec });
+    // The parent ends here once the daemon has mounted. The daemon runs the same command, and continues below.
+    if (values.daemon && !inherited) return startDaemon({ point, attach, stateDirectory, terminal });
+
     const chunkCache = cacheDirectory === undefined ? undefined : { directory: cacheDirectory, bytesMax };
     // Write pinning is off, because it works badly when several mounts write the same files.
     await using cluster = await context.connect(config, { chunkCache, pinWrites: false });
     const log = mountLog(context);
     const activeMount = await startMount({
       cluster,
-      source,
       bucket,
       prefix,
-      directory,
+      point,
+      attach: inherited ? attachByParent : attach,
       asOfMs,
       stateDirectory,
-      cacheDirectory,
       scratchBytesMax,
-      readOnly: values["read-only"],
-      allowOther: values["allow-other"],
-      noExec: values.noexec,
       localLocks: values["local-locks"],
       timeoutMs: config.timeoutMs,
       clock,

@@ -40,7 +40,7 @@ function mount(options) {
 /** Two mounts of a new folder. */
 function share(options = {}) {
   const prefix = `${folders++}/`;
-  return { a: mount({ prefix, ...options }), b: mount({ prefix, ...options }), folder: `files/${prefix}` };
+  return { a: mount({ prefix, ...options }), b: mount({ prefix, ...options }), prefix, folder: `files/${prefix}` };
 }
 
 /** A client that records which of its methods are called. */
@@ -174,6 +174,14 @@ describe("two mounts of one folder", () => {
     expect(await Promise.all(races)).toEqual(Array(3).fill(["EEXIST", "ok"]));
   });
 
+  test("cp announces no empty file, and its O_EXCL is decided at the close", async () => {
+    const { a, b, folder } = share({ processes: { nameOf: () => "cp", staysOpen: () => false } });
+    const file = await a.open("f", "wx");
+    await a.write(file, 0, "copy");
+    await client.put(`${folder}f`, "", { ifAbsent: true });
+    expect([await outcome(a.close(file)), await b.text("f")]).toEqual(["ESTALE", ""]);
+  });
+
   test("concurrent appends from both mounts are all stored", async () => {
     const { a, b } = share();
     const lines = (who) => Array.from({ length: 10 }, (_, index) => `${who}${index}\n`);
@@ -285,6 +293,173 @@ describe("two mounts of one folder", () => {
   });
 });
 
+/** A client whose method `name` is replaced. */
+const intercepting = (name, method) =>
+  new Proxy(client, { get: (target, key) => (key === name ? method : target[key].bind(target)) });
+
+describe("renaming a directory", () => {
+  test("moves files with their attributes, empty directories, and files that are open", async () => {
+    const { a, b, folder } = share();
+    const attributes = { "content-type": "text/x-own", "s3:tags": "a=b", owner: "me" };
+    await client.put(`${folder}in/deep/f.html`, "f", { attributes });
+    await a.mkdir("in/empty");
+    await a.fs.setMetadata(await a.inode("in"), { mode: 0o700 }, caller);
+    const [open, deep] = [await a.open("in/open", "w"), await a.inode("in/deep")];
+    await a.write(open, 0, "one");
+    await a.rename("in", "done");
+    await a.write(open, 3, "two");
+    await a.close(open);
+    expect([await b.readdir(""), await b.readdir("done")]).toEqual([["done/"], ["deep/", "empty/", "open"]]);
+    expect([await b.text("done/open"), (await b.inode("done")).stat.mode]).toEqual(["onetwo", 0o700]);
+    expect((await client.stat(`${folder}done/deep/f.html`)).file.attributes).toMatchObject(attributes);
+    expect((await a.inode("done/deep")).id).toBe(deep.id);
+  });
+
+  test("leaves what another machine writes meanwhile in the old directory, which keeps its mode", async () => {
+    const copy = async (from, ...rest) => {
+      const result = await client.copy(from, ...rest);
+      if (from.endsWith("/f")) for (const path of ["in/f", "in/new"]) await b.writeFile(path, "later");
+      return result;
+    };
+    const { a, b, folder } = share({ cluster: intercepting("copy", copy) });
+    await client.put(`${folder}in/f`, "first");
+    await a.fs.setMetadata(await a.inode("in"), { mode: 0o700 }, caller);
+    await a.rename("in", "done");
+    expect([await a.text("done/f"), await a.text("in/f"), await a.text("in/new")]).toEqual(["first", "later", "later"]);
+    expect((await a.inode("in")).stat.mode).toBe(0o700);
+  });
+
+  test("loses nothing if it fails halfway, and replaces no file that has appeared in the target", async () => {
+    const copy = async (from, to, options) => {
+      if (from.endsWith("/g")) await client.put(to, "other");
+      return client.copy(from, to, options);
+    };
+    const { a, folder } = share({ cluster: intercepting("copy", copy) });
+    for (const name of "fg") await client.put(`${folder}in/${name}`, name);
+    expect(await outcome(a.rename("in", "done"))).toBe("EEXIST");
+    expect([await a.text("done/f"), await a.text("in/g"), await a.text("done/g")]).toEqual(["f", "g", "other"]);
+  });
+
+  test("moves nothing if the target has entries, or if a path would be too long", async () => {
+    const { a, folder } = share();
+    for (const path of ["in/a", `in/${"z/".repeat(450)}f`, "full/f"]) await client.put(folder + path, "");
+    expect(await outcome(a.rename("in", "full"))).toBe("ENOTEMPTY");
+    expect(await outcome(a.rename("in", "n".repeat(200)))).toBe("ENAMETOOLONG");
+    expect([await a.readdir(""), await a.readdir("in")]).toEqual([
+      ["full/", "in/"],
+      ["a", "z/"],
+    ]);
+  });
+});
+
+describe("in a versioned bucket", () => {
+  beforeAll(() => client.buckets.create("saves", { versioning: "enabled" }));
+  const history = async (prefix) => {
+    const versions = [];
+    for await (const { path, size, isDeleteMarker } of client.versions("saves", { prefix }))
+      versions.push(`${path.slice(prefix.length)} ${isDeleteMarker ? "deleted" : size}`);
+    return versions;
+  };
+
+  test.each([
+    ["tmp123", "wx"],
+    ["f.tmp", "w"],
+  ])("a save through the file %s leaves one version", async (name, flags) => {
+    const { a, prefix } = share({ bucket: "saves" });
+    await a.writeFile(name, "text", flags);
+    await a.fs.setMetadata(await a.inode(name), { mode: 0o600 }, caller);
+    await a.rename(name, "f");
+    expect(await history(prefix)).toEqual(["f 4"]);
+  });
+
+  test("the rename of any other file keeps its history", async () => {
+    const { a, b, prefix } = share({ bucket: "saves" });
+    for (const name of ["f", "g.tmp", "h.tmp"]) await a.writeFile(name, "1");
+    await a.writeFile("g.tmp", "22");
+    await b.writeFile("h.tmp", "22");
+    for (const [from, to] of [
+      ["f", "f~"],
+      ["g.tmp", "g"],
+      ["h.tmp", "h"],
+    ])
+      await a.rename(from, to);
+    expect((await history(prefix)).join()).toBe(
+      "f deleted,f 1,f~ 1,g 2,g.tmp deleted,g.tmp 2,g.tmp 1,h 2,h.tmp deleted,h.tmp 2,h.tmp 1",
+    );
+  });
+
+  test("a key that may not purge can save, and is refused only once", async () => {
+    let refusals = 0;
+    const remove = async (name, options) => {
+      if (!options.versionId) return client.delete(name, options);
+      refusals += 1;
+      throw new QuorumError({ code: "permission_denied", message: "no purge right" });
+    };
+    const { a } = share({ bucket: "saves", cluster: intercepting("delete", remove) });
+    for (const flags of ["w", "wx"]) {
+      await a.writeFile("f.tmp", flags, flags);
+      await a.rename("f.tmp", "f");
+    }
+    expect([await a.readdir(""), await a.text("f"), refusals]).toEqual([["f"], "wx", 1]);
+  });
+});
+
+describe("metadata", () => {
+  test("a log that another machine has rotated returns with its mode and owner", async () => {
+    const { a, b } = share();
+    const log = await a.open("log", "a");
+    await a.fs.setMetadata(log.inode, { mode: 0o600, uid: 7 }, caller);
+    await a.write(log, undefined, "one");
+    await b.rename("log", "log.1");
+    await a.write(log, undefined, "two");
+    expect((await b.inode("log")).stat).toMatchObject({ mode: 0o600, uid: 7, size: 3 });
+  });
+
+  test.each([
+    ["f", "33152", "file", 0o600],
+    ["f", "41471", "symlink", 0o777],
+    ["f/", "16832", "directory", 0o700],
+    ["f/", "448", "directory", 0o700],
+    ["f/", "41777", "directory", 0o1777],
+    ["f/", "755", "directory", 0o755],
+  ])("%s with the mode %s, as s3fs or others write it, is a %s", async (path, text, kind, mode) => {
+    const { a, folder } = share();
+    await client.put(folder + path, "", { attributes: { mode: text } });
+    expect((await a.inode("f")).stat).toMatchObject({ kind, mode });
+  });
+
+  test("the content type comes from the name, unless somebody has set another", async () => {
+    const { a, folder } = share();
+    for (const name of ["a.HTML", ".b.css.x1y2z3"]) await a.writeFile(name, "x");
+    await client.put(`${folder}c`, "", { attributes: { "content-type": "text/x-own" } });
+    await a.rename(".b.css.x1y2z3", "b.css");
+    await a.rename("c", "c.png");
+    const typeOf = async (name) => (await client.stat(folder + name)).file.attributes["content-type"];
+    expect(await Promise.all(["a.HTML", "b.css", "c.png"].map(typeOf))).toEqual([
+      "text/html",
+      "text/css",
+      "text/x-own",
+    ]);
+  });
+
+  test("a directory's time changes with its entries on all machines, and can still be set", async () => {
+    const { a, b, folder } = share();
+    const timeOn = async (machine) => (await machine.inode("d")).stat.mtimeNs;
+    await a.mkdir("d");
+    await cluster.waitUntil("mount b is watching the feed", async () => b.fs.inodes.validMs(await b.inode("d")) > 1000);
+    const seen = await timeOn(b);
+    await client.put(`${folder}d/package/module.py`, "");
+    await cluster.waitUntil("mount b shows a later time", async () => (await timeOn(b)) > seen);
+    for (const change of [() => a.writeFile("d/f", ""), () => a.rename("d/f", "d/g"), () => a.unlink("d/g")]) {
+      const before = await timeOn(a);
+      await change();
+      expect(await timeOn(a)).toBeGreaterThan(before);
+    }
+    await a.fs.setMetadata(await a.inode("d"), { mtimeNs: 5n }, caller);
+    expect([await timeOn(a), await timeOn(b)]).toEqual([5n, 5n]);
+  });
+});
+
 describe("one mount", () => {
   test("random operations give the same results as on a local directory", async () => {
     const seed = 1;
@@ -354,8 +529,8 @@ describe("one mount", () => {
   });
 
   test("closing a duplicated descriptor does not publish a file that was only truncated", async () => {
-    const { a, b } = share({ isOpenIn: () => true });
-    await a.writeFile("f", "old");
+    const { a, b } = share({ processes: { staysOpen: () => true } });
+    await b.writeFile("f", "old");
     const file = await a.open("f", "w");
     await a.fs.files.flush(file, caller);
     expect(await b.text("f")).toBe("old");
@@ -412,7 +587,6 @@ describe("one mount", () => {
     expect(await a.readdir("")).toEqual(["a", "a.txt", "d/"]);
     await a.unlink("d/f");
     expect(await a.readdir("d")).toEqual([]);
-    expect(await outcome(a.rename("d", "e"))).toBe("EXDEV");
     expect(await outcome(a.inode("n".repeat(256)))).toBe("ENAMETOOLONG");
   });
 

@@ -32,7 +32,7 @@ export class Machine {
         expirePages: async () => undefined,
         expireName: (_directory, name) => this.expired.push(name),
       },
-      isOpenIn: () => false,
+      processes: { nameOf: () => "", staysOpen: () => false },
       ...options,
     });
   }

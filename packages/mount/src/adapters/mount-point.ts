@@ -1,13 +1,14 @@
 /** Attaches a FUSE connection to a directory. Node.js has no `mount(2)`, so the system's programs do it. */
 import { spawn } from "node:child_process";
-import { closeSync, openSync, readdirSync, readlinkSync, realpathSync, statfsSync, statSync } from "node:fs";
-import { stat, writeFile } from "node:fs/promises";
+import { openSync, realpathSync, statfsSync, statSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import { isNodeError, localError } from "@quorumfs/platform";
 import type { Owner } from "../metadata.js";
+import { deviceAt } from "./proc.js";
 
-export interface AttachOptions {
+interface AttachOptions {
   /** The name that `mount` and `df` show as the source. */
   readonly source: string;
   readonly readOnly: boolean;
@@ -41,60 +42,59 @@ const receiveDescriptorScript = String.raw`
 export class MountPoint {
   /** Absolute, without symbolic links. */
   readonly path: string;
-  readonly user: Owner;
+  /** A descriptor of `/dev/fuse`, which `attach` turns into the mount's connection. */
+  readonly fd: number;
+  readonly user = currentUser();
 
-  private constructor(path: string, user: Owner) {
+  /** For a directory that another process has prepared. Only `prepare`, `attach` and `detach` touch the directory. */
+  constructor({ path, fd }: Pick<MountPoint, "path" | "fd">) {
     this.path = path;
-    this.user = user;
+    this.fd = fd;
   }
 
-  /** Checks the directory, and unmounts a dead mount that a crashed process has left there. @throws QuorumError */
-  static async prepare(directory: string, user = currentUser()): Promise<MountPoint> {
+  /**
+   * Checks the directory, and unmounts a dead mount that a crashed process has left there.
+   *
+   * @param outside directories that the mount's own process uses
+   * @throws QuorumError
+   */
+  static async prepare(directory: string, outside: readonly string[]): Promise<MountPoint> {
     if (process.platform !== "linux" || !recvmsgCalls[process.arch]) {
       throw invalidArgument("mounting needs Linux on x86-64 or ARM64; elsewhere, use rclone with the S3 gateway");
     }
     try {
-      if (isDeadMount(directory)) await new MountPoint(realPath(directory), user).detach();
+      if (isDeadMount(directory)) await detach(realPath(directory));
       const path = realpathSync(directory);
       if (!statSync(path).isDirectory()) throw invalidArgument(`${directory} is not a directory`);
       if (statfsSync(path).type === fuseMagic && statSync(path).dev !== statSync(dirname(path)).dev) {
         throw invalidArgument(`${directory} is already mounted; unmount it first`);
       }
-      return new MountPoint(path, user);
+      const inside = outside.find((other) => join(realPath(other), "/").startsWith(join(path, "/")));
+      if (inside !== undefined) throw invalidArgument(`${inside} must not be inside the mount`);
+      return new MountPoint({ path, fd: openDevice() });
     } catch (error) {
       throw localError(`cannot mount on ${directory}`, error);
     }
   }
 
-  contains(path: string): boolean {
-    return join(realPath(path), "/").startsWith(join(this.path, "/"));
-  }
-
-  /** @returns the descriptor of the connection */
-  async attach({ source, readOnly, allowOther, noExec }: AttachOptions): Promise<number> {
+  async attach({ source, readOnly, allowOther, noExec }: AttachOptions): Promise<void> {
     const { uid, gid } = this.user;
-    const fd = openDevice();
+    const { fd } = this;
     // A user who can write to the bucket must not gain privileges on this machine.
     const options = ["nosuid", "nodev", "noatime", "default_permissions", readOnly ? "ro" : "rw"];
     if (allowOther) options.push("allow_other");
     if (noExec) options.push("noexec");
-    try {
-      if (uid === 0) {
-        // `run` passes `fd` on as descriptor 3. `-i` skips the `mount.fuse` helper, and `-n` leaves /etc/mtab alone.
-        options.push("fd=3", "rootmode=40000", `user_id=${uid}`, `group_id=${gid}`);
-        await run("mount", ["-i", "-n", "-t", "fuse.quorumfs", "-o", options.join(), "--", source, this.path], fd);
-      } else {
-        options.push("subtype=quorumfs", `fsname=${source.replace(/[\\,]/g, "\\$&")}`);
-        await run(
-          "perl",
-          ["-e", receiveDescriptorScript, String(recvmsgCalls[process.arch]), "-o", options.join(), "--", this.path],
-          fd,
-        );
-      }
-      return fd;
-    } catch (error) {
-      closeSync(fd);
-      throw error;
+    if (uid === 0) {
+      // `run` passes `fd` on as descriptor 3. `-i` skips the `mount.fuse` helper, and `-n` leaves /etc/mtab alone.
+      options.push("fd=3", "rootmode=40000", `user_id=${uid}`, `group_id=${gid}`);
+      await run("mount", ["-i", "-n", "-t", "fuse.quorumfs", "-o", options.join(), "--", source, this.path], fd);
+    } else {
+      options.push("subtype=quorumfs", `fsname=${source.replace(/[\\,]/g, "\\$&")}`);
+      await run(
+        "perl",
+        ["-e", receiveDescriptorScript, String(recvmsgCalls[process.arch]), "-o", options.join(), "--", this.path],
+        fd,
+      );
     }
   }
 
@@ -104,10 +104,7 @@ export class MountPoint {
    */
   async widenReadAhead(): Promise<void> {
     try {
-      const { dev } = await stat(this.path);
-      // FUSE devices have the major number 0, and the minor number is stored in two parts.
-      const minor = (dev & 0xff) | ((dev >>> 12) & 0xfff00);
-      await writeFile(`/sys/class/bdi/0:${minor}/read_ahead_kb`, "1024", { flag: "r+" });
+      await writeFile(`/sys/class/bdi/${deviceAt(this.path)}/read_ahead_kb`, "1024", { flag: "r+" });
     } catch {
       // Ignore the failure, which only makes reads a little slower.
     }
@@ -115,16 +112,12 @@ export class MountPoint {
 
   /** Removes the mount from the directory, even if it is in use. */
   detach(): Promise<void> {
-    return this.user.uid === 0 ? run("umount", ["-l", "-c", this.path]) : run("fusermount3", ["-u", "-z", this.path]);
+    return detach(this.path);
   }
+}
 
-  /** Whether a process has a descriptor of a file in the mount. Reading these links sends no request to the mount. */
-  isOpenIn(pid: number, path: string): boolean {
-    const [descriptors, file] = [`/proc/${pid}/fd`, join(this.path, path)];
-    return (unlessThrown(() => readdirSync(descriptors)) ?? []).some(
-      (fd) => unlessThrown(() => readlinkSync(join(descriptors, fd))) === file,
-    );
-  }
+function detach(path: string): Promise<void> {
+  return currentUser().uid === 0 ? run("umount", ["-l", "-c", path]) : run("fusermount3", ["-u", "-z", path]);
 }
 
 function currentUser(): Owner {

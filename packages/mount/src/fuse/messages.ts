@@ -1,10 +1,12 @@
 /** The kernel's FUSE protocol, version 7.31 with a few later flags, on little-endian machines. See `linux/fuse.h`. */
 import { isUtf8 } from "node:buffer";
+import { fileTypeBits } from "@quorumfs/core";
 import { SystemError } from "../errno.js";
 import type { Space } from "../file-system.js";
 import type { Stat } from "../inode.js";
 import { type DirectoryEntry, nameBytesMax } from "../listing.js";
-import { type Metadata, typeBits } from "../metadata.js";
+import type { Lock } from "../local-locks.js";
+import type { Metadata } from "../metadata.js";
 import type { OpenMode } from "../open-files.js";
 
 export const opcodes = {
@@ -125,6 +127,23 @@ export function changesOf(request: Request): Partial<Metadata> & { readonly size
   };
 }
 
+// In the order of F_RDLCK, F_WRLCK and F_UNLCK.
+const lockTypes = ["read", "write", "unlock"] as const;
+
+/** Decodes `fuse_lk_in`. */
+export function lockOf(request: Request): Lock {
+  const { body } = request;
+  const type = lockTypes[request.u32(32)];
+  if (!type) throw new SystemError("EINVAL");
+  const [owner, first, last] = [body.readBigUInt64LE(8), body.readBigUInt64LE(16), body.readBigUInt64LE(24)];
+  return { family: request.u32(40) & 1 ? "flock" : "fcntl", type, owner, first, last, pid: request.u32(36) };
+}
+
+/** Encodes `fuse_lk_out`. */
+export function lockReply({ first, last, type, pid }: Lock): Buffer {
+  return struct(first, last, lockTypes.indexOf(type), pid);
+}
+
 /** Packs fields: a number takes 32 bits, a bigint 64. */
 export function struct(...fields: readonly (number | bigint)[]): Buffer {
   const bytes = Buffer.allocUnsafe(8 * fields.length);
@@ -159,11 +178,15 @@ const features = {
   killPrivileges: 1 << 28,
 };
 
+/** Whether the kernel that sent this INIT knows FUSE_EXPIRE_ONLY. Before 7.38, it ignores the flag and evicts. */
+export function knowsExpireOnly(init: Request): boolean {
+  return init.u32(4) >= 38;
+}
+
 /** Asynchronous reads stay off: a file's reads then arrive in order, which our own read-ahead needs. */
-export function initReply(request: Request, { localLocks }: { readonly localLocks: boolean }): Buffer {
+export function initReply(request: Request): Buffer {
   const all = Object.values(features).reduce((flags, flag) => flags | flag);
-  // If we do not ask for lock requests, the kernel handles locks locally.
-  const flags = request.u32(12) & (localLocks ? all & ~(features.posixLocks | features.flockLocks) : all);
+  const flags = request.u32(12) & all;
   // `fuse_init_out`: version, the kernel's own read-ahead, flags, default background limits, largest write, time
   // granularity in ns, pages per request.
   return struct(7, 31, request.u32(8), flags, 0, writeBytesMax, 1, writeBytesMax / pageBytes, 0n, 0n, 0n, 0n);
@@ -182,21 +205,20 @@ function attributeFields({ id, kind, size, mode, uid, gid, mtimeNs, ctimeNs, lin
   const [[mtime, mtimeRest], [ctime, ctimeRest]] = [timeOf(mtimeNs), timeOf(ctimeNs)];
   const sizes = [id, size, Math.ceil(size / 512)].map(BigInt);
   const times = [mtime, mtime, ctime, mtimeRest, mtimeRest, ctimeRest];
-  return [...sizes, ...times, typeBits[kind] | mode, links, uid, gid, 0, writeBytesMax, 0];
+  return [...sizes, ...times, fileTypeBits[kind] | mode, links, uid, gid, 0, writeBytesMax, 0];
 }
 
 export function attributesReply(stat: Stat, validMs: number): Buffer {
   return struct(...timeOf(BigInt(Math.floor(validMs * 1e6))), 0, ...attributeFields(stat));
 }
 
-export function entryReply(stat: Stat, validMs: number, { cachesName }: { readonly cachesName: boolean }): Buffer {
+export function entryReply(stat: Stat, validMs: number, { nameMsMax }: { readonly nameMsMax: number }): Buffer {
   const [seconds, rest] = timeOf(BigInt(Math.floor(validMs * 1e6)));
-  const [nameSeconds, nameRest] = cachesName ? [seconds, rest] : [0n, 0];
+  const [nameSeconds, nameRest] = timeOf(BigInt(Math.floor(Math.min(validMs, nameMsMax) * 1e6)));
   return struct(BigInt(stat.id), 0n, nameSeconds, seconds, nameRest, rest, ...attributeFields(stat));
 }
 
-export function openReply(handle: number, { isDirect = false, keepsCache = false, writes = false } = {}): Buffer {
-  const skipsFlush = !writes;
+export function openReply(handle: number, { isDirect = false, keepsCache = false, skipsFlush = true } = {}): Buffer {
   return struct(BigInt(handle), Number(isDirect) | (Number(keepsCache) << 1) | (Number(skipsFlush) << 5), 0);
 }
 
@@ -225,7 +247,7 @@ export function directoryEntry(entry: DirectoryEntry, next: number, lookup: Buff
   lookup?.copy(bytes);
   const id = lookup?.readBigUInt64LE(0) ?? BigInt(unknownInode);
   const nameBytes = bytes.write(entry.name, entryReplyBytes + 24);
-  struct(id, BigInt(next), nameBytes, typeBits[entry.kind] >> 12).copy(bytes, entryReplyBytes);
+  struct(id, BigInt(next), nameBytes, fileTypeBits[entry.kind] >> 12).copy(bytes, entryReplyBytes);
   return bytes;
 }
 

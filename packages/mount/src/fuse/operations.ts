@@ -1,9 +1,9 @@
 /** One handler for each FUSE request. It decodes the request, calls the file system and encodes the reply. */
+import { fileTypeBits } from "@quorumfs/core";
 import { SystemError } from "../errno.js";
 import type { FileSystem, NameInDirectory } from "../file-system.js";
 import type { Inode } from "../inode.js";
 import type { Listing } from "../listing.js";
-import { typeBits } from "../metadata.js";
 import type { Caller, OpenFile } from "../open-files.js";
 import {
   attributesReply,
@@ -12,6 +12,8 @@ import {
   directoryEntryBytes,
   entryReply,
   initReply,
+  lockOf,
+  lockReply,
   type opcodes,
   openModeOf,
   openReply,
@@ -28,9 +30,14 @@ type Answered = Exclude<keyof typeof opcodes, "forget" | "batchForget" | "interr
 const renameNoReplace = 1;
 // FUSE_WRITE_CACHE: the kernel is writing back cached pages, which belong at their own offset.
 const writeFromCache = 1;
-// F_UNLCK, the one lock type that is not refused.
-const unlock = 2;
+// How long a kernel may cache a name if we cannot make it look the name up again.
+const unexpirableNameMs = 1000;
 const [xattrCreate, xattrReplace] = [1, 2];
+
+interface OperationsOptions {
+  readonly localLocks: boolean;
+  readonly canExpireNames: () => boolean;
+}
 
 class Handles<Value> {
   readonly #values = new Map<number, Value>();
@@ -56,7 +63,10 @@ class Handles<Value> {
 }
 
 /** Offsets into a request's body are those of its `fuse_*_in` struct in `linux/fuse.h`. File names come after it. */
-export function operationsOf(fs: FileSystem, options: { readonly localLocks: boolean }): Record<Answered, Operation> {
+export function operationsOf(
+  fs: FileSystem,
+  { localLocks, canExpireNames }: OperationsOptions,
+): Record<Answered, Operation> {
   const { inodes, files } = fs;
   const openFiles = new Handles<OpenFile>();
   const listings = new Handles<Listing>();
@@ -69,20 +79,25 @@ export function operationsOf(fs: FileSystem, options: { readonly localLocks: boo
   const entry = (inode: Inode, { cachesName = true } = {}): Buffer => {
     inodes.countLookup(inode);
     if (cachesName) inode.isNameCached = true;
-    return entryReply(inode.stat, inodes.validMs(inode), { cachesName });
+    const nameMsMax = canExpireNames() ? Infinity : unexpirableNameMs;
+    return entryReply(inode.stat, inodes.validMs(inode), { nameMsMax: cachesName ? nameMsMax : 0 });
   };
-  const opened = (file: OpenFile): Buffer => openReply(openFiles.add(file), file);
+  // The close of a reader matters only if it releases locks.
+  const opened = (file: OpenFile): Buffer =>
+    openReply(openFiles.add(file), { ...file, skipsFlush: !file.writes && !localLocks });
   const rename = (request: Request, caller: Caller, { flags, namesAt }: Record<"flags" | "namesAt", number>) => {
     if (flags & ~renameNoReplace) throw new SystemError("EINVAL");
     const to = { parent: inodes.get(request.u64(0)), name: request.text(namesAt, 1) };
     return fs.rename(placeOf(request, namesAt), to, { ifAbsent: flags === renameNoReplace }, caller);
   };
-  const refuseLock: Operation = (request) => {
-    if (request.u32(32) !== unlock) throw new SystemError("ENOLCK");
+  const allowedLockOf = (request: Request) => {
+    const lock = lockOf(request);
+    if (!localLocks && lock.type !== "unlock") throw new SystemError("ENOLCK");
+    return lock;
   };
 
   return {
-    init: (request) => initReply(request, options),
+    init: initReply,
     statfs: async (_request, caller) => spaceReply(await fs.space(caller)),
 
     async lookup(request, caller) {
@@ -109,7 +124,7 @@ export function operationsOf(fs: FileSystem, options: { readonly localLocks: boo
       entry(await fs.make(placeOf(request, 8), { kind: "directory", mode: request.u32(0) }, caller)),
     async mknod(request, caller) {
       const mode = request.u32(0);
-      if ((mode & ~0o7777) !== typeBits.file) throw new SystemError("EPERM");
+      if ((mode & ~0o7777) !== fileTypeBits.file) throw new SystemError("EPERM");
       return entry(await fs.make(placeOf(request, 16), { kind: "file", mode }, caller));
     },
     link: () => Promise.reject(new SystemError("EPERM")),
@@ -139,15 +154,32 @@ export function operationsOf(fs: FileSystem, options: { readonly localLocks: boo
       if (syncs) await files.sync(file.inode, caller);
       return struct(bytes.length, 0);
     },
-    flush: (request, caller) => files.flush(openFiles.of(request), caller),
+    flush(request, caller) {
+      const [file, owner] = [openFiles.of(request), request.body.readBigUInt64LE(16)];
+      return files.flush(file, caller).finally(() => files.locks.onClose(file, owner));
+    },
     fsync: (request, caller) => files.sync(openFiles.of(request).inode, caller),
-    release: (request) => files.release(openFiles.take(request)),
-    getlk: refuseLock,
-    setlk: refuseLock,
-    setlkw: refuseLock,
+    release(request) {
+      const file = openFiles.take(request);
+      files.locks.onRelease(file);
+      return files.release(file);
+    },
+    getlk(request) {
+      const lock = allowedLockOf(request);
+      return lockReply(files.locks.test(openFiles.of(request), lock) ?? { ...lock, type: "unlock" });
+    },
+    setlk(request) {
+      const lock = allowedLockOf(request);
+      return files.locks.set(openFiles.of(request), lock);
+    },
+    setlkw(request, { signal }) {
+      const lock = allowedLockOf(request);
+      return files.locks.set(openFiles.of(request), lock, signal);
+    },
 
     opendir: (request) => openReply(listings.add(fs.list(inodeOf(request)))),
     async readdirplus(request, caller) {
+      await fs.renames.settled(inodeOf(request), caller);
       const parts: Buffer[] = [];
       let [position, freeBytes] = [request.u64(8), request.u32(16)];
       for (const listed of await listings.of(request).from(position, caller)) {

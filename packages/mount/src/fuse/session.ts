@@ -8,6 +8,7 @@ import {
   expireAttributesNotification,
   expireNameNotification,
   expirePagesNotification,
+  knowsExpireOnly,
   message,
   opcodes,
   Request,
@@ -29,6 +30,8 @@ export interface SessionOptions extends Omit<FileSystemOptions, "kernel"> {
   readonly channel: Channel;
   /** Lets `flock` and `fcntl` lock among the processes of this machine. Otherwise they fail. */
   readonly localLocks: boolean;
+  /** Called when the kernel has our answer to its first request. */
+  readonly onInitialized?: () => void;
 }
 
 // The kernel reports every signal, even a timer's, and few programs expect EINTR from a file. So a call is interrupted
@@ -40,14 +43,17 @@ class PendingCall implements Caller {
   readonly gid: number;
   readonly pid: number;
   readonly onProgress: () => void;
+  /** How long the call must have stalled before a signal ends it. Programs expect that to end a wait for a lock. */
+  readonly patienceMs: number;
   progressedAtMs: number;
   cancelTimer: CancelTimer | undefined;
   readonly #controller = new AbortController();
 
-  constructor({ uid, gid, pid }: Request, { clock }: SessionOptions) {
+  constructor({ uid, gid, pid, opcode }: Request, { clock }: SessionOptions) {
     this.uid = uid;
     this.gid = gid;
     this.pid = pid;
+    this.patienceMs = opcode === opcodes.setlkw ? 0 : stalledMs;
     this.progressedAtMs = clock.nowMs();
     this.onProgress = () => (this.progressedAtMs = clock.nowMs());
   }
@@ -67,6 +73,7 @@ export class Session {
   readonly #fs: FileSystem;
   readonly #operations = new Map<number, { readonly name: string; readonly run: Operation }>();
   readonly #pending = new Map<bigint, PendingCall>();
+  #canExpireNames = false;
   #isClosed = false;
 
   constructor(options: SessionOptions) {
@@ -78,11 +85,17 @@ export class Session {
         expireAttributes: (id) => channel.send(expireAttributesNotification(id)),
         storePages: (id, content) => channel.send(storePagesNotification(id, content)),
         expirePages: (id, offset) => channel.sendInBackground("pages", expirePagesNotification(id, offset)),
-        expireName: (directory, name, { evict }) =>
-          void channel.sendInBackground("names", expireNameNotification(directory, name, evict)),
+        expireName: (directory, name, { evict }) => {
+          // An older kernel would evict the name, and programs in that directory would lose their working directory.
+          if (!evict && !this.#canExpireNames) return;
+          void channel.sendInBackground("names", expireNameNotification(directory, name, evict));
+        },
       },
     });
-    const operations: Partial<Record<string, Operation>> = operationsOf(this.#fs, options);
+    const operations: Partial<Record<string, Operation>> = operationsOf(this.#fs, {
+      localLocks: options.localLocks,
+      canExpireNames: () => this.#canExpireNames,
+    });
     for (const [name, opcode] of Object.entries(opcodes)) {
       const run = operations[name];
       if (run) this.#operations.set(opcode, { name, run });
@@ -98,6 +111,9 @@ export class Session {
     const request = new Request(copy);
     const { inodes } = this.#fs;
     switch (request.opcode) {
+      case opcodes.init:
+        this.#canExpireNames = knowsExpireOnly(request);
+        return void this.#answer(request).then(this.#options.onInitialized);
       case opcodes.forget:
         return inodes.forget(request.inode, request.u64(0));
       case opcodes.batchForget:
@@ -141,7 +157,7 @@ export class Session {
     const { clock } = this.#options;
     const call = this.#pending.get(unique);
     if (!call) return;
-    const leftMs = call.progressedAtMs + stalledMs - clock.nowMs();
+    const leftMs = call.progressedAtMs + call.patienceMs - clock.nowMs();
     if (leftMs <= 0) call.abort();
     else call.cancelTimer = clock.after(leftMs, () => this.#interrupt(unique));
   }

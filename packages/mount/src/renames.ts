@@ -1,0 +1,165 @@
+/**
+ * The cluster cannot rename, so a rename copies each file and then deletes the version that it has copied. Whenever it
+ * stops, every file has at least one of its names. A version that another machine writes in between keeps the old one.
+ */
+import type { FileInfo } from "@quorumfs/client";
+import { Semaphore } from "@quorumfs/core";
+import { contentTypeAfterRename } from "./content-type.js";
+import { errnoOf, ignore, SystemError } from "./errno.js";
+import type { InodeTable } from "./inode-table.js";
+import { directoryPrefix, type Inode, type InodeContext, isWithin, splitPath } from "./inode.js";
+import { isEmptyDirectory } from "./listing.js";
+import type { Caller, OpenFiles } from "./open-files.js";
+import type { Call } from "./remote.js";
+
+interface Target {
+  readonly path: string;
+  readonly ifAbsent: boolean;
+}
+
+// How many files of a directory move at once. Only these can have both names after an interruption.
+const movesMax = 16;
+
+export class Renames {
+  readonly #context: InodeContext;
+  readonly #inodes: InodeTable;
+  readonly #files: OpenFiles;
+  /** The directories that are being renamed, each with a lock that its rename holds. */
+  readonly #moving = new Map<Inode, Semaphore>();
+
+  constructor(context: InodeContext, inodes: InodeTable, files: OpenFiles) {
+    this.#context = context;
+    this.#inodes = inodes;
+    this.#files = files;
+  }
+
+  isMoving(directory: Inode): boolean {
+    return this.#moving.has(directory);
+  }
+
+  /** Waits while the directory, or one above it, is being renamed, so that programs in it never see it half empty. */
+  async settled(directory: Inode, call: Call): Promise<void> {
+    for (const [{ path }, lock] of this.#moving) {
+      if (isWithin(directory.path, path)) await lock.run(async () => undefined, call.signal);
+    }
+  }
+
+  async renameFile(inode: Inode, { path: to, ifAbsent }: Target, caller: Caller): Promise<void> {
+    const { remote } = this.#context;
+    if (inode.isDirty) await this.#files.sync(inode, caller);
+    await inode.exclusive(caller, async () => {
+      const from = inode.path;
+      const file = await remote.stat(from, caller);
+      if (!file) throw new SystemError("ENOENT");
+      const isNewName = inode.kind === "file" && splitPath(from).name !== splitPath(to).name;
+      const edits = isNewName ? contentTypeAfterRename(file.attributes, { from, to }) : {};
+      const copy = await this.#files.replace(to, caller, () => remote.copy(file, to, { ifAbsent, edits }, caller));
+      const { epoch } = this.#inodes;
+      // The content of a temporary file lives on under its real name, and should not count twice.
+      const isTemporary = isNewName && inode.isTemporary(file, { pid: caller.pid, to });
+      const isPurged = isTemporary && (await remote.purge(file, { ifVersion: file.version }, caller));
+      if (!isPurged) await this.#deleteCopied(from, file, caller);
+      this.#inodes.noteChange(from);
+      this.#inodes.move(inode, to);
+      this.#inodes.refresh(inode, epoch);
+      this.#files.locks.onMove({ from, to });
+      inode.renamed(copy);
+    });
+  }
+
+  /** @throws SystemError `ENOTEMPTY`, `EEXIST` and `ENAMETOOLONG` before anything has moved; any other error later */
+  async renameDirectory(directory: Inode, target: Target, caller: Caller): Promise<void> {
+    const lock = new Semaphore({ unitsMax: 1 });
+    this.#moving.set(directory, lock);
+    await lock.run(() => this.#moveTree(directory, target, caller).finally(() => this.#moving.delete(directory)));
+  }
+
+  async #moveTree(directory: Inode, target: Target, caller: Caller): Promise<void> {
+    const { remote, dirty } = this.#context;
+    const source = directory.path;
+    const prefix = directoryPrefix(source);
+    const renamed = (path: string): string => target.path + path.slice(source.length);
+    if (!(await isEmptyDirectory(this.#context, target.path, caller)))
+      throw new SystemError(target.ifAbsent ? "EEXIST" : "ENOTEMPTY");
+    for (const inode of [...dirty]) if (isWithin(inode.path, source)) await this.#files.sync(inode, caller);
+    const markers = await this.#survey(prefix, renamed, caller);
+
+    const known = this.#inodes.within(source).map((inode) => ({ inode, path: inode.path }));
+    const copies = new Map<string, FileInfo>();
+    try {
+      // Markers are copied first and deleted last, so that no file is ever in a directory without its mode.
+      for (const [path, marker] of markers) {
+        const ifAbsent = path !== prefix || target.ifAbsent;
+        const edits = this.#inodes.at(path.slice(0, -1))?.unsavedTime() ?? {};
+        copies.set(path, await remote.copy(marker, renamed(path), { ifAbsent, edits }, caller));
+        caller.onProgress();
+      }
+      await this.#moveFiles(prefix, renamed, caller);
+      for (const [path, marker] of [...markers].reverse()) {
+        if (await isEmptyDirectory(this.#context, path.slice(0, -1), caller))
+          await this.#deleteCopied(path, marker, caller);
+        caller.onProgress();
+      }
+    } catch (thrown) {
+      // The kernel still has the moved files under their old names.
+      for (const { inode, path } of known) this.#inodes.expire(inode, path);
+      throw thrown;
+    }
+
+    // The kernel moves all names that it has cached, even those of files that have not come along.
+    const left = this.#inodes.within(source);
+    for (const inode of left) if (inode.kind !== "directory") this.#inodes.expire(inode);
+    for (const inode of left) {
+      if (inode.kind !== "directory") this.#inodes.detach(inode);
+      else this.#inodes.moveDirectory(inode, renamed(inode.path), copies.get(directoryPrefix(inode.path)));
+    }
+  }
+
+  /** Checks that all new paths are short enough. @returns the markers by their paths, parents first */
+  async #survey(prefix: string, renamed: (path: string) => string, call: Call): Promise<Map<string, FileInfo>> {
+    const { remote } = this.#context;
+    const markers = new Map<string, FileInfo>();
+    let exists = false;
+    for await (const { path, file } of remote.walk(prefix, call)) {
+      exists = true;
+      if (!remote.fitsPathLimit(renamed(path))) throw new SystemError("ENAMETOOLONG");
+      if (path.endsWith("/")) markers.set(path, file);
+    }
+    if (!exists) throw new SystemError("ENOENT");
+    return markers;
+  }
+
+  async #moveFiles(prefix: string, renamed: (path: string) => string, caller: Caller): Promise<void> {
+    const { remote } = this.#context;
+    const move = async (from: string, file: FileInfo): Promise<void> => {
+      const [inode, to] = [this.#inodes.at(from), renamed(from)];
+      // Never replace a file that another machine has put into the target meanwhile.
+      if (inode && inode.kind !== "directory") return this.renameFile(inode, { path: to, ifAbsent: true }, caller);
+      await remote.copy(file, to, { ifAbsent: true }, caller);
+      await this.#deleteCopied(from, file, caller);
+      this.#files.locks.onMove({ from, to });
+    };
+    // The loops share one iterator, so the first that fails ends them all.
+    const remaining = remote.walk(prefix, caller);
+    const loops = Array.from({ length: movesMax }, async () => {
+      for await (const { path, file } of remaining) {
+        if (!path.endsWith("/")) await move(path, file).catch(ignoreMissing);
+        caller.onProgress();
+      }
+    });
+    await Promise.allSettled(loops);
+    await Promise.all(loops);
+  }
+
+  async #deleteCopied(path: string, { version }: FileInfo, call: Call): Promise<void> {
+    await this.#context.remote
+      .delete(path, { ifVersion: version }, call)
+      .catch(ignore("precondition_failed"))
+      .catch(ignore("not_found"));
+  }
+}
+
+/** For `catch`: a file that has been deleted since the listing need not move. */
+function ignoreMissing(thrown: unknown): void {
+  if (errnoOf(thrown) !== "ENOENT") throw thrown;
+}
