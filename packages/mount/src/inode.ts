@@ -324,6 +324,11 @@ export class Inode {
     this.#noteSaved(file);
   }
 
+  /** Call while nobody is writing. A file that has stayed empty was meant to be, and keeps that version. */
+  expireClaim(): void {
+    if (this.#claim && !this.#isJustSaved(this.#claim)) this.#claim = undefined;
+  }
+
   /** Purges the empty version of a new file, if that is what `stored` has replaced. */
   async #dropClaim({ base, stored }: { base: FileInfo | undefined; stored: FileInfo }, call: Call): Promise<void> {
     const claim = this.#claim;

@@ -84,6 +84,7 @@ export class OpenFiles {
   open(inode: Inode, mode: OpenMode, caller: Caller): Promise<OpenFile> {
     return inode.exclusive(caller, async () => {
       if (!inode.isRemoved) await this.#validate(inode, caller);
+      if (inode.writers === 0) inode.expireClaim();
       if (mode.truncates) await inode.truncate(0, caller);
       // Store the truncation now: other machines cannot append to a local draft.
       if (mode.truncates && mode.appends) await inode.store(caller);
@@ -220,6 +221,7 @@ export class OpenFiles {
     return new Promise((resolve, reject) => {
       const interrupt = (): void => reject(new SystemError("EINTR"));
       call.signal.addEventListener("abort", interrupt);
+      if (call.signal.aborted) interrupt();
       inode
         .exclusive(storeCall, () => this.#store(inode, storeCall))
         .finally(() => call.signal.removeEventListener("abort", interrupt))

@@ -10,7 +10,7 @@ import type { InodeTable } from "./inode-table.js";
 import { directoryPrefix, type Inode, type InodeContext, isWithin, splitPath } from "./inode.js";
 import { isEmptyDirectory } from "./listing.js";
 import type { Caller, OpenFiles } from "./open-files.js";
-import type { Call } from "./remote.js";
+import type { Call, Listed } from "./remote.js";
 
 interface Target {
   readonly path: string;
@@ -46,11 +46,11 @@ export class Renames {
 
   async renameFile(inode: Inode, { path: to, ifAbsent }: Target, caller: Caller): Promise<void> {
     const { remote } = this.#context;
+    const from = inode.path;
     if (inode.isDirty) await this.#files.sync(inode, caller);
     await inode.exclusive(caller, async () => {
-      const from = inode.path;
       const file = await remote.stat(from, caller);
-      if (!file) throw new SystemError("ENOENT");
+      if (!file || inode.path !== from) throw new SystemError("ENOENT");
       const isNewName = inode.kind === "file" && splitPath(from).name !== splitPath(to).name;
       const edits = isNewName ? contentTypeAfterRename(file.attributes, { from, to }) : {};
       const copy = await this.#files.replace(to, caller, () => remote.copy(file, to, { ifAbsent, edits }, caller));
@@ -82,20 +82,26 @@ export class Renames {
     if (!(await isEmptyDirectory(this.#context, target.path, caller)))
       throw new SystemError(target.ifAbsent ? "EEXIST" : "ENOTEMPTY");
     for (const inode of [...dirty]) if (isWithin(inode.path, source)) await this.#files.sync(inode, caller);
-    const markers = await this.#survey(prefix, renamed, caller);
+    await this.#checkPaths(prefix, renamed, caller);
 
     const known = this.#inodes.within(source).map((inode) => ({ inode, path: inode.path }));
-    const copies = new Map<string, FileInfo>();
-    try {
-      // Markers are copied first and deleted last, so that no file is ever in a directory without its mode.
-      for (const [path, marker] of markers) {
-        const ifAbsent = path !== prefix || target.ifAbsent;
-        const edits = this.#inodes.at(path.slice(0, -1))?.unsavedTime() ?? {};
-        copies.set(path, await remote.copy(marker, renamed(path), { ifAbsent, edits }, caller));
+    // A marker is copied before its files and deleted after them, so that no file is in a directory without its mode.
+    const markers = new Map<string, Record<"marker" | "copy", FileInfo>>();
+    const copyMarker = async (path: string, marker: FileInfo): Promise<void> => {
+      const ifAbsent = path !== prefix || target.ifAbsent;
+      const edits = this.#inodes.at(path.slice(0, -1))?.unsavedTime() ?? {};
+      markers.set(path, { marker, copy: await remote.copy(marker, renamed(path), { ifAbsent, edits }, caller) });
+    };
+    async function* files(): AsyncGenerator<Required<Listed>> {
+      for await (const { path, file } of remote.walk(prefix, caller)) {
+        if (path.endsWith("/")) await copyMarker(path, file).catch(ignoreMissing);
+        else yield { path, file };
         caller.onProgress();
       }
-      await this.#moveFiles(prefix, renamed, caller);
-      for (const [path, marker] of [...markers].reverse()) {
+    }
+    try {
+      await this.#moveFiles(files(), renamed, caller);
+      for (const [path, { marker }] of [...markers].reverse()) {
         if (await isEmptyDirectory(this.#context, path.slice(0, -1), caller))
           await this.#deleteCopied(path, marker, caller);
         caller.onProgress();
@@ -111,25 +117,25 @@ export class Renames {
     for (const inode of left) if (inode.kind !== "directory") this.#inodes.expire(inode);
     for (const inode of left) {
       if (inode.kind !== "directory") this.#inodes.detach(inode);
-      else this.#inodes.moveDirectory(inode, renamed(inode.path), copies.get(directoryPrefix(inode.path)));
+      else this.#inodes.moveDirectory(inode, renamed(inode.path), markers.get(directoryPrefix(inode.path))?.copy);
     }
   }
 
-  /** Checks that all new paths are short enough. @returns the markers by their paths, parents first */
-  async #survey(prefix: string, renamed: (path: string) => string, call: Call): Promise<Map<string, FileInfo>> {
+  async #checkPaths(prefix: string, renamed: (path: string) => string, call: Call): Promise<void> {
     const { remote } = this.#context;
-    const markers = new Map<string, FileInfo>();
     let exists = false;
-    for await (const { path, file } of remote.walk(prefix, call)) {
+    for await (const { path } of remote.walk(prefix, call)) {
       exists = true;
       if (!remote.fitsPathLimit(renamed(path))) throw new SystemError("ENAMETOOLONG");
-      if (path.endsWith("/")) markers.set(path, file);
     }
     if (!exists) throw new SystemError("ENOENT");
-    return markers;
   }
 
-  async #moveFiles(prefix: string, renamed: (path: string) => string, caller: Caller): Promise<void> {
+  async #moveFiles(
+    files: AsyncGenerator<Required<Listed>>,
+    renamed: (path: string) => string,
+    caller: Caller,
+  ): Promise<void> {
     const { remote } = this.#context;
     const move = async (from: string, file: FileInfo): Promise<void> => {
       const [inode, to] = [this.#inodes.at(from), renamed(from)];
@@ -140,12 +146,8 @@ export class Renames {
       this.#files.locks.onMove({ from, to });
     };
     // The loops share one iterator, so the first that fails ends them all.
-    const remaining = remote.walk(prefix, caller);
     const loops = Array.from({ length: movesMax }, async () => {
-      for await (const { path, file } of remaining) {
-        if (!path.endsWith("/")) await move(path, file).catch(ignoreMissing);
-        caller.onProgress();
-      }
+      for await (const { path, file } of files) await move(path, file).catch(ignoreMissing);
     });
     await Promise.allSettled(loops);
     await Promise.all(loops);

@@ -151,7 +151,8 @@ async function versionsOf(prefix) {
   });
 
   testWith("rsync")("rsync finds nothing to do after a copy", async () => {
-    expect(await shell("rsync -a tree/ a/synced/; rsync -aic tree/ b/synced/")).toBe("");
+    // Without the times of directories, which another mount advances as the feed reports their entries.
+    expect(await shell("rsync -a tree/ a/synced/; rsync -aicO tree/ b/synced/")).toBe("");
   });
 
   testWith("git")(

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
+import { systemClock } from "@quorumfs/platform";
 import { errnoOf } from "../../../mount/src/errno.js";
 import { startCluster } from "../../src/index.js";
 import { seededRandom } from "../../src/cluster/seeded-random.js";
@@ -386,6 +387,23 @@ describe("in a versioned bucket", () => {
     expect((await history(prefix)).join()).toBe(
       "f deleted,f 1,f~ 1,g 2,g.tmp deleted,g.tmp 2,g.tmp 1,h 2,h.tmp deleted,h.tmp 2,h.tmp 1",
     );
+  });
+
+  test("a minute after a save, changes make versions of their own", async () => {
+    const real = systemClock();
+    let aheadMs = 0;
+    const clock = {
+      nowMs: () => real.nowMs() + aheadMs,
+      wallMs: () => real.wallMs(),
+      after: (...args) => real.after(...args),
+    };
+    const { a, prefix } = share({ bucket: "saves", clock });
+    await a.close(await a.open("empty", "wx"));
+    await a.writeFile("f", "1");
+    aheadMs = 60_000;
+    await a.writeFile("empty", "1");
+    await a.fs.setMetadata(await a.inode("f"), { mode: 0o600 }, caller);
+    expect(await history(prefix)).toEqual(["empty 1", "empty 0", "f 1", "f 1"]);
   });
 
   test("a key that may not purge can save, and is refused only once", async () => {
