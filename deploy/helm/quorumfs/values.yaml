@@ -41,6 +41,11 @@ apply:
   # false: an ordinary Job, for a parent chart whose pods get ready only once the buckets exist.
   hook: true
 
+# Before an upgrade or a rollback, wait this long for pods that are down, and then fail instead of stopping another one.
+awaitPods:
+  enabled: true
+  seconds: 120
+
 s3:
   # Serve plain HTTP too. HTTPS always works, on the same port.
   allowHttp: true

@@ -102,6 +102,15 @@ terminationMessagePolicy: FallbackToLogsOnError
 - { name: tmp, mountPath: /tmp }
 {{- end }}
 
+{{- define "quorumfs.jobPodMetadata" -}}
+annotations: {{ toJson .Values.podAnnotations }}
+labels:
+  {{- include "quorumfs.labels" . | nindent 2 }}
+  {{- range $name, $value := .Values.podLabels }}
+  {{ $name }}: {{ $value | quote }}
+  {{- end }}
+{{- end }}
+
 {{/* The spec of a Job that logs in as the administrator. Takes root (the context), script and env. */}}
 {{- define "quorumfs.job" -}}
 {{- $ := .root -}}
@@ -112,12 +121,7 @@ podFailurePolicy:
     - { action: FailJob, onExitCodes: { operator: In, values: [2] } }
 template:
   metadata:
-    annotations: {{ toJson $.Values.podAnnotations }}
-    labels:
-      {{- include "quorumfs.labels" $ | nindent 6 }}
-      {{- range $name, $value := $.Values.podLabels }}
-      {{ $name }}: {{ $value | quote }}
-      {{- end }}
+    {{- include "quorumfs.jobPodMetadata" $ | nindent 4 }}
   spec:
     {{- include "quorumfs.pod" $ | nindent 4 }}
     restartPolicy: Never

@@ -20,6 +20,9 @@ apiVersion: v1
 kind: Secret
 metadata:
   {{- include "quorumfs.metadata" (list $ (printf "-key-%s" .name)) | nindent 2 }}
+  annotations:
+    # Otherwise a reinstall would replace the key, which applications still use.
+    helm.sh/resource-policy: keep
 data:
   AWS_ACCESS_KEY_ID: {{ $had.AWS_ACCESS_KEY_ID | default (printf "QFS%s" (randAlpha 17 | upper) | b64enc) }}
   AWS_SECRET_ACCESS_KEY: {{ $had.AWS_SECRET_ACCESS_KEY | default (randAlphaNum 40 | b64enc) }}

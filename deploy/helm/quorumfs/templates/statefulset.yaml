@@ -14,7 +14,7 @@ metadata:
 spec:
   replicas: {{ .Values.replicaCount }}
   serviceName: {{ $name }}-pods
-  # No pod gets ready alone. Updates still restart one pod at a time.
+  # No pod gets ready alone. Updates still restart one pod at a time, but ignore others that are down: see await-pods.js.
   podManagementPolicy: Parallel
   selector:
     matchLabels:

@@ -1,4 +1,7 @@
 /** Checks the chart as far as Helm can without a cluster. `chart.soak.test.ts` in the testkit installs it. */
+import { execFile } from "node:child_process";
+import { once } from "node:events";
+import { createServer } from "node:http";
 import { beforeAll, describe, expect, test } from "@jest/globals";
 import { readText, renderChart } from "../../../../deploy/src/services.js";
 import { run } from "../../../../deploy/src/settings-reference.js";
@@ -59,6 +62,39 @@ test("the chart has the package's version", () => {
     expect(objects.flatMap(({ kind, metadata }) => (kind === "Secret" ? [metadata.name] : []))).toEqual([
       "quorumfs-key-app",
     ]);
+  });
+
+  test("every generated Secret outlives the release", () => {
+    const secrets = renderChart({ keys: everything.keys }).filter(({ kind }) => kind === "Secret");
+    expect(secrets.map(({ metadata }) => metadata.annotations["helm.sh/resource-policy"])).toEqual(["keep", "keep"]);
+  });
+
+  test.each([
+    ["up up up", true],
+    ["down up up", false],
+    ["up down up", false],
+    ["up up down", true],
+    ["down down down", true],
+  ])("with the pods %s, an upgrade may begin: %s", async (pods, mayBegin) => {
+    const hosts = { up: "127.0.0.1", down: "localhost" };
+    await using probes = createServer(({ headers }, response) =>
+      response.writeHead(headers.host.startsWith(hosts.up) ? 200 : 503).end(),
+    );
+    await once(probes.listen(0, hosts.up), "listening");
+    const hooks = renderChart({ awaitPods: { seconds: 0 } }).filter(({ metadata }) =>
+      metadata.annotations?.["helm.sh/hook"]?.includes("pre-upgrade"),
+    );
+    const container = containerOf(hooks, "Job");
+    const env = {
+      ...Object.fromEntries(container.env.map(({ name, value }) => [name, value])),
+      PROBE_PORT: probes.address().port,
+      QUORUMFS_PEERS: pods
+        .split(" ")
+        .map((state) => hosts[state])
+        .join(),
+    };
+    const [code] = await once(execFile(process.execPath, container.command.slice(1), { env }), "exit");
+    expect(code).toBe(mayBegin ? 0 : 1);
   });
 
   test.each([
