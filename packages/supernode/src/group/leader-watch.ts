@@ -1,4 +1,5 @@
 import { type Clock, pause, zeroBallot } from "@quorumfs/core";
+import type { ElectionBackOff } from "./election-back-off.js";
 import { memberOf, votersOf } from "./group.js";
 import type { Peers } from "./peers.js";
 import { leaderStickinessMs, overdueMs, silenceMs, staggerMs } from "./timing.js";
@@ -8,6 +9,7 @@ export interface LeaderWatchOptions {
   readonly voter: Voter;
   readonly peers: Peers;
   readonly clock: Clock;
+  readonly backOff: ElectionBackOff;
 }
 
 interface Silence {
@@ -28,17 +30,18 @@ export class LeaderWatch {
 
   constructor(options: LeaderWatchOptions) {
     this.#options = options;
-    this.#silence = silenceSince(options.clock.nowMs());
+    this.#silence = newSilence(options);
   }
 
   get hasLeader(): boolean {
     const { sinceMs, endsAtMs } = this.#silence;
-    return this.#options.clock.nowMs() < Math.min(sinceMs + leaderStickinessMs, endsAtMs);
+    const { clock, backOff } = this.#options;
+    return clock.nowMs() < Math.min(sinceMs + backOff.stretch(leaderStickinessMs), endsAtMs);
   }
 
   /** Call when a leader has been heard from, or a candidate has been given a promise. */
   resetTimeout(): void {
-    this.#silence = silenceSince(this.#options.clock.nowMs());
+    this.#silence = newSilence(this.#options);
   }
 
   /** Waits until it is this SuperNode's turn to take over. @returns false if aborted */
@@ -77,6 +80,7 @@ export class LeaderWatch {
   }
 }
 
-function silenceSince(sinceMs: number): Silence {
-  return { sinceMs, endsAtMs: sinceMs + silenceMs, isProbed: false };
+function newSilence({ clock, backOff }: LeaderWatchOptions): Silence {
+  const sinceMs = clock.nowMs();
+  return { sinceMs, endsAtMs: sinceMs + backOff.stretch(silenceMs), isProbed: false };
 }

@@ -1,5 +1,6 @@
 import { type Clock, type Disk, isZeroBallot, type Log, pause, QuorumError, type Random } from "@quorumfs/core";
 import type { ControlVoteRequest, ControlVoteResponse, Group } from "@quorumfs/proto";
+import { ElectionBackOff } from "./election-back-off.js";
 import { campaign } from "./election.js";
 import { LeaderWatch } from "./leader-watch.js";
 import { type Peers, removedReason } from "./peers.js";
@@ -27,6 +28,7 @@ export interface ParticipantOptions {
 export class Participant {
   readonly #options: ParticipantOptions;
   readonly #stop = new AbortController();
+  readonly #backOff: ElectionBackOff;
   readonly #watch: LeaderWatch;
   #term: Term | undefined;
   /** The number of campaigns since a leader was last heard from. */
@@ -34,12 +36,13 @@ export class Participant {
 
   constructor(options: ParticipantOptions) {
     this.#options = options;
-    this.#watch = new LeaderWatch(options);
+    this.#backOff = new ElectionBackOff(options.clock);
+    this.#watch = new LeaderWatch({ ...options, backOff: this.#backOff });
   }
 
   /** The term of a SuperNode that has no group. */
   leadAlone(): Term {
-    return (this.#term = new Term({ ...this.#options, ballot: undefined }));
+    return (this.#term = new Term({ ...this.#options, backOff: this.#backOff, ballot: undefined }));
   }
 
   /** Runs until {@link close}. @param address this SuperNode's advertised address */
@@ -66,6 +69,7 @@ export class Participant {
     const isDryRun = request.step?.$case === "prepare" && request.step.value.dryRun;
     const isGranted = await voter.vote(request);
     if (isGranted && !isDryRun) {
+      this.#backOff.observe(voter.state.promised.counter);
       this.#watch.resetTimeout();
       this.#attempts = 0;
     }
@@ -89,8 +93,9 @@ export class Participant {
     const { voter, peers, serve } = this.#options;
     const { id, group } = voter.state;
     const ballot = await campaign(voter, peers, (this.#attempts += 1));
+    this.#backOff.observe(voter.state.promised.counter);
     if (!ballot || !group || this.#stop.signal.aborted) return;
-    const term = (this.#term = new Term({ ...this.#options, ballot }));
+    const term = (this.#term = new Term({ ...this.#options, backOff: this.#backOff, ballot }));
     try {
       await term.setGroup(withAddress(group, id, address));
       // A leader that crashed while removing itself may be elected again, but only to pass on its newest value.

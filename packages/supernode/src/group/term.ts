@@ -19,6 +19,7 @@ import {
 } from "@quorumfs/core";
 import type { ControlRow, Group } from "@quorumfs/proto";
 import { Notifier } from "../notifier.js";
+import type { ElectionBackOff } from "./election-back-off.js";
 import { Follower } from "./follower.js";
 import { hasQuorum, memberOf, withHeld } from "./group.js";
 import type { Peers } from "./peers.js";
@@ -34,6 +35,7 @@ export interface TermOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly log: Log;
+  readonly backOff: ElectionBackOff;
 }
 
 /** The error of a SuperNode that is not the leader. The request had no effect. */
@@ -105,7 +107,7 @@ export class Term {
    * False once the others may have begun to elect a new leader. Only a hint that callers should try another SuperNode.
    */
   get isFollowed(): boolean {
-    return this.#hasQuorum(({ silentMs }) => silentMs < silenceMs);
+    return this.#hasQuorum(({ silentMs }) => silentMs < this.#options.backOff.stretch(silenceMs));
   }
 
   readonly isUp = (id: number): boolean => id === this.leaderId || this.#followers.get(id)?.isUp === true;
@@ -243,10 +245,11 @@ export class Term {
   }
 
   #armCheck(): void {
-    const { clock } = this.#options;
+    const { clock, backOff } = this.#options;
     if (this.#isOver) return;
     this.#cancelCheck = clock.after(beatMs, () => {
-      const isIsolated = this.#followers.size > 0 && !this.#hasQuorum(({ silentMs }) => silentMs < isolationMs);
+      const isIsolated =
+        this.#followers.size > 0 && !this.#hasQuorum(({ silentMs }) => silentMs < backOff.stretch(isolationMs));
       if (isIsolated) this.end("no majority of the SuperNodes follows it");
       else if (clock.nowMs() - this.#writingSinceMs > writeTimeoutMs) this.end("a write has taken too long");
       this.progress.announce();

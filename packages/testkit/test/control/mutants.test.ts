@@ -54,6 +54,12 @@ const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, RegExp])
     /working leader was deposed/,
   ],
   [
+    "elections back off",
+    patch("group/election-back-off.ts", "timeoutMs * 2 **", "timeoutMs * 1 **"),
+    "starved",
+    /did not back off/,
+  ],
+  [
     "a follower probes a silent leader",
     patch("group/leader-watch.ts", "if (!reply)", "if (false)"),
     "crash",

@@ -47,6 +47,9 @@ export async function takeovers(bed: ControlBed, seed: number): Promise<void> {
       bed.longestTakeoverMs = Math.max(bed.longestTakeoverMs, tookMs);
       assert(tookMs <= takeoverMsMax, `the takeover after "${name}" took ${Math.round(tookMs)} ms`);
       await bed.heal();
+      // Elections in a row make the SuperNodes back off. A restart forgets them, and is cheaper than minutes of calm.
+      for (const server of bed.superNodes) bed.kill(server, "killed");
+      await bed.heal();
     }
   });
 }

@@ -14,6 +14,7 @@ import {
   retry,
   sleeper,
   split,
+  starved,
 } from "./scripted-scenarios.js";
 
 const scenarios = {
@@ -30,6 +31,7 @@ const scenarios = {
   retry,
   sleeper,
   split,
+  starved,
 };
 
 export type ScenarioName = keyof typeof scenarios;

@@ -75,6 +75,19 @@ export async function outsider(bed: ControlBed): Promise<void> {
   assert(!bed.cluster.logs.counts.has("supernode.stepped-down"), "a working leader was deposed");
 }
 
+/** Whichever SuperNode leads is short of CPU, and keeps stalling. */
+export async function starved(bed: ControlBed): Promise<void> {
+  await bed.startThree();
+  for (let round = 0; round < 10; round += 1) {
+    const leader = await bed.leader();
+    leader.pause();
+    await bed.world.sleep(1500);
+    leader.resume();
+    await bed.world.sleep(1000);
+  }
+  assert((bed.cluster.logs.counts.get("supernode.stepped-down") ?? 0) <= 5, "the elections did not back off");
+}
+
 /** The leader's process dies. The takeover must not wait for a timeout, nor make one commit per DataNode. */
 export async function crash(bed: ControlBed): Promise<void> {
   const { world } = bed;
