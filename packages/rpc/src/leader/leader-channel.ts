@@ -17,7 +17,7 @@ import {
   pause,
   QuorumError,
 } from "@quorumfs/core";
-import { type Cluster, ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto";
+import { AdminServiceService, type Cluster, ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto";
 import { type FoundLeader, searchLeader } from "./leader-search.js";
 
 /** About as long as the SuperNodes take to detect that their leader has failed. */
@@ -201,7 +201,13 @@ export class LeaderChannel implements Channel {
   }
 
   async #query(address: string, signal: AbortSignal): Promise<FindLeaderResponse> {
-    const answer = await this.#channelTo(address).unary(ControlServiceService.findLeader, {}, { signal });
+    const channel = this.#channelTo(address);
+    const answer = await channel
+      .unary(ControlServiceService.findLeader, {}, { signal })
+      .catch(async (thrown: unknown) => {
+        if (isUnimplemented(thrown)) await checkIsSuperNode(channel, address, signal);
+        throw thrown;
+      });
     const { generation = 0, addresses = [] } = answer.superNodes ?? {};
     if (this.#clusterId !== "" && answer.clusterId !== this.#clusterId) {
       throw notSentError("unavailable", `the SuperNode at ${address} does not belong to cluster ${this.#clusterId}`);
@@ -267,6 +273,17 @@ export class LeaderChannel implements Channel {
     this.#channels.set(address, channel);
     return channel;
   }
+}
+
+/** Neither a DataNode nor a SuperNode of release 0.1.0 knows `FindLeader`. A call that all SuperNodes know tells them apart. */
+async function checkIsSuperNode(channel: Channel, address: string, signal: AbortSignal): Promise<void> {
+  await channel.unary(AdminServiceService.listBuckets, {}, { signal }).catch((thrown: unknown) => {
+    throw isUnimplemented(thrown) ? notSentError("unavailable", `${address} is not a SuperNode`) : thrown;
+  });
+}
+
+function isUnimplemented(thrown: unknown): boolean {
+  return QuorumError.from(thrown).code === "internal";
 }
 
 function notSentError(code: "cancelled" | "unavailable", message: string): QuorumError {

@@ -1,0 +1,22 @@
+import { expect, test } from "@jest/globals";
+import { QuorumError } from "@quorumfs/core";
+import { AdminServiceService, ControlServiceService } from "@quorumfs/proto";
+import { VirtualClock } from "../../client/test/fakes/virtual-clock.js";
+import { LeaderChannel } from "../src/leader/leader-channel.js";
+
+const unimplemented = () =>
+  Promise.reject(new QuorumError({ code: "internal", message: "unimplemented", details: { mayHaveRun: true } }));
+const servers = {
+  DataNode: unimplemented,
+  SuperNode: async () => ({ leads: true }),
+  "SuperNode of 0.1.0": async (method) => (method === ControlServiceService.findLeader ? unimplemented() : {}),
+};
+
+test.each(["SuperNode", "SuperNode of 0.1.0"])("a %s is found although a DataNode is listed first", async (leader) => {
+  const clock = new VirtualClock();
+  const network = { connect: ({ address }) => ({ unary: servers[address], close: () => undefined }) };
+  const channel = new LeaderChannel({ addresses: ["DataNode", leader], connection: {}, network, clock });
+  await clock.settle(channel.unary(AdminServiceService.getStatus, {}, { timeoutMs: 1000 }));
+  expect(channel.address).toBe(leader);
+  channel.close();
+});
