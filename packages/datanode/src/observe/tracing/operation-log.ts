@@ -2,7 +2,7 @@
  * Logs failed and slow operations with their request id. Everything fails during an outage, so lines are rate-limited;
  * the next line says how many were dropped.
  */
-import type { Clock, ErrorCode, Log, QuorumError } from "@quorumfs/core";
+import { type Clock, type ErrorCode, type Log, parseEntryPath, type QuorumError } from "@quorumfs/core";
 import { Hex } from "../hex.js";
 
 /** Operations slower than this are logged. It is far above normal latency. */
@@ -51,7 +51,12 @@ export class OperationLog {
     fields: { readonly vote: string; readonly from: number; readonly path: string; readonly requestId: Uint8Array },
     tookMs: number,
   ): void {
-    this.#warn("vote.slow", { ...fields, requestId: new Hex(fields.requestId), tookMs: Math.round(tookMs) });
+    this.#warn("vote.slow", {
+      ...fields,
+      ...fileFields(fields.path),
+      requestId: new Hex(fields.requestId),
+      tookMs: Math.round(tookMs),
+    });
   }
 
   #warn(event: string, fields: object): void {
@@ -69,6 +74,13 @@ export class OperationLog {
     this.#droppedLines = 0;
     this.#log.warn(event, leftOut === 0 ? { ...fields } : { ...fields, leftOut });
   }
+}
+
+/** The register of an older version is named by its file's path, a NUL and its id. */
+function fileFields(register: string): { readonly path: string; readonly versionId?: number } {
+  if (!register.includes("\0")) return { path: register };
+  const { path, id } = parseEntryPath(register);
+  return { path, versionId: id };
 }
 
 /** Whether the error is due to the file or the request, or to overload, which is reported separately. */

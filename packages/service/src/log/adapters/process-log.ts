@@ -118,7 +118,7 @@ function humanLine(info: winston.Logform.TransformableInfo): string {
 
 function text(value: unknown): string {
   const plain = typeof value === "string" ? value : (JSON.stringify(value, replacer) ?? String(value));
-  return typeof value === "string" && /[\s"=]/.test(plain) ? JSON.stringify(plain) : plain;
+  return typeof value === "string" && /[\s"=\p{Cc}]/u.test(plain) ? JSON.stringify(plain) : plain;
 }
 
 /** By default, errors serialize to empty objects and bigints cannot be serialized at all. */
