@@ -1,7 +1,10 @@
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from "yaml";
+import { isMap, isNode, isScalar, isSeq, Lexer, LineCounter, parseDocument, Parser } from "yaml";
 
 type Path = readonly (string | number)[];
+
+// Far more than any declaration needs.
+const depthMax = 64;
 
 /** A value in a YAML or JSON file. Errors about it name its line. */
 export class Entry {
@@ -17,6 +20,7 @@ export class Entry {
 
   /** @throws QuorumError `invalid_argument` */
   static parse(text: string, file: string): Entry {
+    checkNesting(text, file);
     const lineCounter = new LineCounter();
     // Pretty errors would quote the text, in which somebody may have put a secret.
     const document = parseDocument(text, { lineCounter, merge: true, prettyErrors: false });
@@ -123,4 +127,17 @@ function offsetOf(node: unknown, [step, ...rest]: Path): number | undefined {
   if (isSeq(node)) return offsetOf(node.items[Number(step)], rest) ?? start(node.items[Number(step)]);
   const pair = isMap(node) ? node.items.find(({ key }) => isScalar(key) && String(key.value) === step) : undefined;
   return pair && (offsetOf(pair.value, rest) ?? start(pair.key));
+}
+
+/** Stops at the first bracket too many. A full parse would take seconds and hundreds of MiB for a megabyte of them. */
+function checkNesting(text: string, file: string): void {
+  let line = 1;
+  const parser = new Parser(() => (line += 1));
+  for (const lexeme of new Lexer().lex(text)) {
+    for (const token of parser.next(lexeme)) {
+      if (token.type === "error" && /^[\]}]$/.test(token.source))
+        throw invalidArgument(`${file}:${line}: ${token.message}`);
+    }
+    if (parser.stack.length > depthMax) throw invalidArgument(`${file}:${line}: values are nested too deeply`);
+  }
 }

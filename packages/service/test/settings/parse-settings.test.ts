@@ -37,6 +37,16 @@ async function withFile(content: string | Uint8Array, use: (path: string) => Pro
 }
 
 describe("settings", () => {
+  test("refuses a megabyte of nested brackets, but not brackets in text or comments", async () => {
+    const brackets = "[".repeat(500_000);
+    await withFile(`{ endpoint: ${brackets}${"]".repeat(500_000)} }`, (path) =>
+      expect(parse(`--config ${path}`)).rejects.toThrow("nested too deeply"),
+    );
+    await withFile(`{ "data-dir": "${brackets}" /* ${brackets} */ }`, async (path) =>
+      expect((await valuesOf(`--config ${path}`)).dataDir).toBe(brackets),
+    );
+  });
+
   test("uses the defaults when nothing is set", async () => {
     expect(await valuesOf("")).toEqual({ port: 7000, dataDir: "data", endpoint: ["a:1"], verify: false });
   });

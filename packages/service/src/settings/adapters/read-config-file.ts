@@ -3,6 +3,11 @@ import { readSmallFileSync } from "@quorumfs/platform";
 import json5 from "json5";
 import type { Settings } from "../settings.js";
 
+// Settings need two levels: the object, and a list.
+const depthMax = 8;
+// Matches brackets, and the strings and comments in which they do not count, even if those never end.
+const tokens = /"(?:[^"\\]|\\[^])*"?|'(?:[^'\\]|\\[^])*'?|\/\/.*|\/\*[^]*?(?:\*\/|$)|[[\]{}]/g;
+
 /**
  * Reads settings from a JSON file, keyed by flag name. The file may have comments and trailing commas.
  *
@@ -28,10 +33,21 @@ function toFlagValue(path: string, name: string, value: unknown): unknown {
 
 function parse(path: string): unknown {
   try {
-    return json5.parse(readTextFile(path));
+    const text = readTextFile(path);
+    checkNesting(text);
+    return json5.parse(text);
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message.replace(/^JSON5: /, "") : String(cause);
     throw new QuorumError({ code: "invalid_argument", message: `cannot read --config ${path}: ${reason}`, cause });
+  }
+}
+
+function checkNesting(text: string): void {
+  let depth = 0;
+  for (const [token] of text.matchAll(tokens)) {
+    if (token === "[" || token === "{") depth += 1;
+    if (token === "]" || token === "}") depth -= 1;
+    if (depth > depthMax) throw invalidArgument("values are nested too deeply");
   }
 }
 
