@@ -4,6 +4,7 @@ import { logLevels } from "@quorumfs/service/log";
 import { runBinary, type Running } from "@quorumfs/service/process";
 import { temporaryDirectory } from "./adapters/temporary-directory.js";
 import { checkLocalSettings, defaultDataDir, type LocalConfig } from "./processes/local-config.js";
+import { memberEnvironment } from "./processes/member-environment.js";
 import { overview } from "./processes/overview.js";
 import { startProcessCluster } from "./processes/process-cluster.js";
 import { Progress } from "./processes/progress.js";
@@ -75,6 +76,7 @@ await runBinary({
     ["$0 --nodes 6 --zones a,b,c", "two DataNodes in each of three zones, and a copy of every file in each zone"],
     ["$0 --supernodes 3", "three SuperNodes, any one of which may fail"],
     ["$0 --ephemeral", "a throwaway cluster"],
+    ["QUORUMFS_PUBLIC_ACLS=honor $0", "pass a setting on to the gateway, the DataNodes or the SuperNode"],
   ],
   configOf: (values) =>
     checkLocalSettings({
@@ -93,6 +95,9 @@ async function start(config: LocalConfig): Promise<Running> {
   const parent = config.dataDir === undefined ? undefined : resolve(config.dataDir);
   const temporary = config.ephemeral ? await temporaryDirectory("quorumfs-local-", parent) : undefined;
   const dataDir = temporary?.path ?? parent ?? resolve(defaultDataDir);
+  const { passed: environment, ignored } = memberEnvironment(process.env);
+  for (const name of ignored)
+    process.stderr.write(`warning: ${name} does not apply to a local cluster, and is ignored\n`);
   const startedMs = performance.now();
   const progress = new Progress({
     clock: systemClock(),
@@ -103,6 +108,7 @@ async function start(config: LocalConfig): Promise<Running> {
     const cluster = await startProcessCluster({
       ...config,
       dataDir,
+      environment,
       metrics: true,
       onEvent: (event) => progress.show(event),
     });

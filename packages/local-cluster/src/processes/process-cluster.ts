@@ -27,6 +27,8 @@ export interface ProcessClusterOptions {
   readonly zones?: readonly string[];
   /** Extra command-line arguments for DataNodes: `["--upload-lease", "10s"]`. */
   readonly dataNodeArgs?: readonly string[];
+  /** Settings for all processes, as `QUORUMFS_` variables. They inherit none. */
+  readonly environment?: Readonly<Record<string, string>>;
   /** Encrypts the DataNodes' data with a key in `dataDir`. Later starts keep encrypting. Default: off. */
   readonly encrypt?: boolean;
   /** The SuperNodes' `--lifecycle-day`, such as `10s`. */
@@ -280,6 +282,7 @@ export class ProcessCluster implements AsyncDisposable {
       script: binaryScript(component),
       args: [...args, ...roleArgs, "--log-level", logLevel, "--log-format", "none"],
       clock: this.#clock,
+      environment: this.#options.environment,
       onUnexpectedExit: (member, exit) => this.#exitListeners.get(member)?.(exit),
     });
   }
@@ -300,6 +303,7 @@ export class ProcessCluster implements AsyncDisposable {
         ...["--log-dir", logDir, "--log-level", logLevel, "--log-format", "none"],
       ],
       clock: this.#clock,
+      environment: this.#options.environment,
       onUnexpectedExit: (member, exit) => this.#exitListeners.get(member)?.(exit),
     });
   }

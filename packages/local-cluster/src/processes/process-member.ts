@@ -11,6 +11,7 @@ export interface ProcessMemberOptions {
   /** The binary's script. */
   readonly script: string;
   readonly args: readonly string[];
+  readonly environment?: Readonly<Record<string, string>> | undefined;
   readonly clock: Clock;
   /** Called when the process exits without being asked to. `wasReady` is false if it was still starting. */
   readonly onUnexpectedExit: (member: ProcessMember, exit: Exit, wasReady: boolean) => void;
@@ -64,10 +65,10 @@ export class ProcessMember {
   /** Resolves when the process is ready, or rejects with the reason it failed to start. */
   async start(): Promise<void> {
     if (this.running) return;
-    const { script, args, onUnexpectedExit } = this.#options;
+    const { script, args, environment = {}, onUnexpectedExit } = this.#options;
     this.#stopping = false;
     this.#paused = false;
-    const child = startChild(script, args);
+    const child = startChild(script, args, { environment });
     this.#child = child;
     let wasReady = false;
     void child.exited.then((exit) => {

@@ -73,6 +73,18 @@ async function refusal(...args: string[]): Promise<{ code: number | null; line: 
 }
 
 describe("quorumfs-local", () => {
+  test("passes settings in the environment on to its processes, and warns of those that it ignores", async () => {
+    const origin = "https://app.example.com";
+    const environment = { QUORUMFS_CORS_ORIGIN: origin, QUORUMFS_TLS: "required" };
+    const ports = ["--port", String(port), "--s3-port", String(port + 7)];
+    await using program = new Program(binary("local"), [...ports, ...oneNode("environment")], environment);
+    await program.said("ready");
+    const headers = { origin, "access-control-request-method": "GET" };
+    const answer = await fetch(`http://${host}:${port + 7}/files/a`, { method: "OPTIONS", headers });
+    expect(answer.headers.get("access-control-allow-origin")).toBe(origin);
+    expect(program.stderr).toContain("warning: QUORUMFS_TLS does not apply");
+  });
+
   test("starts, prints its addresses and `ready`, stores files, and exits with 0 on SIGTERM", async () => {
     const dataDir = join(directory.path, "main");
     await using program = local("--data-dir", dataDir);
