@@ -22,6 +22,7 @@ const folders = {
   "quorumfs-local": "local-cluster",
   "quorumfs-supernode": "supernode",
   "quorumfs-datanode": "datanode",
+  "quorumfs-server": "server",
   "quorumfs-s3": "s3-gateway",
   "quorumfs-catalog": "catalog",
   "quorumfs-workload": "workload-generator",

@@ -1,19 +1,19 @@
 /**
- * A store with the formats that came after release 1d06c879: versions, locks, bucket settings, shards, a changed N and a
- * recovery. `make-later-store.ts` says what is in it.
+ * A store of release 0.2.0: versions, locks, bucket settings, shards, a changed N, a recovery, a backup and a
+ * replication. `make-later-store.ts` says what is in it.
  */
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { buildOnce, compatDirectory, patienceMs } from "./clone.js";
-import { contentsOf, laterNodes, makeLaterStore, untilOnlyShards } from "./make-later-store.js";
+import { contentsOf, laterNodes, makeLaterStore, quorumfs, replicate, untilOnlyShards } from "./make-later-store.js";
 import { readExpected, unpackStore } from "./old-store.js";
 import { recording } from "./recorded.js";
 import { ServerCluster } from "./server-cluster.js";
 
 jest.setTimeout(patienceMs);
 
-const folder = "later";
+const folder = "0.2.0";
 if (recording === folder && !existsSync(join(compatDirectory, folder, "store.tar.gz"))) {
   buildOnce();
   await makeLaterStore(folder);
@@ -55,4 +55,21 @@ test("a new version is above those that the recovery may have lost, and keeps th
   expect(file.version).toBeGreaterThan(10 ** 12);
   const { versions } = await contentsOf(cluster.client);
   expect(versions).toHaveLength(old.versions.length + 1);
+});
+
+test("its replication continues from the state file", async () => {
+  await cluster.client.put("files/from/a", "changed");
+  await cluster.client.delete("files/from/b");
+  expect(await quorumfs(cluster, directory, replicate)).toMatchObject({ state: "in sync", copied: 1, deleted: 1 });
+});
+
+test("its backup is restored, continued and pruned", async () => {
+  const restoredNotes = async (bucket: string) => {
+    await quorumfs(cluster, directory, `backup restore ./backup history --to ${bucket}`);
+    return Buffer.from((await cluster.client.get(`${bucket}/notes`)).content).toString();
+  };
+  expect(await restoredNotes("before")).toBe("third");
+  await quorumfs(cluster, directory, "backup create ./backup history");
+  await quorumfs(cluster, directory, "backup prune ./backup --keep-last 1");
+  expect(await restoredNotes("after")).toBe("fourth");
 });

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { QuorumFs } from "@quorumfs/client";
+import { run } from "./command-line.js";
 import { packStore, told } from "./old-store.js";
 import { writeRecorded } from "./recorded.js";
 import { ServerCluster } from "./server-cluster.js";
@@ -12,6 +13,16 @@ import { until, untilInSync } from "./until.js";
 
 /** Nodes 2 and 3 were lost. N fell to 1, and was raised to 2. */
 export const laterNodes = [1, 4, 5];
+
+export const replicate = "replicate files/from files/to --once --state-file replication.json";
+
+/** Runs a command that must succeed. @returns its last line of JSON */
+export async function quorumfs({ endpoint }: ServerCluster, directory: string, line: string): Promise<unknown> {
+  const words = ["quorumfs", ...line.split(" "), "-e", endpoint, "-o", "jsonl"];
+  const { code, stdout, stderr } = await run(words, { directory });
+  if (code !== 0) throw new Error(`${line} ended with code ${code}: ${stderr}`);
+  return JSON.parse(stdout.trim().split("\n").at(-1));
+}
 
 export async function makeLaterStore(folder: string): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), "quorumfs-store-"));
@@ -33,6 +44,11 @@ export async function makeLaterStore(folder: string): Promise<void> {
     await client.buckets.create("coded", { store: { scheme: "2+1", afterMs: 0 } });
     await client.put("coded/large", Buffer.alloc(300_001, "in shards "));
     await untilOnlyShards(client);
+    await quorumfs(cluster, directory, "backup create ./backup history");
+    await client.put("history/after-backup", "only in the second snapshot");
+    await quorumfs(cluster, directory, "backup create ./backup history");
+    for (const path of ["a", "b"]) await client.put(`files/from/${path}`, path);
+    await quorumfs(cluster, directory, replicate);
     await untilInSync(client);
     writeRecorded(folder, "expected.json", await contentsOf(client));
   } finally {

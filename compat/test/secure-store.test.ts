@@ -1,12 +1,13 @@
 /**
- * The store of a cluster of release 1d06c879, opened by today's processes: TLS, keys, three SuperNodes, encryption, an audit log, a
+ * The stores of clusters of releases 1d06c879 and 0.2.0, opened by today's processes: TLS, keys, three SuperNodes, encryption, an audit log, a
  * change feed and an open S3 upload. `make-secure-store.ts` says what is in it.
  */
 import { createHash } from "node:crypto";
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { Login } from "@quorumfs/client";
+import { s3Requests as laterS3Requests } from "../0.2.0/routes.js";
 import { secureCommands } from "../1d06c879/commands.js";
 import { s3Requests } from "../1d06c879/routes.js";
 import { buildOnce, compatDirectory, patienceMs } from "./clone.js";
@@ -22,148 +23,149 @@ import { until } from "./until.js";
 
 jest.setTimeout(patienceMs);
 
-const release = "1d06c879";
-if (recording && !existsSync(join(compatDirectory, recording, "store.tar.gz"))) {
+if (recording && !existsSync(join(compatDirectory, recording, "secure/store.tar.gz"))) {
   buildOnce();
-  await makeSecureStore(recording);
+  await makeSecureStore(`${recording}/secure`);
 }
 
-const old = readExpected(release);
-const directory = unpackStore(release);
-const cluster = new SecureCluster(directory);
+describe.each(["1d06c879", "0.2.0/secure"])("the store in %s", (release) => {
+  const old = readExpected(release);
+  const directory = unpackStore(release);
+  const cluster = new SecureCluster(directory);
 
-beforeAll(async () => {
-  buildOnce();
-  await cluster.start();
-});
-
-afterAll(async () => {
-  await cluster.close();
-  rmSync(directory, { recursive: true });
-});
-
-checkStore(old, () => cluster.client);
-
-test("the feed continues from an old cursor", async () => {
-  const { cursor, changes } = old.feed;
-  expect(await changesSince(cluster.client, cursor)).toEqual(changes);
-  const { name, version } = (await cluster.client.put("files/new", "new")).file;
-  expect(await changesSince(cluster.client, cursor)).toEqual({ ...changes, [name]: `put ${version}` });
-});
-
-test("the audit log has its entries, continues, and is intact", async () => {
-  const entries = told(await allOf(cluster.client.audit.entries()));
-  expect(entries.slice(0, old.audit.length)).toMatchObject(old.audit);
-  expect(entries).toContainEqual(expect.objectContaining({ operation: "put", path: "new" }));
-  expect(await cluster.client.audit.verify()).toMatchObject(old.nodes.map(({ id }) => ({ node: id, findings: [] })));
-});
-
-test("keys and certificates allow what they allowed, and no more", async () => {
-  const { reader, certificate, refused, listed } = old.keys;
-  const outcomeOf = async (proof: Partial<Login>, name: string) => {
-    try {
-      await using client = await cluster.connect({ ...cluster.login, key: undefined, ...proof });
-      await client.get(name);
-      return "read";
-    } catch (error) {
-      return error.code;
-    }
-  };
-  expect(told(await cluster.client.keys.list())).toMatchObject(listed);
-  for (const proof of [{ key: reader }, { certificate }]) {
-    expect(await outcomeOf(proof, "files/report")).toBe("read");
-    expect(await outcomeOf(proof, "files/notes.txt")).toBe("permission_denied");
-  }
-  expect(await askS3(cluster, ["GET /files/report"], reader)).toMatchObject({ status: 200, body: "report" });
-  for (const key of Object.values(refused)) {
-    expect(await outcomeOf({ key }, "files/report")).toBe("permission_denied");
-    expect(await askS3(cluster, ["GET /files/report"], key)).toMatchObject({ status: 403 });
-  }
-});
-
-test("an S3 object has its ETag, type, metadata and tags", async () => {
-  const headers = { etag: old.objectEtag, "content-type": "text/html", "x-amz-meta-author": "Ada" };
-  expect(await askS3(cluster, ["GET /files/page.html"])).toMatchObject({ headers, body: "<p>Hello</p>" });
-  expect(elementIn((await askS3(cluster, ["GET /files/page.html?tagging"])).body, "Value")).toBe("page");
-});
-
-test("the open S3 upload is listed, and can be completed", async () => {
-  const { id, lastPart, lastPartEtag } = old.upload;
-  expect(elementIn((await askS3(cluster, ["GET /files?uploads"])).body, "UploadId")).toBe(id);
-  const firstPart = "x".repeat(5 * 1024 * 1024);
-  const { headers } = await askS3(cluster, [`PUT /files/open?partNumber=1&uploadId=${id}`, {}, firstPart]);
-  const parts = [headers.etag, lastPartEtag].map(
-    (etag, index) => `<Part><PartNumber>${index + 1}</PartNumber><ETag>${etag}</ETag></Part>`,
-  );
-  const list = `<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`;
-  expect(elementIn((await askS3(cluster, [`POST /files/open?uploadId=${id}`, {}, list])).body, "Key")).toBe("open");
-  const hash = createHash("sha256").update(firstPart).update(lastPart).digest("hex");
-  expect(await hashOfContent(cluster.client, "files/open")).toBe(hash);
-  expect((await askS3(cluster, ["HEAD /files/open"])).headers["x-amz-meta-author"]).toBe("Grace");
-});
-
-checkVersions(old, () => cluster.client);
-
-test("S3 requests and the console's login are answered as they were", async () => {
-  const login = ["POST /api/login", {}, old.keys.reader] as const;
-  const now = { [login[0]]: await answerTo(login, (await cluster.leader()).consoleUrl) };
-  let uploadId = "";
-  for (const request of s3Requests) {
-    const [route, ...rest] = request;
-    const answer = await askS3(cluster, [route.replace("UPLOAD", uploadId), ...rest]);
-    uploadId = elementIn(answer.body, "UploadId") ?? uploadId;
-    now[JSON.stringify(request)] = shapeOfS3(answer);
-  }
-  expect(lostSince("secure-routes.json", now)).toEqual([]);
-});
-
-test("the metrics of the gateway and of a DataNode that encrypts are served, with their types", async () => {
-  const datanode = Object.entries(await metricsAt(cluster.metricsUrl("datanode")));
-  const now = {
-    s3: await metricsAt(cluster.metricsUrl("s3")),
-    datanode: Object.fromEntries(datanode.filter(([name]) => /encrypt|certificate|audit/.test(name))),
-  };
-  expect(lostSince("secure-metrics.json", now)).toEqual([]);
-});
-
-test("the commands for TLS end as they did, and their JSON has the fields that it had", async () => {
-  const { endpoints, environment } = cluster;
-  writeFileSync(join(directory, "secret.txt"), old.keys.reader.secretKey);
-  const now = {};
-  const runner = new Commands({ directory, environment, endpoint: endpoints[0] });
-  try {
-    for (const group of secureCommands) Object.assign(now, await runner.outcomesOf(group));
-  } finally {
-    runner.close();
-  }
-  expect(lostSince("secure-commands.json", now)).toEqual([]);
-});
-
-test("a bucket has the settings that it had, and takes new ones from a key with all rights", async () => {
-  expect((await cluster.client.buckets.settings("with.dots")).settings).toEqual(old.settings ?? {});
-  const key = await cluster.client.keys.create("creator", { allow: ["admin:with.dots", "read:files"] });
-  await using creator = await cluster.connect({ ...cluster.login, key });
-  const denied = { code: "permission_denied" };
-  await expect(creator.buckets.setSettings("with.dots", someSettings("with.dots"))).rejects.toMatchObject(denied);
-  await cluster.client.buckets.setSettings("files", { tags: { a: "b" } });
-  await expect(creator.buckets.settings("files")).rejects.toMatchObject(denied);
-  await expect(creator.buckets.setSettings("files", { tags: null })).rejects.toMatchObject(denied);
-  await cluster.client.keys.delete("creator");
-  await cluster.client.buckets.setSettings("with.dots", someSettings("with.dots"));
-  await until("the policy allows a key that has no rule for the bucket", async () => {
-    return (await askS3(cluster, ["GET /with.dots/missed"], old.keys.reader)).status === 200;
+  beforeAll(async () => {
+    buildOnce();
+    await cluster.start();
   });
-});
 
-test("server-side encryption is accepted, because all DataNodes encrypt", async () => {
-  const headers = { "x-amz-server-side-encryption": "AES256" };
-  expect(await askS3(cluster, ["PUT /files/encrypted", headers, "a"])).toMatchObject({ status: 200, headers });
-  expect(await askS3(cluster, ["HEAD /files/encrypted"])).toMatchObject({ headers });
-});
+  afterAll(async () => {
+    await cluster.close();
+    rmSync(directory, { recursive: true });
+  });
 
-test("another SuperNode takes over, with the same keys and settings", async () => {
-  await (await cluster.leader()).stop("SIGKILL");
-  await until("another one leads", async () => (await cluster.client.keys.list()).length === old.keys.listed.length);
-  expect(await cluster.client.buckets.create("after-takeover")).toMatchObject({ name: "after-takeover" });
-  expect((await cluster.client.buckets.settings("with.dots")).settings).toEqual(someSettings("with.dots"));
+  checkStore(old, () => cluster.client);
+
+  test("the feed continues from an old cursor", async () => {
+    const { cursor, changes } = old.feed;
+    expect(await changesSince(cluster.client, cursor)).toEqual(changes);
+    const { name, version } = (await cluster.client.put("files/new", "new")).file;
+    expect(await changesSince(cluster.client, cursor)).toEqual({ ...changes, [name]: `put ${version}` });
+  });
+
+  test("the audit log has its entries, continues, and is intact", async () => {
+    const entries = told(await allOf(cluster.client.audit.entries()));
+    expect(entries.slice(0, old.audit.length)).toMatchObject(old.audit);
+    expect(entries).toContainEqual(expect.objectContaining({ operation: "put", path: "new" }));
+    expect(await cluster.client.audit.verify()).toMatchObject(old.nodes.map(({ id }) => ({ node: id, findings: [] })));
+  });
+
+  test("keys and certificates allow what they allowed, and no more", async () => {
+    const { reader, certificate, refused, listed } = old.keys;
+    const outcomeOf = async (proof: Partial<Login>, name: string) => {
+      try {
+        await using client = await cluster.connect({ ...cluster.login, key: undefined, ...proof });
+        await client.get(name);
+        return "read";
+      } catch (error) {
+        return error.code;
+      }
+    };
+    expect(told(await cluster.client.keys.list())).toMatchObject(listed);
+    for (const proof of [{ key: reader }, { certificate }]) {
+      expect(await outcomeOf(proof, "files/report")).toBe("read");
+      expect(await outcomeOf(proof, "files/notes.txt")).toBe("permission_denied");
+    }
+    expect(await askS3(cluster, ["GET /files/report"], reader)).toMatchObject({ status: 200, body: "report" });
+    for (const key of Object.values(refused)) {
+      expect(await outcomeOf({ key }, "files/report")).toBe("permission_denied");
+      expect(await askS3(cluster, ["GET /files/report"], key)).toMatchObject({ status: 403 });
+    }
+  });
+
+  test("an S3 object has its ETag, type, metadata and tags", async () => {
+    const headers = { etag: old.objectEtag, "content-type": "text/html", "x-amz-meta-author": "Ada" };
+    expect(await askS3(cluster, ["GET /files/page.html"])).toMatchObject({ headers, body: "<p>Hello</p>" });
+    expect(elementIn((await askS3(cluster, ["GET /files/page.html?tagging"])).body, "Value")).toBe("page");
+  });
+
+  test("the open S3 upload is listed, and can be completed", async () => {
+    const { id, lastPart, lastPartEtag } = old.upload;
+    expect(elementIn((await askS3(cluster, ["GET /files?uploads"])).body, "UploadId")).toBe(id);
+    const firstPart = "x".repeat(5 * 1024 * 1024);
+    const { headers } = await askS3(cluster, [`PUT /files/open?partNumber=1&uploadId=${id}`, {}, firstPart]);
+    const parts = [headers.etag, lastPartEtag].map(
+      (etag, index) => `<Part><PartNumber>${index + 1}</PartNumber><ETag>${etag}</ETag></Part>`,
+    );
+    const list = `<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`;
+    expect(elementIn((await askS3(cluster, [`POST /files/open?uploadId=${id}`, {}, list])).body, "Key")).toBe("open");
+    const hash = createHash("sha256").update(firstPart).update(lastPart).digest("hex");
+    expect(await hashOfContent(cluster.client, "files/open")).toBe(hash);
+    expect((await askS3(cluster, ["HEAD /files/open"])).headers["x-amz-meta-author"]).toBe("Grace");
+  });
+
+  checkVersions(old, () => cluster.client);
+
+  test("S3 requests and the console's login are answered as they were", async () => {
+    const login = ["POST /api/login", {}, old.keys.reader] as const;
+    const now = { [login[0]]: await answerTo(login, (await cluster.leader()).consoleUrl) };
+    let uploadId = "";
+    for (const request of [...s3Requests, ...laterS3Requests]) {
+      const [route, ...rest] = request;
+      const answer = await askS3(cluster, [route.replace("UPLOAD", uploadId), ...rest]);
+      uploadId = elementIn(answer.body, "UploadId") ?? uploadId;
+      now[JSON.stringify(request)] = shapeOfS3(answer);
+    }
+    expect(lostSince("secure-routes.json", now)).toEqual([]);
+  });
+
+  test("the metrics of the gateway and of a DataNode that encrypts are served, with their types", async () => {
+    const datanode = Object.entries(await metricsAt(cluster.metricsUrl("datanode")));
+    const now = {
+      s3: await metricsAt(cluster.metricsUrl("s3")),
+      datanode: Object.fromEntries(datanode.filter(([name]) => /encrypt|certificate|audit/.test(name))),
+    };
+    expect(lostSince("secure-metrics.json", now)).toEqual([]);
+  });
+
+  test("the commands for TLS end as they did, and their JSON has the fields that it had", async () => {
+    const { endpoints, environment } = cluster;
+    writeFileSync(join(directory, "secret.txt"), old.keys.reader.secretKey);
+    const now = {};
+    const runner = new Commands({ directory, environment, endpoint: endpoints[0] });
+    try {
+      for (const group of secureCommands) Object.assign(now, await runner.outcomesOf(group));
+    } finally {
+      runner.close();
+    }
+    expect(lostSince("secure-commands.json", now)).toEqual([]);
+  });
+
+  test("a bucket has the settings that it had, and takes new ones from a key with all rights", async () => {
+    expect((await cluster.client.buckets.settings("with.dots")).settings).toEqual(old.settings ?? {});
+    const key = await cluster.client.keys.create("creator", { allow: ["admin:with.dots", "read:files"] });
+    await using creator = await cluster.connect({ ...cluster.login, key });
+    const denied = { code: "permission_denied" };
+    await expect(creator.buckets.setSettings("with.dots", someSettings("with.dots"))).rejects.toMatchObject(denied);
+    await cluster.client.buckets.setSettings("files", { tags: { a: "b" } });
+    await expect(creator.buckets.settings("files")).rejects.toMatchObject(denied);
+    await expect(creator.buckets.setSettings("files", { tags: null })).rejects.toMatchObject(denied);
+    await cluster.client.keys.delete("creator");
+    await cluster.client.buckets.setSettings("with.dots", someSettings("with.dots"));
+    await until("the policy allows a key that has no rule for the bucket", async () => {
+      return (await askS3(cluster, ["GET /with.dots/missed"], old.keys.reader)).status === 200;
+    });
+  });
+
+  test("server-side encryption is accepted, because all DataNodes encrypt", async () => {
+    const headers = { "x-amz-server-side-encryption": "AES256" };
+    expect(await askS3(cluster, ["PUT /files/encrypted", headers, "a"])).toMatchObject({ status: 200, headers });
+    expect(await askS3(cluster, ["HEAD /files/encrypted"])).toMatchObject({ headers });
+  });
+
+  test("another SuperNode takes over, with the same keys and settings", async () => {
+    await (await cluster.leader()).stop("SIGKILL");
+    await until("another one leads", async () => (await cluster.client.keys.list()).length === old.keys.listed.length);
+    expect(await cluster.client.buckets.create("after-takeover")).toMatchObject({ name: "after-takeover" });
+    expect((await cluster.client.buckets.settings("with.dots")).settings).toEqual(someSettings("with.dots"));
+  });
 });

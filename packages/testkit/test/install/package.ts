@@ -8,16 +8,9 @@ import type { Installation } from "./installation.js";
 import { block, repository } from "./manual/blocks.js";
 import { timeoutMs } from "./shell.js";
 
-const commands = [
-  "quorumfs",
-  "quorumfs-catalog",
-  "quorumfs-server",
-  "quorumfs-datanode",
-  "quorumfs-local",
-  "quorumfs-s3",
-  "quorumfs-supernode",
-  "quorumfs-workload",
-];
+/** What the package of the last release offered. */
+const released = JSON.parse(readFileSync(join(repository, "compat/0.2.0/installed.json"), "utf8"));
+const { commands } = released;
 const otherMajors = isSoak ? [20, 22, 24].filter((major) => !process.version.startsWith(`v${major}.`)) : [];
 /** Values of TypeScript's `module` and `moduleResolution`. */
 const moduleSettings = [
@@ -80,6 +73,19 @@ export function describePackage(installation: Installation): void {
 
     test("provides all commands", () => {
       expect(readdirSync(join(folder.path, "node_modules/.bin"))).toEqual(expect.arrayContaining(commands));
+    });
+
+    test("has the files that services and deployments refer to", () => {
+      expect(released.files.filter((path) => !existsSync(join(folder.path, "node_modules/quorumfs", path)))).toEqual(
+        [],
+      );
+    });
+
+    test.each(Object.keys(released.exports))("%s has its released exports in both module formats", async (name) => {
+      for (const flags of [[], ["--no-experimental-require-module"]]) {
+        const names = await folder.run("node", [...flags, "-p", `Object.keys(require("${name}")).join()`]);
+        expect(names.trim().split(",")).toEqual(expect.arrayContaining(released.exports[name]));
+      }
     });
 
     test("puts and gets a file with the CLI", () => putAndGet(folder, address));
