@@ -102,6 +102,9 @@ importers:
         specifier: 17.7.3
         version: 17.7.3
     devDependencies:
+      alien-signals:
+        specifier: 3.2.1
+        version: 3.2.1
       esbuild:
         specifier: 0.28.2
         version: 0.28.2

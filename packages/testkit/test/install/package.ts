@@ -128,18 +128,16 @@ export function describePackage(installation: Installation): void {
   });
 
   const gitBlock = block("README.md", "git+URL").fill({ URL: `file://${repository}` });
-  // This installs and builds the whole clone a second time.
-  if (isSoak) {
-    const fromGit = installation.further((folder) => folder.run("bash", ["-c", gitBlock.text]));
-    test(
-      "the last commit can be installed from a git URL, once npm is allowed to use git",
-      async () => {
-        const folder = await fromGit();
-        await putAndGet(folder, await folder.startCluster());
-      },
-      timeoutMs,
-    );
-  }
+  // npm builds the clone with the dependencies of the root package alone, which no other test does.
+  const fromGit = installation.further((folder) => folder.run("bash", ["-c", gitBlock.text]));
+  test(
+    "the last commit can be installed from a git URL, once npm is allowed to use git",
+    async () => {
+      const folder = await fromGit();
+      await putAndGet(folder, await folder.startCluster());
+    },
+    timeoutMs,
+  );
 
   const sdkAlone = installation.further((folder) =>
     folder.run("npm", ["install", installation.tarball("quorumfs-client")]),
