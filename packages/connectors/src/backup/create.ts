@@ -76,6 +76,7 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
   return withLock(run, "create", async (lock) => {
     const names = infos.map(({ name }) => name);
     await refuseOwnBucket(run, cluster, { names, lock });
+    const [parent] = await repository.snapshots();
     const checkpoint = await repository.readCheckpoint();
     const indexes = new Map(checkpoint.map(({ name, pages }) => [name, pages]));
     if (options.full) for (const name of names) indexes.delete(name);
@@ -93,14 +94,15 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     const snapshot: Snapshot = {
       requires: infos.some(({ versioning }) => versioning) ? [versionsFeature] : [],
       startedAt,
+      ...(parent && { parent: parent.id }),
       clusterId,
       selection,
       unreadable,
       ...(keys && { keys }),
       buckets,
     };
-    lock.check();
-    const id = await repository.writeSnapshot(snapshot);
+    await lock.renew();
+    const id = await repository.writeSnapshot(snapshot, parent);
     const otherIndexes = selection.length === 0 ? [] : checkpoint.filter(({ name }) => !names.includes(name));
     // Ignore failures: a leftover checkpoint only costs time.
     await repository.writeCheckpoint(otherIndexes).catch(() => undefined);

@@ -71,7 +71,10 @@ export type SavedKeys =
 export interface Snapshot {
   /** The features that a reader must support to use this snapshot. */
   readonly requires: readonly string[];
+  /** By the clock of the machine that made it, which may have been wrong. */
   readonly startedAt: string;
+  /** The id of the snapshot that was the newest when this one began. */
+  readonly parent?: string;
   readonly clusterId: string;
   /** The buckets that were requested; empty means all. */
   readonly selection: readonly string[];

@@ -1,8 +1,8 @@
 /**
  * Removes snapshots, then everything that the remaining ones do not need. An interruption leaves only unused objects.
  */
-import { QuorumError } from "@quorumfs/core";
-import { isoTime } from "./adapters/host.js";
+import { dayMs, QuorumError } from "@quorumfs/core";
+import { dateOf } from "./adapters/host.js";
 import type { BucketIndex, Snapshot } from "./format.js";
 import { withLock } from "./lock.js";
 import {
@@ -84,6 +84,7 @@ export async function pruneSnapshots(run: BackupRun, options: PruneOptions): Pro
     // A receipt is an empty object beside a snapshot; one without its snapshot means that the snapshot was lost. Remove
     // in this order, so that an interruption leaves no receipt without its snapshot, and no snapshot without its data.
     for (const names of options.dryRun ? [] : [snapshots.map(receiptName), snapshots, unusedObjects]) {
+      await lock.renew();
       await inParallel(names, run, (name) => {
         lock.check();
         return place.remove(name);
@@ -98,15 +99,23 @@ export async function pruneSnapshots(run: BackupRun, options: PruneOptions): Pro
  *
  * Snapshots of another cluster or of other buckets are counted as a separate series, and snapshots with unreadable
  * files are not counted. Otherwise they could cause the last good copy of a file to be pruned.
+ *
+ * A clock that has leapt ahead would make a whole series look old. So the latest pause in a series that is longer than
+ * `withinMs` and than a day does not count towards the age of the snapshots before it.
  */
 function retentionFilter(keep: PruneOptions["keep"], wallMs: number): (snapshot: Snapshot) => boolean {
   if (!keep) return () => true;
-  const since = isoTime(Math.max(0, wallMs - keep.withinMs));
-  const newerBySeries = new Map<string, number>();
+  const leapMsMin = keep.withinMs > 0 ? Math.max(keep.withinMs, dayMs) : Infinity;
+  const allSeries = new Map<string, { count: number; lastMs: number; ageMs: number; hasLeapt: boolean }>();
   return ({ clusterId, selection, unreadable, startedAt }) => {
     const series = [clusterId, ...selection].join(" ");
-    const newerCount = newerBySeries.get(series) ?? 0;
-    if (unreadable === 0) newerBySeries.set(series, newerCount + 1);
-    return newerCount < keep.last || startedAt >= since;
+    const newer = allSeries.get(series) ?? { count: 0, lastMs: wallMs, ageMs: 0, hasLeapt: false };
+    const startedMs = dateOf(startedAt).getTime();
+    const pauseMs = Math.max(0, newer.lastMs - startedMs);
+    const isLeap = !newer.hasLeapt && pauseMs > leapMsMin;
+    const ageMs = newer.ageMs + (isLeap ? 0 : pauseMs);
+    const count = newer.count + Number(unreadable === 0);
+    allSeries.set(series, { count, lastMs: startedMs, ageMs, hasLeapt: newer.hasLeapt || isLeap });
+    return newer.count < keep.last || Math.min(ageMs, Math.abs(wallMs - startedMs)) < keep.withinMs;
   };
 }

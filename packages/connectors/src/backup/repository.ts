@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { dateOf, isoTime } from "./adapters/host.js";
 import {
   type BucketIndex,
   type Entry,
@@ -83,7 +84,7 @@ export class Repository {
     return new Repository(place);
   }
 
-  /** Newest first. */
+  /** Newest first: each comes before its parent. */
   async snapshots(): Promise<SnapshotName[]> {
     const snapshotsByName = new Map<string, SnapshotName>();
     for await (const object of this.#place.list("snapshots/")) {
@@ -109,11 +110,17 @@ export class Repository {
     throw invalidArgument(`snapshot ${id} has ${unknownFeatures.join(", ")}; use a newer quorumfs`);
   }
 
-  /** @returns its id */
-  async writeSnapshot(snapshot: Snapshot): Promise<string> {
+  /**
+   * Names the snapshot so that it sorts after its parent, whatever the clocks said. Since the order is in the names, it
+   * outlives pruned and damaged snapshots, and earlier releases follow it too.
+   *
+   * @returns its id
+   */
+  async writeSnapshot(snapshot: Snapshot, parent: SnapshotName | undefined): Promise<string> {
     const bytes = Buffer.from(`${JSON.stringify(snapshot)}\n`);
     const id = sha256(bytes).slice(0, 12);
-    const name = `snapshots/${snapshot.startedAt.replaceAll(":", "-")}-${id}.json`;
+    const time = isoTime(Math.max(dateOf(snapshot.startedAt).getTime(), parent ? timeInName(parent) + 1 : 0));
+    const name = `snapshots/${time.replaceAll(":", "-")}-${id}.json`;
     await this.#place.write(name, bytes);
     await this.#place.write(receiptName(name), Buffer.alloc(0));
     return id;
@@ -156,6 +163,10 @@ export class Repository {
     if (bytes && sha256(bytes).startsWith(hash)) return bytes;
     throw corruptError(`${name} is ${bytes ? "damaged" : "missing"}`);
   }
+}
+
+function timeInName({ name }: SnapshotName): number {
+  return dateOf(name.replace(/^snapshots\/(.*T\d+)-(\d+)-(.*Z).*$/, "$1:$2:$3")).getTime();
 }
 
 /** @returns undefined if the bytes are not valid JSON */

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from "node:crypto";
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, jest, test } from "@jest/globals";
@@ -406,6 +406,17 @@ describe("prune", () => {
   });
 });
 
+test("a wrong clock makes neither restore choose an older snapshot nor prune remove the newest", async () => {
+  for (const years of [2, -3, 1]) {
+    nowMs += years * 365 * 24 * 60 * minuteMs;
+    await putAll({ a: `after a leap of ${years} years` });
+    const { id } = await create();
+    expect(await backup("restore", [bucket])).toMatchObject({ code: 0, snapshot: id });
+    await backup("prune", ["--keep-last", "1"]);
+    expect((await backup("list")).result).toMatchObject([{ id }]);
+  }
+});
+
 describe("concurrent runs", () => {
   test("a second create succeeds, and prune is refused", async () => {
     await putAll({ a: "a" });
@@ -416,26 +427,12 @@ describe("concurrent runs", () => {
     expect(await backup("verify")).toMatchObject({ code: 0, summary: { snapshots: 2 } });
   });
 
-  test("a create makes no snapshot if it was paused so long that prune ignored its lock", async () => {
-    await putAll({ a: "kept" });
-    const { id } = await create();
-    await putAll({ b: "new" });
-    const before = async () => {
-      nowMs += 31 * minuteMs;
-      expect(await backup("prune", [id])).toMatchObject({ code: 0 });
-    };
+  test.each([
+    ["has lapsed", () => (nowMs += 11 * minuteMs)],
+    ["was broken", () => rmSync(join(place, "locks"), { recursive: true })],
+  ])("a create makes no snapshot if its lock %s", async (_, before) => {
+    await putAll({ a: "a" });
     expect(await create({ before })).toMatchObject({ code: 4, err: expect.stringContaining("not renewed") });
     expect((await backup("list")).result).toEqual([]);
-  });
-
-  test("a prune lock from another machine blocks create for 30 minutes", async () => {
-    await create();
-    const lock = { command: "prune", host: "elsewhere", pid: 2 ** 30, namespace: "other", renewedAtMs: nowMs };
-    mkdirSync(join(place, "locks"), { recursive: true });
-    writeFileSync(join(place, "locks/other.json"), JSON.stringify(lock));
-    expect(await create()).toMatchObject({ code: 4, err: expect.stringContaining("elsewhere") });
-    nowMs += 30 * minuteMs;
-    expect(await create()).toMatchObject({ code: 0 });
-    expect(objects("locks")).toEqual([]);
   });
 });

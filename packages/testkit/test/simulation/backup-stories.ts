@@ -1,0 +1,76 @@
+/** Backups under wrong clocks, in virtual time. A story fails by throwing. */
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { dayMs, noop, pause } from "@quorumfs/core";
+import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
+import { withLock } from "../../../connectors/src/backup/lock.js";
+import { pruneSnapshots } from "../../../connectors/src/backup/prune.js";
+import { listSnapshots, Repository } from "../../../connectors/src/backup/repository.js";
+
+const minuteMs = 60_000;
+
+function backup() {
+  const objects = new Map<string, Buffer>();
+  const time = new VirtualClock();
+  const place = {
+    read: async (name) => objects.get(name),
+    write: async (name, bytes) => void objects.set(name, bytes),
+    remove: async (name) => void objects.delete(name),
+    list: (folder) => [...objects.keys()].filter((name) => name.startsWith(folder)).map((name) => ({ name, size: 0 })),
+  };
+  /** A run on a machine whose clock shows this day. */
+  const runOn = (day: number) => ({
+    ...{ place, parallel: 1, random: { bytes: randomBytes }, reporter: { note: noop } },
+    clock: { nowMs: () => time.nowMs(), wallMs: () => time.nowMs() + day * dayMs, after: time.after.bind(time) },
+    call: { signal: new AbortController().signal },
+  });
+  return { objects, time, place, runOn };
+}
+
+/** Makes snapshots on these days, in this order, and prunes on the last. @returns the days that are left */
+async function prune(days: readonly number[], withinDays: number): Promise<number[]> {
+  const { place, runOn } = backup();
+  const repository = await Repository.openOrCreate(place);
+  for (const day of days) {
+    const startedAt = new Date(day * dayMs).toISOString();
+    const [parent] = await repository.snapshots();
+    await repository.writeSnapshot({ startedAt, requires: [], selection: [], unreadable: 0, buckets: [] }, parent);
+  }
+  await pruneSnapshots(runOn(days.at(-1)), { snapshots: [], keep: { last: 1, withinMs: withinDays * dayMs } });
+  return (await listSnapshots(place, noop)).map(({ startedAt }) => Date.parse(startedAt) / dayMs).reverse();
+}
+
+export const stories = {
+  async "a snapshot comes after its parent"() {
+    assert.deepEqual(await prune([1, 900, 2], 0), [2]);
+  },
+  async "a leap of the clock ages no snapshot"() {
+    assert.deepEqual(await prune([1, 2, 3, 4, 900, 901], 2.5), [3, 4, 900, 901]);
+    assert.deepEqual(await prune([1, 900, 2, 3, 4, 5], 2.5), [3, 4, 5]);
+    assert.deepEqual(await prune([10, 20, 30, 40], 2.5), [30, 40]);
+  },
+  async "a lock that is being renewed is not broken"() {
+    const { time, runOn } = backup();
+    const creating = withLock(runOn(1), "create", () => pause(time, 60 * minuteMs));
+    await assert.rejects(time.settle(withLock(runOn(900), "prune", noop)), /backup create is using/);
+    await time.settle(creating);
+  },
+  async "an abandoned lock ends, whatever its date"() {
+    const { objects, time, runOn } = backup();
+    const createAfterLockOf = (day: number) => {
+      const lock = { command: "prune", host: "elsewhere", namespace: "other", renewedAtMs: day * dayMs };
+      objects.set("locks/other.json", Buffer.from(JSON.stringify(lock)));
+      return time.settle(withLock(runOn(2), "create", noop));
+    };
+    await assert.rejects(createAfterLockOf(2), /elsewhere/);
+    for (const day of [1.97, 900]) await assert.doesNotReject(createAfterLockOf(day));
+    assert.equal(objects.size, 0);
+  },
+  async "a holder notices that its lock was broken"() {
+    const { objects, runOn } = backup();
+    await withLock(runOn(1), "create", async (lock) => {
+      objects.clear();
+      await assert.rejects(lock.renew(), /not renewed/);
+    });
+  },
+};
