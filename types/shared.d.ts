@@ -104,6 +104,11 @@ interface ErrorDetails {
   readonly requestId?: string;
   /** With `precondition_failed`: a watch cannot resume from its cursor. */
   readonly cursorExpired?: boolean;
+  /**
+   * With `cursorExpired`. True: the bucket was restored, recovered or replaced, and may lack writes that the watch has
+   * seen. False: the cursor is only too old. Absent: the cluster cannot tell.
+   */
+  readonly wentBack?: boolean;
   /** With `permission_denied`: the bucket has reached its quota. */
   readonly quotaExceeded?: true;
   /** With `not_found`: the version that was asked for is a delete marker, and has this id. */
@@ -1546,9 +1551,14 @@ interface StateOptions extends OperationOptions {
 interface WatchCursorOptions extends OperationOptions {
   /** Only paths that begin with this. Default: the whole bucket. */
   readonly prefix?: string | undefined;
+  /**
+   * An earlier cursor of the bucket, of any age. If the bucket has gone back since, the call fails as an expired watch
+   * does, with `details.wentBack`.
+   */
+  readonly continues?: string | undefined;
 }
 /** `timeoutMs` limits how long an outage may last. By default there is no limit, or 30 s with `follow: false`. */
-interface WatchOptions extends WatchCursorOptions {
+interface WatchOptions extends Omit<WatchCursorOptions, "continues"> {
   /** A cursor from `watchCursor`, a change or a batch. Default: the moment at which the loop begins. */
   readonly since?: string | undefined;
   /** If false, the loop ends once it has caught up. By default it waits for further changes. */
@@ -3434,7 +3444,10 @@ declare function loginPath(endpoint: string): string;
 declare function storeLogin(login: Login): Promise<readonly string[]>;
 /** @returns whether there was a login to remove */
 declare function removeLogin(endpoint: string): Promise<boolean>;
-/** Whether a watch failed because it cannot resume from its cursor, so that a full pass over the bucket is needed. */
+/**
+ * Whether a watch failed because it cannot resume from its cursor, so that a full pass over the bucket is needed. Unless
+ * the error's `details.wentBack` is false, the bucket may have lost files that a copy of it still has.
+ */
 declare function isCursorExpired(error: unknown): boolean;
 type Json<Value> = Value extends undefined
   ? null

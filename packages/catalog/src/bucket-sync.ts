@@ -70,7 +70,8 @@ export class BucketSync {
         return (await this.#follow(cursor, { isScanned })) && isScanned;
       } catch (error) {
         if (!isCursorExpired(error)) throw error;
-        log.warn("catalog.cursor-expired", { bucket: bucket.name, reason: QuorumError.from(error).message });
+        const { message: reason, details } = QuorumError.from(error);
+        log.warn("catalog.cursor-expired", { bucket: bucket.name, reason, wentBack: details.wentBack });
       }
     }
     await this.#startFullScan();

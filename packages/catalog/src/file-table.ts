@@ -26,11 +26,11 @@ export class FileTable {
   async applyChanges(query: Query, changes: readonly FileChange[]): Promise<void> {
     if (changes.length === 0) return;
     const files = changes.filter((change) => change.type === "put");
-    await this.#replace(query, files, "path = ANY($4)", [changes.map(({ path }) => path)]);
+    await this.#replace(query, files, "path = ANY($5)", [changes.map(({ path }) => path)]);
   }
 
   async applyRange(query: Query, { after, through, files }: ListedRange): Promise<void> {
-    await this.#replace(query, files, "path > $4 AND ($5::text IS NULL OR path <= $5)", [after, through]);
+    await this.#replace(query, files, "path > $5 AND ($6::text IS NULL OR path <= $6)", [after, through]);
   }
 
   /** Recomputes the totals, in case another program has changed the table. */
@@ -45,16 +45,18 @@ export class FileTable {
   /**
    * Makes `files` the only rows that match `scope`. Rows that are already correct are not touched.
    *
-   * @param scope an SQL condition, in which `values` are `$4` and up
+   * @param scope an SQL condition, in which `values` are `$5` and up
    */
   async #replace(query: Query, files: readonly FileInfo[], scope: string, values: readonly unknown[]): Promise<void> {
+    // A cluster that was restored gives out version numbers again, so a number alone does not identify a version.
     const remove = `
       DELETE FROM file WHERE bucket_id = $1 AND ${scope}
-        AND (path, version) NOT IN (SELECT * FROM unnest($2::text[], $3::bigint[]))`;
+        AND (path, version, etag) NOT IN (SELECT * FROM unnest($2::text[], $3::bigint[], $4::text[]))`;
     await query(withTotalsUpdate(remove, "-"), [
       this.#bucket,
       files.map(({ path }) => path),
       files.map(({ version }) => version),
+      files.map(({ etag }) => etag),
       ...values,
     ]);
     // A small file is stored inline, so it has 0 chunks. For the others, NULL tells `fillChunks` to load them.

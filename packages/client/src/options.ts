@@ -404,10 +404,15 @@ export interface StateOptions extends OperationOptions {
 export interface WatchCursorOptions extends OperationOptions {
   /** Only paths that begin with this. Default: the whole bucket. */
   readonly prefix?: string | undefined;
+  /**
+   * An earlier cursor of the bucket, of any age. If the bucket has gone back since, the call fails as an expired watch
+   * does, with `details.wentBack`.
+   */
+  readonly continues?: string | undefined;
 }
 
 /** `timeoutMs` limits how long an outage may last. By default there is no limit, or 30 s with `follow: false`. */
-export interface WatchOptions extends WatchCursorOptions {
+export interface WatchOptions extends Omit<WatchCursorOptions, "continues"> {
   /** A cursor from `watchCursor`, a change or a batch. Default: the moment at which the loop begins. */
   readonly since?: string | undefined;
   /** If false, the loop ends once it has caught up. By default it waits for further changes. */

@@ -51,6 +51,11 @@ export interface ErrorDetails {
   readonly requestId?: string;
   /** With `precondition_failed`: a watch cannot resume from its cursor. */
   readonly cursorExpired?: boolean;
+  /**
+   * With `cursorExpired`. True: the bucket was restored, recovered or replaced, and may lack writes that the watch has
+   * seen. False: the cursor is only too old. Absent: the cluster cannot tell.
+   */
+  readonly wentBack?: boolean;
   /** With `permission_denied`: the bucket has reached its quota. */
   readonly quotaExceeded?: true;
   /** With `not_found`: the version that was asked for is a delete marker, and has this id. */

@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { FeedCursor } from "@quorumfs/proto";
+import { FeedCursor, type ReadChangesResponse } from "@quorumfs/proto";
 
 const format = "c1";
 const checksumBytes = 4;
@@ -23,15 +23,19 @@ export function parseCursor(text: string): FeedCursor {
   throw invalidArgument("this is not a cursor of the change feed; pass one exactly as a watch reported it");
 }
 
-export function cursorExpired(bucket: string, reason: string): QuorumError {
+export function cursorExpired(bucket: string, { expired, wentBack }: ReadChangesResponse): QuorumError {
+  const caution = wentBack ? "save what only your copy has, " : "";
   return new QuorumError({
     code: "precondition_failed",
-    message: `the cursor for bucket ${bucket} has expired: ${reason}; take a new cursor, then list the bucket`,
-    details: { cursorExpired: true },
+    message: `the cursor for bucket ${bucket} has expired: ${expired}; ${caution}take a new cursor, then list the bucket`,
+    details: { cursorExpired: true, ...(wentBack !== undefined && { wentBack }) },
   });
 }
 
-/** Whether a watch failed because it cannot resume from its cursor, so that a full pass over the bucket is needed. */
+/**
+ * Whether a watch failed because it cannot resume from its cursor, so that a full pass over the bucket is needed. Unless
+ * the error's `details.wentBack` is false, the bucket may have lost files that a copy of it still has.
+ */
 export function isCursorExpired(error: unknown): boolean {
   return error instanceof QuorumError && error.details.cursorExpired === true;
 }

@@ -18,6 +18,7 @@ export interface FeedContext extends Pick<OperationDeps, "clock" | "random" | "d
 interface FeedCallOptions extends Pick<WatchOptions, "signal" | "onRetry"> {
   readonly bucket: string;
   readonly prefix: string;
+  readonly continues?: FeedCursor | undefined;
   /** The timeout of one request, including its retries; may be Infinity. */
   readonly timeoutMs: number;
 }
@@ -71,7 +72,11 @@ export class FeedCalls {
           timeoutMs: remainingMs,
           signal,
         });
-        if (response.expired !== "") throw cursorExpired(bucket, response.expired);
+        if (response.expired !== "") throw cursorExpired(bucket, response);
+        // A DataNode of release 0.2.0 drops the stamps.
+        const earlier = cursor ?? this.#options.continues;
+        if (earlier && response.cursor?.stamps.size === 0)
+          return { ...response, cursor: { ...response.cursor, stamps: earlier.stamps } };
         return response;
       } catch (thrown) {
         const error = failureOf(thrown, signal);
@@ -89,7 +94,7 @@ export class FeedCalls {
     call: { readonly timeoutMs: number; readonly signal: AbortSignal },
   ): Promise<ReadChangesResponse> {
     const { control, dataNodes, clock, view } = this.#context;
-    const { bucket, prefix } = this.#options;
+    const { bucket, prefix, continues } = this.#options;
     if (!request.cursor && view().buckets.find(({ name }) => name === bucket)?.feedKeepMs === undefined) {
       await control.ask(FeedServiceService.startFeed, { bucket, prefix }, call);
     }
@@ -98,7 +103,7 @@ export class FeedCalls {
     if (!target) throw new QuorumError({ code: "unavailable", message: "no DataNode can be reached" });
     this.#lastNode = target.id;
     tried.push(target.id);
-    return target.bulk.channel.unary(FeedServiceService.readChanges, { bucket, prefix, ...request }, call);
+    return target.bulk.channel.unary(FeedServiceService.readChanges, { bucket, prefix, continues, ...request }, call);
   }
 }
 

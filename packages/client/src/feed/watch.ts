@@ -48,11 +48,18 @@ async function* batchesOf(context: FeedContext, bucket: string, options: WatchOp
   }
 }
 
-function callsFor(context: FeedContext, bucket: string, options: WatchOptions): FeedCalls {
+function callsFor(context: FeedContext, bucket: string, options: WatchOptions & WatchCursorOptions): FeedCalls {
   checkBucketName(bucket);
   const retriesForever = options.follow !== false && options.timeoutMs === undefined;
   const timeoutMs = retriesForever ? Infinity : checkTimeout(options.timeoutMs);
-  return new FeedCalls(context, { ...options, bucket, prefix: checkPrefix(options.prefix ?? ""), timeoutMs });
+  const continues = options.continues === undefined ? undefined : parseCursor(options.continues);
+  return new FeedCalls(context, {
+    ...options,
+    continues,
+    bucket,
+    prefix: checkPrefix(options.prefix ?? ""),
+    timeoutMs,
+  });
 }
 
 /**

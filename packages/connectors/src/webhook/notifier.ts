@@ -128,8 +128,10 @@ export class Notifier {
     } catch (thrown) {
       if (!isCursorExpired(thrown)) throw thrown;
       advanceTo(await cluster.watchCursor(name, { signal }));
-      const message = `notifications of bucket ${name} were lost: ${QuorumError.from(thrown).message}; continuing with new changes`;
-      reporter.problem(new QuorumError({ code: "precondition_failed", message }));
+      const { code, message, details } = QuorumError.from(thrown);
+      const loss = details.wentBack ? "were lost, and earlier ones may no longer be true" : "were lost";
+      const text = `notifications of bucket ${name} ${loss}: ${message}; continuing with new changes`;
+      reporter.problem(new QuorumError({ code, message: text, details }));
     }
   }
 

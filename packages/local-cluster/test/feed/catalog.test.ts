@@ -210,6 +210,8 @@ async function expectEqualToCluster(): Promise<void> {
     await using running = catalog();
     await running.said(/cursor-expired[^]*catalog\.scanned/);
     await expectEqualToCluster();
+    // After a restore of the cluster, a row can have the number of the current version, but other content.
+    await postgres.execute("UPDATE file SET etag = 'other', size = 9 WHERE path = 'unlogged'");
     await postgres.execute(
       "UPDATE file SET path = 'wrong' WHERE path = 'docs/a'; UPDATE progress SET scanned_at = '2000-01-01'",
     );

@@ -1,4 +1,4 @@
-/** Each rule of PROTOCOL.md, "The change feed", with a scenario that passes with the rule and fails without it. */
+/** Rules 2 to 6 of PROTOCOL.md, "The change feed", with a scenario that passes with the rule and fails without it. */
 import { expect, test } from "@jest/globals";
 import { assert, bucketId, type NodeId, nodeId, type Value } from "@quorumfs/core";
 import { ChangeLogEntry, Cluster, FeedCursor, ReadChangeLogResponse } from "@quorumfs/proto";
@@ -19,9 +19,7 @@ function scopeOf({
   formerNodes = [],
   gaps = [],
   resizedAt,
-  recovery,
 }: {
-  recovery?: { layout: number };
   number?: number;
   joining?: number[];
   formerNodes?: number[];
@@ -33,7 +31,7 @@ function scopeOf({
       replicas: 3,
       nodes: [1, 2, 3, 4, 5].map((id) => ({ id })),
       buckets: [{ id: 1, name: "files", readQuorum: 2, writeQuorum: 2 }],
-      layout: { number, replicas: 3, resizedAt, recovery, partitions: [{ nodes: [1, 2, 3], joining, layout: number }] },
+      layout: { number, replicas: 3, resizedAt, partitions: [{ nodes: [1, 2, 3], joining, layout: number }] },
       formerNodes,
     }),
   );
@@ -94,11 +92,6 @@ const rules: readonly {
     rule: "nodes that have left count as missing",
     without: ["log-merge", "missingNodes + departedNodes", "missingNodes"],
     holds: (feed) => feed.hasLostWrites(scopeOf({ number: 3, formerNodes: [6, 7] }), pagesOf([1, 2, 3, 4, 5])),
-  },
-  {
-    rule: "a cursor from before a recovery expires",
-    without: ["log-merge", "view.layout?.recovery?.layout ?? 0", "0"],
-    holds: (feed) => feed.hasLostWrites(scopeOf({ number: 2, recovery: { layout: 2 } }), pagesOf([1, 2, 3, 4, 5])),
   },
   {
     rule: "a log with a gap does not count",

@@ -36,7 +36,7 @@ export class ClusterLogs {
     const reads = [...view.nodes.values()].map(async ({ id: node, state }) => {
       // A log without a position is read from its start (0), or from its end (undefined) if the reader has skipped it.
       const after = cursor.positions.get(node) ?? (cursor.gaps.includes(node) ? undefined : 0);
-      const request = { bucket: cursor.bucket, epoch: cursor.epoch, prefix, after };
+      const request = { bucket: cursor.bucket, epoch: cursor.epoch, prefix, after, stamp: cursor.stamps.get(node) };
       try {
         const page = isLocal(node)
           ? localLog.read(request)

@@ -19,6 +19,7 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { ClusterLogs } from "./cluster-logs.js";
+import { breakInLogs, breakInView, isVouchedFor, stampsAfter } from "./continuity.js";
 import { currentChange } from "./current-change.js";
 import { waitMsMax } from "./local-log.js";
 import { advanceCursor, coversAllWrites, hasLostWrites, type LogPages, mergePages } from "./log-merge.js";
@@ -46,6 +47,7 @@ const readBatchSize = 128;
 const responseBytesMax = 1024 * 1024;
 const responseMsMax = 2000;
 const changeOverheadBytes = 80;
+const turnedOff = "the change feed was turned off after it was taken";
 
 export class FeedReader {
   readonly #options: FeedReaderOptions;
@@ -66,27 +68,31 @@ export class FeedReader {
   async read(request: ReadChangesRequest, signal: CancelSignal): Promise<ReadChangesResponse> {
     const { store, buckets } = this.#options;
     const { cursor, prefix, waitMs } = request;
+    const earlier = cursor ?? request.continues;
     checkBucketName(request.bucket);
     checkPrefix(prefix);
     let bucket = buckets.named(request.bucket);
     // Ask the SuperNode before rejecting the request, since this node's view may be outdated.
-    if (!bucket?.feed || (cursor && mismatchOf(cursor, store.view, bucket)))
+    if (!bucket?.feed || (earlier && (earlier.bucket !== bucket.id || earlier.epoch !== bucket.feed.epoch)))
       bucket = await buckets.lookUp(request.bucket);
-    if (!cursor) return this.#readSlots.run(() => this.#firstCursor(bucket), signal);
-
-    const expiryReason = mismatchOf(cursor, store.view, bucket);
-    if (expiryReason) return ReadChangesResponse.fromPartial({ expired: expiryReason });
+    const broken = earlier && breakInView(earlier, store.view, bucket);
+    if (broken) return expired(broken, { wentBack: true });
+    if (cursor && !bucket.feed) return expired(turnedOff, { wentBack: undefined });
+    if (!cursor || cursor.epoch !== bucket.feed?.epoch)
+      return this.#readSlots.run(() => this.#firstCursor(bucket, request), signal);
     if (waitMs > 0 && cursor.layout === store.view.layoutNumber)
       await this.#wait(cursor, Math.min(waitMs, waitMsMax), signal);
     return this.#readSlots.run(() => this.#nextChanges(bucket, cursor, prefix), signal);
   }
 
-  async #firstCursor(bucket: BucketView): Promise<ReadChangesResponse> {
+  /** Reads only the ends of the logs: for a new cursor, or to check the stamps of one from an earlier feed. */
+  async #firstCursor(bucket: BucketView, request: ReadChangesRequest): Promise<ReadChangesResponse> {
     if (!bucket.feed) {
       const message = `the change feed of bucket ${bucket.name} is off; turn it on with: quorumfs feed on ${bucket.name}`;
       throw new QuorumError({ code: "precondition_failed", message });
     }
     const { view } = this.#options.store;
+    const earlier = request.cursor ?? request.continues;
     // With a gap and no position for every node, each log is read from its end.
     const emptyCursor: FeedCursor = {
       clusterId: view.clusterId,
@@ -96,11 +102,23 @@ export class FeedReader {
       gaps: [...view.nodes.keys()],
       layout: view.layoutNumber,
       formerNodes: view.formerNodeCount,
+      stamps: new Map(earlier && withoutFormerNodes(earlier, view).stamps),
     };
     const { pages, failures } = await this.#readLogs(view, emptyCursor, "");
+    const broken = breakInLogs(pages);
+    if (broken) return expired(broken, { wentBack: true });
     if (!coversAllWrites({ view, bucket, cursor: emptyCursor }, (node) => pages.has(node))) throw tooFewLogs(failures);
+    // With R = 1, the nodes that answer now may be others than those that gave the stamps.
+    const awaitsStamp = failures.some(({ node }) => emptyCursor.stamps.has(node));
+    if (awaitsStamp && ![...pages.keys()].some((node) => emptyCursor.stamps.has(node))) throw tooFewLogs(failures);
+    if (request.cursor) return tooOld(turnedOff, request.cursor, pages);
     const positions = new Map([...pages].map(([node, { through }]) => [node, through]));
-    const cursor = { ...emptyCursor, positions, gaps: failures.map(({ node }) => node) };
+    const cursor = {
+      ...emptyCursor,
+      positions,
+      stamps: stampsAfter(emptyCursor, pages),
+      gaps: failures.map(({ node }) => node),
+    };
     return { changes: [], cursor, caughtUp: true, expired: "" };
   }
 
@@ -118,16 +136,25 @@ export class FeedReader {
     const cursor = withoutFormerNodes(requestCursor, view);
     const scope = { view, bucket, cursor };
     const { pages, failures } = await this.#readLogs(view, cursor, prefix);
+    const broken = breakInLogs(pages);
+    if (broken) return expired(broken, { wentBack: true });
     if (hasLostWrites(scope, pages)) {
-      const expiryReason =
-        "some of the changes since then are no longer kept, or were kept by DataNodes that have left";
-      return ReadChangesResponse.fromPartial({ expired: expiryReason });
+      // This shows a restore to cursors without stamps, and a restore of a running process, which keeps its run.
+      if ([...pages.values()].some((page) => page.unknownPosition))
+        return expired("the cluster has gone back to an earlier state", { wentBack: true });
+      const reason = "some of the changes since then are no longer kept, or were kept by DataNodes that have left";
+      return tooOld(reason, cursor, pages);
     }
     const changesByPath = await this.#readFiles(bucket, pages);
     const next = advanceCursor(scope, pages, (path) => changesByPath.has(path));
     const hasMoved = [...next.cursor.positions].some(([node, position]) => position !== cursor.positions.get(node));
     if (!next.caughtUp && !hasMoved) throw tooFewLogs(failures);
-    return { ...next, changes: [...changesByPath.values()].filter((change) => change !== undefined), expired: "" };
+    return {
+      ...next,
+      cursor: { ...next.cursor, stamps: stampsAfter(cursor, pages) },
+      changes: [...changesByPath.values()].filter((change) => change !== undefined),
+      expired: "",
+    };
   }
 
   /** Only the newest layout shows which nodes' logs are needed. */
@@ -135,7 +162,8 @@ export class FeedReader {
     const { logs, store, follow } = this.#options;
     const answers = await logs.read(view, cursor, prefix);
     const newestLayout = Math.max(cursor.layout, ...[...answers.pages.values()].map(({ layout }) => layout));
-    if (newestLayout <= view.layoutNumber) return answers;
+    // A restored cluster may never reach the cursor's layout.
+    if (newestLayout <= view.layoutNumber || breakInLogs(answers.pages)) return answers;
     if (newestLayout > store.view.layoutNumber) await follow();
     throw new QuorumError({ code: "unavailable", message: "the layout has just changed; try again" });
   }
@@ -162,18 +190,20 @@ export class FeedReader {
   }
 }
 
-/** Why a cursor does not belong to the bucket's present feed; undefined if it does. */
-function mismatchOf(cursor: FeedCursor, view: ClusterView, bucket: BucketView): string | undefined {
-  if (cursor.clusterId !== view.clusterId) return "it belongs to another cluster";
-  if (cursor.bucket !== bucket.id) return "it belongs to another bucket, or to an earlier one of this name";
-  return cursor.epoch === bucket.feed?.epoch ? undefined : "the change feed was turned off after it was taken";
+function expired(reason: string, { wentBack }: { readonly wentBack: boolean | undefined }): ReadChangesResponse {
+  return ReadChangesResponse.fromPartial({ expired: reason, wentBack });
+}
+
+function tooOld(reason: string, cursor: FeedCursor, pages: LogPages): ReadChangesResponse {
+  return expired(reason, { wentBack: isVouchedFor(cursor, pages) ? false : undefined });
 }
 
 function withoutFormerNodes(cursor: FeedCursor, view: ClusterView): FeedCursor {
   // Keep ids that this view has never seen: the cursor may come from a node with a newer view.
   const isKept = (node: number): boolean => view.hasNode(node) || !view.hasHadNode(node);
   const positions = new Map([...cursor.positions].filter(([node]) => isKept(node)));
-  return { ...cursor, positions, gaps: cursor.gaps.filter(isKept) };
+  const stamps = new Map([...cursor.stamps].filter(([node]) => isKept(node)));
+  return { ...cursor, positions, stamps, gaps: cursor.gaps.filter(isKept) };
 }
 
 function tooFewLogs(nodes: readonly NodeFailure[]): QuorumError {

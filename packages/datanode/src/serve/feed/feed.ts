@@ -1,10 +1,11 @@
-import { type CallContext, type Clock, type Disk, type Log, type Route, unaryRoute } from "@quorumfs/core";
+import { type CallContext, type Clock, type Disk, type Log, type Random, type Route, unaryRoute } from "@quorumfs/core";
 import { FeedServiceService, ListRequest, ListResponse, type ReadChangesRequest } from "@quorumfs/proto";
 import type { Cluster } from "../../cluster/cluster.js";
 import type { LocalState } from "../../cluster/local-state.js";
 import { ChangeLogTrimmer } from "../../store/feed/change-log-trimmer.js";
 import type { ChangeLog } from "../../store/feed/change-log.js";
 import type { FeedId } from "../../store/feed/change-row.js";
+import { LogStamps } from "../../store/feed/log-stamps.js";
 import { noRequestId } from "../../vote/coordinator/operations.js";
 import { callerOf } from "../../vote/replica/caller.js";
 import type { Voting } from "../../vote/vote.js";
@@ -21,6 +22,7 @@ export interface FeedOptions {
   readonly fileAudit: FileAudit;
   readonly disk: Disk;
   readonly clock: Clock;
+  readonly random: Random;
   readonly log: Log;
 }
 
@@ -33,12 +35,13 @@ export class Feed {
   readonly #store: LocalState["store"];
   #unsubscribe: (() => void) | undefined;
 
-  constructor({ changeLog, local, cluster, vote, fileAudit, disk, clock, log }: FeedOptions) {
+  constructor({ changeLog, local, cluster, vote, fileAudit, disk, clock, random, log }: FeedOptions) {
     this.#changeLog = changeLog;
     const store = (this.#store = local.store);
     const { peers, buckets, follow } = cluster;
     const { replica, context, coordinator, isLocal } = vote;
-    const localLog = (this.#localLog = new LocalLog({ changeLog, replica, context, store, clock }));
+    const stamps = new LogStamps({ disk, random });
+    const localLog = (this.#localLog = new LocalLog({ changeLog, stamps, replica, context, store, clock }));
     const logs = new ClusterLogs({ localLog, peers, isLocal });
     const reader = new FeedReader({ store, buckets, logs, coordinator, follow, clock });
     const keepMsOf = ({ bucket, epoch }: FeedId) => {

@@ -1,14 +1,16 @@
 /** This node's change log, as readers on any DataNode see it. */
 import { type CancelSignal, type Clock, QuorumError } from "@quorumfs/core";
-import type { AwaitChangeLogRequest, ReadChangeLogRequest, ReadChangeLogResponse } from "@quorumfs/proto";
+import { type AwaitChangeLogRequest, type ReadChangeLogRequest, ReadChangeLogResponse } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ChangeLog } from "../../store/feed/change-log.js";
 import type { FeedId } from "../../store/feed/change-row.js";
+import type { LogStamps } from "../../store/feed/log-stamps.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 
 export interface LocalLogOptions {
   readonly changeLog: ChangeLog;
+  readonly stamps: LogStamps;
   readonly replica: Pick<LocalReplica, "settled">;
   readonly context: Pick<ReplicaContext, "newerLayout">;
   readonly store: ClusterStore;
@@ -28,15 +30,19 @@ export class LocalLog {
 
   /** @throws QuorumError `unavailable` */
   async read(request: ReadChangeLogRequest): Promise<ReadChangeLogResponse> {
-    const { changeLog, replica, context, store } = this.#options;
+    const { changeLog, stamps, replica, context, store } = this.#options;
+    if (request.stamp && !stamps.has(request.stamp)) return ReadChangeLogResponse.fromPartial({ wentBack: true });
     // The feed may have been turned on a moment ago, so wait briefly for a view in which it is on.
     await context.newerLayout(() => this.#isLogging(request));
     this.#requireLogging(request);
     const head = changeLog.head(request);
     // Wait for durability: a crash could undo an entry, and its position would then be reused.
     await replica.settled();
-    const page = changeLog.page(request, { prefix: request.prefix, after: request.after ?? head, head });
-    return { ...page, layout: store.view.layoutNumber };
+    const stamp = await stamps.stamp(request, head);
+    const after = request.after ?? head;
+    const page = changeLog.page(request, { prefix: request.prefix, after, head });
+    const unknownPosition = page.gap && changeLog.isUnknown(request, after);
+    return { ...page, stamp, wentBack: false, unknownPosition, layout: store.view.layoutNumber };
   }
 
   /** Resolves when there may be something new to read, or the time is up. @throws QuorumError `unavailable` */

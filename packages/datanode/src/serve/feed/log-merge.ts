@@ -67,8 +67,6 @@ function hasGap(cursor: FeedCursor, pages: LogPages, node: NodeId): boolean {
  * (PROTOCOL.md, "The change feed").
  */
 export function coversAllWrites({ view, bucket, cursor }: FeedScope, isCounted: (node: NodeId) => boolean): boolean {
-  // The logs do not show which files a recovery has rolled back.
-  if (cursor.layout < (view.layout?.recovery?.layout ?? 0)) return false;
   const missingNodes = [...view.nodes.keys()].filter((node) => !isCounted(node)).length;
   // Under layouts that the reader has not seen, any W nodes may have been a write quorum, even nodes that have left.
   const departedNodes = view.formerNodeCount - cursor.formerNodes;

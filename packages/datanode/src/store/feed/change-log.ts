@@ -98,7 +98,10 @@ export class ChangeLog {
     return () => listeners.delete(listener);
   }
 
-  page(feed: FeedId, { prefix, after, head }: LogRange): Omit<ReadChangeLogResponse, "layout"> {
+  page(
+    feed: FeedId,
+    { prefix, after, head }: LogRange,
+  ): Pick<ReadChangeLogResponse, "entries" | "through" | "gap" | "more"> {
     const entries: ChangeLogEntry[] = [];
     let [through, rowsScanned, gap] = [after, 0, false];
     for (const { key, value } of this.table.range(changeRange(feed, after + 1))) {
@@ -115,6 +118,15 @@ export class ChangeLog {
         entries.push({ ...row, held: this.#isCurrentVersion(feed, row) });
     }
     return { entries, through: head, gap: gap || through !== head, more: false };
+  }
+
+  /** Whether the log ends before this position, or skips it. A position that was trimmed is not unknown. */
+  isUnknown(feed: FeedId, position: number): boolean {
+    for (const { key, value } of this.table.range(changeRange(feed, position + 1))) {
+      const row = decodeChange(key, value);
+      return row !== undefined && row.path !== "" && row.previous < position;
+    }
+    return this.head(feed) < position;
   }
 
   #isCurrentVersion(feed: FeedId, { path, version }: ChangeRow): boolean {

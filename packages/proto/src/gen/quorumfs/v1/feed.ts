@@ -58,11 +58,25 @@ export interface FeedCursor {
   /** The layout number, and the number of nodes that had left the cluster, when the reader last caught up. */
   layout: number;
   formerNodes: number;
+  /** The last stamp that each node gave the reader, keyed by node id. */
+  stamps: Map<number, LogStamp>;
 }
 
 export interface FeedCursor_PositionsEntry {
   key: number;
   value: number;
+}
+
+export interface FeedCursor_StampsEntry {
+  key: number;
+  value: LogStamp | undefined;
+}
+
+/** Names a state of a node's store. A store that was restored to an earlier state never has this stamp. */
+export interface LogStamp {
+  /** A random number that the node's process has drawn. */
+  run: number;
+  count: number;
 }
 
 export interface ReadChangesRequest {
@@ -74,6 +88,8 @@ export interface ReadChangesRequest {
     | undefined;
   /** How long to wait if there is nothing new; at most 10 s. */
   waitMs: number;
+  /** Only without `cursor`. The response is `expired` if the bucket has gone back since this cursor, whatever its age. */
+  continues: FeedCursor | undefined;
 }
 
 export interface ReadChangesResponse {
@@ -84,8 +100,10 @@ export interface ReadChangesResponse {
     | undefined;
   /** Every write that was acknowledged before the request has now been reported. */
   caughtUp: boolean;
-  /** A human-readable reason why the cursor is no longer usable. If it is set, no other field is. */
+  /** A human-readable reason why the cursor is no longer usable. If it is set, only `went_back` can be set too. */
   expired: string;
+  /** Whether the bucket may have lost writes that it had when the cursor was taken. Absent if no node can tell. */
+  wentBack?: boolean | undefined;
 }
 
 export interface FileChange {
@@ -99,7 +117,11 @@ export interface ReadChangeLogRequest {
   epoch: number;
   prefix: string;
   /** Absent means the end of the log. */
-  after?: number | undefined;
+  after?:
+    | number
+    | undefined;
+  /** The last stamp that the reader got from this node. */
+  stamp: LogStamp | undefined;
 }
 
 export interface ReadChangeLogResponse {
@@ -112,6 +134,14 @@ export interface ReadChangeLogResponse {
   gap: boolean;
   /** The layout that the node follows. */
   layout: number;
+  /** Covers the whole log, also beyond this page. */
+  stamp:
+    | LogStamp
+    | undefined;
+  /** The store does not have the stamp of the request. If this is set, no other field is. */
+  wentBack: boolean;
+  /** The log has never had an entry at the requested position, unless damage has removed it. */
+  unknownPosition: boolean;
 }
 
 /** A node has voted for a version of a file. The version may or may not have been chosen. */
@@ -384,7 +414,16 @@ export const SetFeedResponse: MessageFns<SetFeedResponse> = {
 };
 
 function createBaseFeedCursor(): FeedCursor {
-  return { clusterId: "", bucket: 0, epoch: 0, positions: new Map(), gaps: [], layout: 0, formerNodes: 0 };
+  return {
+    clusterId: "",
+    bucket: 0,
+    epoch: 0,
+    positions: new Map(),
+    gaps: [],
+    layout: 0,
+    formerNodes: 0,
+    stamps: new Map(),
+  };
 }
 
 export const FeedCursor: MessageFns<FeedCursor> = {
@@ -414,6 +453,9 @@ export const FeedCursor: MessageFns<FeedCursor> = {
     if (message.formerNodes !== 0) {
       writer.uint32(56).uint32(message.formerNodes);
     }
+    message.stamps.forEach((value, key) => {
+      FeedCursor_StampsEntry.encode({ key: key as any, value }, writer.uint32(642).fork()).join();
+    });
     return writer;
   },
 
@@ -499,6 +541,17 @@ export const FeedCursor: MessageFns<FeedCursor> = {
             message.formerNodes = reader.uint32();
             continue;
           }
+          case 80: {
+            if (tag !== 642) {
+              break;
+            }
+
+            const entry80 = FeedCursor_StampsEntry.decode(reader, reader.uint32());
+            if (entry80.value !== undefined) {
+              message.stamps.set(entry80.key, entry80.value);
+            }
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -531,6 +584,15 @@ export const FeedCursor: MessageFns<FeedCursor> = {
     message.gaps = object.gaps?.map((e) => e) || [];
     message.layout = object.layout ?? 0;
     message.formerNodes = object.formerNodes ?? 0;
+    message.stamps = (() => {
+      const m = new Map();
+      (object.stamps as Map<number, LogStamp> ?? new Map()).forEach((value, key) => {
+        if (value !== undefined) {
+          m.set(key, LogStamp.fromPartial(value));
+        }
+      });
+      return m;
+    })();
     return message;
   },
 };
@@ -602,8 +664,144 @@ export const FeedCursor_PositionsEntry: MessageFns<FeedCursor_PositionsEntry> = 
   },
 };
 
+function createBaseFeedCursor_StampsEntry(): FeedCursor_StampsEntry {
+  return { key: 0, value: undefined };
+}
+
+export const FeedCursor_StampsEntry: MessageFns<FeedCursor_StampsEntry> = {
+  encode(message: FeedCursor_StampsEntry, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.key !== 0) {
+      writer.uint32(8).uint32(message.key);
+    }
+    if (message.value !== undefined) {
+      LogStamp.encode(message.value, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FeedCursor_StampsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFeedCursor_StampsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.key = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = LogStamp.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<FeedCursor_StampsEntry>, I>>(base?: I): FeedCursor_StampsEntry {
+    return FeedCursor_StampsEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FeedCursor_StampsEntry>, I>>(object: I): FeedCursor_StampsEntry {
+    const message = createBaseFeedCursor_StampsEntry();
+    message.key = object.key ?? 0;
+    message.value = (object.value !== undefined && object.value !== null)
+      ? LogStamp.fromPartial(object.value)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseLogStamp(): LogStamp {
+  return { run: 0, count: 0 };
+}
+
+export const LogStamp: MessageFns<LogStamp> = {
+  encode(message: LogStamp, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.run !== 0) {
+      writer.uint32(8).uint64(message.run);
+    }
+    if (message.count !== 0) {
+      writer.uint32(16).uint64(message.count);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LogStamp {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLogStamp();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.run = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.count = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<LogStamp>, I>>(base?: I): LogStamp {
+    return LogStamp.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<LogStamp>, I>>(object: I): LogStamp {
+    const message = createBaseLogStamp();
+    message.run = object.run ?? 0;
+    message.count = object.count ?? 0;
+    return message;
+  },
+};
+
 function createBaseReadChangesRequest(): ReadChangesRequest {
-  return { bucket: "", prefix: "", cursor: undefined, waitMs: 0 };
+  return { bucket: "", prefix: "", cursor: undefined, waitMs: 0, continues: undefined };
 }
 
 export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
@@ -619,6 +817,9 @@ export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
     }
     if (message.waitMs !== 0) {
       writer.uint32(32).uint32(message.waitMs);
+    }
+    if (message.continues !== undefined) {
+      FeedCursor.encode(message.continues, writer.uint32(642).fork()).join();
     }
     return writer;
   },
@@ -668,6 +869,14 @@ export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
             message.waitMs = reader.uint32();
             continue;
           }
+          case 80: {
+            if (tag !== 642) {
+              break;
+            }
+
+            message.continues = FeedCursor.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -691,12 +900,15 @@ export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
       ? FeedCursor.fromPartial(object.cursor)
       : undefined;
     message.waitMs = object.waitMs ?? 0;
+    message.continues = (object.continues !== undefined && object.continues !== null)
+      ? FeedCursor.fromPartial(object.continues)
+      : undefined;
     return message;
   },
 };
 
 function createBaseReadChangesResponse(): ReadChangesResponse {
-  return { changes: [], cursor: undefined, caughtUp: false, expired: "" };
+  return { changes: [], cursor: undefined, caughtUp: false, expired: "", wentBack: undefined };
 }
 
 export const ReadChangesResponse: MessageFns<ReadChangesResponse> = {
@@ -712,6 +924,9 @@ export const ReadChangesResponse: MessageFns<ReadChangesResponse> = {
     }
     if (message.expired !== "") {
       writer.uint32(34).string(message.expired);
+    }
+    if (message.wentBack !== undefined) {
+      writer.uint32(640).bool(message.wentBack);
     }
     return writer;
   },
@@ -761,6 +976,14 @@ export const ReadChangesResponse: MessageFns<ReadChangesResponse> = {
             message.expired = reader.string();
             continue;
           }
+          case 80: {
+            if (tag !== 640) {
+              break;
+            }
+
+            message.wentBack = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -784,6 +1007,7 @@ export const ReadChangesResponse: MessageFns<ReadChangesResponse> = {
       : undefined;
     message.caughtUp = object.caughtUp ?? false;
     message.expired = object.expired ?? "";
+    message.wentBack = object.wentBack ?? undefined;
     return message;
   },
 };
@@ -856,7 +1080,7 @@ export const FileChange: MessageFns<FileChange> = {
 };
 
 function createBaseReadChangeLogRequest(): ReadChangeLogRequest {
-  return { bucket: 0, epoch: 0, prefix: "", after: undefined };
+  return { bucket: 0, epoch: 0, prefix: "", after: undefined, stamp: undefined };
 }
 
 export const ReadChangeLogRequest: MessageFns<ReadChangeLogRequest> = {
@@ -872,6 +1096,9 @@ export const ReadChangeLogRequest: MessageFns<ReadChangeLogRequest> = {
     }
     if (message.after !== undefined) {
       writer.uint32(32).uint64(message.after);
+    }
+    if (message.stamp !== undefined) {
+      LogStamp.encode(message.stamp, writer.uint32(642).fork()).join();
     }
     return writer;
   },
@@ -921,6 +1148,14 @@ export const ReadChangeLogRequest: MessageFns<ReadChangeLogRequest> = {
             message.after = reader.safeUint64();
             continue;
           }
+          case 80: {
+            if (tag !== 642) {
+              break;
+            }
+
+            message.stamp = LogStamp.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -942,12 +1177,24 @@ export const ReadChangeLogRequest: MessageFns<ReadChangeLogRequest> = {
     message.epoch = object.epoch ?? 0;
     message.prefix = object.prefix ?? "";
     message.after = object.after ?? undefined;
+    message.stamp = (object.stamp !== undefined && object.stamp !== null)
+      ? LogStamp.fromPartial(object.stamp)
+      : undefined;
     return message;
   },
 };
 
 function createBaseReadChangeLogResponse(): ReadChangeLogResponse {
-  return { entries: [], through: 0, more: false, gap: false, layout: 0 };
+  return {
+    entries: [],
+    through: 0,
+    more: false,
+    gap: false,
+    layout: 0,
+    stamp: undefined,
+    wentBack: false,
+    unknownPosition: false,
+  };
 }
 
 export const ReadChangeLogResponse: MessageFns<ReadChangeLogResponse> = {
@@ -966,6 +1213,15 @@ export const ReadChangeLogResponse: MessageFns<ReadChangeLogResponse> = {
     }
     if (message.layout !== 0) {
       writer.uint32(40).uint64(message.layout);
+    }
+    if (message.stamp !== undefined) {
+      LogStamp.encode(message.stamp, writer.uint32(642).fork()).join();
+    }
+    if (message.wentBack !== false) {
+      writer.uint32(648).bool(message.wentBack);
+    }
+    if (message.unknownPosition !== false) {
+      writer.uint32(656).bool(message.unknownPosition);
     }
     return writer;
   },
@@ -1023,6 +1279,30 @@ export const ReadChangeLogResponse: MessageFns<ReadChangeLogResponse> = {
             message.layout = reader.safeUint64();
             continue;
           }
+          case 80: {
+            if (tag !== 642) {
+              break;
+            }
+
+            message.stamp = LogStamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 81: {
+            if (tag !== 648) {
+              break;
+            }
+
+            message.wentBack = reader.bool();
+            continue;
+          }
+          case 82: {
+            if (tag !== 656) {
+              break;
+            }
+
+            message.unknownPosition = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1045,6 +1325,11 @@ export const ReadChangeLogResponse: MessageFns<ReadChangeLogResponse> = {
     message.more = object.more ?? false;
     message.gap = object.gap ?? false;
     message.layout = object.layout ?? 0;
+    message.stamp = (object.stamp !== undefined && object.stamp !== null)
+      ? LogStamp.fromPartial(object.stamp)
+      : undefined;
+    message.wentBack = object.wentBack ?? false;
+    message.unknownPosition = object.unknownPosition ?? false;
     return message;
   },
 };
