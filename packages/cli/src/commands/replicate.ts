@@ -18,14 +18,18 @@ export const replicate = command({
     delete: {
       ...toggle,
       default: true,
-      describe: "Delete files that the source does not have; --no-delete keeps them",
+      describe: "Delete files that are deleted in the source; --no-delete keeps them",
     },
     overwrite: { ...toggle, describe: "Start even though the target already has files" },
+    resync: {
+      ...toggle,
+      describe: "With --once: make the target equal to the source, even if the source has lost files",
+    },
     verify: { ...toggle, describe: "Read every file back from the target, and replace those that are wrong" },
     "compare-every": {
       ...text,
       default: "24h",
-      describe: "How often to compare all files, to undo changes in the target; or off",
+      describe: "How often to compare all files, to find changes in the target; or off",
     },
     "state-file": { ...text, describe: "Where progress is saved", defaultDescription: "in ~/.local/state/quorumfs" },
     interval: { ...text, default: "10s", describe: "Time between status lines" },

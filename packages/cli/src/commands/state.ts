@@ -4,7 +4,7 @@ import { command } from "../command.js";
 import type { Context } from "../context.js";
 import { allOption } from "../options/shared-options.js";
 import { splitRemote } from "../transfer/remote-files.js";
-import { nodesText, printable } from "../output/wording.js";
+import { nodesText, printable, shellQuote } from "../output/wording.js";
 
 export const state = command({
   names: ["state"],
@@ -135,11 +135,4 @@ function totalsText(summary: StateSummary): string {
 
 function endText(next: string | undefined): string {
   return next === undefined ? "" : `\nmore: --after ${shellQuote(next)}`;
-}
-
-/** Quotes a name for the shell. Names with unprintable characters need bash, ksh or zsh. */
-function shellQuote(name: string): string {
-  if (/^[\w./-]+$/.test(name)) return name;
-  if (printable(name) === name) return `'${name.replaceAll("'", String.raw`'\''`)}'`;
-  return `$'${printable(name.replace(/[\\']/g, "\\$&"))}'`;
 }

@@ -90,3 +90,10 @@ export function printableLines(text: string): string {
 function escapeCharacter(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
 }
+
+/** Quotes a name for the shell. Names with unprintable characters need bash, ksh or zsh. */
+export function shellQuote(name: string): string {
+  if (/^[\w.,:/-]+$/.test(name)) return name;
+  if (printable(name) === name) return `'${name.replaceAll("'", String.raw`'\''`)}'`;
+  return `$'${printable(name.replace(/[\\']/g, "\\$&"))}'`;
+}

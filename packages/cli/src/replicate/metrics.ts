@@ -8,6 +8,7 @@ const series = [
   ["lag_seconds", "lagSeconds", "The target has every change that is older than this."],
   ["pending_files", "pending", "Files that are known to need work."],
   ["failing_files", "failing", "Pending files whose last attempt failed."],
+  ["kept_files", "kept", "Copies that differ from the source for no known reason, and were left alone."],
   ["copied_files_total", "copied", "Files that were written to the target."],
   ["copied_bytes_total", "bytes", "Size of the files that were written to the target."],
   ["deleted_files_total", "deleted", "Files that were deleted from the target."],

@@ -13,6 +13,7 @@ import type { Context } from "../context.js";
 import { parseInterval } from "../options/moment.js";
 import { reporterOf } from "../output/reporter.js";
 import { partialSuccess, Reported } from "../transfer/for-each-file.js";
+import { copyBackAdvice } from "./copy-back.js";
 import { serveMetrics } from "./metrics.js";
 import { parseBucketPrefix, parseTarget, urlOf } from "./target-address.js";
 
@@ -20,11 +21,13 @@ import { parseBucketPrefix, parseTarget, urlOf } from "./target-address.js";
 type Arguments = Readonly<
   Record<"source" | "target" | "compare-every" | "interval" | "metrics-host" | "metrics-port", string> &
     Record<"state-file" | "s3-endpoint" | "s3-region", string | undefined> &
-    Record<"once" | "status" | "delete" | "overwrite" | "verify", boolean>
+    Record<"once" | "status" | "delete" | "overwrite" | "resync" | "verify", boolean>
 >;
 
 export async function runReplication(context: Context, values: Arguments): Promise<void> {
   const { config, clock, environment, printer } = context;
+  // In a service, it would destroy the copy at the first start after a restore.
+  if (values.resync && !values.once) throw invalidArgument("--resync needs --once");
   const from = parseBucketPrefix(values.source);
   const to = await parseTarget(context, values.target, {
     endpoint: values["s3-endpoint"],
@@ -33,6 +36,8 @@ export async function runReplication(context: Context, values: Arguments): Promi
   const route = `${urlOf({ kind: "cluster", cluster: config, ...from })} to ${urlOf(to)}`;
   const stateFile = new ReplicationFile(values["state-file"] ?? defaultStatePath(context, route));
   if (values.status) return showStatus(context, stateFile);
+  const advice = copyBackAdvice({ ...from, cluster: config }, to);
+  let hasAdvised = false;
   const options: ReplicationOptions = {
     from: { ...from, connect: () => context.cluster() },
     to:
@@ -44,6 +49,7 @@ export async function runReplication(context: Context, values: Arguments): Promi
     once: values.once,
     deletes: values.delete,
     overwrite: values.overwrite,
+    resync: values.resync,
     readsBack: values.verify,
     passEveryMs: values["compare-every"] === "off" ? Infinity : parseInterval("compare-every", values["compare-every"]),
     parallel: config.parallel,
@@ -51,16 +57,26 @@ export async function runReplication(context: Context, values: Arguments): Promi
     clock,
     reporter: reporterOf(printer),
     reportEveryMs: parseInterval("interval", values.interval),
-    onStatus: (status) => printer.line(status, statusText(status)),
+    onStatus(status) {
+      if (status.state === "diverged" && !hasAdvised && !values.once) {
+        printer.problem(divergedError(advice));
+        hasAdvised = true;
+      }
+      return printer.line(status, statusText(status));
+    },
   };
   const unlock = stateFile.lock();
   if (!config.quiet) printer.note(`quorumfs: replicating ${route}; progress is saved in ${stateFile.path}`);
-  await runAndShow(context, options, { host: values["metrics-host"], port: values["metrics-port"] }).finally(unlock);
+  await runAndShow(
+    context,
+    { ...options, advice },
+    { host: values["metrics-host"], port: values["metrics-port"] },
+  ).finally(unlock);
 }
 
 async function runAndShow(
   { printer, stopping }: Context,
-  options: ReplicationOptions,
+  options: ReplicationOptions & { readonly advice: string },
   metricsAddress: { readonly host: string; readonly port: string },
 ): Promise<void> {
   const replication = await Replication.open(options);
@@ -70,13 +86,31 @@ async function runAndShow(
   let errors: readonly QuorumError[];
   try {
     errors = await replication.run(stopping);
+  } catch (thrown) {
+    throw withAdvice(QuorumError.from(thrown), options.advice);
   } finally {
     endDisplay();
     await server?.close();
   }
   await options.onStatus(replication.status);
+  if (replication.status.kept > 0) errors = [...errors, divergedError(options.advice)];
   for (const error of errors) printer.problem(error);
   if (errors[0]) throw new Reported(errors[0], partialSuccess);
+}
+
+function withAdvice(cause: QuorumError, advice: string): QuorumError {
+  const { code, message, details } = cause;
+  if (!details.cursorExpired && !details.wentBack) return cause;
+  const finding = details.wentBack
+    ? "the source was restored, recovered or replaced"
+    : "the change feed has a gap, and the source cannot prove that it was not restored";
+  const text = `${details.cursorExpired ? finding : message}, so the target was left alone: it may have the only copies of some files. ${advice}`;
+  return new QuorumError({ code, message: text, details, cause });
+}
+
+function divergedError(advice: string): QuorumError {
+  const message = `some files in the target were kept, because no change in the source explains why they differ; -v names them. ${advice}`;
+  return new QuorumError({ code: "precondition_failed", message });
 }
 
 function defaultStatePath({ environment: { XDG_STATE_HOME, HOME } }: Context, route: string): string {
@@ -98,16 +132,29 @@ async function showStatus({ clock, printer }: Context, stateFile: ReplicationFil
       message: `this replication has not run yet: ${stateFile.path} does not exist`,
     });
   const lagSeconds = Math.max(0, clock.wallMs() - completeUntilMs(checkpoint)) / 1000;
-  const status = { lagSeconds, pending: checkpoint.pending.length, comparing: checkpoint.pass !== undefined };
-  await printer.one(status, `${lagText(status)}${status.comparing ? "; not all files have been compared yet" : ""}`);
+  const kept = checkpoint.kept?.length ?? 0;
+  const status = {
+    ...(kept > 0 && { kept }),
+    lagSeconds,
+    pending: checkpoint.pending.length,
+    comparing: checkpoint.pass !== undefined,
+  };
+  await printer.one(
+    status,
+    `${lagText(status)}${keptText(kept)}${status.comparing ? "; not all files have been compared yet" : ""}`,
+  );
 }
 
 function lagText({ lagSeconds, pending }: Pick<ReplicationStatus, "lagSeconds" | "pending">): string {
   return `lag ${lagSeconds < 10 ? `${lagSeconds.toFixed(1)} s` : durationText(lagSeconds)}, ${pending} pending`;
 }
 
+function keptText(kept: number): string {
+  return kept > 0 ? `, ${kept} kept` : "";
+}
+
 function statusText(status: ReplicationStatus): string {
-  const { state, failing, copied, bytes, deleted, unchanged } = status;
+  const { state, failing, kept, copied, bytes, deleted, unchanged } = status;
   const totals = `${copied} copied (${formatBytes(bytes)}), ${deleted} deleted, ${unchanged} unchanged`;
-  return `${state}: ${lagText(status)}${failing > 0 ? `, ${failing} failing` : ""}; ${totals}`;
+  return `${state}: ${lagText(status)}${failing > 0 ? `, ${failing} failing` : ""}${keptText(kept)}; ${totals}`;
 }

@@ -21,6 +21,7 @@ it.each([
   ["s3://copy --s3-endpoint http://127.0.0.1:1", "needs AWS_ACCESS_KEY_ID"],
   ["copy --s3-region x", "need a target that starts with s3://"],
   ["copy --interval 0s", "at least 100ms"],
+  ["copy --resync", "needs --once"],
   ["copy --status", "has not run yet"],
 ])("replicate files %s is refused", async (line, message) => {
   const { code, err } = await run(`replicate files ${line} --state-file ~/state`);

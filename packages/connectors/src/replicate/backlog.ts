@@ -1,5 +1,5 @@
 import type { Clock, QuorumError } from "@quorumfs/core";
-import type { Task } from "./target.js";
+import { strongerProof, type Task } from "./target.js";
 
 // The limit for paths that are ready: enough to keep the workers busy, and few enough that a change does not wait long
 // behind a full pass.
@@ -55,6 +55,7 @@ export class Backlog {
 
   add(task: PendingTask): void {
     const entry = this.#entries.get(task.path) ?? { ...task, failures: 0 };
+    entry.proof = strongerProof(entry.proof, task.proof);
     this.#entries.set(task.path, entry);
     if (this.#running.has(entry)) entry.changedAgainAtMs ??= task.sinceMs;
     else this.#enqueue(entry);

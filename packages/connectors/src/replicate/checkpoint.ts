@@ -1,7 +1,7 @@
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import type { PendingTask } from "./backlog.js";
 import type { Sides } from "./reconcile.js";
-import { hasFiles } from "./target.js";
+import { hasFiles, type Proof } from "./target.js";
 
 /** A full comparison of source and target in progress. */
 export interface Pass {
@@ -11,10 +11,12 @@ export interface Pass {
    * The target may lack changes made after this time. Absent in a routine pass, which is not expected to find anything.
    */
   readonly sinceMs?: number | undefined;
+  /** What the paths that differ get. A routine pass has none. */
+  readonly proof?: Proof;
 }
 
 /**
- * Everything that a replication needs to resume. Invariant: every path that differs is pending, or has not been reached
+ * Everything that a replication needs to resume. Invariant: every path that differs is pending or kept, or has not been reached
  * by the pass, or has a change after the cursor. This stays true over time, so resuming from an old checkpoint only
  * repeats work.
  *
@@ -27,6 +29,10 @@ export interface Checkpoint {
   readonly target: string;
   /** The position in the source's change feed. */
   cursor: string;
+  /** A cursor from after the last read of the source. Absent in the state files of release 0.2.0. */
+  readonly seen?: string;
+  /** Paths whose copies differ, and were left alone for lack of a proof. */
+  readonly kept?: readonly string[];
   /** All changes before this time have been read from the feed. */
   readUntilMs: number;
   pass?: Pass | undefined;
@@ -55,9 +61,10 @@ export async function startingPoint(
   const identity = await source.identify();
   if (identity.startsWith(target.identity) || target.identity.startsWith(identity))
     throw invalidArgument("source and target overlap");
-  if (await hasFiles(target)) {
+  const hasCopies = await hasFiles(target);
+  if (hasCopies) {
     if (stored) requireSameSource(stored, identity);
-    if (stored?.target === target.identity) return stored;
+    if (stored?.target === target.identity) return stored.seen === undefined ? withProofs(stored) : stored;
     if (deletes && !(await hasFiles(source)))
       throw refusal("the source is empty and the target is not; replicating would delete all files in the target");
     if (!overwrite)
@@ -73,10 +80,21 @@ export async function startingPoint(
     source: identity,
     target: target.identity,
     cursor,
+    seen: cursor,
     readUntilMs: nowMs,
-    pass: { after: "", sinceMs: nowMs },
+    pass: { after: "", sinceMs: nowMs, proof: hasCopies ? "deleted" : "missed" },
     lastPassMs: nowMs,
     pending,
+  };
+}
+
+/** Release 0.2.0 did not record why a path is pending. */
+function withProofs(stored: Checkpoint): Checkpoint {
+  const { pass, pending } = stored;
+  return {
+    ...stored,
+    pass: pass?.sinceMs === undefined ? pass : { ...pass, proof: "missed" },
+    pending: pending.map((task) => ({ ...task, proof: "missed" })),
   };
 }
 
@@ -86,9 +104,11 @@ export async function startingPoint(
  */
 export function requireSameSource({ source }: Checkpoint, identity: string): void {
   if (source === identity) return;
-  throw refusal(
-    "the source is not the bucket that was replicated before, so the target was left alone; to replicate the new one, start with another --state-file and --overwrite",
-  );
+  throw new QuorumError({
+    code: "precondition_failed",
+    message: "the source is not the bucket that was replicated before",
+    details: { wentBack: true },
+  });
 }
 
 function refusal(message: string): QuorumError {

@@ -26,9 +26,9 @@ export class ClusterBucket {
     return `${clusterId}/${id}/${this.place.prefix}`;
   }
 
-  /** The current position of its change feed. */
-  cursor(): Promise<string> {
-    return this.client.watchCursor(this.place.bucket, { ...this.call, prefix: this.place.prefix });
+  /** The current position of its change feed. Fails if the bucket has gone back since the cursor `continues`. */
+  cursor(continues?: string): Promise<string> {
+    return this.client.watchCursor(this.place.bucket, { ...this.call, prefix: this.place.prefix, continues });
   }
 
   nameOf(path: string): string {

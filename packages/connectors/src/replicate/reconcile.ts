@@ -1,37 +1,47 @@
-import { isContentHash, QuorumError } from "@quorumfs/core";
+import { isContentHash, noop, QuorumError } from "@quorumfs/core";
 import { hashStream, consuming } from "@quorumfs/platform";
 import { unlessMissing } from "../unless-missing.js";
 import type { ClusterBucket } from "./cluster-bucket.js";
+import type { SourceHistory } from "./source-history.js";
 import { hasFiles, type Target, type TargetFile, type Task } from "./target.js";
 
 export interface Sides {
   readonly source: ClusterBucket;
   readonly target: Target;
-  /** Delete files that the source does not have. */
+  /** Delete files that were deleted in the source. */
   readonly deletes: boolean;
   /** Read each copy back instead of trusting the target's metadata. */
   readonly readsBack: boolean;
 }
 
+type CheckedSides = Sides & { readonly history: SourceHistory };
+
 export interface Outcome {
-  readonly action: "copied" | "deleted" | "unchanged";
+  /** `kept`: the copy differs from the source, and nothing proves that it is outdated. */
+  readonly action: "copied" | "deleted" | "unchanged" | "kept";
   readonly bytes: number;
 }
 
 /**
  * Makes one path in the target match the current source. It looks only at the current state, so repeated and skipped
- * changes do no harm. Nothing is deleted unless a quorum of the source has just confirmed that it is gone.
+ * changes do no harm. A copy is replaced or deleted only if the task has a proof, and the source has not gone back.
  */
-export async function reconcile(sides: Sides, task: Task): Promise<Outcome> {
+export async function reconcile(sides: CheckedSides, task: Task): Promise<Outcome> {
   const { source, target } = sides;
   const { path } = task;
   // Read the target first, so that what is read from the source is at least as new as the copy.
   const copy = await findCopy(sides, path);
   const file = await source.stat(path);
-  if (file && (await defectOf(sides, path, { copy, file })) !== undefined) return transfer(sides, task, copy);
+  if (file && (await defectOf(sides, path, { copy, file })) !== undefined) {
+    if (copy && !task.proof && !sides.readsBack) return { action: "kept", bytes: 0 };
+    return transfer(sides, task, copy);
+  }
   if (file && !task.isListed) await requireListed(target, path);
   await abandonUpload(target, task);
   if (file || !copy || !sides.deletes) return { action: "unchanged", bytes: 0 };
+  // A file that was written and is gone has a delete further on in the feed.
+  if (task.proof !== "deleted") return { action: task.proof === "written" ? "unchanged" : "kept", bytes: 0 };
+  await sides.history.confirm();
   await target.delete(path, copy);
   return { action: "deleted", bytes: 0 };
 }
@@ -49,13 +59,19 @@ async function findCopy({ source, target }: Sides, path: string): Promise<Target
   }
 }
 
-async function transfer(sides: Sides, task: Task, replacing: TargetFile | undefined): Promise<Outcome> {
+async function transfer(sides: CheckedSides, task: Task, replacing: TargetFile | undefined): Promise<Outcome> {
   const { source, target } = sides;
   const sourceRead = await unlessMissing(source.read(task.path));
   // The source file was deleted a moment ago, which the feed will report.
   if (!sourceRead) return { action: "unchanged", bytes: 0 };
   const { file, body } = sourceRead;
   await consuming(body, async () => {
+    // A new file destroys nothing, so it need not wait.
+    const confirmed = sides.history.confirm();
+    if (replacing) await confirmed;
+    else confirmed.catch(noop);
+    // If this copy turns out wrong, the next attempt may replace it.
+    task.proof ??= "written";
     if (task.upload?.version !== file.version) await abandonUpload(target, task);
     await target.put(task, sourceRead, replacing);
   });

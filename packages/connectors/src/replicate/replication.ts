@@ -36,6 +36,8 @@ export interface ReplicationOptions extends Pick<
   /** The caller holds its lock. */
   readonly stateFile: ReplicationFile;
   readonly overwrite: boolean;
+  /** Ignore the state file, and make the target equal to the source as it is now. */
+  readonly resync: boolean;
   /** The timeout of each request to either side. */
   readonly timeoutMs: number;
   readonly reportEveryMs: number;
@@ -55,7 +57,8 @@ export class Replication {
 
   /** Reads the state file. */
   static async open(options: ReplicationOptions): Promise<Replication> {
-    return new Replication(options, await options.stateFile.read());
+    const stored = await options.stateFile.read();
+    return new Replication(options, options.resync ? undefined : stored);
   }
 
   private constructor(options: ReplicationOptions, stored: Checkpoint | undefined) {
@@ -99,7 +102,7 @@ export class Replication {
   }
 
   async #replicate(): Promise<void> {
-    const { from, overwrite, stateFile, clock } = this.#options;
+    const { from, overwrite, resync, stateFile, clock } = this.#options;
     const retries = new Retries({ ...this.#options, signal: this.#stop.signal, random: this.#random });
     this.#source = await retries.retryThroughOutage(() => from.connect());
     const source = new ClusterBucket(this.#source, from, this.#call);
@@ -107,7 +110,7 @@ export class Replication {
     try {
       const sides = { ...this.#options, source, target };
       const start = await retries.retryThroughOutage(() =>
-        startingPoint(sides, { stored: this.#stored, overwrite, nowMs: clock.wallMs() }),
+        startingPoint(sides, { stored: this.#stored, overwrite: overwrite || resync, nowMs: clock.wallMs() }),
       );
       // Save before copying the first file, or the next start would mistake that copy for somebody else's file.
       await stateFile.write(start);
@@ -145,6 +148,7 @@ export class Replication {
       lagSeconds,
       pending: this.#stored?.pending.length ?? 0,
       failing: 0,
+      kept: this.#stored?.kept?.length ?? 0,
       copied: 0,
       deleted: 0,
       unchanged: 0,
@@ -161,8 +165,8 @@ export class Replication {
    */
   async #publish(): Promise<void> {
     const { from, targetUrl: target } = this.#options;
-    const { lagSeconds, pending, failing } = this.status;
-    const report = { prefix: from.prefix, target, lagMs: lagSeconds * 1000, pending, failing };
+    const { lagSeconds, pending, failing, kept } = this.status;
+    const report = { prefix: from.prefix, target, lagMs: lagSeconds * 1000, pending, failing: failing + kept };
     await this.#source?.buckets.reportReplication(from.bucket, report, this.#call).catch(noop);
   }
 

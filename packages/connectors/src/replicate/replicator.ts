@@ -10,6 +10,8 @@ import { type Checkpoint, completeUntilMs, type Pass, requireSameSource } from "
 import { comparedPaths } from "./compared-paths.js";
 import { reconcile, type Sides } from "./reconcile.js";
 import { onceAttemptsMax, isOutage, type Retries } from "./retries.js";
+import { probePrefix } from "./s3-probe.js";
+import { SourceHistory } from "./source-history.js";
 import { hasFiles } from "./target.js";
 
 // An idle feed answers every two seconds, so a silence shorter than this means that nothing has changed.
@@ -17,15 +19,19 @@ const feedSilenceMs = 3000;
 const passCheckMs = 500;
 // A pause after each failure, which keeps the workers from racing through the whole backlog while one side is down.
 const outagePauseMs = 250;
+// Kept paths are written to the state file. Further ones are kept too, but not counted.
+const keptMax = 1000;
 
 export interface ReplicationStatus {
-  readonly state: "connecting" | "comparing" | "behind" | "failing" | "in sync";
+  readonly state: "connecting" | "comparing" | "behind" | "failing" | "diverged" | "in sync";
   /** The target has every change that is older than this. */
   readonly lagSeconds: number;
   /** Files that are known to need work; more may wait in the feed. */
   readonly pending: number;
   /** Pending files whose last attempt failed. */
   readonly failing: number;
+  /** Copies that differ from the source for no known reason, and were left alone; counted up to 1,000. */
+  readonly kept: number;
   /** Files and bytes since this process started. */
   readonly copied: number;
   readonly deleted: number;
@@ -50,6 +56,8 @@ export class Replicator {
   readonly #options: ReplicatorOptions;
   readonly #position: Omit<Checkpoint, "pending">;
   readonly #backlog: Backlog;
+  readonly #history: SourceHistory;
+  readonly #kept: Set<string>;
   readonly #totals = { copied: 0, deleted: 0, unchanged: 0, bytes: 0 };
   /** The replication counts as caught up with the feed until this time. */
   #feedIdleUntilMs = -Infinity;
@@ -59,10 +67,13 @@ export class Replicator {
   constructor(options: ReplicatorOptions, { pending, ...position }: Checkpoint) {
     this.#options = options;
     this.#position = position;
+    this.#history = new SourceHistory(options, position.seen ?? position.cursor);
+    this.#kept = new Set(position.kept);
     this.#backlog = new Backlog({ ...options, signal: options.stop.signal, attempt: (entry) => this.#attempt(entry) });
     // Reading back must cover every copy, so start a pass from the first path.
     if (options.readsBack) position.pass = { ...position.pass, after: "" };
     for (const task of pending) this.#backlog.add(task);
+    this.#recheckKept();
   }
 
   /**
@@ -75,9 +86,11 @@ export class Replicator {
       stop: { signal },
     } = this.#options;
     if (once) {
-      await this.#followFeed();
-      await this.#passIfDue();
-      return this.#backlog.drained();
+      await this.#catchUp();
+      // The pass may have seen changes that the feed had not reported yet.
+      if (this.#kept.size > 0) await this.#catchUp();
+      await this.#confirmSource();
+      return;
     }
     const passes = async (): Promise<void> => {
       for (; !signal.aborted; await pause(clock, passCheckMs, signal)) await this.#passIfDue();
@@ -88,7 +101,9 @@ export class Replicator {
   get checkpoint(): Checkpoint {
     return {
       ...this.#position,
-      pending: this.#backlog.entries.map(({ path, sinceMs, upload }) => ({ path, sinceMs, upload })),
+      seen: this.#history.seen,
+      kept: [...this.#kept],
+      pending: this.#backlog.entries.map(({ path, sinceMs, proof, upload }) => ({ path, sinceMs, proof, upload })),
     };
   }
 
@@ -103,12 +118,15 @@ export class Replicator {
     const failing = this.errors.length;
     const lagMs = nowMs - completeUntilMs({ ...this.#position, readUntilMs: this.#readUntilMs(), pending });
     const isBehind = pending.length > 0 || nowMs > this.#feedIdleUntilMs;
-    const state = failing > 0 ? "failing" : this.#position.pass ? "comparing" : isBehind ? "behind" : "in sync";
+    const kept = this.#kept.size;
+    const atRest = kept > 0 ? "diverged" : "in sync";
+    const state = failing > 0 ? "failing" : this.#position.pass ? "comparing" : isBehind ? "behind" : atRest;
     return {
       state,
       lagSeconds: Math.max(0, Math.round(lagMs)) / 1000,
       pending: pending.length,
       failing,
+      kept,
       ...this.#totals,
     };
   }
@@ -119,18 +137,26 @@ export class Replicator {
     return nowMs <= this.#feedIdleUntilMs && !this.#options.once ? nowMs : this.#position.readUntilMs;
   }
 
+  async #catchUp(): Promise<void> {
+    await this.#followFeed();
+    await this.#passIfDue();
+    await this.#backlog.drained();
+  }
+
   async #followFeed(): Promise<void> {
-    const { retries, source, reporter } = this.#options;
+    const { retries, reporter } = this.#options;
     for (;;) {
       try {
         return await retries.retryThroughOutage(() => this.#readFeed());
       } catch (error) {
         if (!isCursorExpired(error)) throw error;
+        // If the cluster could not tell because its feed is off, this says how to turn it on.
+        if (QuorumError.from(error).details.wentBack === undefined) await this.#confirmSource();
+        if (QuorumError.from(error).details.wentBack !== false) throw error;
       }
-      const cursor = await retries.retryThroughOutage(() => source.cursor());
-      await this.#checkSource();
+      const cursor = await this.#confirmSource();
       reporter.note("the change feed no longer reaches back far enough; comparing all files");
-      this.#position.pass = { after: "", sinceMs: completeUntilMs(this.checkpoint) };
+      this.#position.pass = { after: "", sinceMs: completeUntilMs(this.checkpoint), proof: "missed" };
       this.#position.cursor = cursor;
     }
   }
@@ -145,8 +171,10 @@ export class Replicator {
       const answeredAtMs = clock.wallMs();
       this.#feedIdleUntilMs = -Infinity;
       // Skip the directory marker of the prefix itself.
-      for (const { path } of changes)
-        if (path !== prefix) await this.#add({ path: path.slice(prefix.length), sinceMs });
+      for (const { path, type } of changes) {
+        const proof = type === "delete" ? "deleted" : "written";
+        if (path !== prefix) await this.#add({ path: path.slice(prefix.length), sinceMs, proof });
+      }
       this.#position.cursor = cursor;
       if (caughtUp) {
         this.#position.readUntilMs = requestedAtMs;
@@ -162,19 +190,30 @@ export class Replicator {
     const { pass } = this.#position;
     if (!pass) return;
     await this.#checkSource();
+    this.#recheckKept();
     await retries.retryThroughOutage(() => this.#compare(pass));
   }
 
   async #compare(pass: Pass): Promise<void> {
     const { clock, readsBack } = this.#options;
     for await (const { path, isEqual, isListed } of comparedPaths(this.#options, pass.after)) {
+      // A process that was killed can leave scratch objects behind.
+      const proof = path.startsWith(probePrefix) ? "deleted" : pass.proof;
       if (isEqual && !readsBack) this.#totals.unchanged += 1;
-      else await this.#add({ path, isListed, sinceMs: pass.sinceMs ?? clock.wallMs() });
+      else await this.#add({ path, isListed, proof, sinceMs: pass.sinceMs ?? clock.wallMs() });
       pass.after = path;
     }
     // Clear only our own pass: an expired cursor may have started a new one in the meantime.
     if (this.#position.pass === pass) this.#position.pass = undefined;
     this.#position.lastPassMs = clock.wallMs();
+  }
+
+  #recheckKept(): void {
+    for (const path of this.#kept) this.#backlog.add({ path, sinceMs: this.#options.clock.wallMs() });
+  }
+
+  #confirmSource(): Promise<string> {
+    return this.#options.retries.retryThroughOutage(() => this.#history.confirm());
   }
 
   async #checkSource(): Promise<void> {
@@ -192,8 +231,10 @@ export class Replicator {
     const { source, once, reporter, retries, clock, stop } = this.#options;
     const name = source.nameOf(entry.path);
     try {
-      const { action, bytes } = await reconcile(this.#options, entry);
-      this.#totals[action] += 1;
+      const { action, bytes } = await reconcile({ ...this.#options, history: this.#history }, entry);
+      this.#kept.delete(entry.path);
+      if (action !== "kept") this.#totals[action] += 1;
+      else if (this.#kept.size < keptMax) this.#kept.add(entry.path);
       this.#totals.bytes += bytes;
       reporter.detail(`${action} ${name}`);
       entry.failures = 0;

@@ -9,6 +9,9 @@ import { QuorumError, type Random } from "@quorumfs/core";
 import type { S3Client, S3Headers } from "../s3/s3-client.js";
 import { alteredHeaders, metaPrefix } from "./s3-headers.js";
 
+/** How the names of all scratch objects begin. */
+export const probePrefix = ".quorumfs-probe-";
+
 const probeHeaders = { [`${metaPrefix}probe`]: "1" };
 
 export class S3Probe {
@@ -23,7 +26,7 @@ export class S3Probe {
 
   constructor(s3: S3Client, prefix: string, random: Random) {
     this.#s3 = s3;
-    this.root = `${prefix}.quorumfs-probe-${Buffer.from(random.bytes(4)).toString("hex")}-`;
+    this.root = `${prefix}${probePrefix}${Buffer.from(random.bytes(4)).toString("hex")}-`;
   }
 
   /** Whether objects of these names can exist together, each listed as it was named. @param names in byte order */

@@ -7,10 +7,25 @@ export interface OpenUpload {
   readonly version: number;
 }
 
+/**
+ * Why a copy may be destroyed, weakest first. A difference alone is no reason: the source may have lost the file.
+ *
+ * - `written`: the feed has reported a write, so the copy may be replaced.
+ * - `missed`: the same, because changes are missing from the feed.
+ * - `deleted`: the feed has reported a delete, or the operator has ordered a resync. The copy may also be deleted.
+ */
+const proofs = [undefined, "written", "missed", "deleted"] as const;
+export type Proof = (typeof proofs)[number];
+
+export function strongerProof(a: Proof, b: Proof): Proof {
+  return proofs.indexOf(a) > proofs.indexOf(b) ? a : b;
+}
+
 /** One path that is being brought up to date. A target keeps its open upload here, and the state file stores it. */
 export interface Task {
   /** Relative to the prefixes of source and target. */
   readonly path: string;
+  proof?: Proof;
   upload?: OpenUpload | undefined;
   /** Whether a full pass has just found the path in the target's listing. Not saved in the state file. */
   readonly isListed?: boolean;

@@ -117,12 +117,13 @@ describe.each(kinds)("replication to %s", (kind) => {
     await expectEqual(kind, bucket);
   });
 
-  test("--verify repairs wrong, missing and extra files", async () => {
+  test("--verify repairs wrong and missing files, and only --resync deletes extra ones", async () => {
     const { attributes } = (await remote.fs.stat(`${copy}/a/../b`)).file;
     await remote.fs.put(`${copy}/a/../b`, "forged", { attributes });
     await remote.fs.delete(`${copy}/empty`);
     await remote.fs.put(`${copy}/extra +\u0002`, "");
-    expect(await catchUp(kind, bucket, "--verify")).toMatchObject({ code: 0, copied: 2, deleted: 1 });
+    expect(await catchUp(kind, bucket, "--verify")).toMatchObject({ code: 9, copied: 2, deleted: 0, kept: 1 });
+    expect(await catchUp(kind, bucket, "--resync")).toMatchObject({ code: 0, copied: 0, deleted: 1 });
     await expectEqual(kind, bucket);
   });
 });
@@ -135,14 +136,18 @@ test("text in attributes comes back intact through the gateway", async () => {
   expect((await remote.fs.stat("files/s3/text/file")).file.attributes).toMatchObject(attributes);
 });
 
-test("an expired cursor leads to a full pass", async () => {
+test("an expired cursor leads to a full pass that deletes nothing, and the advice copies back", async () => {
   await createBucket("expired", ["a", "b"]);
   await catchUp("cluster", "expired");
   await fs.buckets.setFeed("expired", 0);
   await fs.delete("expired/a");
   await fs.put("expired/c", "c");
   await fs.buckets.setFeed("expired", 3_600_000);
-  expect(await catchUp("cluster", "expired")).toMatchObject({ code: 0, copied: 1, deleted: 1 });
+  const diverged = await catchUp("cluster", "expired");
+  expect(diverged).toMatchObject({ code: 9, state: "diverged", copied: 1, deleted: 0, kept: 1 });
+  const [, copyBack] = /`quorumfs (.*?)`/.exec(diverged.stderr);
+  expect(await quorumfs(...copyBack.split(" ")).ended).toMatchObject({ code: 0 });
+  expect(await catchUp("cluster", "expired")).toMatchObject({ code: 0, state: "in sync", deleted: 0 });
   await expectEqual("cluster", "expired");
 });
 

@@ -62,6 +62,7 @@ function isCheckpoint(value: unknown): value is Checkpoint {
       lastPassMs: "number",
     }) &&
     value["format"] === 1 &&
+    (value["kept"] === undefined || Array.isArray(value["kept"])) &&
     (value["pass"] === undefined || hasFields(value["pass"], { after: "string" })) &&
     Array.isArray(value["pending"]) &&
     value["pending"].every((task) => hasFields(task, { path: "string", sinceMs: "number" }))

@@ -1,6 +1,6 @@
 /**
  * Mutation tests for PROTOCOL.md, "Recovery": removing any one rule must fail a scenario. Rule 9 is tested in
- * `feed-rules.test.ts`.
+ * `replication.test.ts`.
  */
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { loadPatched, type SourcePatch } from "../../patched-sources.js";

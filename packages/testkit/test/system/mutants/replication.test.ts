@@ -1,0 +1,57 @@
+/** A source that has gone back costs its copy nothing, and each rule that ensures this is needed. */
+import { expect, test } from "@jest/globals";
+import { mutantLoader } from "../../patched-sources.js";
+import { stories } from "../replication/stories.js";
+
+const stamps = "datanode/src/store/feed/log-stamps.ts";
+const continuity = "datanode/src/serve/feed/continuity.ts";
+const reader = "datanode/src/serve/feed/feed-reader.ts";
+const reconcile = "connectors/src/replicate/reconcile.ts";
+const replicator = "connectors/src/replicate/replicator.ts";
+
+/** The rules that each story needs: the rule, its file, its text, and what replaces that. */
+const rules = {
+  "the restored logs catch up and are trimmed": [
+    ["each process has its own run", stamps, "this.#random.bytes(numberBytes)", "Buffer.alloc(numberBytes)"],
+    ["a store lacks the stamps above its count", stamps, "count <=", "0 <="],
+    ["a log that has grown gets a new stamp", stamps, "latest.head >= head", "true"],
+    ["a missing stamp expires the cursor", continuity, "page.wentBack", "false"],
+  ],
+  "workers reach the restored source before the feed": [
+    ["the source is confirmed before an overwrite", reconcile, "if (replacing)", "if (false)"],
+    ["the source is confirmed before a delete", reconcile, "await sides.history.confirm();", ""],
+  ],
+  "workers had copied what is newer than the feed's cursor": [
+    ["the last confirmation is saved", replicator, "seen: this.#history.seen,", ""],
+  ],
+  "the state file is restored too": [
+    ["absence deletes nothing", reconcile, 'task.proof !== "deleted"', "false"],
+    ["a difference overwrites nothing", reconcile, "copy && !task.proof", "false"],
+  ],
+  "the cursor has no stamps": [
+    ["an unknown position shows a restore", reader, "page.unknownPosition", "false"],
+    ["only a stamp shows that a cursor is merely old", reader, "isVouchedFor(cursor, pages)", "true"],
+    ["a replication stops in doubt", replicator, "wentBack !== false", "wentBack === true"],
+  ],
+  "the bucket is created again": [
+    ["a cursor belongs to one bucket", continuity, "cursor.bucket !== bucket.id", "false"],
+  ],
+  "a recovery sets a file back": [
+    ["a recovery expires cursors", continuity, "view.layout?.recovery?.layout ?? 0", "0"],
+  ],
+};
+
+const mutants = Object.entries(rules).flatMap(([story, rows]) =>
+  rows.map(([rule, file, find, replace]) => ({ story, rule, patches: [{ file, find, replace }] })),
+);
+const load = mutantLoader(
+  "testkit/test/system/replication/stories.ts",
+  mutants.map(({ patches }) => patches),
+);
+
+test.each(Object.keys(stories))("the copy is right: %s", (story) => stories[story]());
+
+test.each(mutants)("a story fails without this rule: $rule", async ({ story, patches }) => {
+  const mutant = await load(patches);
+  await expect(mutant.stories[story]()).rejects.toMatchObject({ code: "ERR_ASSERTION" });
+});
