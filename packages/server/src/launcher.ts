@@ -11,6 +11,8 @@ export interface LaunchOptions {
   readonly config: ServerConfig;
   readonly directory: DataDirectory;
   readonly access: ClusterAccess;
+  /** Whether the access key and the buckets in the settings exist. */
+  readonly isBootstrapped: () => boolean;
   readonly clock: Clock;
 }
 
@@ -43,6 +45,8 @@ async function joinWithToken(role: Role, options: LaunchOptions, stopping: Abort
   const signal = AbortSignal.any([stopping, done.signal]);
   const requestToken = async (): Promise<string> => {
     const cluster = await access.client();
+    // Scripts send their first request as soon as the gateway passes a health check.
+    if (role === "s3" && !options.isBootstrapped()) return "";
     const { token } = await (role === "supernode" ? cluster.superNodes : cluster.security).createJoinToken({ signal });
     return `${token}@${cluster.superNodes.known().join(",")}`;
   };

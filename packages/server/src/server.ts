@@ -141,7 +141,11 @@ export class Server {
     this.#states.set(role, "starting");
     supervisor.keepRunning(() => {
       const child = spawnRole(role, (signal) =>
-        prepareLaunch(role, { ...this.#options, access: this.#access }, signal),
+        prepareLaunch(
+          role,
+          { ...this.#options, access: this.#access, isBootstrapped: () => this.#isBootstrapped },
+          signal,
+        ),
       );
       child.ready.then(() => this.#onServing(role), noop);
       return child;
@@ -205,11 +209,11 @@ export class Server {
       const status = await cluster.status(shortTimeout);
       if (status.outdated) return `an operator: ${status.condition}`;
       if (status.layout === undefined) return `the first DataNodes: ${status.condition}`;
+      if (!this.#isBootstrapped) await createKeyAndBuckets(cluster, config, log);
+      this.#isBootstrapped = true;
       const localProcesses = { self: config.self, hasSuperNode: runs("supernode"), hasDataNode: runs("datanode") };
       const obstacle = this.#processObstacle() ?? (await readinessObstacle(cluster, status, localProcesses));
       if (obstacle !== undefined) return obstacle;
-      if (!this.#isBootstrapped) await createKeyAndBuckets(cluster, config, log);
-      this.#isBootstrapped = true;
       // A process may have failed in the meantime.
       return this.#processObstacle();
     } catch (thrown) {
