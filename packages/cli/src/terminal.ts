@@ -5,6 +5,8 @@ export interface Terminal {
   readonly hasColours: boolean;
   /** Resolves when the data has been written. @throws OutputClosed */
   write(data: string | Uint8Array): Promise<void>;
+  /** Call before printing a secret: if standard output is an empty file that all users can read, makes it private. */
+  protectOutput?(): void;
   /** One line on standard error. */
   writeError(line: string): void;
   /** Whether standard input is a pipe. */

@@ -23,6 +23,7 @@ export {
 export { readKey } from "./adapters/key-source.js";
 export { isInTheWay, isMissing, isNodeError, localError } from "./adapters/local-error.js";
 export { privateFile, type PrivateFile } from "./adapters/private-file.js";
+export { exposureWarning } from "./adapters/exposure.js";
 export { readSmallFile, readSmallFileSync, readSmallStream, smallFileBytesMax } from "./adapters/small-file.js";
 export { systemClock } from "./adapters/system-clock.js";
 export { systemRandom } from "./adapters/system-random.js";

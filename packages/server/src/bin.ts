@@ -1,6 +1,6 @@
 import { hostname, networkInterfaces } from "node:os";
 import { addressOf, isLoopback } from "@quorumfs/core";
-import { installedVersion, systemClock, systemRandom } from "@quorumfs/platform";
+import { exposureWarning, installedVersion, systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { healthRoute, type HttpHandler, sendJson, serveHttp } from "@quorumfs/service/http";
 import { createLog } from "@quorumfs/service/log";
@@ -36,6 +36,8 @@ async function start(config: ServerConfig): Promise<Running> {
   const directory = await DataDirectory.open(config);
   const secret = ClusterSecret.read(directory.secretFile);
   const log = createLog({ component: "server", directory: logDirectory, level: logLevel, console: logFormat });
+  const exposure = exposureWarning(directory.secretFile);
+  if (exposure) log.warn("secret.exposed", { reason: exposure });
   const onReady = () => process.stdout.write(overview(config, directory));
   const server = new Server({ config, secret, directory, onReady, clock: systemClock(), random: systemRandom(), log });
   const readyz: HttpHandler = (_request, response) => {

@@ -1,4 +1,4 @@
-import { fstatSync, type Stats, writeSync } from "node:fs";
+import { constants, fchmodSync, fstatSync, type Stats, writeSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
 import { isNodeError, localError } from "@quorumfs/platform";
@@ -22,6 +22,7 @@ export function processTerminal(): Terminal {
     columns: process.stdout.isTTY ? process.stdout.columns : 80,
     hasColours: process.stdout.isTTY && process.stdout.hasColors(),
     screen: openScreen,
+    protectOutput,
     write: (data) =>
       new Promise((resolve, reject) => {
         if (isClosed) return reject(new OutputClosed());
@@ -101,4 +102,14 @@ function toOutputError(error: unknown): Error {
   return isNodeError(error) && error.code === "EPIPE"
     ? new OutputClosed()
     : localError("cannot write to standard output", error);
+}
+
+function protectOutput(): void {
+  const stats = statOf(process.stdout.fd);
+  if (!stats?.isFile() || stats.size > 0 || (stats.mode & constants.S_IROTH) === 0) return;
+  try {
+    fchmodSync(process.stdout.fd, 0o600);
+  } catch {
+    process.stderr.write("quorumfs: every user of this machine can read the file that the secret is written to\n");
+  }
 }

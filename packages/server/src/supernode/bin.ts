@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { noop, type QuorumError } from "@quorumfs/core";
-import { systemClock, systemRandom, installedVersion } from "@quorumfs/platform";
+import { exposureWarning, installedVersion, systemClock, systemRandom } from "@quorumfs/platform";
 import { createLog } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
 import { processFacts, runBinary } from "@quorumfs/service/process";
@@ -40,6 +40,8 @@ await runBinary({
       level: config.logLevel,
       console: config.logFormat,
     });
+    const exposure = config.secretFile && exposureWarning(config.secretFile);
+    if (exposure) log.warn("secret.exposed", { reason: exposure });
     let fail: (error: QuorumError) => void = noop;
     const disk = openLmdbDisk({
       directory: join(config.dataDirectory, "control"),
