@@ -698,6 +698,8 @@ interface AccessCredential extends KeyPair {
   readonly isEnabled: boolean;
   /** Wall-clock time, like all times here. */
   readonly createdAtMs: number;
+  /** When the key itself was created. Earlier certificates with its name belong to a key that was deleted. */
+  readonly keyCreatedAtMs?: number | undefined;
   /** When the pair expires. If undefined, it is valid until it is deleted or replaced. */
   readonly expiresAtMs: number | undefined;
   /** Pairs and certificates of this key that were created up to this time are revoked. 0 means that none are. */
@@ -933,7 +935,7 @@ interface AuditEntry {
   /** The DataNode that coordinated the operation and logged this entry. */
   readonly node: number;
   readonly at: WallDate;
-  /** `put`, `get`, `stat`, `delete` or `list`; `note` for an entry about the log itself. */
+  /** `put`, `get`, `stat`, `delete`, `list` or another name in docs/AUDIT.md; `note` for an entry about the log. */
   readonly operation: string;
   /** Name of the access key. Undefined if there was none; `address` then identifies the caller. */
   readonly key: string | undefined;
@@ -1660,7 +1662,8 @@ interface RotateAccessKeyOptions extends OperationOptions {
  * within a second, or once they can reach the SuperNode again.
  *
  * @throws QuorumError `unavailable` if no SuperNode answers, `not_found` if there is no key with this name, and
- * `unknown_outcome` from calls that change something (check with {@link AccessKeys.list})
+ * `unknown_outcome` from calls that change something (check with {@link AccessKeys.list}); `precondition_failed` for a
+ * change that would lock the operator or the machines out of a cluster with TLS
  */
 interface AccessKeys {
   /**
@@ -1687,11 +1690,29 @@ interface AccessKeys {
   /**
    * Permanently revokes all secrets and certificates of a key, and ends the calls that use them. The DataNodes are
    * notified directly, so this works while the SuperNode is down. {@link rotate} gives the key a new secret.
+   * The key `anonymous` has no secret and is disabled instead, which needs the SuperNode.
    *
    * @returns the nodes that were unreachable; they learn of it from the others, or when they return
    * @throws QuorumError `unavailable` if no node could be reached
    */
   revoke(name: string, options?: OperationOptions): Promise<RevocationResult>;
+  /**
+   * For gateways: the times of the revocations that DataNodes have received, by key name. {@link watch} lacks those
+   * that were made while no SuperNode was up. Asks three DataNodes at random, and leaves out those that do not answer.
+   */
+  revocations(options?: OperationOptions): Promise<ReadonlyMap<string, number>>;
+  /**
+   * Removes the rules by which the key `anonymous` opens a bucket, and that key if it has no others. Needs the `admin`
+   * right on the bucket; for a `dryRun`, any right is enough.
+   *
+   * @returns those rules
+   */
+  removeAnonymousRules(
+    bucket: string,
+    options?: OperationOptions & {
+      readonly dryRun?: boolean;
+    },
+  ): Promise<readonly string[]>;
   /**
    * All keys with their secrets, sorted by name, for use in backups. Needs the `operate` right, and is recorded as the
    * event `key.exported`.
@@ -3378,6 +3399,8 @@ interface ConnectOptions {
    * read and written as usual. Only its owner can read it. Several processes may share it. Default: no cache.
    */
   readonly cacheFile?: string;
+  /** `false` only keeps `cacheFile` up to date, for a later connection. Default: true. */
+  readonly connectFromCache?: boolean;
   /**
    * Caches the content of files above 128 KiB on a local disk, for clients that are far from the cluster. Each read
    * still votes on the version, so it is never stale. Default: no cache.

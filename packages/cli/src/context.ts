@@ -26,7 +26,10 @@ export interface Context {
   /** Connects on the first call; later calls share the connection. */
   cluster(): Promise<QuorumFs>;
   /** Opens a separate connection, to any cluster. The caller closes it. */
-  connect(address: ClusterAddress, options?: Pick<ConnectOptions, "chunkCache" | "pinWrites">): Promise<QuorumFs>;
+  connect(
+    address: ClusterAddress,
+    options?: Pick<ConnectOptions, "chunkCache" | "pinWrites" | "connectFromCache">,
+  ): Promise<QuorumFs>;
   /** Whether to print a trace of each operation. */
   readonly explain?: boolean;
   /** The version that reads ask for. Default: the current one. */

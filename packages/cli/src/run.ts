@@ -1,6 +1,6 @@
 import { connect, parseLogin, type QuorumFs } from "@quorumfs/client";
 import { type Clock, exitCodeOf, QuorumError, silentLog } from "@quorumfs/core";
-import { followSuperNodes } from "./adapters/logins.js";
+import { clusterCacheOptions, followSuperNodes } from "./adapters/logins.js";
 import { type CommandLine, parseCommandLine } from "./adapters/parse-command-line.js";
 import { readText } from "./adapters/read-text.js";
 import { beforeDoubleDash } from "./command.js";
@@ -103,7 +103,8 @@ async function withCluster(
   const open: Context["connect"] = async ({ endpoints, context, loginFile }, extraOptions) => {
     printer.detail(`connecting to ${endpoints.join(", ")}${context === undefined ? "" : ` (context ${context})`}`);
     const login = loginFile === undefined ? undefined : parseLogin(await readText(loginFile, terminal), loginFile);
-    return connectTo({ endpoints, timeoutMs, log, ...(login && { login }), ...extraOptions });
+    const cache = await clusterCacheOptions({ endpoints, login }, environment);
+    return connectTo({ endpoints, timeoutMs, log, ...cache, ...(login && { login }), ...extraOptions });
   };
   let cluster: Promise<QuorumFs> | undefined;
   let clusterId: Promise<string> | undefined;

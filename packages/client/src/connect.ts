@@ -33,6 +33,8 @@ export interface ConnectOptions {
    * read and written as usual. Only its owner can read it. Several processes may share it. Default: no cache.
    */
   readonly cacheFile?: string;
+  /** `false` only keeps `cacheFile` up to date, for a later connection. Default: true. */
+  readonly connectFromCache?: boolean;
   /**
    * Caches the content of files above 128 KiB on a local disk, for clients that are far from the cluster. Each read
    * still votes on the version, so it is never stale. Default: no cache.
@@ -91,9 +93,11 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
   const network = login
     ? loginNetwork(options.network ?? networkOf(login, log), login, clock)
     : plaintextNetwork(options.network ?? grpcNetwork({ log }));
-  const { cacheFile } = options;
+  const { cacheFile, connectFromCache = true } = options;
   const cache =
-    cacheFile === undefined ? undefined : new ClusterCache({ file: privateFile(cacheFile), endpoints, log });
+    cacheFile === undefined
+      ? undefined
+      : new ClusterCache({ file: privateFile(cacheFile), endpoints, isWriteOnly: !connectFromCache, log });
   const chunkCache = options.chunkCache && (await DiskChunkCache.open(options.chunkCache, log));
   const releaseProcess = options.clock ? noop : holdProcess();
   const client = new Client({

@@ -21,6 +21,8 @@ export interface ViewerOptions extends ConnectionOptions {
  */
 export class Viewer {
   readonly connection: Connection;
+  /** The id of the pair that the user has logged in with, if any. */
+  readonly accessKey: string | undefined;
   /** Streams the cluster's live state to the open pages of this login. */
   readonly hub: Hub;
   readonly trends = new NodeTrends();
@@ -31,6 +33,7 @@ export class Viewer {
   constructor(options: ViewerOptions) {
     const { endpoints, login, clock, random, log, workloadSlot, onRefused = () => undefined } = options;
     this.connection = new Connection(options);
+    this.accessKey = login ? login.key?.accessKey : undefined;
     this.hub = new Hub({
       clock,
       onWatched: () => {

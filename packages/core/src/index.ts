@@ -22,6 +22,7 @@ export * from "./access/access-rule.js";
 export * from "./access/bucket-policy.js";
 export * from "./access/bucket-settings.js";
 export * from "./access/certificate-name.js";
+export * from "./access/lockout.js";
 export * from "./access/principal.js";
 export * from "./bucket-rules/lifecycle.js";
 export * from "./bucket-rules/notifications.js";

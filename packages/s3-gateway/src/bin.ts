@@ -12,6 +12,7 @@ import { openTracing } from "@quorumfs/service/tracing";
 import { answerMetricsRequests, isWorker, startWorkers, type WorkerProcesses } from "./adapters/worker-processes.js";
 import { actsFor } from "./auth/acting-for.js";
 import { openGatewayTls } from "./adapters/gateway-tls.js";
+import { followRevocations } from "./auth/revocations.js";
 import { type BinaryConfig, binaryConfigOf, flags } from "./config.js";
 import { startS3Gateway } from "./gateway.js";
 
@@ -99,6 +100,7 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
     log,
   });
   await keys.ready;
+  const revocations = await followRevocations({ fs, keys, clock });
   const gateway = await startS3Gateway({
     config: config.gateway,
     fs,
@@ -117,6 +119,7 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
     close: async () => {
       status = "closing";
       await gateway.close();
+      await revocations.close();
       await keys.close();
       await fs.close();
       await tls.close();

@@ -2,10 +2,10 @@
 import { addressOf, type Clock, type Log, type Random, type TlsSource } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";
 import type { PrivateFile } from "@quorumfs/platform";
+import { RefusalAudit } from "@quorumfs/security";
 import { Metrics } from "@quorumfs/service/metrics";
 import type { Credentials } from "./auth/authenticate.js";
 import { Authorizer } from "./auth/authorize.js";
-import { RefusalAudit } from "./auth/refusal-audit.js";
 import { BucketNames } from "./buckets/bucket-names.js";
 import { SettingsCache } from "./buckets/settings-cache.js";
 import type { S3GatewayConfig } from "./config.js";
@@ -56,7 +56,12 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   // Replaced below, once the server that they come from is listening.
   let readings: () => GatewayReadings | undefined = () => undefined;
   const instruments = gatewayMetrics(metrics, () => readings());
-  const refusals = new RefusalAudit(context);
+  const refusals = new RefusalAudit({
+    send: (entries, call) => fs.audit.recordRefusals(entries, call),
+    isAudited: (bucket) => buckets.isAudited(bucket),
+    clock,
+    log,
+  });
   const reports = new Reports(parts);
   const handler = new RequestHandler({
     context,

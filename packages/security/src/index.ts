@@ -9,6 +9,7 @@ export {
   sealAuditBlock,
   type SealedBlock,
 } from "./audit/audit-chain.js";
+export { RefusalAudit } from "./audit/refusal-audit.js";
 export { RefusalLimit } from "./audit/refusal-limit.js";
 export { certificateFiles } from "./adapters/certificate-files.js";
 export { answerProof, proveAuthority, type ProvedAuthority } from "./certificates/authority-proof.js";
@@ -45,5 +46,5 @@ export { dayKeyOf, dayOf, signingKeyFor } from "./credentials/day-keys.js";
 export { formatLogin, type Login, parseLogin } from "./credentials/login.js";
 export { Callers, type CallersOptions, gatewayKeyName, type KeyLookup } from "./permissions/callers.js";
 export { ContentProof } from "./permissions/content-proof.js";
-export { Guard, type OnRefused } from "./permissions/guard.js";
+export { type FailedCall, Guard, type OnRefused } from "./permissions/guard.js";
 export { requireFileAccess } from "./permissions/route-permissions.js";

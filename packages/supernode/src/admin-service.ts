@@ -112,7 +112,7 @@ class AdminService {
   }
 
   async createBucket(request: CreateBucketRequest, principal: Principal | undefined): Promise<CreateBucketResponse> {
-    return { bucket: await this.#options.buckets.create(request, describeCaller(principal, request.actsFor)) };
+    return { bucket: await this.#options.buckets.create(request, principal) };
   }
 
   async getBucket({ name }: GetBucketRequest): Promise<GetBucketResponse> {

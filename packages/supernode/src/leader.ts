@@ -1,7 +1,16 @@
 /** The services of the SuperNode that leads. They start from the stored control state and last for one term. */
 import { setMaxListeners } from "node:events";
-import { type CallContext, type Log, type Network, type Random, type Route, Semaphore } from "@quorumfs/core";
+import {
+  type CallContext,
+  type KeyPair,
+  type Log,
+  type Network,
+  type Random,
+  type Route,
+  Semaphore,
+} from "@quorumfs/core";
 import type { Bucket } from "@quorumfs/proto";
+import { RefusalAudit } from "@quorumfs/security";
 import type { Metrics } from "@quorumfs/service/metrics";
 import type { ProcessFacts } from "@quorumfs/service/process";
 import { AccessKeys } from "./access/access-keys.js";
@@ -15,8 +24,10 @@ import { adminRoutes } from "./admin-service.js";
 import { AcceptedGaps } from "./audit/accepted-gaps.js";
 import { AuditHeads } from "./audit/audit-heads.js";
 import { auditRoutes } from "./audit/audit-routes.js";
+import { FormerAuditModes } from "./audit/former-modes.js";
 import type { Authority } from "./authority/authority.js";
 import { trustRoutes } from "./authority/trust-service.js";
+import { auditModeText } from "./buckets/audit-mode.js";
 import { Buckets } from "./buckets/buckets.js";
 import { Deletion, recoverDeletions } from "./buckets/deletion.js";
 import { watchQuotas } from "./buckets/quotas.js";
@@ -66,6 +77,8 @@ export interface LeaderOptions {
   /** The address under which others reach this SuperNode; known once it listens. */
   readonly address: () => string;
   readonly tlsMode: TlsSetting;
+  /** The pair that is derived from the cluster secret. */
+  readonly machinesPair: KeyPair | undefined;
   /** Undefined if the cluster has no TLS. */
   readonly openAuthority: ((clusterId: string) => Promise<Authority>) | undefined;
   /** Called when this SuperNode has removed itself from its group. */
@@ -146,12 +159,22 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     disk,
     commit: (writes) => state.apply({}, writes),
     changes,
+    hasLogins: tlsMode !== "off",
+    machinesPair: options.machinesPair,
     notice,
     clock,
     random,
     log,
   });
+  const auditModes = new FormerAuditModes(disk);
+  const refusals = new RefusalAudit({
+    send: (entries, call) => dataNodes.recordRefusals(entries, call),
+    isAudited: (name) => auditModeText(state.bucket(name)?.audit) !== "off",
+    clock,
+    log,
+  });
   const deletion = new Deletion({
+    auditModes,
     state,
     changes,
     requests,
@@ -170,7 +193,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const hasTls = authority !== undefined;
   // What is needed to refuse a new feature until every process of the cluster runs a release that supports it.
   const upgradeGate = { state, roster, gateways, network, hasTls };
-  const buckets = new Buckets({ ...upgradeGate, changes, requests, initialNodes, notice, clock, log });
+  const buckets = new Buckets({ ...upgradeGate, auditModes, changes, requests, initialNodes, notice, clock, log });
   const quotas = { state, changes, queries, stopping: stopping.signal, notice, clock, log };
   const usage = new BucketUsage({ ...quotas, disk });
   const settingsOf = (bucket: Bucket) => parsedSettingsOf(bucket, { state, log });
@@ -235,7 +258,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     roster,
     routes: guardSuperNode(
       routes.map((route) => afterEvents(route, term, events)),
-      { state, keys: knownKeys, clock },
+      { state, keys: knownKeys, refusals, clock },
     ),
     start: ({ isReseeded }) => {
       const isTakeover = (term.group?.members.length ?? 1) > 1;
@@ -265,6 +288,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       await changes.settled();
       await keys.close();
       await events.close();
+      await refusals.close();
       dataNodes.close();
     },
   };

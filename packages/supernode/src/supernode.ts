@@ -300,6 +300,7 @@ class Server {
       address: () => this.#address,
       tlsMode: security?.tlsMode ?? "off",
       openAuthority: security?.open,
+      machinesPair: security?.operatorKey,
       onRemoved: () => this.#voter.retire(removedReason),
       onReseeded: () => {
         this.#isReseeded = true;
@@ -329,6 +330,7 @@ class Server {
       this.#isReseeded = false;
       this.#gate.open(leader.term, leader.routes);
       this.#tookOver.announce();
+      void this.#restoreOperator(leader);
     }
     const served = new AbortController();
     await Promise.race([leader.term.ended(), this.#reseeded.next(served.signal)]);
@@ -340,6 +342,15 @@ class Server {
     if (!leader.term.isOver && !this.#stop.signal.aborted) await this.#takeOver(leader.term);
   }
 
+  /** A single SuperNode does this when it starts. One of several does not lead by then. */
+  async #restoreOperator({ term, keys }: Leader): Promise<void> {
+    const { security, log } = this.#options;
+    if (!security?.operatorKey || security.tlsMode === "off" || (term.group?.members.length ?? 1) === 1) return;
+    await keys.createOperator().catch((thrown: unknown) => {
+      log.warn("access.operator-not-restored", { reason: QuorumError.from(thrown).message });
+    });
+  }
+
   async #startSecurity(listening: string): Promise<StartedSecurity | undefined> {
     const { security } = this.#options;
     if (!security || security.tlsMode === "off") return undefined;
@@ -348,10 +359,7 @@ class Server {
     // An outdated store takes no new key.
     const keys = ControlStore.identityOn(this.#options.disk)?.isOutdated ? undefined : this.#leader?.keys;
     return {
-      operatorKey: await keys?.createOperator(
-        async (key) => security.keepLogin?.({ ...login, key }),
-        security.operatorKey,
-      ),
+      operatorKey: await keys?.createOperator(async (key) => security.keepLogin?.({ ...login, key })),
       joinToken: authority.joinToken(joinTokenMs).joinToken,
       authority: authority.certificate,
     };

@@ -6,7 +6,15 @@
  */
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { type Login, loginPath, parseLogin, type QuorumFs, removeLogin, storeLogin } from "@quorumfs/client";
+import {
+  type ConnectOptions,
+  type Login,
+  loginPath,
+  parseLogin,
+  type QuorumFs,
+  removeLogin,
+  storeLogin,
+} from "@quorumfs/client";
 import { privateFile } from "@quorumfs/platform";
 import type { ClusterAddress, Environment } from "../settings.js";
 import { canStoreContexts, type NamedCluster, readContexts, writeContexts } from "./context-file.js";
@@ -99,6 +107,22 @@ export async function followSuperNodes(
 /** The login in the file that QUORUMFS_LOGIN names. */
 export function loginInEnvironment({ QUORUMFS_LOGIN }: Environment): Promise<Login | undefined> {
   return QUORUMFS_LOGIN ? readLogin(() => QUORUMFS_LOGIN) : Promise.resolve(undefined);
+}
+
+/**
+ * Options with which a connection notes the addresses of the DataNodes, so that `key revoke` finds them while no
+ * SuperNode is up. Of the clusters that need no login, only the last one is kept.
+ */
+export async function clusterCacheOptions(
+  cluster: { readonly endpoints: readonly string[]; readonly login: Login | undefined },
+  environment: Environment,
+): Promise<Pick<ConnectOptions, "cacheFile" | "connectFromCache">> {
+  const { XDG_CACHE_HOME, HOME } = environment;
+  const directory = XDG_CACHE_HOME || (HOME && join(HOME, ".cache"));
+  if (!directory) return {};
+  const login = cluster.login ?? (await loginInEnvironment(environment)) ?? (await loginAt(cluster.endpoints));
+  const name = `cluster-${encodeURIComponent(login?.clusterId ?? "open")}`;
+  return { cacheFile: join(directory, "quorumfs", name), connectFromCache: false };
 }
 
 /** The stored login that the SDK uses for these endpoints. */

@@ -90,6 +90,7 @@ export const set = command({
     if (store) await confirmStore(context, { name, change: store, yes: values.yes });
     const options = { ...operationOptions(context), ifRevision: revision };
     const updatedInfo = hasSettings ? await cluster.buckets.setSettings(name, change, options) : currentInfo;
+    if (access === "none") await cluster.keys.removeAnonymousRules(name, operationOptions(context));
     if (store) await cluster.buckets.setStore(name, store, operationOptions(context));
     await print(context, name, updatedInfo);
   },
@@ -139,14 +140,17 @@ export const settings = command({
 });
 
 async function print(context: Context, name: string, info: BucketSettingsInfo): Promise<void> {
-  const bucket = await (await context.cluster()).buckets.info(name, operationOptions(context));
+  const { buckets, keys } = await context.cluster();
+  const bucket = await buckets.info(name, operationOptions(context));
+  const anonymousRules = await keys.removeAnonymousRules(name, { ...operationOptions(context), dryRun: true });
   const { policy, acl, publicAccessBlock: block, cors, tags = {} } = info.settings;
   // The `honorsAcls` passed in is only the default for a bucket without a public access block.
   const { grants, honorsAcls } = grantsOf(info.settings, { bucket: name, honorsAcls: false });
   const blockFlags = Object.entries(block ?? {}).flatMap(([flag, isOn]) => (isOn ? [flag] : []));
   const aclStatus = honorsAcls ? "honored" : block ? "ignored" : "ignored, except by gateways with --public-acls honor";
+  const allowed = [...grants.map(grantText), ...anonymousRules.map((rule) => `everybody, by key anonymous: ${rule}`)];
   const facts: [string, readonly string[]][] = [
-    ["allows", grants.length > 0 ? grants.map(grantText) : [policy ? "nothing: the policy is blocked" : "nothing"]],
+    ["allows", allowed.length > 0 ? allowed : [policy ? "nothing: the policy is blocked" : "nothing"]],
     ["ACLs", [`${aclStatus}; the bucket's own is ${acl ?? "private"}`]],
     ["public block", blockFlags.length > 0 ? [blockFlags.join(", ")] : []],
     ["CORS", cors?.map(({ methods, origins }) => `${methods.join(", ")} from ${origins.join(", ")}`) ?? []],

@@ -1,5 +1,5 @@
 import type { AccessKeyInfo, AccessKeyPairInfo, NewAccessKey } from "@quorumfs/client";
-import { invalidArgument, parseDuration } from "@quorumfs/core";
+import { anonymousName, invalidArgument, parseDuration } from "@quorumfs/core";
 import { readSecret } from "../adapters/read-text.js";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -199,9 +199,14 @@ const revoke = command({
   canBeSilent: true,
   examples: [["$0 key revoke ci && $0 key rotate ci", "Lock the thief out, then give the programs a new secret"]],
   async run({ operands: [name = ""] }, context) {
-    const cluster = await context.cluster();
+    await using cluster = await context.connect(context.config, { connectFromCache: true });
     const { unreached } = await cluster.keys.revoke(name, operationOptions(context));
     await context.printer.one({ name, revoked: true, unreached }, `access key ${name} revoked`);
+    if (name === anonymousName) {
+      context.printer.note(
+        "A policy or an ACL can still open a bucket; `quorumfs bucket set --public none` ends that.",
+      );
+    }
     if (unreached.length === 0) return;
     const names = unreached.map((node) => (node === 0 ? "the SuperNode" : `node ${node}`)).join(", ");
     context.printer.note(

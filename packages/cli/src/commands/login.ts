@@ -1,7 +1,8 @@
 import { connect, logIn, type Login, parseLogin } from "@quorumfs/client";
 import { invalidArgument, type KeyPair, parseEndpoint, pause, QuorumError } from "@quorumfs/core";
+import { exposureWarning } from "@quorumfs/platform";
 import { ClusterSecret, firstAnswer } from "@quorumfs/security";
-import { forgetLogin, saveLogin, useCluster } from "../adapters/logins.js";
+import { clusterCacheOptions, forgetLogin, saveLogin, useCluster } from "../adapters/logins.js";
 import { readSecret, readText } from "../adapters/read-text.js";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
@@ -63,9 +64,10 @@ export const login = command({
     else
       newLogin = await logInAtAny(loginEndpoints, await askForKey({ accessKey, secretFile: secretKeyFile }, context));
     // This checks the login, and fetches the addresses of the other SuperNodes.
+    const cluster = { endpoints: explicitEndpoints ?? newLogin.endpoints, login: newLogin };
     const client = await connect({
-      endpoints: explicitEndpoints ?? newLogin.endpoints,
-      login: newLogin,
+      ...cluster,
+      ...(await clusterCacheOptions(cluster, environment)),
       timeoutMs: config.timeoutMs,
     });
     const endpoints = client.superNodes.known();
@@ -114,6 +116,8 @@ async function logInAtAny(endpoints: readonly string[], key: KeyPair): Promise<L
 async function logInWithSecret(endpoints: readonly string[], file: string, context: Context): Promise<Login> {
   const { clock, config, printer, stopping, terminal } = context;
   const { key } = new ClusterSecret(await readText(file, terminal), file === "-" ? "standard input" : file);
+  const warning = file === "-" ? undefined : exposureWarning(file);
+  if (warning) printer.note(`quorumfs: ${warning}`);
   const untilMs = clock.nowMs() + config.timeoutMs;
   for (let attempt = 1; ; attempt += 1) {
     try {

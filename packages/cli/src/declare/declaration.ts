@@ -2,11 +2,20 @@
  * A file that declares buckets, keys and notification targets. All of it is read, and compared with the cluster, before
  * anything changes, so that a mistake near its end does not leave the cluster half changed.
  */
-import { checkTargetName, isInternalBucket } from "@quorumfs/core";
+import { anonymousName, checkTargetName, isInternalBucket } from "@quorumfs/core";
 import { stringify } from "yaml";
 import { declaredBucket, type DeclaredBucket, planBucket, readBucket } from "./buckets.js";
 import { Entry } from "./entry.js";
-import { declaredKey, type DeclaredKey, isInternalKey, mayPrune, planKey, readKey, type Sources } from "./keys.js";
+import {
+  type DeclaredKey,
+  declaredKey,
+  isInternalKey,
+  mayPrune,
+  planAnonymousRules,
+  planKey,
+  readKey,
+  type Sources,
+} from "./keys.js";
 import type { PlanContext, Step } from "./step.js";
 
 interface NamedEntry {
@@ -72,11 +81,14 @@ export async function plan({ targets, buckets, keys }: Declaration, planning: Pl
     ...(await planSection(buckets, current.buckets, (item, bucket) => planBucket(item, bucket, planning))),
     ...(await planSection(keys, current.keys, (item, key) => planKey(item, key, planning))),
   ];
-  if (!prune) return steps;
+  const anonymous = keys?.items.find(({ name }) => name === anonymousName);
+  const closings = await planSection(buckets, [], (item) => planAnonymousRules(item, anonymous, planning));
+  if (!prune) return [...steps, ...closings];
   const userBuckets = current.buckets.filter(({ name }) => !isInternalBucket(name));
   return [
     ...steps,
     ...deletions("key", keys, current.keys.filter(mayPrune), (name) => fs.keys.delete(name, options)),
+    ...closings,
     ...deletions("bucket", buckets, userBuckets, (name) => fs.buckets.delete(name, options)),
     ...deletions(target, targets, current.targets, (name) => fs.notificationTargets.remove(name, options)),
   ];

@@ -12,6 +12,7 @@ import {
 import { readSecret } from "../adapters/read-text.js";
 import type { Context } from "../context.js";
 import { parseExpiry } from "../options/moment.js";
+import type { DeclaredBucket } from "./buckets.js";
 import type { Entry } from "./entry.js";
 import type { PlanContext, Step } from "./step.js";
 
@@ -101,6 +102,22 @@ export async function planKey(
     await toggle();
   };
   return fields.length === 0 ? [] : [{ action: "change", kind: "key", name, fields, entry, run }];
+}
+
+/** `public: none` also takes a bucket out of the rules of the key `anonymous`. */
+export async function planAnonymousRules(
+  { name, entry, access }: DeclaredBucket,
+  anonymous: DeclaredKey | undefined,
+  { fs, options }: PlanContext,
+): Promise<Step[]> {
+  if (access !== "none" || anonymous?.enabled === false) return [];
+  if (anonymous?.allow.some((rule) => parseAccessRule(rule).bucket === name)) {
+    throw entry.error(`bucket ${name} has public: none, but the key ${anonymousName} opens it`);
+  }
+  // A declared key has its rules replaced anyway.
+  if (anonymous || (await fs.keys.removeAnonymousRules(name, { ...options, dryRun: true })).length === 0) return [];
+  const run = async (): Promise<void> => void (await fs.keys.removeAnonymousRules(name, options));
+  return [{ action: "change", kind: "key", name: anonymousName, fields: ["allow"], entry, run }];
 }
 
 /** The cluster manages these keys itself. */

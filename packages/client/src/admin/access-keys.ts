@@ -1,8 +1,16 @@
-import { type AccessKeySet, checkKeyName, invalidArgument, QuorumError } from "@quorumfs/core";
+import {
+  type AccessKeySet,
+  anonymousName,
+  checkBucketName,
+  checkKeyName,
+  invalidArgument,
+  parseAccessRule,
+  QuorumError,
+} from "@quorumfs/core";
 import { AccessServiceService, type ViewPosition } from "@quorumfs/proto";
 import { accessKeySetOf } from "@quorumfs/security";
 import { isWallDate, type WallDate } from "../adapters/wall-date.js";
-import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
+import type { NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { resumedStream, type ResumedStreamOptions } from "../cluster/resumed-stream.js";
 import {
@@ -17,6 +25,7 @@ import {
 import { required } from "../model/required.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
+import { listRevocations, revoke } from "./revocation.js";
 
 export interface CreateAccessKeyOptions extends OperationOptions {
   /**
@@ -63,7 +72,8 @@ export interface RotateAccessKeyOptions extends OperationOptions {
  * within a second, or once they can reach the SuperNode again.
  *
  * @throws QuorumError `unavailable` if no SuperNode answers, `not_found` if there is no key with this name, and
- * `unknown_outcome` from calls that change something (check with {@link AccessKeys.list})
+ * `unknown_outcome` from calls that change something (check with {@link AccessKeys.list}); `precondition_failed` for a
+ * change that would lock the operator or the machines out of a cluster with TLS
  */
 export interface AccessKeys {
   /**
@@ -90,11 +100,27 @@ export interface AccessKeys {
   /**
    * Permanently revokes all secrets and certificates of a key, and ends the calls that use them. The DataNodes are
    * notified directly, so this works while the SuperNode is down. {@link rotate} gives the key a new secret.
+   * The key `anonymous` has no secret and is disabled instead, which needs the SuperNode.
    *
    * @returns the nodes that were unreachable; they learn of it from the others, or when they return
    * @throws QuorumError `unavailable` if no node could be reached
    */
   revoke(name: string, options?: OperationOptions): Promise<RevocationResult>;
+  /**
+   * For gateways: the times of the revocations that DataNodes have received, by key name. {@link watch} lacks those
+   * that were made while no SuperNode was up. Asks three DataNodes at random, and leaves out those that do not answer.
+   */
+  revocations(options?: OperationOptions): Promise<ReadonlyMap<string, number>>;
+  /**
+   * Removes the rules by which the key `anonymous` opens a bucket, and that key if it has no others. Needs the `admin`
+   * right on the bucket; for a `dryRun`, any right is enough.
+   *
+   * @returns those rules
+   */
+  removeAnonymousRules(
+    bucket: string,
+    options?: OperationOptions & { readonly dryRun?: boolean },
+  ): Promise<readonly string[]>;
   /**
    * All keys with their secrets, sorted by name, for use in backups. Needs the `operate` right, and is recorded as the
    * event `key.exported`.
@@ -125,7 +151,7 @@ type AccessKeyWatch = Pick<ResumedStreamOptions<never>, "control" | "clock" | "r
 };
 
 export function accessKeysOf(watch: AccessKeyWatch & { readonly nodes: NodeChannels }): AccessKeys {
-  const { control, nodes, clock } = watch;
+  const { control } = watch;
   return {
     create: (name, options) => create(control, name, options),
     set: (name, options) => set(control, name, options),
@@ -162,7 +188,13 @@ export function accessKeysOf(watch: AccessKeyWatch & { readonly nodes: NodeChann
       const title = `key import ${key.name}`;
       await control.command(AccessServiceService.importAccessKey, request, { title, ...toCallOptions(options) });
     },
-    revoke: (name, options) => revoke({ control, nodes, request: { name, revokedAtMs: clock.wallMs() } }, options),
+    async revoke(name, options = {}) {
+      if (name !== anonymousName) return { unreached: await revoke(watch, name, options) };
+      await setEnabled(control, { name, enabled: false }, options);
+      return { unreached: [] };
+    },
+    revocations: (options = {}) => listRevocations(watch, options),
+    removeAnonymousRules: (bucket, options = {}) => removeAnonymousRules(control, bucket, options),
     watch: (options = {}) => watchKeys(watch, options),
   };
 }
@@ -209,32 +241,25 @@ async function setEnabled(
   return toAccessKeyInfo(required(key, "key"));
 }
 
-async function revoke(
-  cluster: {
-    readonly control: ControlPlane;
-    readonly nodes: NodeChannels;
-    readonly request: { readonly name: string; readonly revokedAtMs: number };
-  },
-  options: OperationOptions = {},
-): Promise<RevocationResult> {
-  const { control, nodes, request } = cluster;
-  const method = AccessServiceService.revokeAccessKey;
+async function removeAnonymousRules(
+  control: ControlPlane,
+  bucket: string,
+  options: OperationOptions & { readonly dryRun?: boolean },
+): Promise<readonly string[]> {
+  const request = { bucket: checkBucketName(bucket), dryRun: options.dryRun ?? false };
   const call = toCallOptions(options);
-  const [superNodeError, dataNodes] = await Promise.all([
-    control.channel.unary(method, request, call).then(
-      () => undefined,
-      (thrown: unknown) => QuorumError.from(thrown),
-    ),
-    askNodes(nodes, options, (channel, callOptions) => channel.unary(method, request, callOptions)),
-  ]);
-  const answers = [{ node: 0, error: superNodeError }, ...dataNodes];
-  const failures = answers.flatMap(({ node, error }) => (error ? [{ node, error }] : []));
-  // An error without `mayHaveRun` is a node's own answer, not a failure of the connection.
-  // Such a refusal applies to all nodes: the key does not exist, or the caller lacks permission.
-  const refusal = failures.find(({ error }) => error.details.mayHaveRun === undefined && error.code !== "unavailable");
-  if (refusal) throw refusal.error;
-  if (failures.length === answers.length && superNodeError) throw superNodeError;
-  return { unreached: failures.map(({ node }) => node) };
+  try {
+    return (await control.ask(AccessServiceService.removeAnonymousRules, request, call)).rules;
+  } catch (cause) {
+    if (QuorumError.from(cause).code !== "internal") throw cause;
+    // Release 0.2.0 does not know this call, and shows the rules only to operators.
+    const { keys } = await control.ask(AccessServiceService.listAccessKeys, {}, call).catch(() => ({ keys: [] }));
+    const anonymous = keys.find(({ name, enabled }) => name === anonymousName && enabled);
+    const rules = anonymous?.rules.filter((rule) => parseAccessRule(rule).bucket === bucket) ?? [];
+    if (request.dryRun || rules.length === 0) return rules;
+    const message = `access key anonymous still opens bucket ${bucket}; change it with \`quorumfs key set\``;
+    throw new QuorumError({ code: "precondition_failed", message, cause });
+  }
 }
 
 async function* watchKeys(

@@ -2,7 +2,7 @@
  * Caches the latest cluster view in a file, so that a program can start while no SuperNode answers. The cache is tied
  * to the endpoints it came from; used with another cluster's, it would lead a program to the wrong files.
  */
-import { type Log, QuorumError } from "@quorumfs/core";
+import { type Log, noop, QuorumError } from "@quorumfs/core";
 import { crc32c, type PrivateFile } from "@quorumfs/platform";
 import { Cluster } from "@quorumfs/proto";
 
@@ -11,6 +11,7 @@ const formatName = "quorumfs-cluster-1";
 export interface ClusterCacheOptions {
   readonly file: PrivateFile;
   readonly endpoints: readonly string[];
+  readonly isWriteOnly?: boolean;
   readonly log: Log;
 }
 
@@ -26,7 +27,8 @@ export class ClusterCache {
 
   /** @returns undefined if there is no usable cache; the reason is logged */
   async load(): Promise<Cluster | undefined> {
-    const { file, endpoints, log } = this.#options;
+    const { file, endpoints, isWriteOnly, log } = this.#options;
+    if (isWriteOnly) return undefined;
     const ignoreCache = (reason: string): undefined =>
       void log.warn("cluster.cache-ignored", { file: file.path, reason });
     try {
@@ -53,7 +55,9 @@ export class ClusterCache {
       const cluster = this.#pendingCluster;
       this.#pendingCluster = undefined;
       try {
-        await file.write(textOf({ endpoints, cluster }));
+        const text = textOf({ endpoints, cluster });
+        // Spares each short command an fsync.
+        if (text !== (await file.read().catch(noop))) await file.write(text);
       } catch (thrown) {
         log.warn("cluster.cache-not-written", { file: file.path, reason: QuorumError.from(thrown).message });
       }

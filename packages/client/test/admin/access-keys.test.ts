@@ -129,7 +129,14 @@ it("a key set maps each pair to its key's rules, lists anonymous rules separatel
   const key = keyOf("ci", { pairs, enabled: false, rules: ["read:builds", "fly:builds"] });
   const anonymous = keyOf("anonymous", { pairs: [], rules: ["read:site"] });
   const rules = [{ rights: ["read"], bucket: "builds", prefix: "" }];
-  const credential = { name: "ci", rules, isEnabled: false, secretKey: "secret", revokedAtMs: 0 };
+  const credential = {
+    name: "ci",
+    rules,
+    isEnabled: false,
+    secretKey: "secret",
+    revokedAtMs: 0,
+    keyCreatedAtMs: key.createdAtMs,
+  };
   expect(accessKeySetOf(told(7, anonymous, key))).toEqual({
     clusterId: "c1",
     revision: 7,

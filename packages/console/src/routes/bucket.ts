@@ -97,12 +97,13 @@ async function changeSettings(context: RequestContext): Promise<void> {
   const ifRevision = required(fields.number("revision"), "revision");
   const access = fields.oneOf("publicAccess", ["none", "read", "list"]);
   let change = checkSettingsChange(fields.unchecked("change") ?? {}, bucket);
-  const { buckets } = await context.client();
+  const { buckets, keys } = await context.client();
   if (access !== undefined) {
     const { settings } = await buckets.settings(bucket, { signal });
     change = { ...change, ...publicAccessChange(settings, { bucket, access, prefix: fields.text("prefix") ?? "" }) };
   }
   await buckets.setSettings(bucket, change, { ifRevision, signal });
+  if (access === "none") await keys.removeAnonymousRules(bucket, { signal });
   response.statusCode = 204;
 }
 

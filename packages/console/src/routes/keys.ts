@@ -8,6 +8,8 @@ import { readFields, required } from "./fields.js";
 import type { RequestContext, Routes } from "./route.js";
 
 const rulesMax = 1000;
+/** Time to copy a new secret before the session ends with the old one. */
+const ownGraceMsMin = 60_000;
 const allRights = [...rights, "bypass", ...clusterRights] as const;
 
 export const keyRoutes: Routes = {
@@ -36,7 +38,13 @@ export const keyRoutes: Routes = {
   "POST /api/keys/rotate": async (context): Promise<KeySecret> => {
     const fields = await readFields(context, ["name", "graceMs"]);
     const options = { graceMs: required(fields.number("graceMs"), "graceMs"), signal: context.signal };
-    return secretOf(await (await context.client()).keys.rotate(required(fields.text("name"), "name"), options));
+    const name = required(fields.text("name"), "name");
+    if (options.graceMs < ownGraceMsMin && (await isOwnKey(name, context))) {
+      throw invalidArgument(
+        "that would log you out before you could save the new secret; let the old one work for a while",
+      );
+    }
+    return secretOf(await (await context.client()).keys.rotate(name, options));
   },
   "DELETE /api/keys": async ({ client, query, response, signal }) => {
     await (await client()).keys.delete(query.required("name"), { signal });
@@ -47,6 +55,11 @@ export const keyRoutes: Routes = {
 export async function listKeys(client: QuorumFs, { clock, signal }: RequestContext): Promise<readonly KeyView[]> {
   const keys = await client.keys.list({ signal });
   return keys.filter(({ isGateway }) => !isGateway).map((key) => keyView(key, clock.wallMs()));
+}
+
+async function isOwnKey(name: string, { client, viewer, signal }: RequestContext): Promise<boolean> {
+  const keys = await (await client()).keys.list({ signal });
+  return keys.some((key) => key.name === name && key.pairs.some(({ accessKey }) => accessKey === viewer().accessKey));
 }
 
 function secretOf({ name, accessKey, secretKey }: NewAccessKey): KeySecret {

@@ -191,6 +191,19 @@ describe("a cluster with TLS", () => {
     expect(own.last("nodes")).toMatchObject({ connected: true });
   });
 
+  test("lets a key that may only write upload a large file, but not replace it unasked", async () => {
+    const headers = { ...(await logIn(await cluster.keyFor("dropper", "write:builds"))), "If-None-Match": "*" };
+    const request = { method: "PUT", headers, body: "x".repeat(2_000_000) };
+    const upload = async () => (await ask(url, "/api/files/content?bucket=builds&path=dropped", request)).status;
+    expect([await upload(), await upload()]).toEqual([201, 412]);
+  });
+
+  test("does not end a session by rotating its own key", async () => {
+    const headers = { ...(await logIn(cluster.adminKey)), "Content-Type": "application/json" };
+    const body = JSON.stringify({ name: "admin", graceMs: 0 });
+    expect((await ask(url, "/api/keys/rotate", { method: "POST", headers, body })).text).toContain("would log you out");
+  });
+
   test("closes open streams on logout and when the key is revoked", async () => {
     const key = await cluster.keyFor("leaver", "read:builds");
     const [first, second] = [await logIn(key), await logIn(key)];

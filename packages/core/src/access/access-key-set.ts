@@ -9,6 +9,8 @@ export interface AccessCredential extends KeyPair {
   readonly isEnabled: boolean;
   /** Wall-clock time, like all times here. */
   readonly createdAtMs: number;
+  /** When the key itself was created. Earlier certificates with its name belong to a key that was deleted. */
+  readonly keyCreatedAtMs?: number | undefined;
   /** When the pair expires. If undefined, it is valid until it is deleted or replaced. */
   readonly expiresAtMs: number | undefined;
   /** Pairs and certificates of this key that were created up to this time are revoked. 0 means that none are. */

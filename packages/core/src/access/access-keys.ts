@@ -49,6 +49,11 @@ export class AccessKeys {
     return undefined;
   }
 
+  /** The credentials that have not been revoked, including those that are disabled or have expired. */
+  get unrevoked(): readonly AccessCredential[] {
+    return [...this.#credentials.values()].filter((one) => one.createdAtMs > this.#revokedAtMs(one));
+  }
+
   /** What requests without a signature may do; nothing by default. */
   get anonymousRules(): readonly AccessRule[] {
     return this.#anonymousRules;

@@ -71,7 +71,10 @@ describe("a revoked key", () => {
     await thief.put("files/a", "mine");
     await cluster.stop("supernode", "SIGKILL");
     await thief.put("files/a", "still mine");
-    expect(await admin.keys.revoke("leaked")).toEqual({ unreached: [0] });
+    await cluster.stop(3);
+    expect(await admin.keys.revoke("leaked")).toEqual({ unreached: [0, 3] });
+    await cluster.startNode(3);
+    await cluster.program(3).said("access.revoked");
     while ((await codeOf(thief.put("files/a", "again", { timeoutMs: 2_000 }))) === "done");
     expect(await codeOf(thief.get("files/a"))).toBe("permission_denied");
     // The SuperNode learns of the revocation when it returns, and stops distributing the key.
@@ -82,6 +85,20 @@ describe("a revoked key", () => {
     const owner = await cluster.client(await logIn(cluster.endpoint, { accessKey, secretKey }));
     await owner.put("files/a", "mine again");
     expect(await codeOf(thief.get("files/a"))).toBe("permission_denied");
+  }, 120_000);
+
+  test("reaches the SuperNode later in a cluster without TLS too", async () => {
+    await using cluster = await SecureCluster.create({ nodes: 1 });
+    await cluster.startSuperNode("--replicas", "1");
+    await cluster.startNode(1);
+    await cluster.ready(false);
+    const { keys } = await cluster.client(false);
+    await keys.create("leaked", { allow: ["all:files"] });
+    await cluster.stop("supernode", "SIGKILL");
+    await keys.revoke("leaked");
+    expect([...(await keys.revocations()).keys()]).toEqual(["leaked"]);
+    await cluster.startSuperNode();
+    while ((await keys.list())[0]?.pairs.length !== 0) await new Promise((resolve) => setTimeout(resolve, 100));
   }, 120_000);
 });
 

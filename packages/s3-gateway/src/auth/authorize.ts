@@ -30,6 +30,7 @@ const actionOf: Readonly<Record<string, PolicyAction>> = {
   GetObjectAcl: "GetObjectAcl",
   GetObjectTagging: "GetObjectTagging",
   PutObject: "PutObject",
+  PostObject: "PutObject",
   CopyObject: "PutObject",
   CreateMultipartUpload: "PutObject",
   UploadPart: "PutObject",
@@ -61,7 +62,7 @@ interface AccessAttempt {
   readonly path: string | undefined;
 }
 
-interface S3Request {
+export interface S3Request {
   readonly operation: Operation;
   readonly identity: Identity;
   readonly address: Address;

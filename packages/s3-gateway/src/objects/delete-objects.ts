@@ -50,7 +50,7 @@ async function resultOf(
     if (checkKey(key) === "") throw malformed();
     const { identity, bucket } = call;
     if (!(await call.context.authorizer.allows({ identity, action: "DeleteObject", bucket, path: key }))) {
-      throw call.refuse({ right: "delete", bucket, path: key }, identity);
+      throw call.refuse({ right: versionId ? "purge" : "delete", bucket, path: key }, identity);
     }
     // An unknown element may be a condition, so it cannot be ignored.
     const unknown = object.nonEmptyChildNames.find((name) => !knownElements.includes(name));

@@ -1,17 +1,13 @@
 /** Handles one request: authenticates it, finds its operation, checks the permission, and reports the outcome. */
 import type { ServerResponse } from "node:http";
+import type { RefusalAudit } from "@quorumfs/security";
 import { isEncrypted, allowsPlaintextDefault } from "@quorumfs/service/http";
 import { actingFor } from "../auth/acting-for.js";
 import { authenticate, checkOperationIsSigned, type Credentials } from "../auth/authenticate.js";
 import { isAllowedByKey } from "../auth/authorize.js";
 import { checkPostPolicy } from "../auth/post-policy.js";
-import {
-  type Attempt,
-  attemptOf,
-  operationByRight,
-  type RefusalAudit,
-  type RefusedRequest,
-} from "../auth/refusal-audit.js";
+import { type Attempt, attemptOf, operationNeeding, type RefusedRequest } from "../auth/attempt.js";
+import { type RunningRequest, RunningRequests } from "../auth/running-requests.js";
 import { discardBody } from "../body/discard-body.js";
 import { readForm } from "../body/form.js";
 import { openBody } from "../body/request-body.js";
@@ -46,12 +42,14 @@ export class RequestHandler {
   readonly #options: RequestHandlerOptions;
   readonly #failures: FailureLog;
   readonly #health: Health;
+  readonly #running: RunningRequests;
   #downloads = 0;
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options;
     this.#failures = new FailureLog(options.context);
     this.#health = new Health(options.context);
+    this.#running = new RunningRequests(options);
   }
 
   /** Never rejects: an error is sent as the response, or cuts the connection if the response has started. */
@@ -112,6 +110,7 @@ export class RequestHandler {
     if (state.isReadingBody) inProgress.bodiesReceived -= 1;
     if (state.isDownload) this.#downloads -= 1;
     inProgress.requests -= 1;
+    this.#running.delete(response);
     instruments.recordRequest({
       operation: state.operation,
       status: isClientGone ? undefined : status,
@@ -165,12 +164,16 @@ export class RequestHandler {
     if (authentication.identity.accessKey !== undefined) attempt.key = authentication.identity.name;
     if (attempt.key) reports.keyUsed(attempt.key);
     const accessRequest = { operation, identity: authentication.identity, address, head };
+    const settingsRevision = context.buckets.find(bucket)?.settingsRevision;
     // If the key does not allow the request, `admit` tries the bucket's policy and the ACLs, and throws if none does.
     // If only the object's ACL allows it, the operation must check the ACL again on the version that it reads.
     const needsAcl =
       !isAllowedByKey(accessRequest) && (await context.authorizer.admit(accessRequest, requestId)) === "object";
     if (head.query.length > 0) checkParameters(operation, head, authentication.isPresigned);
     checkHeaders(operation.name, headers);
+    const onRefused = () => this.#audit(exchange, { ...attempt, reason: "AccessDenied", requestId });
+    const running: RunningRequest = { access: accessRequest, settingsRevision, requestId, onRefused };
+    this.#running.add(response, running);
     const { clock } = context;
     if (operation.name === "GetObject") {
       this.#checkRoom("downloads", this.#downloads);
@@ -207,13 +210,21 @@ export class RequestHandler {
       },
       checkPolicy: (fields) => {
         const allowed = checkPostPolicy(fields, { credentials, nowMs, bucket });
-        if (allowed.identity.accessKey !== undefined) reports.keyUsed(allowed.identity.name);
+        if (allowed.identity.accessKey !== undefined) reports.keyUsed((attempt.key = allowed.identity.name));
+        // Only the form says who uploads what.
+        attempt.path = fields.get("key") ?? "";
+        running.access = {
+          operation: { ...operation, permission: "write" },
+          identity: allowed.identity,
+          address: { ...address, key: attempt.path },
+          head,
+        };
         return allowed;
       },
       refuse: ({ right, bucket: name, path = "" }, identity) => {
         state.attempt = undefined;
         const key = identity.accessKey === undefined ? "" : identity.name;
-        const refused = { operation: operationByRight[right], bucket: name, path, key };
+        const refused = { operation: operationNeeding(right, operation.name), bucket: name, path, key };
         this.#audit(exchange, { ...refused, reason: "AccessDenied", requestId });
         return new S3Error("AccessDenied", "Access Denied");
       },

@@ -14,21 +14,23 @@ export function accessKeySetOf({ clusterId, revision, keys, dayKeys }: WatchAcce
   return {
     clusterId,
     revision,
-    credentials: decodedKeys.flatMap(({ name, rules, enabled, pairs, secrets, revokedAtMs }) =>
-      pairs.map(({ accessKey, createdAtMs, expiresAtMs }) => {
-        const days = dayKeysByAccessKey.get(accessKey);
-        return {
-          accessKey,
-          secretKey: secrets.get(accessKey) ?? "",
-          name,
-          rules,
-          isEnabled: enabled,
-          createdAtMs,
-          revokedAtMs,
-          expiresAtMs: expiresAtMs === 0 ? undefined : expiresAtMs,
-          ...(days && { dayKeys: keysByDay(days) }),
-        };
-      }),
+    credentials: decodedKeys.flatMap(
+      ({ name, rules, enabled, pairs, secrets, revokedAtMs, createdAtMs: keyCreatedAtMs }) =>
+        pairs.map(({ accessKey, createdAtMs, expiresAtMs }) => {
+          const days = dayKeysByAccessKey.get(accessKey);
+          return {
+            accessKey,
+            secretKey: secrets.get(accessKey) ?? "",
+            name,
+            rules,
+            isEnabled: enabled,
+            createdAtMs,
+            keyCreatedAtMs,
+            revokedAtMs,
+            expiresAtMs: expiresAtMs === 0 ? undefined : expiresAtMs,
+            ...(days && { dayKeys: keysByDay(days) }),
+          };
+        }),
     ),
     anonymousRules: anonymous?.rules ?? [],
   };

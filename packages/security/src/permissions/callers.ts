@@ -3,6 +3,7 @@ import {
   type AccessRule,
   type CallContext,
   type CertificateName,
+  certificateTickMs,
   type Clock,
   type Principal,
   QuorumError,
@@ -111,7 +112,8 @@ export class Callers {
       case "client": {
         this.#requireKeys();
         const credential = keys.named(certificateId, issuedAtMs);
-        if (credential) return { kind: "key", name: credential.name, rules: credential.rules };
+        const isOlderThanKey = issuedAtMs + certificateTickMs <= (credential?.keyCreatedAtMs ?? 0);
+        if (credential && !isOlderThanKey) return { kind: "key", name: credential.name, rules: credential.rules };
         throw denied(`the certificate for access key ${certificateId} was revoked, or the key is disabled or deleted`);
       }
     }

@@ -21,6 +21,14 @@ import { permissionOf, type RoutePermission } from "./route-permissions.js";
 /** Called when a request for a bucket or its files is denied. */
 export type OnRefused = (path: string, access: AccessRequest, call: CallContext) => void;
 
+export interface FailedCall {
+  /** The method's path. */
+  readonly path: string;
+  readonly request: unknown;
+  readonly call: CallContext;
+  readonly error: QuorumError;
+}
+
 /** Nothing announces the expiry of a key, so calls in progress are checked at this interval. */
 const keyCheckEveryMs = 1000;
 
@@ -33,6 +41,8 @@ type RouteOf<Kind extends Route["kind"]> = Extract<Route, { kind: Kind }>;
 export class Guard {
   /** Called with a key's name when a call with it is admitted, and every second while the call lasts. */
   onKeyUsed: ((name: string) => void) | undefined;
+  /** Called when a unary call of an authenticated caller fails, in the permission check or in its handler. */
+  onFailed: ((failed: FailedCall) => void) | undefined;
   readonly #callers: Callers;
   readonly #clock: Clock;
   readonly #plaintextLog: PlaintextCallers;
@@ -108,6 +118,9 @@ export class Guard {
     try {
       this.#checkAndReportRefusal(route, permission, request, call);
       return await route.handle(request, call);
+    } catch (thrown) {
+      this.onFailed?.({ path: route.method.path, request, call, error: QuorumError.from(thrown) });
+      throw thrown;
     } finally {
       this.#openCalls.delete(call);
     }

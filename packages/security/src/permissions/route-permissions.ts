@@ -117,6 +117,9 @@ export const routePermissions = {
   "/quorumfs.v1.AccessService/ImportAccessKey": operate,
   "/quorumfs.v1.AccessService/ListAccessKeys": operate,
   "/quorumfs.v1.AccessService/ListGateways": "known",
+  "/quorumfs.v1.AccessService/ListRevocations": { nodes: ["gateway", "datanode"] },
+  // The handler checks further rights.
+  "/quorumfs.v1.AccessService/RemoveAnonymousRules": { sees: ({ bucket }) => bucket },
   "/quorumfs.v1.AccessService/ReportGateway": { nodes: ["gateway"] },
   "/quorumfs.v1.AccessService/RevokeAccessKey": "each request",
   "/quorumfs.v1.AccessService/RotateAccessKey": operate,
@@ -163,7 +166,7 @@ export const routePermissions = {
   "/quorumfs.v1.AuditService/ListAuditHeads": operate,
   "/quorumfs.v1.AuditService/ReadAuditLog": operate,
   "/quorumfs.v1.AuditService/RecordAuditHead": dataNodes,
-  "/quorumfs.v1.AuditService/RecordRefusals": { nodes: ["gateway"] },
+  "/quorumfs.v1.AuditService/RecordRefusals": { nodes: ["gateway", "supernode"] },
 
   "/quorumfs.v1.ChunkService/AbortUpload": "each request",
   "/quorumfs.v1.ChunkService/CopyChunk": "each request",

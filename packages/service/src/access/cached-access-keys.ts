@@ -77,6 +77,11 @@ export class CachedAccessKeys {
     return this.#keys.revoke(name, atMs);
   }
 
+  /** The credentials that have not been revoked. */
+  get unrevoked(): readonly AccessCredential[] {
+    return this.#keys.unrevoked;
+  }
+
   /** What requests without a signature may do. */
   get anonymousRules(): readonly AccessRule[] {
     return this.#keys.anonymousRules;

@@ -5,6 +5,8 @@
  *
  * A key has a name, rules and pairs. A pair is an S3-style credential: a public id, which the code calls `accessKey`,
  * and its `secretKey`. After a rotation a key has several pairs, newest first, until the old ones expire.
+ *
+ * Any change fails with `precondition_failed` if it would lock the operator out.
  */
 import {
   anonymousName,
@@ -32,6 +34,7 @@ import {
   type CreateAccessKeyRequest,
   type CreateAccessKeyResponse,
   type GatewayRecord,
+  type RemoveAnonymousRulesRequest,
   type RotateAccessKeyRequest,
   type RotateAccessKeyResponse,
   type SetAccessKeyEnabledRequest,
@@ -42,6 +45,7 @@ import type { Notice } from "../events/event-log.js";
 import { Notifier } from "../notifier.js";
 import { KeyStore } from "./key-store.js";
 import { KeyUse } from "./key-use.js";
+import { checkOperatorsRemain, hasOperator } from "./operators.js";
 
 /** Watchers get all keys in one message, which is limited to 4 MiB. This is enough for about 10,000 keys. */
 const keysBytesMax = 3 * 1024 * 1024;
@@ -55,6 +59,10 @@ export interface AccessKeysOptions {
   readonly commit?: Disk["commit"];
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
+  /** Whether callers log in, so that a change could lock them out. */
+  readonly hasLogins: boolean;
+  /** The pair that is derived from the cluster secret. */
+  readonly machinesPair: KeyPair | undefined;
   readonly notice: Notice;
   readonly clock: Clock;
   readonly random: Random;
@@ -190,27 +198,31 @@ export class AccessKeys {
 
   /**
    * Creates a key with all rights unless one exists: a cluster that requires keys needs a key that can create them.
+   * It has the pair of the cluster secret, or a random one.
    *
    * @param saveSecret gets the secret before the key is stored, so that a crash cannot leave a key whose secret is lost
-   * @param givenKeyPair default: a random pair
    * @returns undefined if such a key already exists
    */
-  async createOperator(
-    saveSecret?: (pair: KeyPair) => Promise<void>,
-    givenKeyPair?: KeyPair,
-  ): Promise<KeyPair | undefined> {
-    const keys = this.list();
-    const isLive = (pair: AccessKeyPair): boolean => this.#options.clock.wallMs() < expiryOf(pair);
-    const canOperate = ({ enabled, rules, pairs }: AccessKey): boolean =>
-      enabled && pairs.some(isLive) && isAllowedInCluster(rules.map(parseAccessRule), "operate");
-    if (keys.some(canOperate)) return undefined;
-    const isTaken = (candidate: string): boolean => keys.some(({ name }) => name === candidate);
-    const names = Array.from({ length: keys.length + 1 }, (_, index) => `admin${index === 0 ? "" : `-${index + 1}`}`);
-    const name = names.find((candidate) => !isTaken(candidate)) ?? "admin";
-    const pair = givenKeyPair ?? newKeyPair(this.#options.random);
-    await saveSecret?.(pair);
-    await this.create({ name, rules: ["all,operate:*"], ...pair }, "the SuperNode");
-    return pair;
+  createOperator(saveSecret?: (pair: KeyPair) => Promise<void>): Promise<KeyPair | undefined> {
+    const { changes, machinesPair, clock, random } = this.#options;
+    return changes.run(async () => {
+      const keys = [...this.#keys.values()];
+      if (hasOperator(keys, clock.wallMs())) return undefined;
+      const pair = machinesPair ?? newKeyPair(random);
+      const { accessKey, secretKey } = pair;
+      await saveSecret?.(pair);
+      // Release 0.2.0 allowed the key of the cluster secret to be disabled, limited or given an expiry.
+      const existing = keys.find(({ secrets }) => secrets.has(accessKey))?.key;
+      let name = existing?.name ?? "admin";
+      if (!existing) for (let number = 2; this.has(name); number += 1) name = `admin-${number}`;
+      const { createdAtMs = clock.wallMs(), revokedAtMs = 0 } = existing ?? {};
+      const pairs = [{ accessKey, createdAtMs: clock.wallMs(), expiresAtMs: 0 }];
+      const key = { name, rules: ["all,operate:*"], enabled: true, createdAtMs, pairs, revokedAtMs };
+      await this.#put({ key, secrets: new Map([[accessKey, secretKey]]) });
+      if (existing) this.#recordEvent("key.enabled", name, "was enabled with all rights", "the SuperNode");
+      else this.#recordEvent("key.created", name, "was created", "the SuperNode");
+      return pair;
+    });
   }
 
   /**
@@ -236,6 +248,7 @@ export class AccessKeys {
       const changedParts = [rulesChanged && "rules", expiryChanged && "expiry", pairChanged && "secret"].filter(
         Boolean,
       );
+      this.#checkOperatorsRemain(name, { key, secrets });
       if (changedParts.length > 0 && !request.dryRun) {
         await this.#put({ key, secrets });
         this.#recordEvent("key.changed", name, `had its ${changedParts.join(" and ")} changed`, by);
@@ -260,6 +273,7 @@ export class AccessKeys {
       const { key, secrets } = this.get(name);
       if (key.enabled === enabled) return key;
       const updatedKey = { ...key, enabled };
+      this.#checkOperatorsRemain(name, { key: updatedKey, secrets });
       await this.#put({ key: updatedKey, secrets });
       if (enabled) this.#recordEvent("key.enabled", name, "was enabled", by);
       else this.#recordEvent("key.disabled", name, "was disabled", by);
@@ -271,6 +285,7 @@ export class AccessKeys {
   delete(name: string, by: string): Promise<void> {
     return this.#options.changes.run(async () => {
       this.get(name);
+      this.#checkOperatorsRemain(name, undefined);
       await this.#commit(name, undefined);
       this.#usage.forget(name);
       this.#recordEvent("key.deleted", name, "was deleted", by);
@@ -303,6 +318,7 @@ export class AccessKeys {
           `access key ${name} already has ${pairsMax} secrets that still work; wait until one expires, or rotate without a grace period`,
         );
       }
+      this.#checkOperatorsRemain(name, rotated);
       await this.#put(rotated);
       this.#recordEvent("key.rotated", name, "was given a new secret", by);
       return { key: rotated.key, secretKey };
@@ -310,19 +326,42 @@ export class AccessKeys {
   }
 
   /**
-   * Revokes the key's secrets and certificates that were created up to `atMs`.
+   * Revokes the key's secrets and certificates that were created up to `atMs`. `anonymous` has neither, and is
+   * disabled instead.
    *
+   * @param source.isInForce DataNodes already enforce the revocation, so it cannot be refused
    * @throws QuorumError `not_found`
    */
-  revoke(name: string, atMs: number, by: string): Promise<void> {
+  revoke(name: string, atMs: number, source: { readonly by: string; readonly isInForce: boolean }): Promise<void> {
     return this.#options.changes.run(async () => {
       const { key, secrets } = this.get(name);
       const revokedAtMs = Math.min(atMs, this.#options.clock.wallMs());
       if (revokedAtMs <= key.revokedAtMs) return;
+      // DataNodes still remember the revocation of a deleted key with this name.
+      if (source.isInForce && revokedAtMs < key.createdAtMs) return;
       const pairs = key.pairs.filter(({ createdAtMs }) => createdAtMs > revokedAtMs);
       const remainingSecrets = pairs.flatMap(({ accessKey }) => [[accessKey, secrets.get(accessKey) ?? ""] as const]);
-      await this.#put({ key: { ...key, pairs, revokedAtMs }, secrets: new Map(remainingSecrets) });
-      this.#recordEvent("key.revoked", name, "was revoked", by);
+      const enabled = key.enabled && name !== anonymousName;
+      const revoked = { key: { ...key, enabled, pairs, revokedAtMs }, secrets: new Map(remainingSecrets) };
+      if (!source.isInForce) this.#checkOperatorsRemain(name, revoked);
+      await this.#put(revoked);
+      this.#recordEvent("key.revoked", name, "was revoked", source.by);
+    });
+  }
+
+  /** @returns the rules by which `anonymous` opened the bucket */
+  removeAnonymousRules({ bucket, dryRun }: RemoveAnonymousRulesRequest, by: string): Promise<string[]> {
+    return this.#options.changes.run(async () => {
+      const stored = this.#keys.get(anonymousName);
+      if (!stored?.key.enabled) return [];
+      const removed = stored.key.rules.filter((rule) => parseAccessRule(rule).bucket === bucket);
+      if (dryRun || removed.length === 0) return removed;
+      const rules = stored.key.rules.filter((rule) => !removed.includes(rule));
+      // A key needs a rule.
+      await this.#commit(anonymousName, rules.length === 0 ? undefined : { ...stored, key: { ...stored.key, rules } });
+      if (rules.length === 0) this.#recordEvent("key.deleted", anonymousName, "was deleted", by);
+      else this.#recordEvent("key.changed", anonymousName, `had its rules for bucket ${bucket} removed`, by);
+      return removed;
     });
   }
 
@@ -332,6 +371,15 @@ export class AccessKeys {
       const { key, secrets } = this.get(name);
       await this.#put({ key: { ...key, gateway }, secrets });
     });
+  }
+
+  /** @param changed undefined if the key is to be deleted */
+  #checkOperatorsRemain(name: string, changed: StoredKey | undefined): void {
+    const { hasLogins, machinesPair } = this.#options;
+    if (!hasLogins || !isAllowedInCluster(this.get(name).key.rules.map(parseAccessRule), "operate")) return;
+    const before = [...this.#keys.values()];
+    const after = before.flatMap((stored) => (stored.key.name === name ? (changed ?? []) : stored));
+    checkOperatorsRemain(name, { before, after }, machinesPair);
   }
 
   #requireNewName(name: string): void {

@@ -6,6 +6,7 @@ import {
   mayInCluster,
   notAllowed,
   pause,
+  requireAccess,
   type Route,
   serverStreamRoute,
   unaryRoute,
@@ -108,8 +109,16 @@ export function accessRoutes({ keys, gateways, state, clock, stopping }: AccessR
         throw notAllowed(principal, "to revoke access keys");
       }
       const atMs = request.revokedAtMs === 0 ? clock.wallMs() : request.revokedAtMs;
-      await keys.revoke(request.name, atMs, describePrincipal(principal));
-      return {};
+      const isInForce =
+        principal?.kind === "datanode" || (principal?.kind === "trusted" && call.identity.has("quorumfs-node"));
+      await keys.revoke(request.name, atMs, { by: describePrincipal(principal), isInForce });
+      return { revokedAtMs: atMs };
+    }),
+    unaryRoute(AccessServiceService.removeAnonymousRules, async (request, call) => {
+      checkCluster(call);
+      const { bucket, dryRun } = request;
+      if (!dryRun) requireAccess(call.principal, { right: "admin", bucket });
+      return { rules: await keys.removeAnonymousRules(request, describePrincipal(call.principal)) };
     }),
     serverStreamRoute(watchAccessKeys, ({ knowsBucketSettings = false, position }, call) => {
       checkCluster(call);

@@ -5,7 +5,8 @@ import {
   type Clock,
   type Route,
 } from "@quorumfs/core";
-import { accessKeySetOf, Callers, Guard, type KeyLookup } from "@quorumfs/security";
+import { accessKeySetOf, Callers, Guard, type KeyLookup, type RefusalAudit } from "@quorumfs/security";
+import { auditIfRefused } from "../audit/refusals.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { AccessKeys } from "./access-keys.js";
 
@@ -69,7 +70,12 @@ export class KnownKeys implements KeyLookup {
 /** Wraps a SuperNode's routes in the permission checks. */
 export function guardSuperNode(
   routes: readonly Route[],
-  { state, keys, clock }: { readonly state: ClusterState; readonly keys: KnownKeys; readonly clock: Clock },
+  {
+    state,
+    keys,
+    refusals,
+    clock,
+  }: { readonly state: ClusterState; readonly keys: KnownKeys; readonly refusals: RefusalAudit; readonly clock: Clock },
 ): readonly Route[] {
   const callers = new Callers({
     clusterId: () => state.clusterId,
@@ -81,6 +87,7 @@ export function guardSuperNode(
   });
   const guard = new Guard(callers, clock);
   guard.onKeyUsed = (name) => keys.noteUse(name);
+  guard.onFailed = (failed) => auditIfRefused(refusals, failed);
   keys.onChange(() => guard.recheck());
   return guard.protect(routes);
 }

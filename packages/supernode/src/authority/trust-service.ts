@@ -3,10 +3,12 @@ import {
   type CallContext,
   type CertificateName,
   type CertificateRole,
+  certificateTickMs,
   type Clock,
   describePrincipal,
   invalidArgument,
   notAllowed,
+  pause,
   type Principal,
   QuorumError,
   type Route,
@@ -135,7 +137,12 @@ class TrustService {
     }
     const publicKey = checkPublicKey(request.publicKey);
     const days = validMs === 0 ? clientDaysDefault : validMs / dayMs;
+    // A certificate's second decides whether it is older than its key, or than a revocation. So it must not share that
+    // second with an earlier revocation, nor with a later key of the same name.
+    const nextTick = () => pause(clock, certificateTickMs - (clock.wallMs() % certificateTickMs) + 1, call.signal);
+    if (!keys.named(name, clock.wallMs() - certificateTickMs)) await nextTick();
     const issued = await authority.issue({ role: "client", id: name, hosts: [], publicKey, days });
+    await nextTick();
     const by = describePrincipal(call.principal);
     notice("key.certified", `access key ${name} was given a certificate by ${by}`, { fields: { key: name, by } });
     return { ...issued, expiresAtMs: clock.wallMs() + days * dayMs };

@@ -18,6 +18,7 @@ import {
   isInternalBucket,
   type Log,
   noop,
+  type Principal,
   QuorumError,
   type QuorumSettings,
   quorumsFor,
@@ -35,6 +36,8 @@ import {
   type PlanBucketStoreResponse,
   type SetBucketStoreRequest,
 } from "@quorumfs/proto";
+import type { FormerAuditModes } from "../audit/former-modes.js";
+import { describeCaller } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireLayout } from "../cluster/forming.js";
 import { shardsFormat } from "../cluster/identity.js";
@@ -58,6 +61,7 @@ export interface BucketsOptions extends UpgradeGateOptions {
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
   readonly requests: RequestLog;
+  readonly auditModes: FormerAuditModes;
   readonly initialNodes: number;
   readonly notice: Notice;
   readonly clock: Clock;
@@ -74,13 +78,13 @@ export class Buckets {
   /**
    * @throws QuorumError `invalid_argument`, `precondition_failed` if it exists, `unavailable` while the cluster forms
    */
-  async create(request: CreateBucketRequest, by: string): Promise<Bucket> {
+  async create(request: CreateBucketRequest, principal: Principal | undefined): Promise<Bucket> {
     const requireUpgradedCluster = request.settings === undefined ? noop : await prepareUpgradeCheck(this.#options);
     const requireShards = request.store ? await this.#prepareShardsCheck() : noop;
     return this.#options.changes.run(() => {
       requireUpgradedCluster();
       requireShards();
-      return this.#create(request, by);
+      return this.#create(request, principal);
     });
   }
 
@@ -176,14 +180,15 @@ export class Buckets {
     return prepareUpgradeCheck(this.#options, "buckets cannot have a scheme", shardsFormat);
   }
 
-  async #create(request: CreateBucketRequest, by: string): Promise<Bucket> {
-    const { name, durability, audit, requestId } = request;
+  async #create(request: CreateBucketRequest, principal: Principal | undefined): Promise<Bucket> {
+    const { name, durability, requestId } = request;
+    const by = describeCaller(principal, request.actsFor);
     const { state, requests, initialNodes, notice, clock, log } = this.#options;
     checkBucketName(name);
     if (requests.isDone(requestId)) return state.requireBucket(name);
     const quorum = quorumsOf(request, state.replicas);
     const checkedDurability = checkDurability(durability);
-    const auditMode = checkAuditMode(audit);
+    const auditMode = this.#options.auditModes.modeFor(request, principal);
     const layout = requireLayout(state, initialNodes);
     if (auditMode !== AuditMode.AUDIT_MODE_OFF) requireSupport(state, "audit log");
     if (!legacyNamePattern.test(name)) requireDottedNameSupport(state, name);

@@ -8,6 +8,7 @@
  */
 import { type Clock, type Log, type NodeFailure, QuorumError, type Semaphore } from "@quorumfs/core";
 import type { Bucket, DeleteBucketRequest } from "@quorumfs/proto";
+import type { FormerAuditModes } from "../audit/former-modes.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { Member } from "../cluster/member.js";
 import type { RequestLog } from "../cluster/request-log.js";
@@ -20,6 +21,7 @@ export interface DeletionOptions {
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
   readonly requests: RequestLog;
+  readonly auditModes: FormerAuditModes;
   readonly queries: StateQueries;
   readonly timeoutMs: number;
   readonly notice: Notice;
@@ -58,6 +60,7 @@ export class Deletion {
     try {
       await this.#awaitDataNodes(this.#options.state.revision, deadline.signal);
       await this.#requireEmpty(bucket, deadline.signal);
+      await this.#options.auditModes.remember(bucket);
       await this.#options.changes.run(() => requests.apply({ removedBuckets: [bucket] }, requestId));
       log.info("bucket.deleted", { bucket: name, bucketId: bucket.id });
       notice("bucket.deleted", `bucket ${name} was deleted by ${by}`, { fields: { bucket: name, by } });

@@ -17,7 +17,7 @@ import { notLeader, type Term } from "./term.js";
  * be long before this SuperNode leads.
  */
 const leaderMethods: readonly Method<unknown, unknown>[] = [
-  ...Object.values(AccessServiceService),
+  ...Object.values(AccessServiceService).filter((method) => method !== AccessServiceService.listRevocations),
   ...Object.values(AdminServiceService),
   ...Object.values(ClusterServiceService),
   ...Object.values(SuperNodeServiceService),

@@ -1,5 +1,19 @@
-import { type Channel, type Clock, type Network, type NodeId, type CancelSignal } from "@quorumfs/core";
-import { ReplicaServiceService, type ScanWindowRequest, type ScanWindowResponse } from "@quorumfs/proto";
+import {
+  type CallOptions,
+  type CancelSignal,
+  type Channel,
+  type Clock,
+  type Network,
+  type NodeId,
+  QuorumError,
+} from "@quorumfs/core";
+import {
+  AuditServiceService,
+  type RecordRefusalsRequest,
+  ReplicaServiceService,
+  type ScanWindowRequest,
+  type ScanWindowResponse,
+} from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 
 /** A node that does not answer within this time counts as unreachable, so that it cannot hold up the query. */
@@ -12,13 +26,14 @@ export interface DataNodesOptions {
   readonly version: string;
 }
 
-/** Channels to the DataNodes, for state queries. They stay open, since queries often come in series. */
+/** Channels to the DataNodes, mostly for state queries. They stay open, since queries often come in series. */
 export class DataNodes {
   readonly #network: Network;
   readonly #state: ClusterState;
   readonly #clock: Clock;
   readonly #identity: ReadonlyMap<string, string>;
   readonly #channels = new Map<NodeId, { readonly channel: Channel; readonly certificateId: string }>();
+  #auditCalls = 0;
 
   constructor({ network, state, clock, version }: DataNodesOptions) {
     this.#network = network;
@@ -52,6 +67,14 @@ export class DataNodes {
         .unary(ReplicaServiceService.scanWindow, request, { signal: cancellation.signal })
         .then(end, () => end(undefined));
     });
+  }
+
+  /** Passes audit entries to a node that is up. Each call tries the next one. */
+  async recordRefusals(refusals: RecordRefusalsRequest, options: CallOptions): Promise<void> {
+    const members = this.#state.members.filter(({ id }) => this.#state.healthOf(id) === "up");
+    const member = members[this.#auditCalls++ % members.length];
+    if (!member) throw new QuorumError({ code: "unavailable", message: "no DataNode is up" });
+    await this.#channelTo(member.id).unary(AuditServiceService.recordRefusals, refusals, options);
   }
 
   /** Idempotent. */

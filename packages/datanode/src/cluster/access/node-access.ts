@@ -4,6 +4,7 @@ import {
   type Clock,
   type Disk,
   type Log,
+  noop,
   QuorumError,
   type Random,
   type Route,
@@ -66,6 +67,7 @@ export class NodeAccess {
     this.#guard = new Guard(callers, clock, options.onRefused);
     this.#revocations = new Revocations({
       file: storedText(disk, "revocations"),
+      credentials: () => (this.#keys?.isKnown ? this.#keys.unrevoked : undefined),
       revoke: (name, atMs) => this.#revoke(name, atMs),
       forward: (name, atMs) => this.#forward(name, atMs),
       clock,
@@ -77,13 +79,16 @@ export class NodeAccess {
 
   /** Puts the access check in front of all the node's routes. */
   protect(routes: readonly Route[]): readonly Route[] {
-    return this.#guard.protect([...routes, this.#revocations.route]);
+    return this.#guard.protect([...routes, ...this.#revocations.routes]);
   }
 
   /** Starts watching the access keys if the node has a certificate. Without TLS, no key is required. */
   async start(): Promise<void> {
     const { self, disk, clock, random, log } = this.#options;
-    if (self.certificateId === "") return;
+    if (self.certificateId === "") {
+      await this.#revocations.load();
+      return this.refreshKeys();
+    }
     this.#keys = new CachedAccessKeys({
       watch: (signal) => this.#watch(signal),
       file: storedText(disk, "keys"),
@@ -98,6 +103,7 @@ export class NodeAccess {
   /** Fetches the keys at once if the connection to the SuperNode was lost, since they may have changed meanwhile. */
   refreshKeys(): void {
     this.#keys?.reconnectNow();
+    if (!this.#keys) void this.#reportRevocations();
   }
 
   /** Idempotent. */
@@ -108,22 +114,45 @@ export class NodeAccess {
 
   async *#watch(signal: CancelSignal) {
     const { superNode } = this.#options;
+    // This runs every few seconds while no SuperNode answers.
+    this.#fetchRevocations(signal);
     for await (const update of superNode.accessKeys(signal)) {
       yield accessKeySetOf(update);
       // Report revocations to a SuperNode that missed them, or it would hand the revoked key to new nodes.
       for (const [name, revokedAtMs] of this.#revocations.all) {
         const superNodeKnowsRevocation = update.keys.every(
-          ({ key }) => key?.name !== name || key.revokedAtMs >= revokedAtMs,
+          ({ key }) => key?.name !== name || key.revokedAtMs >= revokedAtMs || key.createdAtMs > revokedAtMs,
         );
         if (!superNodeKnowsRevocation) await superNode.revokeAccessKey({ name, revokedAtMs });
       }
     }
   }
 
-  #revoke(name: string, atMs: number): boolean {
-    const isNew = this.#keys?.revoke(name, atMs) ?? false;
-    if (isNew) this.#guard.recheck();
-    return isNew;
+  /** Without the keys, this node cannot tell which revocations the SuperNode has missed, so it reports all. */
+  async #reportRevocations(): Promise<void> {
+    const { superNode, log } = this.#options;
+    for (const [name, revokedAtMs] of this.#revocations.all) {
+      await superNode.revokeAccessKey({ name, revokedAtMs }).catch((thrown: unknown) => {
+        const { code, message: reason } = QuorumError.from(thrown);
+        if (code !== "not_found") log.warn("access.revocation-not-passed-on", { peer: 0, reason });
+      });
+    }
+  }
+
+  /** Catches up on revocations that were forwarded while this node was away. */
+  #fetchRevocations(signal: CancelSignal): void {
+    const { peers, random } = this.#options;
+    const others = [...peers.all()];
+    others[Math.floor(random.fraction() * others.length)]?.bulk
+      .unary(AccessServiceService.listRevocations, {}, { timeoutMs: forwardTimeoutMs, signal })
+      .then(({ revokedAtMs }) =>
+        Promise.all([...revokedAtMs].map(([name, atMs]) => this.#revocations.accept(name, atMs))),
+      )
+      .catch(noop);
+  }
+
+  #revoke(name: string, atMs: number): void {
+    if (this.#keys?.revoke(name, atMs)) this.#guard.recheck();
   }
 
   #forward(name: string, revokedAtMs: number): void {

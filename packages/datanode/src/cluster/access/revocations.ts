@@ -1,15 +1,28 @@
 /**
  * Access keys that were revoked while no SuperNode was up. Any DataNode accepts such a revocation, stores it and
- * forwards it to the others. The SuperNode is informed as soon as it is back.
+ * forwards it to the others, and gateways ask for it. The SuperNode is informed as soon as it is back.
  */
-import { type Clock, type Log, mayInCluster, notAllowed, QuorumError, type Route, unaryRoute } from "@quorumfs/core";
+import {
+  type AccessCredential,
+  checkKeyName,
+  checkNoLockout,
+  type Clock,
+  type Log,
+  mayInCluster,
+  notAllowed,
+  QuorumError,
+  type Route,
+  unaryRoute,
+} from "@quorumfs/core";
 import type { PrivateFile } from "@quorumfs/platform";
-import { AccessServiceService } from "@quorumfs/proto";
+import { AccessServiceService, type RevokeAccessKeyRequest } from "@quorumfs/proto";
 
 export interface RevocationsOptions {
   readonly file: PrivateFile;
-  /** Applies the revocation locally. @returns whether it was new */
-  readonly revoke: (name: string, atMs: number) => boolean;
+  /** Those that are not revoked; undefined if this node does not get the keys, as in a cluster without TLS. */
+  readonly credentials: () => readonly AccessCredential[] | undefined;
+  /** Applies the revocation locally. */
+  readonly revoke: (name: string, atMs: number) => void;
   /** Sends the revocation to the other DataNodes. */
   readonly forward: (name: string, atMs: number) => void;
   readonly clock: Clock;
@@ -41,21 +54,46 @@ export class Revocations {
     return this.#revokedAtMs;
   }
 
-  get route(): Route {
-    return unaryRoute(AccessServiceService.revokeAccessKey, async ({ name, revokedAtMs }, { principal }) => {
-      if (principal?.kind !== "datanode" && !mayInCluster(principal, "operate")) {
-        throw notAllowed(principal, "to revoke access keys");
-      }
-      const wallMs = this.#options.clock.wallMs();
-      // 0 means now. A node that forwards a revocation sends its original time.
-      await this.#accept(name, revokedAtMs === 0 ? wallMs : Math.min(revokedAtMs, wallMs));
-      return {};
-    });
+  get routes(): readonly Route[] {
+    return [
+      unaryRoute(AccessServiceService.revokeAccessKey, async (request, { principal }) => {
+        if (principal?.kind !== "datanode") {
+          if (!mayInCluster(principal, "operate")) throw notAllowed(principal, "to revoke access keys");
+          if (!request.isAccepted) this.#check(request);
+        }
+        await this.accept(request.name, this.#timeOf(request));
+        return {};
+      }),
+      unaryRoute(AccessServiceService.listRevocations, async () => ({ revokedAtMs: new Map(this.#revokedAtMs) })),
+    ];
   }
 
-  async #accept(name: string, atMs: number): Promise<void> {
+  #timeOf({ name, revokedAtMs, isAccepted }: RevokeAccessKeyRequest): number {
+    const { clock, credentials } = this.#options;
+    // Without the SuperNode, the time is the client's. If that is behind, it must still cover the newest secret.
+    const secrets = isAccepted === false ? (credentials() ?? []).filter((one) => one.name === name) : [];
+    // 0 means now. A node that forwards a revocation sends its original time.
+    const requestedMs = Math.max(revokedAtMs || Infinity, ...secrets.map(({ createdAtMs }) => createdAtMs));
+    return Math.min(requestedMs, clock.wallMs());
+  }
+
+  /** Refuses what the SuperNode would refuse, as far as this node can tell. */
+  #check({ name, isAccepted }: RevokeAccessKeyRequest): void {
+    checkKeyName(name);
+    const before = this.#options.credentials();
+    if (!before) return;
+    const after = before.filter((credential) => credential.name !== name);
+    checkNoLockout(name, { before, after });
+    // A client of release 0.2.0 calls the SuperNode at the same time, which may have removed the secrets by now.
+    if (isAccepted === undefined || after.length < before.length || this.#revokedAtMs.has(name)) return;
+    throw new QuorumError({ code: "not_found", message: `there is no access key ${name} that has a secret` });
+  }
+
+  /** Applies, forwards and stores a revocation, unless it is known. */
+  async accept(name: string, atMs: number): Promise<void> {
     const { file, revoke, forward, log } = this.#options;
-    if (!revoke(name, atMs)) return;
+    if (atMs <= (this.#revokedAtMs.get(name) ?? 0)) return;
+    revoke(name, atMs);
     log.warn("access.revoked", { key: name });
     this.#revokedAtMs.set(name, atMs);
     forward(name, atMs);

@@ -18,8 +18,8 @@ export function auditRoutes(audit: AuditLog | undefined, fileAudit: FileAudit): 
   return [
     serverStreamRoute(AuditServiceService.listAuditEntries, (request) => listEntries(audit, request)),
     serverStreamRoute(AuditServiceService.readAuditLog, () => readLog(audit)),
-    unaryRoute(AuditServiceService.recordRefusals, async (request) => {
-      fileAudit.recordGatewayRefusals(request);
+    unaryRoute(AuditServiceService.recordRefusals, async (request, call) => {
+      fileAudit.recordReportedRefusals(request, call);
       return {};
     }),
   ];

@@ -1,6 +1,6 @@
 /** Records who did what to which file, in buckets that have auditing enabled. */
 import { type CallContext, type Clock, type Principal, QuorumError } from "@quorumfs/core";
-import type { FileInfo, OmittedRefusals, RecordRefusalsRequest } from "@quorumfs/proto";
+import type { ChangeVersionRequest, FileInfo, OmittedRefusals, RecordRefusalsRequest } from "@quorumfs/proto";
 import { type OnRefused, RefusalLimit } from "@quorumfs/security";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { AuditLog } from "../../observe/audit/audit-log.js";
@@ -76,17 +76,28 @@ export class FileAudit {
   }
 
   /**
-   * Records refusals that a gateway reports, and has already rate-limited.
+   * Records refusals that a gateway or the SuperNode reports, and has already rate-limited.
    *
-   * @throws QuorumError `unavailable`: the gateway should use another node
+   * @throws QuorumError `unavailable`: the caller should use another node
    */
-  recordGatewayRefusals({ refused, omitted }: RecordRefusalsRequest): void {
+  recordReportedRefusals(
+    { refused, omitted }: RecordRefusalsRequest,
+    { principal }: Pick<CallContext, "principal">,
+  ): void {
     const { audit, clock } = this.#options;
     const [first] = [...refused, ...omitted];
     if (first) this.#requireLog(first.bucket);
+    const by = principal?.kind === "supernode" ? "supernode" : "gateway";
     for (const { key, address, operation, bucket, path, reason, requestId } of refused) {
-      const callerFields = { ...(key !== "" && { key }), by: "gateway", from: address };
-      const operationFields = { op: operation, bucket, path, outcome: "permission_denied", reason, request: requestId };
+      const callerFields = { ...(key !== "" && { key }), by, from: address };
+      const operationFields = {
+        op: operation,
+        bucket,
+        path,
+        outcome: "permission_denied",
+        reason: reason || undefined,
+        request: requestId || undefined,
+      };
       audit?.appendIfRoom(JSON.stringify({ at: clock.wallMs(), ...callerFields, ...operationFields }));
     }
     for (const omission of omitted) this.#logOmitted(omission);
@@ -201,7 +212,14 @@ function nameOf({ $case, value }: FileOperationMessage): string {
   if ($case === "readVersion") return value.withContent ? "get" : "stat";
   if ($case === "listVersions") return "list";
   if ($case !== "changeVersion") return $case;
-  return `${value.change?.$case ?? "change"}${value.bypassGovernance ? "-bypass" : ""}`;
+  return `${changeName(value)}${value.bypassGovernance ? "-bypass" : ""}`;
+}
+
+function changeName({ change }: ChangeVersionRequest): string {
+  if (change?.$case !== "amend") return change?.$case ?? "change";
+  const { attributes, retention, legalHold } = change.value;
+  const hold = legalHold !== undefined && (legalHold ? "legal-hold" : "legal-hold-off");
+  return [attributes && "amend", hold, retention && "retention"].filter(Boolean).join("+") || "amend";
 }
 
 /** The version that was written, read or purged. */

@@ -85,7 +85,9 @@ export function describeServers(installation: Installation): void {
       await copySecret();
       // Skip the install: the hosts use the shared installation, which the same README line has made.
       const rest = block.fill({ "npm install --global ./quorumfs-[0-9]*.tgz": "" });
-      await Promise.all([host(11), host(12), host(13), host(14)].map((machine) => machine.run(rest)));
+      // In the reader's shell, the next block must still find the secret.
+      const script = `${rest.text}\ntest -f secret`;
+      await Promise.all([host(11), host(12), host(13), host(14)].map((machine) => machine.run(script)));
     });
 
     step("docs/OPERATIONS.md", "enable --now quorumfs-server", "start the service on one machine", (block) => {
@@ -114,6 +116,9 @@ export function describeServers(installation: Installation): void {
     step("docs/SECURITY.md", "quorumfs secret --key", "change the secret, which later steps use", async (block) => {
       await admin(block);
       await copySecret();
+      await admin("systemctl stop quorumfs-server");
+      await startService(host(11), "10.0.0.11");
+      await ready(host(11));
       await admin("quorumfs login 10.0.0.11 --secret-file secret; quorumfs key revoke admin");
     });
 

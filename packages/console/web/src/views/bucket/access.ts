@@ -16,7 +16,7 @@ import { rightsText } from "../keys/rules.js";
 import { type EditedBucket, settingsDialog } from "./edited-bucket.js";
 
 const hints: Readonly<Record<PublicAccess, string>> = {
-  none: "Neither the policy nor an ACL lets anybody in without a key.",
+  none: "Nobody gets in without a key.",
   read: "Anybody who knows the name of a file can download it through an S3 gateway.",
   list: "Anybody can list and download the files through an S3 gateway.",
 };
@@ -94,7 +94,7 @@ function changePublicAccess(bucket: EditedBucket): Promise<void> {
       policyGrants.length > 0 &&
         h("p", { class: "muted" }, "This replaces all that the policy and the ACL allow to everybody."),
       publicGrants.length > policyGrants.length &&
-        note("warning", "The key anonymous opens this bucket too. Change it under Access keys."),
+        note("warning", "The key anonymous opens this bucket too. “Do nothing” also removes its rules for the bucket."),
     ],
     request: () => ({ publicAccess: access(), prefix: prefix() }),
   });

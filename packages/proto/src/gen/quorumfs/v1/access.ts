@@ -162,9 +162,36 @@ export interface RevokeAccessKeyRequest {
   name: string;
   /** 0 means now. A node that forwards a revocation sends its original time. */
   revokedAtMs: number;
+  /** For DataNodes. True: the SuperNode has checked and stored it. False: none has answered, so the DataNode checks it. */
+  isAccepted?: boolean | undefined;
 }
 
 export interface RevokeAccessKeyResponse {
+  /** From a SuperNode: the time that it has recorded. */
+  revokedAtMs?: number | undefined;
+}
+
+export interface ListRevocationsRequest {
+}
+
+export interface ListRevocationsResponse {
+  /** By the name of the key. */
+  revokedAtMs: Map<string, number>;
+}
+
+export interface ListRevocationsResponse_RevokedAtMsEntry {
+  key: string;
+  value: number;
+}
+
+export interface RemoveAnonymousRulesRequest {
+  bucket: string;
+  /** Only reports the rules. */
+  dryRun: boolean;
+}
+
+export interface RemoveAnonymousRulesResponse {
+  rules: string[];
 }
 
 export interface ExportAccessKeysRequest {
@@ -1623,7 +1650,7 @@ export const RotateAccessKeyResponse: MessageFns<RotateAccessKeyResponse> = {
 };
 
 function createBaseRevokeAccessKeyRequest(): RevokeAccessKeyRequest {
-  return { name: "", revokedAtMs: 0 };
+  return { name: "", revokedAtMs: 0, isAccepted: undefined };
 }
 
 export const RevokeAccessKeyRequest: MessageFns<RevokeAccessKeyRequest> = {
@@ -1633,6 +1660,9 @@ export const RevokeAccessKeyRequest: MessageFns<RevokeAccessKeyRequest> = {
     }
     if (message.revokedAtMs !== 0) {
       writer.uint32(16).uint64(message.revokedAtMs);
+    }
+    if (message.isAccepted !== undefined) {
+      writer.uint32(800).bool(message.isAccepted);
     }
     return writer;
   },
@@ -1666,6 +1696,14 @@ export const RevokeAccessKeyRequest: MessageFns<RevokeAccessKeyRequest> = {
             message.revokedAtMs = reader.safeUint64();
             continue;
           }
+          case 100: {
+            if (tag !== 800) {
+              break;
+            }
+
+            message.isAccepted = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1685,16 +1723,20 @@ export const RevokeAccessKeyRequest: MessageFns<RevokeAccessKeyRequest> = {
     const message = createBaseRevokeAccessKeyRequest();
     message.name = object.name ?? "";
     message.revokedAtMs = object.revokedAtMs ?? 0;
+    message.isAccepted = object.isAccepted ?? undefined;
     return message;
   },
 };
 
 function createBaseRevokeAccessKeyResponse(): RevokeAccessKeyResponse {
-  return {};
+  return { revokedAtMs: undefined };
 }
 
 export const RevokeAccessKeyResponse: MessageFns<RevokeAccessKeyResponse> = {
-  encode(_: RevokeAccessKeyResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+  encode(message: RevokeAccessKeyResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.revokedAtMs !== undefined) {
+      writer.uint32(800).uint64(message.revokedAtMs);
+    }
     return writer;
   },
 
@@ -1711,6 +1753,14 @@ export const RevokeAccessKeyResponse: MessageFns<RevokeAccessKeyResponse> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 100: {
+            if (tag !== 800) {
+              break;
+            }
+
+            message.revokedAtMs = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1726,8 +1776,311 @@ export const RevokeAccessKeyResponse: MessageFns<RevokeAccessKeyResponse> = {
   create<I extends Exact<DeepPartial<RevokeAccessKeyResponse>, I>>(base?: I): RevokeAccessKeyResponse {
     return RevokeAccessKeyResponse.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<RevokeAccessKeyResponse>, I>>(_: I): RevokeAccessKeyResponse {
+  fromPartial<I extends Exact<DeepPartial<RevokeAccessKeyResponse>, I>>(object: I): RevokeAccessKeyResponse {
     const message = createBaseRevokeAccessKeyResponse();
+    message.revokedAtMs = object.revokedAtMs ?? undefined;
+    return message;
+  },
+};
+
+function createBaseListRevocationsRequest(): ListRevocationsRequest {
+  return {};
+}
+
+export const ListRevocationsRequest: MessageFns<ListRevocationsRequest> = {
+  encode(_: ListRevocationsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRevocationsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRevocationsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListRevocationsRequest>, I>>(base?: I): ListRevocationsRequest {
+    return ListRevocationsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListRevocationsRequest>, I>>(_: I): ListRevocationsRequest {
+    const message = createBaseListRevocationsRequest();
+    return message;
+  },
+};
+
+function createBaseListRevocationsResponse(): ListRevocationsResponse {
+  return { revokedAtMs: new Map() };
+}
+
+export const ListRevocationsResponse: MessageFns<ListRevocationsResponse> = {
+  encode(message: ListRevocationsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    message.revokedAtMs.forEach((value, key) => {
+      ListRevocationsResponse_RevokedAtMsEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRevocationsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRevocationsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            const entry1 = ListRevocationsResponse_RevokedAtMsEntry.decode(reader, reader.uint32());
+            if (entry1.value !== undefined) {
+              message.revokedAtMs.set(entry1.key, entry1.value);
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListRevocationsResponse>, I>>(base?: I): ListRevocationsResponse {
+    return ListRevocationsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListRevocationsResponse>, I>>(object: I): ListRevocationsResponse {
+    const message = createBaseListRevocationsResponse();
+    message.revokedAtMs = (() => {
+      const m = new Map();
+      (object.revokedAtMs as Map<string, number> ?? new Map()).forEach((value, key) => {
+        if (value !== undefined) {
+          m.set(key, globalThis.Number(value));
+        }
+      });
+      return m;
+    })();
+    return message;
+  },
+};
+
+function createBaseListRevocationsResponse_RevokedAtMsEntry(): ListRevocationsResponse_RevokedAtMsEntry {
+  return { key: "", value: 0 };
+}
+
+export const ListRevocationsResponse_RevokedAtMsEntry: MessageFns<ListRevocationsResponse_RevokedAtMsEntry> = {
+  encode(message: ListRevocationsResponse_RevokedAtMsEntry, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== 0) {
+      writer.uint32(16).uint64(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRevocationsResponse_RevokedAtMsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRevocationsResponse_RevokedAtMsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.value = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListRevocationsResponse_RevokedAtMsEntry>, I>>(
+    base?: I,
+  ): ListRevocationsResponse_RevokedAtMsEntry {
+    return ListRevocationsResponse_RevokedAtMsEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListRevocationsResponse_RevokedAtMsEntry>, I>>(
+    object: I,
+  ): ListRevocationsResponse_RevokedAtMsEntry {
+    const message = createBaseListRevocationsResponse_RevokedAtMsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? 0;
+    return message;
+  },
+};
+
+function createBaseRemoveAnonymousRulesRequest(): RemoveAnonymousRulesRequest {
+  return { bucket: "", dryRun: false };
+}
+
+export const RemoveAnonymousRulesRequest: MessageFns<RemoveAnonymousRulesRequest> = {
+  encode(message: RemoveAnonymousRulesRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== "") {
+      writer.uint32(10).string(message.bucket);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(16).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RemoveAnonymousRulesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRemoveAnonymousRulesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.bucket = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RemoveAnonymousRulesRequest>, I>>(base?: I): RemoveAnonymousRulesRequest {
+    return RemoveAnonymousRulesRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RemoveAnonymousRulesRequest>, I>>(object: I): RemoveAnonymousRulesRequest {
+    const message = createBaseRemoveAnonymousRulesRequest();
+    message.bucket = object.bucket ?? "";
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseRemoveAnonymousRulesResponse(): RemoveAnonymousRulesResponse {
+  return { rules: [] };
+}
+
+export const RemoveAnonymousRulesResponse: MessageFns<RemoveAnonymousRulesResponse> = {
+  encode(message: RemoveAnonymousRulesResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.rules) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RemoveAnonymousRulesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRemoveAnonymousRulesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rules.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RemoveAnonymousRulesResponse>, I>>(base?: I): RemoveAnonymousRulesResponse {
+    return RemoveAnonymousRulesResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RemoveAnonymousRulesResponse>, I>>(object: I): RemoveAnonymousRulesResponse {
+    const message = createBaseRemoveAnonymousRulesResponse();
+    message.rules = object.rules?.map((e) => e) || [];
     return message;
   },
 };
@@ -2726,6 +3079,30 @@ export const AccessServiceService = {
       asBuffer(RevokeAccessKeyResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RevokeAccessKeyResponse => RevokeAccessKeyResponse.decode(value),
   },
+  /** Served by DataNodes: the revocations that they have received, which the SuperNode may not know yet. */
+  listRevocations: {
+    path: "/quorumfs.v1.AccessService/ListRevocations" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListRevocationsRequest): Buffer =>
+      asBuffer(ListRevocationsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListRevocationsRequest => ListRevocationsRequest.decode(value),
+    responseSerialize: (value: ListRevocationsResponse): Buffer =>
+      asBuffer(ListRevocationsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListRevocationsResponse => ListRevocationsResponse.decode(value),
+  },
+  /** Removes the rules by which the key `anonymous` opens a bucket, and the key itself if it has no others. Idempotent. */
+  removeAnonymousRules: {
+    path: "/quorumfs.v1.AccessService/RemoveAnonymousRules" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RemoveAnonymousRulesRequest): Buffer =>
+      asBuffer(RemoveAnonymousRulesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RemoveAnonymousRulesRequest => RemoveAnonymousRulesRequest.decode(value),
+    responseSerialize: (value: RemoveAnonymousRulesResponse): Buffer =>
+      asBuffer(RemoveAnonymousRulesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RemoveAnonymousRulesResponse => RemoveAnonymousRulesResponse.decode(value),
+  },
   /** For backups: all keys with their secrets, in order of name. Each call is recorded as an event. */
   exportAccessKeys: {
     path: "/quorumfs.v1.AccessService/ExportAccessKeys" as const,
@@ -2821,6 +3198,10 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
    * secret. DataNodes also accept this call and forward it, so that it works while no SuperNode is up.
    */
   revokeAccessKey: handleUnaryCall<RevokeAccessKeyRequest, RevokeAccessKeyResponse>;
+  /** Served by DataNodes: the revocations that they have received, which the SuperNode may not know yet. */
+  listRevocations: handleUnaryCall<ListRevocationsRequest, ListRevocationsResponse>;
+  /** Removes the rules by which the key `anonymous` opens a bucket, and the key itself if it has no others. Idempotent. */
+  removeAnonymousRules: handleUnaryCall<RemoveAnonymousRulesRequest, RemoveAnonymousRulesResponse>;
   /** For backups: all keys with their secrets, in order of name. Each call is recorded as an event. */
   exportAccessKeys: handleUnaryCall<ExportAccessKeysRequest, ExportAccessKeysResponse>;
   /** Creates a key as it was exported. Fails like CreateAccessKey. */
@@ -2957,6 +3338,38 @@ export interface AccessServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RevokeAccessKeyResponse) => void,
+  ): ClientUnaryCall;
+  /** Served by DataNodes: the revocations that they have received, which the SuperNode may not know yet. */
+  listRevocations(
+    request: ListRevocationsRequest,
+    callback: (error: ServiceError | null, response: ListRevocationsResponse) => void,
+  ): ClientUnaryCall;
+  listRevocations(
+    request: ListRevocationsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListRevocationsResponse) => void,
+  ): ClientUnaryCall;
+  listRevocations(
+    request: ListRevocationsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListRevocationsResponse) => void,
+  ): ClientUnaryCall;
+  /** Removes the rules by which the key `anonymous` opens a bucket, and the key itself if it has no others. Idempotent. */
+  removeAnonymousRules(
+    request: RemoveAnonymousRulesRequest,
+    callback: (error: ServiceError | null, response: RemoveAnonymousRulesResponse) => void,
+  ): ClientUnaryCall;
+  removeAnonymousRules(
+    request: RemoveAnonymousRulesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RemoveAnonymousRulesResponse) => void,
+  ): ClientUnaryCall;
+  removeAnonymousRules(
+    request: RemoveAnonymousRulesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RemoveAnonymousRulesResponse) => void,
   ): ClientUnaryCall;
   /** For backups: all keys with their secrets, in order of name. Each call is recorded as an event. */
   exportAccessKeys(

@@ -1584,7 +1584,7 @@ export const AuditServiceService = {
       asBuffer(AcceptAuditGapsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AcceptAuditGapsResponse => AcceptAuditGapsResponse.decode(value),
   },
-  /** Served by DataNodes. A gateway calls it to record requests that it has refused by itself. */
+  /** Served by DataNodes. A gateway or the SuperNode calls it to record requests that it has refused by itself. */
   recordRefusals: {
     path: "/quorumfs.v1.AuditService/RecordRefusals" as const,
     requestStream: false as const,
@@ -1612,7 +1612,7 @@ export interface AuditServiceServer extends UntypedServiceImplementation {
    * verification.
    */
   acceptAuditGaps: handleUnaryCall<AcceptAuditGapsRequest, AcceptAuditGapsResponse>;
-  /** Served by DataNodes. A gateway calls it to record requests that it has refused by itself. */
+  /** Served by DataNodes. A gateway or the SuperNode calls it to record requests that it has refused by itself. */
   recordRefusals: handleUnaryCall<RecordRefusalsRequest, RecordRefusalsResponse>;
 }
 
@@ -1682,7 +1682,7 @@ export interface AuditServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AcceptAuditGapsResponse) => void,
   ): ClientUnaryCall;
-  /** Served by DataNodes. A gateway calls it to record requests that it has refused by itself. */
+  /** Served by DataNodes. A gateway or the SuperNode calls it to record requests that it has refused by itself. */
   recordRefusals(
     request: RecordRefusalsRequest,
     callback: (error: ServiceError | null, response: RecordRefusalsResponse) => void,

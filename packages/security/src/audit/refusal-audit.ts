@@ -1,16 +1,11 @@
 /**
- * Adds the gateway's refusals to the audit log. Refused requests never reach a DataNode, so their entries are sent to
- * one in the background. While no DataNode responds they queue in memory, bounded by the rate limit on refusals.
+ * Adds the refusals of a gateway or a SuperNode to the audit log. These requests never reach a DataNode, so their
+ * entries are sent to one in the background. While no DataNode responds they queue in memory, bounded by the rate limit
+ * on refusals.
  */
-import type { QuorumFs } from "@quorumfs/client";
-import { type Clock, type Log, pause, QuorumError, type Right } from "@quorumfs/core";
-import { RefusalLimit } from "@quorumfs/security";
-import type { BucketNames } from "../buckets/bucket-names.js";
-import type { Address } from "../http/address.js";
-import { parameterOf, type RequestHead } from "../http/request-head.js";
-
-type Refusals = Parameters<QuorumFs["audit"]["recordRefusals"]>[0];
-export type RefusedRequest = Refusals["refused"][number];
+import { type Clock, type Log, pause, QuorumError } from "@quorumfs/core";
+import type { RecordRefusalsRequest, RefusedRequest } from "@quorumfs/proto";
+import { RefusalLimit } from "./refusal-limit.js";
 
 /** The queue's limit, which is enough for hours of refusals at the rate limit. */
 const waitingMax = 10_000;
@@ -19,35 +14,10 @@ const perCallMax = 500;
 const timeoutMs = 2000;
 const retryMs = 1000;
 
-/** The audit log's operation name for each right. */
-export const operationByRight: Readonly<Record<Right, string>> = {
-  read: "get",
-  write: "put",
-  delete: "delete",
-  list: "list",
-  admin: "admin",
-  purge: "delete",
-  bypass: "delete",
-};
-
-/**
- * A request as the audit log describes it. The object's key is in `path`. `key` is the name of the caller's access key,
- * and is empty until the caller is authenticated.
- */
-export type Attempt = Pick<RefusedRequest, "operation" | "bucket" | "path" | "key">;
-
-const operationByMethod: Readonly<Record<string, string>> = { GET: "get", HEAD: "stat", DELETE: "delete" };
-
-export function attemptOf(head: RequestHead, { bucket = "", key: path }: Address): Attempt {
-  const operation = operationByMethod[head.method] ?? "put";
-  if (path !== undefined) return { operation, bucket, path, key: "" };
-  if (operation === "get") return { operation: "list", bucket, path: parameterOf(head, "prefix") ?? "", key: "" };
-  return { operation, bucket, path: "", key: "" };
-}
-
 export interface RefusalAuditOptions {
-  readonly fs: Pick<QuorumFs, "audit">;
-  readonly buckets: Pick<BucketNames, "isAudited">;
+  /** Passes entries to any DataNode. */
+  readonly send: (refusals: RecordRefusalsRequest, options: { readonly timeoutMs: number }) => Promise<void>;
+  readonly isAudited: (bucket: string) => boolean;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -56,7 +26,7 @@ export class RefusalAudit {
   readonly #options: RefusalAuditOptions;
   readonly #limit: RefusalLimit;
   /** `refused` has single requests. `omitted` only counts those beyond the rate limit, by bucket and access key. */
-  readonly #waiting: Refusals = { refused: [], omitted: [] };
+  readonly #waiting: RecordRefusalsRequest = { refused: [], omitted: [] };
   readonly #closing = new AbortController();
   #sending: Promise<void> | undefined;
 
@@ -67,7 +37,7 @@ export class RefusalAudit {
 
   /** Does nothing unless the bucket is audited. */
   record(refused: RefusedRequest): void {
-    if (!this.#options.buckets.isAudited(refused.bucket)) return;
+    if (!this.#options.isAudited(refused.bucket)) return;
     // The path to log, which may be shortened; undefined if the refusal is beyond the rate limit.
     const path = this.#limit.admit(refused);
     if (path !== undefined) this.#enqueue(this.#waiting.refused, { ...refused, path });
@@ -87,13 +57,13 @@ export class RefusalAudit {
   }
 
   async #send(): Promise<void> {
-    const { fs, clock, log } = this.#options;
+    const { send, clock, log } = this.#options;
     const { refused, omitted } = this.#waiting;
     const { signal } = this.#closing;
     for (let failures = 0; refused.length + omitted.length > 0;) {
       const batch = { refused: refused.slice(0, perCallMax), omitted: omitted.slice(0, perCallMax) };
       try {
-        await fs.audit.recordRefusals(batch, { timeoutMs });
+        await send(batch, { timeoutMs });
         refused.splice(0, batch.refused.length);
         omitted.splice(0, batch.omitted.length);
         failures = 0;

@@ -1,0 +1,65 @@
+/** Describes S3 requests in the words of the audit log. */
+import type { Right } from "@quorumfs/core";
+import type { RefusalAudit } from "@quorumfs/security";
+import type { Address } from "../http/address.js";
+import { parameterOf, type RequestHead } from "../http/request-head.js";
+import { operationOf } from "../operations/operations.js";
+
+export type RefusedRequest = Parameters<RefusalAudit["record"]>[0];
+
+/**
+ * A request as the audit log describes it. The object's key is in `path`. `key` is the name of the caller's access key,
+ * and is empty until the caller is authenticated.
+ */
+export type Attempt = Pick<RefusedRequest, "operation" | "bucket" | "path" | "key">;
+
+const operationByMethod: Readonly<Record<string, string>> = { GET: "get", HEAD: "stat", DELETE: "delete" };
+
+const operationByName: Readonly<Record<string, string>> = {
+  PutObjectLegalHold: "legal-hold",
+  PutObjectRetention: "retention",
+  PutObjectAcl: "amend",
+  PutObjectTagging: "amend",
+  DeleteObjectTagging: "amend",
+  DeleteObjects: "delete",
+  CreateBucket: "create-bucket",
+  DeleteBucket: "delete-bucket",
+};
+
+const operationByRight: Readonly<Record<Right, string>> = {
+  read: "get",
+  write: "put",
+  delete: "delete",
+  list: "list",
+  admin: "set-settings",
+  purge: "purge",
+  bypass: "purge-bypass",
+};
+
+export function attemptOf(head: RequestHead, address: Address): Attempt {
+  const operation = operationNameOf(head, address);
+  const path = address.key ?? (operation === "list" ? parameterOf(head, "prefix") : undefined);
+  return { operation, bucket: address.bucket ?? "", path: path ?? "", key: "" };
+}
+
+/** The operation to record if a request is refused for lack of this further right. */
+export function operationNeeding(right: Right, requestName: string): string {
+  return (requestName === "DeleteObjects" ? undefined : operationByName[requestName]) ?? operationByRight[right];
+}
+
+function operationNameOf(head: RequestHead, { key }: Address): string {
+  const { method, query, headers } = head;
+  const byMethod = operationByMethod[method] ?? "put";
+  if (key !== undefined && query.length === 0) return byMethod;
+  const level = key === undefined ? "bucket" : "object";
+  const {
+    name = "",
+    permission,
+    parameter,
+  } = operationOf(method, level, { query, header: (one) => headers[one] }) ?? {};
+  if (operationByName[name]) return operationByName[name];
+  if (name === "DeleteObject" && parameterOf(head, "versionId")) return "purge";
+  if (permission === "list") return "list";
+  if (level === "object" || parameter === undefined) return byMethod;
+  return method === "GET" ? "get-settings" : "set-settings";
+}

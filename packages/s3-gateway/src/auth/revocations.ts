@@ -1,0 +1,35 @@
+/** While no SuperNode is up, or none is in reach of this gateway, only the DataNodes can tell it of revoked keys. */
+import type { QuorumFs } from "@quorumfs/client";
+import { type AccessKeys, type Clock, pause } from "@quorumfs/core";
+
+const askEveryMs = 1000;
+const timeoutMs = 2000;
+
+/** Resolves after the first answers, so that a restart does not bring a revoked key back. */
+export async function followRevocations(options: {
+  readonly fs: Pick<QuorumFs, "keys">;
+  readonly keys: Pick<AccessKeys, "revoke">;
+  readonly clock: Clock;
+}): Promise<{ close(): Promise<void> }> {
+  const { fs, keys, clock } = options;
+  const closing = new AbortController();
+  const { signal } = closing;
+  const ask = async (): Promise<void> => {
+    for (const [name, atMs] of await fs.keys.revocations({ timeoutMs, signal })) keys.revoke(name, atMs);
+  };
+  const repeat = async (): Promise<void> => {
+    for (;;) {
+      await pause(clock, askEveryMs, signal);
+      if (signal.aborted) return;
+      await ask();
+    }
+  };
+  await ask();
+  const repeating = repeat();
+  return {
+    close: () => {
+      closing.abort();
+      return repeating;
+    },
+  };
+}
