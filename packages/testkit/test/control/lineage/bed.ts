@@ -20,9 +20,14 @@ export class Bed {
   }
 
   /** @returns the first SuperNode, then the DataNodes by id */
-  async start({ nodes = 3, superNodes = 1, deadAfterMs = 0 } = {}): Promise<readonly Server[]> {
+  async start({ nodes = 3, superNodes = 1, deadAfterMs = 0, witnessWaitMs = 0 } = {}): Promise<readonly Server[]> {
     const superNode = { partitions: 8, initialNodes: nodes, lifecycleDayMs: 1000, deadAfterMs };
-    const cluster = new SimulatedCluster({ world: this.world, nodes, superNode, dataNode: { retireAfterMs: 0 } });
+    const cluster = new SimulatedCluster({
+      world: this.world,
+      nodes,
+      superNode,
+      dataNode: { retireAfterMs: 0, witnessWaitMs },
+    });
     this.cluster = cluster;
     for (const server of [cluster.superNode, ...cluster.dataNodes]) await server.start();
     while (cluster.superNodes.length < superNodes) {
@@ -46,6 +51,12 @@ export class Bed {
       for (const [index, { volume }] of servers.entries()) volume.restore(snapshots[index]);
       await this.boot(...servers);
     };
+  }
+
+  /** Like {@link snapshot}, but the DataNodes stay down until the restore. They lose no vote, so no peer exposes them. */
+  snapshotWhileDown(...nodes: readonly Server[]): () => Promise<void> {
+    for (const node of nodes) node.kill("killed");
+    return this.snapshot(this.cluster.superNode, ...nodes);
   }
 
   /** Does not wait for a DataNode to serve, since that may take one that is still down. */

@@ -36,7 +36,7 @@ const mutants = [
     "a DataNode with an overruled view coordinates nothing",
     [{ file: "datanode/src/cluster/buckets.ts", find: "view.isOverruled ?", replace: "false ?" }],
     "same name",
-    /does not exist|not know bucket/,
+    "does not exist",
   ],
   [
     "a client gets no view of another history",
@@ -77,8 +77,8 @@ const mutants = [
   [
     "a deleted bucket gets a tombstone",
     [{ file: "supernode/src/cluster/control-store.ts", find: ", ...removedIds]", replace: "]" }],
-    "same name",
-    "not merged",
+    "boots first",
+    "bucket is back",
   ],
   [
     "restarts do not raise the base of a lineage",

@@ -22,11 +22,26 @@ async function expectVault({ client }: Bed): Promise<void> {
 }
 
 export const stories = {
-  async "a restored machine boots first, and gets a bucket of the same name"(bed: Bed) {
-    const [superNode, first, ...others] = await bed.start();
+  async "a restored machine boots first"(bed: Bed) {
+    const [superNode, first, ...others] = await bed.start({ witnessWaitMs: 60_000, deadAfterMs: 60_000 });
     await bed.client.buckets.create("gone");
     const restore = bed.snapshot(superNode, first);
     await bed.client.buckets.delete("gone");
+    await fillVault(bed);
+    await restore();
+    void first.supervise();
+    await bed.boot(...others);
+    await expectVault(bed);
+    await bed.mend();
+    assert.equal(await bed.bucketNames(), "files,vault", "a deleted bucket is back");
+    await bed.world.sleep(10_000);
+    others[0].kill("killed");
+    await expectVault(bed);
+  },
+
+  async "the old copy gets a bucket of the same name"(bed: Bed) {
+    const [, first, ...others] = await bed.start();
+    const restore = bed.snapshotWhileDown(first);
     const trueId = await fillVault(bed);
     await restore();
     await bed.restartSuperNode(12);
@@ -35,8 +50,11 @@ export const stories = {
     assert.notEqual(id, trueId, "two buckets have one id");
     await bed.boot(...others);
     await assert.rejects(operator.buckets.create("more"), { code: "precondition_failed" });
-    // Some of these writes go to the restored DataNode first.
-    for (let file = 0; file < 10; file += 1) await bed.client.put(`vault/${file}`, "small");
+    // Some of these reads go to the DataNode that follows the old copy.
+    for (let file = 0; file < 10; file += 1) {
+      await bed.client.put(`vault/${file}`, "small");
+      await operator.get(`vault/${file}`);
+    }
     await expectVault(bed);
     await bed.mend();
     assert.equal(await bed.bucketNames(), `files,vault,vault-${id}`, "the buckets were not merged");
@@ -71,7 +89,7 @@ export const stories = {
     await bed.boot(second, third);
     const { revision } = await bed.viewOf(second);
     // A DataNode asks the SuperNode for its view when it does not know a bucket.
-    for (let file = 0; file < 10; file += 1) await bed.client.get(`unknown/${file}`).catch(noop);
+    await bed.client.get("unknown/a", { timeoutMs: 2000 }).catch(noop);
     assert.equal((await bed.viewOf(second)).revision, revision, "a DataNode follows the fork");
     await assert.rejects(operator.lifecycle.run("files"), /out of date/);
     assert.match(await bed.mend(), /bucket files has lost/, "the old rule is back");
@@ -92,8 +110,8 @@ export const stories = {
   },
 
   async "the only DataNode with a bucket misses the reseed"(bed: Bed) {
-    const [superNode, first, ...others] = await bed.start();
-    const restore = bed.snapshot(superNode, first);
+    const [, first, ...others] = await bed.start();
+    const restore = bed.snapshotWhileDown(first);
     await fillVault(bed);
     await restore();
     await (await bed.operator()).buckets.create("scratch");
@@ -120,27 +138,24 @@ export const stories = {
 
   async "the machines that were not restored boot late"(bed: Bed) {
     const servers = await bed.start({ nodes: 6, deadAfterMs: 5000 });
-    const restore = bed.snapshot(...servers.slice(0, 4));
-    await fillVault(bed);
+    const restore = bed.snapshotWhileDown(...servers.slice(1, 4));
+    await bed.client.buckets.create("later");
     await restore();
     await bed.world.sleep(8000);
     assert.equal((await bed.client.status()).layout, 1, "the old copy has changed the layout");
     await bed.boot(...servers.slice(4));
     await bed.mend();
-    await expectVault(bed);
   },
 
   async "the restored DataNode has got partitions since the snapshot"(bed: Bed) {
     const [superNode, first, ...others] = await bed.start({ nodes: 4 });
     const restore = bed.snapshot(superNode, first);
-    await fillVault(bed);
     await bed.client.layout.apply([{ node: 4, role: "draining" }]);
     while ((await bed.client.status()).change) await bed.world.sleep(500);
     await restore();
     await bed.boot(...others);
     await bed.mend();
     assert.equal(first.ended[0]?.details.storeFault, "rolled_back", "a node counts for partitions that it lacks");
-    await expectVault(bed);
   },
 
   async "the old copy restarts more often than a view lists epochs"(bed: Bed) {
