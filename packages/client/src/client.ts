@@ -251,7 +251,17 @@ export class Client implements QuorumFs {
     // Validate the condition before sending any request.
     mutationOf(name, options, this.#options.random);
     const timeoutMs = checkTimeout(options.timeoutMs);
-    return this.#transfers.setAttributes(name, { ...options, attributes: attributesOf(attributes), timeoutMs });
+    return this.#transfers.setAttributes(name, {
+      ...options,
+      attributes: attributesOf(attributes),
+      timeoutMs,
+      amend: (version) =>
+        this.#versions.setAttributes(name, attributes, {
+          ...version,
+          timeoutMs,
+          ...(options.signal && { signal: options.signal }),
+        }),
+    });
   }
 
   async copy(from: string, to: string, options: CopyOptions = {}): Promise<PutResult> {

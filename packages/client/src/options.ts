@@ -193,6 +193,11 @@ export interface SetAttributesOptions extends OperationOptions, ConditionOptions
    * one. While the version is locked, only `s3:tags` and `s3:acl` can change.
    */
   readonly versionId?: string;
+  /**
+   * Changes the current version in place, as S3 does for tags: the file keeps its `modifiedAt`, and so its age for
+   * lifecycle rules, and no notification is sent. This holds once all DataNodes run 0.3.0 or later. Default: false.
+   */
+  readonly inPlace?: boolean;
 }
 
 /** Needs `versionId` or `asOf`. Conditions apply to the current version. */

@@ -44,6 +44,7 @@ export interface PutCall {
   readonly body: PutBody;
   readonly attributes: Map<string, string>;
   readonly lock?: VersionLock | undefined;
+  readonly keepModifiedAt?: boolean | undefined;
   readonly mutation: Mutation;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -80,7 +81,7 @@ export class FileCalls {
   }
 
   put(name: string, call: PutCall): Promise<PutResult> {
-    const { body, attributes, lock, mutation, timeoutMs, signal, repair, tracer } = call;
+    const { body, attributes, lock, keepModifiedAt, mutation, timeoutMs, signal, repair, tracer } = call;
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#locate(bucket, path);
     // The request's `size` is only set with a manifest.
@@ -91,7 +92,10 @@ export class FileCalls {
     return this.#run({
       verb: "put",
       name,
-      request: { $case: "put", value: { bucket, path, attributes, mutation, content, etag, manifest, size, lock } },
+      request: {
+        $case: "put",
+        value: { bucket, path, attributes, mutation, content, etag, manifest, size, lock, keepModifiedAt },
+      },
       replicas,
       requestId: toHex(mutation.requestId),
       prepare: () => this.#setSeenVersion(name, bucketId, mutation),

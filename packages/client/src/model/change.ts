@@ -5,6 +5,8 @@ import { required } from "./required.js";
 /** A file was created or overwritten, or got other attributes. */
 export interface PutChange extends FileInfo {
   readonly type: "put";
+  /** Only attributes were changed in place, as S3 tags are. The write of the content has a change of its own. */
+  readonly attributesOnly?: true;
   /** Once this change and all before it are handled, a watch can resume here. */
   readonly cursor: string;
 }
@@ -36,7 +38,7 @@ export interface Watch extends AsyncIterable<FileChange> {
 
 export function toFileChange(bucket: string, change: WireChange, cursor: string): FileChange {
   const file = toFileInfo(bucket, required(change.file, "file"));
-  if (!change.deleted) return { type: "put", ...file, cursor };
+  if (!change.deleted) return { type: "put", ...file, ...(change.attributesOnly && { attributesOnly: true }), cursor };
   const { name, path, version, modifiedAt } = file;
   return { type: "delete", name, bucket, path, version, modifiedAt, cursor };
 }

@@ -17,6 +17,9 @@ import { Upload } from "./upload.js";
 export interface AttributeChange extends ConditionOptions {
   readonly name: string;
   readonly attributes: Map<string, string>;
+  readonly inPlace?: boolean;
+  /** Changes the current version of a versioned file in place, unless it has been replaced. */
+  readonly amend: (version: { readonly versionId: string; readonly ifVersion: number }) => Promise<PutResult>;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
   readonly lifetime: Lifetime;
@@ -30,6 +33,8 @@ export async function changeAttributes(context: TransferContext, change: Attribu
     const currentFile = await context.calls.get(name, signal ? { timeoutMs, signal } : { timeoutMs });
     checkConditions(currentFile.file, change);
     try {
+      const { versionId, version } = currentFile.file;
+      if (change.inPlace && versionId !== undefined) return await change.amend({ versionId, ifVersion: version });
       return await putAgain(context, currentFile, change);
     } catch (thrown) {
       const error = QuorumError.from(thrown);
@@ -60,7 +65,7 @@ async function putAgain(context: TransferContext, currentFile: FoundFile, change
   // `mayBeRepeated`: the client may retry while an attempt is still under way. `seenVersion` is set before sending.
   const mutation: Mutation = { requestId, mayHaveRun: false, mayBeRepeated: true, seenVersion: 0, condition };
   const etag = etagOf(etagText);
-  const call = { attributes, mutation, timeoutMs, signal };
+  const call = { attributes, keepModifiedAt: change.inPlace, mutation, timeoutMs, signal };
   if (currentFile.kind === "inline") {
     return context.calls.put(name, { body: { kind: "inline", bytes: currentFile.bytes, etag }, ...call });
   }

@@ -17,6 +17,7 @@ export interface CommitOptions {
   readonly hashState: Uint8Array;
   readonly attributes: Map<string, string>;
   readonly lock?: VersionLock | undefined;
+  readonly keepModifiedAt?: boolean | undefined;
   readonly mutation: Mutation;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -49,6 +50,7 @@ export async function commit(context: TransferContext, upload: Upload, options: 
     body: { kind: "manifest", bytes, size, etag },
     attributes,
     lock,
+    keepModifiedAt: options.keepModifiedAt,
     mutation,
     timeoutMs,
     signal,

@@ -142,8 +142,7 @@ export class Notifier {
       const rule = ruleForChange(rules, change);
       return rule ? { ...change, configurationId: rule.id } : [];
     });
-    await webhook.deliver(notifications);
-    for (const { type, name } of notifications) reporter.detail(`${type} ${name}`);
+    for (const { type, name } of await webhook.deliver(notifications)) reporter.detail(`${type} ${name}`);
   }
 
   /** Asks the SuperNode only if the cluster view has a newer revision, so deliveries go on while it is down. */

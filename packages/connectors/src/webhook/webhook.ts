@@ -44,12 +44,19 @@ export class Webhook {
     this.#options = options;
   }
 
-  /** Resolves when the receiver has accepted them all. @throws QuorumError `unavailable` */
-  async deliver(changes: readonly Notification[]): Promise<void> {
+  /**
+   * Leaves out changes of attributes alone: they create no object, and a receiver that tags objects would call itself.
+   *
+   * @returns the others, once the receiver has accepted them all
+   * @throws QuorumError `unavailable`
+   */
+  async deliver(changes: readonly Notification[]): Promise<readonly Notification[]> {
     const { recordsMax } = this.#options;
-    for (let start = 0; start < changes.length; start += recordsMax) {
-      await this.#send(JSON.stringify({ Records: changes.slice(start, start + recordsMax).map(s3EventRecord) }));
+    const events = changes.filter((change) => change.type === "delete" || !change.attributesOnly);
+    for (let start = 0; start < events.length; start += recordsMax) {
+      await this.#send(JSON.stringify({ Records: events.slice(start, start + recordsMax).map(s3EventRecord) }));
     }
+    return events;
   }
 
   async #send(body: string): Promise<void> {

@@ -1,4 +1,4 @@
-import { attributesMax, QuorumError } from "@quorumfs/core";
+import { attributesMax, QuorumError, s3TagsAttribute } from "@quorumfs/core";
 import { Fields } from "@quorumfs/service/http";
 import type {
   Explanation,
@@ -108,7 +108,11 @@ async function changeMetadata(context: RequestContext): Promise<void> {
     throw new QuorumError({ code: "precondition_failed", message, details: { currentVersion: file.version } });
   }
   const attributes = withMetadata(file.attributes, { metadata: pairs("metadata"), tags: pairs("tags") });
-  await client.setAttributes(file.name, attributes, { ifVersion, signal });
+  // As in S3, new metadata makes a new object, and new tags do not.
+  const inPlace = Object.keys({ ...file.attributes, ...attributes }).every(
+    (name) => name === s3TagsAttribute || attributes[name] === file.attributes[name],
+  );
+  await client.setAttributes(file.name, attributes, { ifVersion, inPlace, signal });
   response.statusCode = 204;
 }
 

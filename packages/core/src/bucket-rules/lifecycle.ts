@@ -38,6 +38,8 @@ export interface LifecycleRule {
 
   /** How an S3 client wrote the filter, so that it reads back the same: as a bare `Prefix`, or inside `And`. */
   readonly s3Form?: "prefix" | "and";
+  /** An S3 client chose `varies_by_storage_class`. That concerns only transitions, and is stored to be returned. */
+  readonly s3MinimumVaries?: boolean;
 }
 
 export const dayMs = 86_400_000;
@@ -45,7 +47,17 @@ export const dayMs = 86_400_000;
 /** 100,000 years, so that every expiry is still a valid date. */
 const daysMax = 36_500_000;
 const actions = ["expireDays", "expireAtMs", "expireMarkers", "expireOlderDays", "keepOlder", "abortUploadsDays"];
-const fields = ["id", "disabled", "prefix", "tags", "largerThan", "smallerThan", ...actions, "s3Form"];
+const fields = [
+  "id",
+  "disabled",
+  "prefix",
+  "tags",
+  "largerThan",
+  "smallerThan",
+  ...actions,
+  "s3Form",
+  "s3MinimumVaries",
+];
 
 /** @throws QuorumError `invalid_argument` */
 export function checkLifecycleRules(rules: unknown): void {
@@ -82,7 +94,8 @@ export function checkLifecycleRules(rules: unknown): void {
       !filtersByContent || !["expireMarkers", "abortUploadsDays"].some(has),
       "delete markers and unfinished uploads have no tags and no size to filter by",
     );
-    const { s3Form = "and" } = rule;
+    const { s3Form = "and", s3MinimumVaries = false } = rule;
+    ensureRule(isFlag(s3MinimumVaries), "s3MinimumVaries must be true or false");
     ensureRule(s3Form === "and" || (s3Form === "prefix" && !filtersByContent), "s3Form does not fit the filter");
   });
 }

@@ -20,6 +20,7 @@ export interface NotificationRule {
   /** The name of a registered target. */
   readonly target: string;
   readonly events: readonly NotificationEvent[];
+  /** Prefix and suffix match as they are written, and also URL-decoded. */
   readonly prefix?: string;
   readonly suffix?: string;
   /** The region in the ARN that an S3 client gave. It has no effect, and is only stored to be returned. */
@@ -61,8 +62,19 @@ export function ruleForChange(
 ): NotificationRule | undefined {
   return rules.find(
     ({ events, prefix = "", suffix = "" }) =>
-      path.startsWith(prefix) && path.endsWith(suffix) && events.some((event) => changeTypes[event] === type),
+      readingsOf(prefix).some((text) => path.startsWith(text)) &&
+      readingsOf(suffix).some((text) => path.endsWith(text)) &&
+      events.some((event) => changeTypes[event] === type),
   );
+}
+
+/** S3 wants filters encoded like the keys in its events, and MinIO takes them literally. Rules for either work. */
+function readingsOf(filter: string): readonly string[] {
+  try {
+    return [filter, decodeURIComponent(filter.replaceAll("+", " "))];
+  } catch {
+    return [filter];
+  }
 }
 
 /** The target's ARN, in the format that MinIO's clients use. */

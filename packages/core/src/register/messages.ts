@@ -15,6 +15,8 @@ export type ReplicaRequest =
       readonly value: Value;
       /** A ballot that is promised along with the vote, so that this coordinator can skip its next PREPARE. */
       readonly next?: Ballot | undefined;
+      /** When the mutation began, if the value may keep an earlier modification time. */
+      readonly proposedAtMs?: number;
       /**
        * The previous value is known to be chosen, so all marks in this value's ring except the newest are chosen too.
        */

@@ -23,7 +23,7 @@ import type { Electorate, QuorumKind } from "../quorum/electorate.js";
 import { Tally } from "../quorum/tally.js";
 import { hasBlock, revisionOf } from "../versions/block.js";
 import { type Ballot, sameBallot, zeroBallot } from "./ballot.js";
-import { type Condition, conditionHolds } from "./condition.js";
+import { type Condition, conditionHolds, sameBytes } from "./condition.js";
 import { isEmptyPromise, mayCreate } from "./creation.js";
 import type { CommonOutcome, Effect, Effects, Kept, RegisterOperation } from "./effects.js";
 import { type Finding, highestAccepted, isKnown } from "./known.js";
@@ -41,6 +41,8 @@ export type Intent =
       readonly etag: Uint8Array;
       readonly content: Content;
       readonly attributes: ReadonlyMap<string, string>;
+      /** If the file already has this content, it keeps its modification time. */
+      readonly keepsModifiedAt?: boolean;
     }
   | { readonly kind: "delete" }
   | Update
@@ -546,7 +548,9 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     }
     if (intent.kind === "put") {
       const { size, etag, content, attributes } = intent;
-      return { kind: "live", version, size, etag, modifiedAtMs: nowMs, content, attributes, ring };
+      const keepsTime = intent.keepsModifiedAt && current?.kind === "live" && sameBytes(current.etag, etag);
+      const modifiedAtMs = keepsTime ? current.modifiedAtMs : nowMs;
+      return { kind: "live", version, size, etag, modifiedAtMs, content, attributes, ring };
     }
     return { ...this.#tombstone(), ring };
   }
@@ -595,7 +599,16 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     assert(proposal !== undefined, "an ACCEPT needs a proposal");
     const followsChosen = proposal.kind === "ours" && proposal.followsChosen;
     const next = this.#isTransfer ? undefined : this.#next;
-    return { kind: "accept", ballot: this.#ballot, value: proposal.value, next, followsChosen, creates };
+    const request = {
+      kind: "accept",
+      ballot: this.#ballot,
+      value: proposal.value,
+      next,
+      followsChosen,
+      creates,
+    } as const;
+    const { intent, nowMs } = this.#request;
+    return intent.kind === "put" && intent.keepsModifiedAt ? { ...request, proposedAtMs: Math.trunc(nowMs) } : request;
   }
 
   get #isTransfer(): boolean {

@@ -119,6 +119,8 @@ export class ClusterView {
   readonly nodes: ReadonlyMap<NodeId, NodeView>;
   /** Nodes of an earlier release, which cannot hold every file; see `file-rules.ts`. */
   readonly earlierNodes: readonly number[];
+  /** The lowest feature level among the DataNodes that are not lost. */
+  readonly fileRules: number;
   /** Includes twins (the hidden buckets of older versions), which cannot be found by name. */
   readonly buckets: ReadonlyMap<BucketId, BucketView>;
   readonly tlsMode: "off" | "optional" | "required";
@@ -144,6 +146,9 @@ export class ClusterView {
     this.replicas = cluster.replicas;
     this.nodes = new Map(cluster.nodes.map(nodeView).map((node) => [node.id, node]));
     this.earlierNodes = cluster.nodes.filter(runsEarlierRelease).map(({ id }) => id);
+    this.fileRules = Math.min(
+      ...cluster.nodes.filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST).map(({ fileRules }) => fileRules),
+    );
     this.#nodeIds = new Set(this.nodes.keys());
     this.tlsMode = tlsModes[cluster.tls];
     this.#nodeIdsByCertificate = new Map(

@@ -7,7 +7,12 @@ import { invalidArgument } from "@quorumfs/core";
 import type { ClusterView } from "./cluster-view.js";
 
 /** Version of the file rules that this release supports, reported on joining; see `JoinRequest`. */
-export const fileRules = 3;
+export const fileRules = 4;
+
+/** Nodes below level 4 would take a manifest with an earlier modification time for an expired one. */
+export function mayKeepManifestTime(view: ClusterView): boolean {
+  return view.fileRules >= 4;
+}
 
 const oldPathPattern =
   /^(?!\.{1,2}(?:\/|$))[^/\u0000-\u001f\u007f-\u009f]+(?:\/(?!\.{1,2}(?:\/|$))[^/\u0000-\u001f\u007f-\u009f]+)*$/u;

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { S3Client } from "@aws-sdk/client-s3";
 import { connect } from "@quorumfs/client";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
-import { AccessKeys, dayMs, noop, silentLog } from "@quorumfs/core";
+import { AccessKeys, dayMs, noop, ruleForChange, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
@@ -79,6 +79,7 @@ async function pathsOf(bucket) {
 }
 
 const numbered = (count) => Array.from({ length: count }, (_, index) => `a/${String(index).padStart(3, "0")}`);
+const TagSet = [{ Key: "a", Value: "b" }];
 const expired = { id: "old", expireAtMs: dayMs };
 
 describe("a lifecycle pass", () => {
@@ -276,6 +277,10 @@ describe("S3's lifecycle configuration", () => {
     const read = await s3("GetBucketLifecycleConfiguration", { Bucket });
     expect(read.Rules).toEqual(Rules);
     expect(read.TransitionDefaultMinimumObjectSize).toBe("all_storage_classes_128K");
+    const varying = { TransitionDefaultMinimumObjectSize: "varies_by_storage_class" };
+    const input = { Bucket, LifecycleConfiguration: { Rules }, ...varying };
+    expect(await s3("PutBucketLifecycleConfiguration", input)).toMatchObject(varying);
+    expect(await s3("GetBucketLifecycleConfiguration", { Bucket })).toMatchObject({ Rules, ...varying });
     await s3("DeleteBucketLifecycle", { Bucket });
     expect((await fs.lifecycle.status(Bucket)).rules).toEqual([]);
   });
@@ -302,12 +307,51 @@ describe("S3's lifecycle configuration", () => {
   });
 });
 
+test.each([
+  [10, undefined],
+  [200_000, undefined],
+  [10, "enabled"],
+])("tags and ACLs keep the time of %i bytes with versioning %s, and a copy does not", async (size, versioning) => {
+  const object = { Bucket: await newBucket(), Key: "a" };
+  const name = `${object.Bucket}/a`;
+  if (versioning) await fs.buckets.setSettings(object.Bucket, { versioning });
+  const { modifiedAt } = (await fs.put(name, new Uint8Array(size))).file;
+  const since = await fs.watchCursor(object.Bucket);
+  const lastChange = async () => {
+    let last;
+    for await (const change of fs.watch(object.Bucket, { since, follow: false })) last = change;
+    return last;
+  };
+  await fs.setAttributes(name, { a: "b" }, { inPlace: true });
+  for (let round = 0; round < 2; round += 1) await s3("PutObjectTagging", { ...object, Tagging: { TagSet } });
+  await s3("PutObjectAcl", { ...object, ACL: "public-read" });
+  await s3("DeleteObjectTagging", object);
+  expect(await lastChange()).toMatchObject({ modifiedAt, attributesOnly: true });
+  const { Versions } = await s3("ListObjectVersions", { Bucket: object.Bucket });
+  expect(Versions.map(({ LastModified }) => LastModified.getTime())).toEqual([modifiedAt.getTime()]);
+
+  await s3("CopyObject", { ...object, CopySource: name, MetadataDirective: "REPLACE" });
+  const copied = await lastChange();
+  expect([copied.modifiedAt > modifiedAt, copied.attributesOnly]).toEqual([true, undefined]);
+});
+
+test("CreateBucket stores valid tags, can be repeated, and replaces no others", async () => {
+  const Bucket = "tagged";
+  const create = (Tags) => s3("CreateBucket", { Bucket, CreateBucketConfiguration: { Tags } }, "creator");
+  await expect(create(numbered(51).map((Key) => ({ Key, Value: "" })))).rejects.toMatchObject({ name: "InvalidTag" });
+  await expect(fs.buckets.info(Bucket)).rejects.toMatchObject({ code: "not_found" });
+  await create(TagSet);
+  await create(TagSet);
+  await expect(create([{ Key: "c", Value: "d" }])).rejects.toMatchObject({ name: "BucketAlreadyOwnedByYou" });
+  expect(await s3("GetBucketTagging", { Bucket })).toMatchObject({ TagSet });
+});
+
 describe("notifications", () => {
   const put = (Bucket, ...QueueConfigurations) =>
     s3("PutBucketNotificationConfiguration", { Bucket, NotificationConfiguration: { QueueConfigurations } });
   const queue = {
     ...{ Id: "photos", QueueArn: "arn:minio:sqs:us-east-1:hook:webhook", Events: ["s3:ObjectCreated:*"] },
-    Filter: { Key: { FilterRules: [{ Name: "suffix", Value: ".jpg" }] } },
+    Filter: { Key: { FilterRules: [{ Name: "suffix", Value: "%2Ejpg" }] } },
   };
 
   test("are sent for every change since the rule was added, even if `notify serve` was not running", async () => {
@@ -328,7 +372,7 @@ describe("notifications", () => {
       await cluster.waitUntil(what, condition, 60_000).finally(() => stop.abort());
       await serving;
     };
-    const Bucket = await newBucket(["before.jpg"]);
+    const Bucket = await newBucket(["before.jpg", "tagged.jpg"]);
     await expect(put(Bucket, queue)).rejects.toMatchObject({
       name: "InvalidArgument",
       message: expect.stringContaining("no notification target"),
@@ -339,6 +383,7 @@ describe("notifications", () => {
     await put(Bucket, queue);
     expect((await s3("GetBucketNotificationConfiguration", { Bucket })).QueueConfigurations).toEqual([queue]);
     for (const path of ["a.txt", "a.jpg"]) await fs.put(`${Bucket}/${path}`, "");
+    for (const Key of ["a.jpg", "tagged.jpg"]) await s3("PutObjectTagging", { Bucket, Key, Tagging: { TagSet } });
     await cli(`notify add ${Bucket}/before hook --event delete --id gone`);
     await fs.delete(`${Bucket}/before.jpg`);
     await serveUntil("both changes have arrived", () => received.length >= 2);
@@ -350,6 +395,17 @@ describe("notifications", () => {
     expect((await cli("notify unregister hook")).err).toContain(`bucket ${Bucket} has a rule`);
     await put(Bucket);
     expect(await cli("notify unregister hook")).toMatchObject({ code: 0 });
+  });
+
+  test.each([
+    ["dt%3D1/", "dt=1/a", true],
+    ["dt=1/", "dt=1/a", true],
+    ["dt%3D1/", "dt=2/a", false],
+    ["a+b", "a b", true],
+    ["c++/", "c++/a", true],
+    ["100%", "100%/a", true],
+  ])("with the prefix %s match %s: %s", (prefix, path, matches) => {
+    expect(ruleForChange([{ events: queue.Events, prefix }], { type: "put", path }) !== undefined).toBe(matches);
   });
 
   test.each([

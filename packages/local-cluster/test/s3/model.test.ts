@@ -341,7 +341,7 @@ describe("all other operations", () => {
   );
 
   test("an unsupported setting in the body of CreateBucket or PutObjectAcl is refused too", async () => {
-    const CreateBucketConfiguration = { Tags: [{ Key: "a", Value: "b" }] };
+    const CreateBucketConfiguration = { Bucket: { Type: "Directory" } };
     await expectRefused("CreateBucket", { ...(await prepare("CreateBucket")), CreateBucketConfiguration });
     const AccessControlPolicy = { Grants: [{ Grantee: { Type: "Group", URI: "all" }, Permission: "READ" }] };
     await expectRefused("PutObjectAcl", { ...(await prepare("PutObjectAcl")), AccessControlPolicy });

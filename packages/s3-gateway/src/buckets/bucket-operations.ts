@@ -1,4 +1,5 @@
 /** Operations on buckets and the bucket list. Object listings are in `objects/`. */
+import { isDeepStrictEqual } from "node:util";
 import {
   type BucketSettingsChange,
   isBucketVisible,
@@ -12,10 +13,18 @@ import { element, text, xmlDocument } from "../http/xml.js";
 import { parseXml } from "../http/xml-request.js";
 import { wholeNumber } from "../objects/list-objects.js";
 import { ownerXml } from "../objects/owner.js";
+import { tagsOfElement } from "../objects/tags.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { checkS3BucketName } from "./bucket-names.js";
-import { changeSettings, checkMayChange, documentBytesMax, messageAsSentence } from "./settings-operations.js";
+import {
+  changeSettings,
+  checkChange,
+  checkMayChange,
+  documentBytesMax,
+  messageAsSentence,
+  requireOnlyChildren,
+} from "./settings-operations.js";
 
 /** The cluster has no regions, but some clients require a region name. */
 export const region = "us-east-1";
@@ -51,7 +60,8 @@ export async function listBuckets(call: Call): Promise<Answer> {
 export async function createBucket(call: Call): Promise<Answer> {
   const { bucket, fs, context } = call;
   checkS3BucketName(bucket);
-  checkConfiguration(await call.readDocument({ bytesMax: documentBytesMax }));
+  const tags = tagsOfConfiguration(await call.readDocument({ bytesMax: documentBytesMax }));
+  if (tags) checkChange(call, { tags }, "InvalidTag");
   const settings = initialSettings(call);
   if (settings) checkMayChange(call, settings);
   const isLocked = call.header("x-amz-bucket-object-lock-enabled")?.toLowerCase() === "true";
@@ -63,9 +73,19 @@ export async function createBucket(call: Call): Promise<Answer> {
     if (isLocked) await requireObjectLock(call, thrown);
   }
   await context.buckets.untilKnown(bucket);
+  if (tags) await setFirstTags(call, tags);
   if (settings?.publicAccessBlock) await turnAclsOff(call);
   else if (settings) await changeSettings(call, settings);
   return { status: 200, headers: { Location: `/${bucket}` } };
+}
+
+/** The bucket may have existed before. A repeated request completes the first one, but replaces nobody's tags. */
+async function setFirstTags(call: Call, tags: Readonly<Record<string, string>>): Promise<void> {
+  const { settings } = await call.fs.buckets.settings(call.bucket);
+  if (!settings.tags) await changeSettings(call, { tags });
+  else if (!isDeepStrictEqual({ ...settings.tags }, { ...tags })) {
+    throw new S3Error("BucketAlreadyOwnedByYou", "The bucket exists, with other tags.");
+  }
 }
 
 /** The bucket may have existed before, so this keeps what its public access block says about policies. */
@@ -101,12 +121,13 @@ function initialSettings(call: Call): BucketSettingsChange | undefined {
   return { publicAccessBlock: { ...publicAccessBlock(false), ...aclsOff } };
 }
 
-/** Accepts any region. Rejects tags and directory bucket settings, which would be lost. */
-function checkConfiguration(body: Uint8Array): void {
+/** Accepts any region. Rejects directory bucket settings, which would be lost. */
+function tagsOfConfiguration(body: Uint8Array): Record<string, string> | undefined {
   const root = "CreateBucketConfiguration";
-  if (!Buffer.from(body).includes(root)) return;
-  const unsupported = parseXml(body, root).nonEmptyChildNames.find((name) => name !== "LocationConstraint");
-  if (unsupported !== undefined) throw new S3Error("NotImplemented", `${unsupported} in ${root} is not supported.`);
+  if (!Buffer.from(body).includes(root)) return undefined;
+  const set = requireOnlyChildren(parseXml(body, root), ["LocationConstraint", "Tags"]).first("Tags");
+  const tags = set ? tagsOfElement(requireOnlyChildren(set, ["Tag"]), { countMax: Infinity }) : [];
+  return tags.length > 0 ? Object.fromEntries(tags) : undefined;
 }
 
 export async function headBucket(call: Call): Promise<Answer> {

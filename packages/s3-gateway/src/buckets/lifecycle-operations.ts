@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import type { LifecycleRule } from "@quorumfs/core";
 import { isoTimeOf, secondsOfDate } from "../http/adapters/http-date.js";
-import type { Answer } from "../http/answer.js";
+import type { Answer, AnswerHeaders } from "../http/answer.js";
 import { element, text } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
 import type { Call } from "../operations/call.js";
@@ -11,16 +11,26 @@ import { operationsFor, requireOnlyChildren, xmlAnswer } from "./settings-operat
 
 /** Only relevant to transitions, which are unsupported, but Terraform waits until it can read the value back. */
 export const transitionMinimumHeader = "x-amz-transition-default-minimum-object-size";
-export const transitionMinimum = "all_storage_classes_128K";
-const headers = { [transitionMinimumHeader]: transitionMinimum };
+export const transitionMinimums = { fixed: "all_storage_classes_128K", varying: "varies_by_storage_class" };
+
+function asksForVaryingMinimum(call: Call): boolean {
+  return call.header(transitionMinimumHeader)?.toLowerCase() === transitionMinimums.varying;
+}
+
+function minimumHeaders(varies: boolean): AnswerHeaders {
+  return { [transitionMinimumHeader]: varies ? transitionMinimums.varying : transitionMinimums.fixed };
+}
 
 const operations = operationsFor("lifecycle", {
-  parse: (body) => {
+  parse: (body, call) => {
     const rules = requireOnlyChildren(parseXml(body, "LifecycleConfiguration"), ["Rule"]).all("Rule");
     if (rules.length === 0) throw malformed();
-    return rules.map(ruleOf);
+    return rules.map(ruleOf).map((rule) => (asksForVaryingMinimum(call) ? { ...rule, s3MinimumVaries: true } : rule));
   },
-  answer: (rules) => ({ ...xmlAnswer("LifecycleConfiguration", rules.map(ruleXml)), headers }),
+  answer: (rules) => ({
+    ...xmlAnswer("LifecycleConfiguration", rules.map(ruleXml)),
+    headers: minimumHeaders(rules.some((rule) => rule.s3MinimumVaries)),
+  }),
   invalid: "InvalidArgument",
   missing: ["NoSuchLifecycleConfiguration", "The lifecycle configuration does not exist"],
   putStatus: 200,
@@ -28,7 +38,10 @@ const operations = operationsFor("lifecycle", {
 
 export const bucketLifecycle = {
   ...operations,
-  put: async (call: Call): Promise<Answer> => ({ ...(await operations.put(call)), headers }),
+  put: async (call: Call): Promise<Answer> => ({
+    ...(await operations.put(call)),
+    headers: minimumHeaders(asksForVaryingMinimum(call)),
+  }),
 };
 
 const actionElements = ["Expiration", "NoncurrentVersionExpiration", "AbortIncompleteMultipartUpload"];

@@ -53,11 +53,7 @@ export function operationsFor<Kind extends keyof BucketSettings>(
     put: async (call: Call): Promise<Answer> => {
       await call.bucketInfo();
       const change = { [kind]: parse(await call.readDocument({ bytesMax: documentBytesMax }), call) };
-      try {
-        checkSettingsChange(change, call.bucket);
-      } catch (thrown) {
-        throw new S3Error(invalid, messageAsSentence(thrown));
-      }
+      checkChange(call, change, invalid);
       await changeSettings(call, change);
       return { status: putStatus };
     },
@@ -66,6 +62,15 @@ export function operationsFor<Kind extends keyof BucketSettings>(
       return noContent;
     },
   };
+}
+
+/** @throws S3Error `invalid` if the cluster would not accept the change */
+export function checkChange({ bucket }: Call, change: BucketSettingsChange, invalid: S3ErrorCode): void {
+  try {
+    checkSettingsChange(change, bucket);
+  } catch (thrown) {
+    throw new S3Error(invalid, messageAsSentence(thrown));
+  }
 }
 
 export async function settingsOf(call: Call): Promise<BucketSettings> {

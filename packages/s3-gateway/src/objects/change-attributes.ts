@@ -2,6 +2,7 @@
  * Changes an object's attributes without copying its content. One attribute holds the object's "facts": its S3 ETag,
  * checksum and part sizes. A change replaces all attributes, so it must write that one again.
  */
+import { isDeepStrictEqual } from "node:util";
 import type { ConditionOptions, FileInfo } from "@quorumfs/client";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -31,9 +32,11 @@ export function amendAttributes(call: Call, version: ObjectVersion, attributesFr
   const { fs, signal } = call;
   return retryOnConflict(async () => {
     const { file, ifUnchanged } = await statForChange(call, version);
-    const attributes = { ...attributesFrom(file), ...attributeOfFacts(file.etag, factsOf(file)) };
+    const wanted = attributesFrom(file);
+    if (isDeepStrictEqual(wanted, file.attributes)) return file;
+    const attributes = { ...wanted, ...attributeOfFacts(file.etag, factsOf(file)) };
     await onVersion({ name: version.name, versionId: file.versionId }, (name, versionOption) =>
-      fs.setAttributes(name, attributes, { ...versionOption, ...ifUnchanged, signal }),
+      fs.setAttributes(name, attributes, { ...versionOption, ...ifUnchanged, inPlace: true, signal }),
     );
     return file;
   });

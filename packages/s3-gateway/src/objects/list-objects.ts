@@ -96,14 +96,10 @@ function versionMarkerOf(last: Version | Prefix): string {
 function versionXml(version: Version, encodeKey: ListRequest["encodeKey"]): string {
   const { versionId = "null", isLatest = true, isDeleteMarker, path, modifiedAt } = version;
   const id = text("VersionId", versionId) + text("IsLatest", isLatest);
-  if (!isDeleteMarker) return element("Version", id, objectFieldsXml(version, { encodeKey, hasOwner: true }));
-  return element(
-    "DeleteMarker",
-    text("Key", encodeKey(path)),
-    id,
-    text("LastModified", isoSecondsOf(modifiedAt)),
-    ownerXml,
-  );
+  // With milliseconds, since clients order the versions of an object by their times.
+  const time = modifiedAt.toISOString();
+  if (!isDeleteMarker) return element("Version", id, objectFieldsXml(version, time, { encodeKey, hasOwner: true }));
+  return element("DeleteMarker", text("Key", encodeKey(path)), id, text("LastModified", time), ownerXml);
 }
 
 function listAnswer(
@@ -204,14 +200,14 @@ interface EntryFormat {
 
 function contentsXml({ files }: ListPage, format: EntryFormat): string {
   let xml = "";
-  for (const file of files) xml += `<Contents>${objectFieldsXml(file, format)}</Contents>`;
+  for (const file of files)
+    xml += `<Contents>${objectFieldsXml(file, isoSecondsOf(file.modifiedAt), format)}</Contents>`;
   return xml;
 }
 
-function objectFieldsXml(file: FileInfo, { encodeKey, hasOwner }: EntryFormat): string {
+function objectFieldsXml(file: FileInfo, time: string, { encodeKey, hasOwner }: EntryFormat): string {
   const { etag, checksum } = factsOf(file);
   const key = escaped(encodeKey(file.path));
-  const time = isoSecondsOf(file.modifiedAt);
   const sum = checksum
     ? `<ChecksumAlgorithm>${checksum.algorithm}</ChecksumAlgorithm><ChecksumType>${checksum.type}</ChecksumType>`
     : "";

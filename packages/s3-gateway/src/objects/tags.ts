@@ -2,7 +2,7 @@
 import type { FileInfo } from "@quorumfs/client";
 import { s3TagsAttribute as attribute } from "@quorumfs/core";
 import { element, text, xmlDocument } from "../http/xml.js";
-import { malformed, parseXml } from "../http/xml-request.js";
+import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
 import { S3Error } from "../s3-error.js";
 
 export type Tags = readonly (readonly [key: string, value: string])[];
@@ -20,6 +20,11 @@ export function tagsOfHeader(header: string | undefined): Tags {
 export function tagsOfXml(body: Uint8Array, { countMax = tagsMax } = {}): Tags {
   const set = parseXml(body, "Tagging").first("TagSet");
   if (!set) throw malformed();
+  return tagsOfElement(set, { countMax });
+}
+
+/** Reads the `Tag` children. @throws S3Error `InvalidTag` */
+export function tagsOfElement(set: XmlElement, { countMax }: { readonly countMax: number }): Tags {
   return checkTags(
     set.all("Tag").map((tag) => [tag.text("Key") ?? "", tag.text("Value") ?? ""]),
     countMax,

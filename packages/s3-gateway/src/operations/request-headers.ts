@@ -7,7 +7,7 @@
 import { isPublicAcl } from "@quorumfs/core";
 import { checksumAlgorithms } from "../body/checksum-algorithm.js";
 import { checksumHeaderOf } from "../body/claimed-digests.js";
-import { transitionMinimum, transitionMinimumHeader } from "../buckets/lifecycle-operations.js";
+import { transitionMinimumHeader, transitionMinimums } from "../buckets/lifecycle-operations.js";
 import type { RequestHead } from "../http/request-head.js";
 import { lockHeaderNames } from "../objects/object-lock.js";
 import { encryptionHeader } from "../objects/object-options.js";
@@ -95,7 +95,7 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ["x-amz-confirm-remove-self-bucket-access", onlyIn("PutBucketPolicy")],
   // Safe to ignore: the target must always be registered, and no test event is ever sent.
   ["x-amz-skip-destination-validation", onlyIn("PutBucketNotificationConfiguration")],
-  [transitionMinimumHeader, oneOf([transitionMinimum])],
+  [transitionMinimumHeader, oneOf(Object.values(transitionMinimums))],
   ["x-amz-bucket-namespace", oneOf(["global"])],
   [
     "x-amz-bucket-object-lock-enabled",

@@ -50,8 +50,12 @@ function pagesOf(
 const isBehind = (feed: Feed, scope: ReturnType<typeof scopeOf>, pages: logMerge.LogPages) =>
   !feed.advanceCursor(scope, pages, () => true).caughtUp;
 
-/** Returns what the feed reports for an entry, given the results of a read and of an identity round. */
-function report(feed: Feed, entry: Partial<ChangeLogEntry>, finds: { read?: Value; settle?: Value }) {
+/** Returns what the feed reports for a file's entries, given the results of a read and of an identity round. */
+function report(
+  feed: Feed,
+  entries: Partial<ChangeLogEntry> | Partial<ChangeLogEntry>[],
+  finds: { read?: Value; settle?: Value },
+) {
   const { view, bucket } = scopeOf();
   const place = view.place(bucket, "a");
   assert(place !== undefined, "the view has a layout");
@@ -60,7 +64,11 @@ function report(feed: Feed, entry: Partial<ChangeLogEntry>, finds: { read?: Valu
     read: (_request, done) => (done(undefined, found(finds.read)), () => undefined),
     settle: (_request, done) => (done(undefined, found(finds.settle)), () => undefined),
   };
-  return feed.currentChange(coordinator, { bucket, path: "a", deadlineMs: 0 }, [ChangeLogEntry.fromPartial(entry)]);
+  return feed.currentChange(
+    coordinator,
+    { bucket, path: "a", deadlineMs: 0 },
+    [entries].flat().map((entry) => ChangeLogEntry.fromPartial(entry)),
+  );
 }
 
 const rules: readonly {
@@ -115,6 +123,15 @@ const rules: readonly {
     rule: "a delete is reported after its tombstone has been collected",
     without: ["current-change", "({ deleted }) => deleted", "() => false"],
     holds: async (feed) => (await report(feed, { version: 2, deleted: true }, {}))?.deleted === true,
+  },
+  {
+    rule: "a change of attributes does not hide the write before it",
+    without: ["current-change", "entries.every", "entries.some"],
+    holds: async (feed) => {
+      const read = live({ version: ballot(2) });
+      const { modifiedAtMs } = read;
+      return !(await report(feed, [{ modifiedAtMs }, { modifiedAtMs, attributesOnly: true }], { read })).attributesOnly;
+    },
   },
 ];
 

@@ -19,7 +19,12 @@ export async function currentChange(
     // `orTombstone`: if the file has no value, a tombstone is chosen instead.
     value = await awaitValue((done) => coordinator.settle({ ...file, orTombstone: true }, done));
   }
-  if (value) return { file: fileInfo(file.path, value), deleted: value.kind === "tombstone" };
+  if (value) {
+    const change = { file: fileInfo(file.path, value), deleted: value.kind === "tombstone" };
+    const { modifiedAtMs } = value;
+    const attributesOnly = entries.every((entry) => entry.attributesOnly && entry.modifiedAtMs === modifiedAtMs);
+    return attributesOnly && !change.deleted ? { ...change, attributesOnly } : change;
+  }
 
   // The tombstone has been collected, so only the logs remember the delete.
   const [newest] = entries.filter(({ deleted }) => deleted).sort((a, b) => b.version - a.version);

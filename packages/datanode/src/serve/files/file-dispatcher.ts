@@ -17,7 +17,7 @@ import { checkLockable, subjectOf, type VersionCalls } from "../versions/version
 import type { OperationKind } from "../admission/admission.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
-import { checkFileRules } from "../../cluster/file-rules.js";
+import { checkFileRules, mayKeepManifestTime } from "../../cluster/file-rules.js";
 import { checkQuota } from "../../cluster/quota.js";
 import type { FileChanges } from "./file-changes.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
@@ -113,12 +113,13 @@ export class FileDispatcher {
       checkFileRules(this.#options.store.view, { path, attributes: params.intent.attributes });
       call.requestId = params.requestId;
       const { intent, manifest, condition, requestId, mayHaveRun, mayBeRepeated, seenVersion } = params;
+      const keepsModifiedAt = request.keepModifiedAt && (!manifest || mayKeepManifestTime(this.#options.store.view));
       const change = {
         bucket,
         path,
         deadlineMs,
         tracer,
-        intent,
+        intent: keepsModifiedAt ? { ...intent, keepsModifiedAt } : intent,
         manifest,
         condition,
         requestId,

@@ -5,6 +5,8 @@ import {
   type Clock,
   type Disk,
   sameBallot,
+  sameBytes,
+  withoutBlock,
   type Table,
   type TableWrite,
 } from "@quorumfs/core";
@@ -83,7 +85,9 @@ export class ChangeLog {
     for (const listener of tail.listeners) listener();
     const key = changeKey(feed, tail.head);
     const { versionCounter: version, isTombstone: deleted, modifiedAtMs } = record;
-    return { table: this.table, key, value: encodeChange(key, { previous, path, version, deleted, modifiedAtMs }) };
+    const attributesOnly = previousRecord !== undefined && differsOnlyInAttributes(previousRecord, record);
+    const row = { previous, path, version, deleted, attributesOnly, modifiedAtMs };
+    return { table: this.table, key, value: encodeChange(key, row) };
   }
 
   /** Position of the newest entry, which may not be durable yet; 0 if there has never been one. */
@@ -154,4 +158,11 @@ export class ChangeLog {
     }
     return damagedPositions;
   }
+}
+
+/** The attributes must differ: a put that is proposed again at a higher ballot has the same content and time, too. */
+function differsOnlyInAttributes(a: StoredRecord, b: StoredRecord): boolean {
+  if (a.modifiedAtMs !== b.modifiedAtMs || b.isTombstone || !sameBytes(a.etag, b.etag)) return false;
+  const [before, after] = [withoutBlock(a.attributes), withoutBlock(b.attributes)];
+  return before.size !== after.size || [...before].some(([name, value]) => after.get(name) !== value);
 }

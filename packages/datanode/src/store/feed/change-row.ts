@@ -3,7 +3,7 @@
  *
  *     key, big-endian        0  u32 bucket      4  u32 epoch of its feed      8  f64 position
  *     value, little-endian   0  u32 CRC-32 of the rest, started from the key's seed
- *                            4  u8  1 for a delete, else 0
+ *                            4  u8  1 for a delete, 2 if only attributes have changed, else 0
  *                            5  f64 position of the previous entry, 0 for the first
  *                           13  f64 version    21  f64 modified at, ms       29  the path in UTF-8
  *
@@ -27,6 +27,7 @@ export interface ChangeRow {
   readonly path: string;
   readonly version: number;
   readonly deleted: boolean;
+  readonly attributesOnly?: boolean;
   readonly modifiedAtMs: number;
 }
 
@@ -34,7 +35,7 @@ export interface ChangeRow {
 export const positionsPerMs = 1024;
 
 const keyOffsets = { bucket: 0, epoch: 4, position: 8, end: 16 } as const;
-const valueOffsets = { checksum: 0, deleted: 4, previous: 5, version: 13, modifiedAt: 21, path: 29 } as const;
+const valueOffsets = { checksum: 0, kind: 4, previous: 5, version: 13, modifiedAt: 21, path: 29 } as const;
 
 /** Big-endian doubles that are not negative sort like their values, up to and including Infinity. */
 export function changeKey({ bucket, epoch }: FeedId, position: number): Buffer {
@@ -60,7 +61,7 @@ export function feedOfKey(key: Uint8Array): FeedId {
 
 export function encodeChange(key: Uint8Array, row: Omit<ChangeRow, "position">): Buffer {
   const value = Buffer.allocUnsafe(valueOffsets.path + Buffer.byteLength(row.path));
-  value[valueOffsets.deleted] = Number(row.deleted);
+  value[valueOffsets.kind] = row.attributesOnly ? 2 : Number(row.deleted);
   value.writeDoubleLE(row.previous, valueOffsets.previous);
   value.writeDoubleLE(row.version, valueOffsets.version);
   value.writeDoubleLE(row.modifiedAtMs, valueOffsets.modifiedAt);
@@ -79,11 +80,12 @@ export function decodeChange(key: Uint8Array, bytes: Uint8Array): ChangeRow | un
     previous: value.readDoubleLE(valueOffsets.previous),
     path: value.toString("utf8", valueOffsets.path),
     version: value.readDoubleLE(valueOffsets.version),
-    deleted: value[valueOffsets.deleted] === 1,
+    deleted: value[valueOffsets.kind] === 1,
+    ...(value[valueOffsets.kind] === 2 && { attributesOnly: true }),
     modifiedAtMs: value.readDoubleLE(valueOffsets.modifiedAt),
   };
 }
 
 function checksumOf(key: Uint8Array, value: Buffer): number {
-  return crc32(value.subarray(valueOffsets.deleted), keySeed(key));
+  return crc32(value.subarray(valueOffsets.kind), keySeed(key));
 }

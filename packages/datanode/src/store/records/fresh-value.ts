@@ -32,7 +32,7 @@ export function refusalOfNewValue(request: ReplicaRequest, context: AcceptContex
   // counter of `value.version`, so this check exempts nothing.
   if (blockOf(value).id !== ballot.counter) return undefined;
   if (isFull) return { kind: "refused", code: "resource_exhausted", reason: "its disk is nearly full" };
-  const ageMs = wallMs - value.modifiedAtMs;
+  const ageMs = wallMs - (request.proposedAtMs ?? value.modifiedAtMs);
   if (ageMs <= manifestAgeMaxMs) return undefined;
   return {
     kind: "refused",

@@ -123,6 +123,7 @@ function voteToWire(
           value: valueToWire(request.value),
           next: request.next,
           followsChosen: request.followsChosen ?? false,
+          proposedAtMs: request.proposedAtMs,
         },
       };
     case "commit":
@@ -161,7 +162,9 @@ function acceptFromWire(target: ReplicaTarget, vote: AcceptVote): AcceptRequest 
   const ballot = checkBallot(vote.ballot, "the ballot");
   const value = checkProposal(vote.value, ballot);
   const next = vote.next && checkBallot(vote.next, "the next ballot");
-  return { kind: "accept", ballot, value, next, followsChosen: vote.followsChosen };
+  const { followsChosen, proposedAtMs } = vote;
+  const request = { kind: "accept", ballot, value, next, followsChosen } as const;
+  return proposedAtMs === undefined ? request : { ...request, proposedAtMs };
 }
 
 function replyMessage(reply: ReplicaReply, callerBallot: Ballot | undefined): ResponseMessage["reply"] {

@@ -56,6 +56,19 @@ test("nothing is logged without a feed, or for another vote on the same version"
   expect(changeLog.append({ bucket, path: "a", record: recordOf("a", ballot(2)) }, recordOf("a"))).toBeUndefined();
 });
 
+test("new attributes are marked, but not a put that is proposed again", () => {
+  const recordAt = (version, attributes) => {
+    const value = { ...live({ version }), etag: new Uint8Array(32), attributes };
+    return encodeRecord(recordKey(bucket, "a"), { promised: version, accepted: version, value }).record;
+  };
+  const isMarked = (attributes: Map<string, string>) => {
+    const file = { bucket, path: "a", record: recordAt(ballot(2), attributes) };
+    const row = changeLog.append(file, recordAt(ballot(1), new Map()));
+    return decodeChange(row.key, row.value).attributesOnly;
+  };
+  expect([isMarked(new Map([["a", "b"]])), isMarked(new Map())]).toEqual([true, undefined]);
+});
+
 test("trimming leaves a gap only for readers that had not yet read the trimmed entries", async () => {
   const [first, second] = [await vote("a"), await vote("b")];
   clock.ms += 2000;

@@ -55,6 +55,13 @@ describe("a manifest whose coordinator was paused for a long time", () => {
     expect(reply).toMatchObject({ kind: "refused", code: "unavailable" });
   });
 
+  test("is as old as its mutation if it keeps an earlier modification time", async () => {
+    const request = fresh(manifestOf(5, manifestAgeMaxMsDefault + 1));
+    const proposedAgo = (ms: number) => ask(open(), "a", { ...request, proposedAtMs: clock.wallMs() - ms });
+    expect(await proposedAgo(0)).toEqual({ kind: "ok" });
+    expect(await proposedAgo(manifestAgeMaxMsDefault + 1)).toMatchObject({ kind: "refused" });
+  });
+
   test("is accepted when it is within the age limit", async () => {
     expect(await ask(open(), "a", fresh(manifestOf(5, manifestAgeMaxMsDefault)))).toEqual({ kind: "ok" });
   });

@@ -32,6 +32,16 @@ const stories = {
     "aaabc",
     (bed) => wrongFromTheStart(bed, yearsMs),
   ],
+  "a large file that is tagged after days keeps its time": [
+    "abc",
+    async (bed) => {
+      await bed.start();
+      const { file } = await bed.fs.put("files/tagged", large);
+      await bed.pass(2 * dayMs);
+      await assert.doesNotReject(bed.fs.setAttributes(file.name, { a: "b" }, { inPlace: true, timeoutMs: 2000 }));
+      assert.deepEqual((await bed.fs.get(file.name)).file.modifiedAt, file.modifiedAt);
+    },
+  ],
   "a leap changes nothing from its first moment, without a SuperNode": [
     "abc",
     async (bed) => {

@@ -22,6 +22,11 @@ const mutants = [
     "Math.floor(timeMs)",
     "wallMs",
   ]),
+  mutant("a manifest is as old as its mutation", "tagged after days", [
+    "datanode/src/store/records/fresh-value.ts",
+    "request.proposedAtMs",
+    "undefined",
+  ]),
   mutant("a machine has one vote", "three of five", [rules, "? hostOf :", "? ({ id }) => id :"]),
   mutant("half of the machines are no majority", "pause expiry until they agree", [
     rules,

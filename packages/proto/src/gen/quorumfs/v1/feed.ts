@@ -110,6 +110,8 @@ export interface FileChange {
   /** For a deleted file, only the path, version and time are set. */
   file: FileInfo | undefined;
   deleted: boolean;
+  /** Only attributes have changed, in place. The write of the content is reported separately. */
+  attributesOnly?: boolean | undefined;
 }
 
 export interface ReadChangeLogRequest {
@@ -153,6 +155,8 @@ export interface ChangeLogEntry {
   modifiedAtMs: number;
   /** The node's record of the file still has this version. */
   held: boolean;
+  /** The node's previous version had the same content and modification time, and other attributes. */
+  attributesOnly?: boolean | undefined;
 }
 
 export interface AwaitChangeLogRequest {
@@ -1013,7 +1017,7 @@ export const ReadChangesResponse: MessageFns<ReadChangesResponse> = {
 };
 
 function createBaseFileChange(): FileChange {
-  return { file: undefined, deleted: false };
+  return { file: undefined, deleted: false, attributesOnly: undefined };
 }
 
 export const FileChange: MessageFns<FileChange> = {
@@ -1023,6 +1027,9 @@ export const FileChange: MessageFns<FileChange> = {
     }
     if (message.deleted !== false) {
       writer.uint32(16).bool(message.deleted);
+    }
+    if (message.attributesOnly !== undefined) {
+      writer.uint32(720).bool(message.attributesOnly);
     }
     return writer;
   },
@@ -1056,6 +1063,14 @@ export const FileChange: MessageFns<FileChange> = {
             message.deleted = reader.bool();
             continue;
           }
+          case 90: {
+            if (tag !== 720) {
+              break;
+            }
+
+            message.attributesOnly = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1075,6 +1090,7 @@ export const FileChange: MessageFns<FileChange> = {
     const message = createBaseFileChange();
     message.file = (object.file !== undefined && object.file !== null) ? FileInfo.fromPartial(object.file) : undefined;
     message.deleted = object.deleted ?? false;
+    message.attributesOnly = object.attributesOnly ?? undefined;
     return message;
   },
 };
@@ -1335,7 +1351,7 @@ export const ReadChangeLogResponse: MessageFns<ReadChangeLogResponse> = {
 };
 
 function createBaseChangeLogEntry(): ChangeLogEntry {
-  return { position: 0, path: "", version: 0, deleted: false, modifiedAtMs: 0, held: false };
+  return { position: 0, path: "", version: 0, deleted: false, modifiedAtMs: 0, held: false, attributesOnly: undefined };
 }
 
 export const ChangeLogEntry: MessageFns<ChangeLogEntry> = {
@@ -1357,6 +1373,9 @@ export const ChangeLogEntry: MessageFns<ChangeLogEntry> = {
     }
     if (message.held !== false) {
       writer.uint32(48).bool(message.held);
+    }
+    if (message.attributesOnly !== undefined) {
+      writer.uint32(720).bool(message.attributesOnly);
     }
     return writer;
   },
@@ -1422,6 +1441,14 @@ export const ChangeLogEntry: MessageFns<ChangeLogEntry> = {
             message.held = reader.bool();
             continue;
           }
+          case 90: {
+            if (tag !== 720) {
+              break;
+            }
+
+            message.attributesOnly = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1445,6 +1472,7 @@ export const ChangeLogEntry: MessageFns<ChangeLogEntry> = {
     message.deleted = object.deleted ?? false;
     message.modifiedAtMs = object.modifiedAtMs ?? 0;
     message.held = object.held ?? false;
+    message.attributesOnly = object.attributesOnly ?? undefined;
     return message;
   },
 };

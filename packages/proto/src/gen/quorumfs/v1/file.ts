@@ -216,7 +216,14 @@ export interface PutRequest {
   manifest: Uint8Array;
   size: number;
   /** Only in a bucket with Object Lock. Without a retention, the version gets the bucket's default. */
-  lock?: VersionLock | undefined;
+  lock?:
+    | VersionLock
+    | undefined;
+  /**
+   * If the file already has this content, it keeps its modification time. Not in a versioned bucket, where each version
+   * has its own time; for a manifest, only once all DataNodes have file rules 4.
+   */
+  keepModifiedAt?: boolean | undefined;
 }
 
 export interface PutRequest_AttributesEntry {
@@ -1795,6 +1802,7 @@ function createBasePutRequest(): PutRequest {
     manifest: noBytes,
     size: 0,
     lock: undefined,
+    keepModifiedAt: undefined,
   };
 }
 
@@ -1826,6 +1834,9 @@ export const PutRequest: MessageFns<PutRequest> = {
     }
     if (message.lock !== undefined) {
       VersionLock.encode(message.lock, writer.uint32(74).fork()).join();
+    }
+    if (message.keepModifiedAt !== undefined) {
+      writer.uint32(720).bool(message.keepModifiedAt);
     }
     return writer;
   },
@@ -1918,6 +1929,14 @@ export const PutRequest: MessageFns<PutRequest> = {
             message.lock = VersionLock.decode(reader, reader.uint32());
             continue;
           }
+          case 90: {
+            if (tag !== 720) {
+              break;
+            }
+
+            message.keepModifiedAt = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1956,6 +1975,7 @@ export const PutRequest: MessageFns<PutRequest> = {
     message.lock = (object.lock !== undefined && object.lock !== null)
       ? VersionLock.fromPartial(object.lock)
       : undefined;
+    message.keepModifiedAt = object.keepModifiedAt ?? undefined;
     return message;
   },
 };

@@ -109,7 +109,11 @@ export interface AcceptVote {
    * Replaces ballot, value and next. It is the record that the vote stores, in format 1, for a live file with inline
    * content. Sent only to a node that has set takes_records.
    */
-  record?: Uint8Array | undefined;
+  record?:
+    | Uint8Array
+    | undefined;
+  /** When the mutation began, if the value keeps an earlier modification time. A manifest's age is counted from it. */
+  proposedAtMs?: number | undefined;
 }
 
 export interface CommitVote {
@@ -718,7 +722,14 @@ export const PrepareVote: MessageFns<PrepareVote> = {
 };
 
 function createBaseAcceptVote(): AcceptVote {
-  return { ballot: undefined, value: undefined, next: undefined, followsChosen: false, record: undefined };
+  return {
+    ballot: undefined,
+    value: undefined,
+    next: undefined,
+    followsChosen: false,
+    record: undefined,
+    proposedAtMs: undefined,
+  };
 }
 
 export const AcceptVote: MessageFns<AcceptVote> = {
@@ -737,6 +748,9 @@ export const AcceptVote: MessageFns<AcceptVote> = {
     }
     if (message.record !== undefined) {
       writer.uint32(42).bytes(message.record);
+    }
+    if (message.proposedAtMs !== undefined) {
+      writer.uint32(720).uint64(message.proposedAtMs);
     }
     return writer;
   },
@@ -794,6 +808,14 @@ export const AcceptVote: MessageFns<AcceptVote> = {
             message.record = reader.bytes();
             continue;
           }
+          case 90: {
+            if (tag !== 720) {
+              break;
+            }
+
+            message.proposedAtMs = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -818,6 +840,7 @@ export const AcceptVote: MessageFns<AcceptVote> = {
     message.next = (object.next !== undefined && object.next !== null) ? Ballot.fromPartial(object.next) : undefined;
     message.followsChosen = object.followsChosen ?? false;
     message.record = object.record ?? undefined;
+    message.proposedAtMs = object.proposedAtMs ?? undefined;
     return message;
   },
 };
