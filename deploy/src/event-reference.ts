@@ -21,6 +21,8 @@ const advice: Readonly<Record<EventKind, string>> = {
   "node.full": "[NodeFull](ALERTS.md#quorumfsnodefull)",
   "node.has-room": "",
   "node.disk-failed": "[A disk that died](NODES.md#replace-a-disk-or-a-machine)",
+  "node.forked": "Once the node is replaced, run `quorumfs recover conflicts`.",
+  "file.conflict": "Get it with `quorumfs recover cat`, and merge it into the file.",
   "node.set-aside": "Once the new node is in sync, the directory that its log names can be deleted.",
   "clock.wrong": "[ClockWrong](ALERTS.md#quorumfsclockwrong)",
   "clock.corrected": "",

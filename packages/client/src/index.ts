@@ -63,6 +63,7 @@ export type { Lifecycle, RunLifecycleOptions } from "./lifecycle/lifecycle.js";
 export type { LifecycleAction, LifecyclePass, LifecycleStatus } from "./model/lifecycle.js";
 export type { NotificationTargets } from "./admin/notification-targets.js";
 export type { ClusterStatus } from "./model/cluster.js";
+export type { Conflict, Conflicts } from "./model/conflicts.js";
 export type { FileLoss, Recovery, RecoveryPlan, RecoveryRisk } from "./model/recovery.js";
 export type { DamageInfo, NodeScrub, ScrubInfo } from "./model/scrub.js";
 export type { FileState, StateQuery, StateSummary } from "./model/file-state.js";

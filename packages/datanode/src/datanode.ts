@@ -19,6 +19,7 @@ import { Feed } from "./serve/feed/feed.js";
 import { Serving } from "./serve/serve.js";
 import { stopOnDiskFailure } from "./store/disk-failure.js";
 import { ChangeLog } from "./store/feed/change-log.js";
+import { Conflicts } from "./store/records/conflicts.js";
 import { Store } from "./store/store.js";
 import { replicaContext } from "./vote/replica/cluster-context.js";
 import { LocalReplica } from "./vote/replica/local-replica.js";
@@ -84,7 +85,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const digests = new Digests({ disk, run: local.identity.incarnation, isBusy, partitions, ...ports });
   const onTombstone = (modifiedAtMs: number) => maintain.tombstones.onTombstone(modifiedAtMs);
   const changeLog = new ChangeLog({ disk, clock, feedOf: (bucket) => local.store.view.feedOf(bucket) });
+  const conflicts = new Conflicts({ disk, log });
   const replica = new LocalReplica({
+    conflicts,
     changeLog,
     context,
     disk: digests.disk,
@@ -104,6 +107,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     storeMeter: options.storeMeter,
     belongsHere: (upload, index) => holdsChunk(context, upload, index),
     hasStore: (bucket) => local.store.view.buckets.get(bucket)?.store !== undefined,
+    isPinned: (ownerKey) => conflicts.needsChunksOf(ownerKey),
     leaseMs: config.uploadLeaseMs,
     retireAfterMs: config.retireAfterMs,
     fullBelow: config.fullBelow,
@@ -122,6 +126,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const cluster: Cluster = new Cluster({
     local,
     supernode: config.supernode,
+    conflicts,
+    events,
     witnessWaitMs: config.witnessWaitMs,
     forgiveStore: config.forgiveStore,
     insecure: options.insecure ?? false,
@@ -153,6 +159,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     ...shared,
     vote,
     serve,
+    conflicts,
     digests,
     rates: { recordsPerSecond: config.catchUpRecordsPerSecond, bytesPerSecond: config.catchUpBytesPerSecond },
   });

@@ -1,4 +1,4 @@
-import type { FileLoss, RecoveryPlan, RecoveryRisk } from "@quorumfs/client";
+import type { Conflict, FileLoss, RecoveryPlan, RecoveryRisk } from "@quorumfs/client";
 import { formatBytes } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { confirm } from "../confirm.js";
@@ -100,6 +100,62 @@ const finish = command({
   },
 });
 
+const conflicts = command({
+  names: ["conflicts"],
+  operands: "",
+  shape: "",
+  describe: "List the versions that lost because a DataNode voted with an old store",
+  options: {},
+  stopsWhenOutputCloses: true,
+  examples: [["$0 recover conflicts", "After the event node.forked"]],
+  async run(_input, context) {
+    const { recovery } = await context.cluster();
+    const rows = context.printer.rows<Conflict>({ line: conflictText, under: "conflicts" });
+    let total = 0;
+    for await (const conflict of recovery.conflicts.list(operationOptions(context))) {
+      total += 1;
+      await rows.add(conflict);
+    }
+    const text = total === 0 ? "There are no conflicts." : "To get a version, run: quorumfs recover cat NAME ID";
+    await rows.end({ value: { total }, text });
+  },
+});
+
+const cat = command({
+  names: ["cat"],
+  operands: "<name> <id>",
+  shape: "NAME ID",
+  describe: "Print the content of a version that `recover conflicts` lists",
+  options: {},
+  stopsWhenOutputCloses: true,
+  examples: [["$0 recover cat files/log 9f86d081884c7d65 > log.lost", "Save the version that lost"]],
+  async run({ operands: [name = "", id = ""] }, context) {
+    const { recovery } = await context.cluster();
+    for await (const bytes of recovery.conflicts.read({ name, id }, operationOptions(context))) {
+      await context.terminal.write(bytes);
+    }
+  },
+});
+
+const drop = command({
+  names: ["drop"],
+  operands: "<name> <id>",
+  shape: "NAME ID",
+  describe: "Delete a version that `recover conflicts` lists",
+  options: { yes },
+  examples: [["$0 recover drop files/log 9f86d081884c7d65", "After merging it into the file"]],
+  async run({ operands: [name = "", id = ""], values }, context) {
+    const { recovery } = await context.cluster();
+    if (!values.yes) await confirm(context, `Delete the kept version of ${printable(name)}?`);
+    await recovery.conflicts.drop({ name, id }, operationOptions(context));
+    await context.printer.one({ name, id }, "No DataNode keeps this version now.");
+  },
+});
+
+function conflictText({ name, id, version, size, modifiedAt }: Conflict): string {
+  return `${printable(name)}  ${id}  (version ${version}, ${formatBytes(size)}, written ${timeText(modifiedAt)})`;
+}
+
 /** @param codedBuckets the names of the buckets that have a store, and so may hold erasure-coded files */
 function planText(plan: RecoveryPlan, codedBuckets: readonly string[]): string {
   const { partitions, partitionsWithoutQuorum, partitionsWithoutSurvivor, replicas } = plan;
@@ -155,5 +211,5 @@ function kindText(kind: string): string {
 export const recover = group({
   name: "recover",
   describe: "Continue after losing more DataNodes than the quorums allow",
-  commands: [start, report, finish],
+  commands: [start, report, finish, conflicts, cat, drop],
 });

@@ -24,11 +24,15 @@ import { type FileLoss, type Recovery, type RecoveryPlan, type RecoveryRisk, toF
 import { required } from "../model/required.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
+import { ClusterConflicts } from "./conflicts.js";
 
 // The timeout is long because a DataNode scans a whole bucket, or all of its chunks, in one call.
 const scanTimeoutMs = 24 * 3_600_000;
 
 export class ClusterRecovery implements Recovery {
+  readonly conflicts = new ClusterConflicts(async (options) =>
+    this.#survivorChannels(await this.#fetchCluster(options)),
+  );
   readonly #control: ControlPlane;
   readonly #nodes: NodeChannels;
 

@@ -1,6 +1,7 @@
 import { type FileLoss as FileLossMessage, LossKind } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import type { OperationOptions } from "../options.js";
+import type { Conflicts } from "./conflicts.js";
 import type { LayoutChange } from "./layout.js";
 
 /**
@@ -8,6 +9,9 @@ import type { LayoutChange } from "./layout.js";
  * right.
  */
 export interface Recovery {
+  /** The versions that lost because a DataNode voted with an old copy of its store. */
+  readonly conflicts: Conflicts;
+
   /**
    * What {@link start} would do. Changes nothing.
    *

@@ -42,6 +42,8 @@ export const eventKinds = {
   "node.full": { severity: "warning", meaning: "A DataNode has too little free space to accept new content." },
   "node.has-room": { severity: "info", meaning: "A DataNode that was full accepts new content again." },
   "node.disk-failed": { severity: "error", meaning: "A DataNode could not write to its disk and has stopped." },
+  "node.forked": { severity: "error", meaning: "A DataNode has voted with an old copy of its store." },
+  "file.conflict": { severity: "error", meaning: "After `node.forked`, a version has lost to another, and is kept." },
   "node.set-aside": {
     severity: "warning",
     meaning: "A DataNode has set its old records aside and joins as a new one.",

@@ -26,6 +26,7 @@ import type { ClusterSources, PeerSources } from "./metrics.js";
 import { PeerViews } from "./peer-views.js";
 import { Peers } from "./peers.js";
 import { SuperNode } from "./super-node.js";
+import { ForkWatch, type ForkWatchOptions } from "./witness/fork-watch.js";
 import { StoreCheck } from "./witness/store-check.js";
 
 interface MemoryRoutesOptions {
@@ -34,7 +35,7 @@ interface MemoryRoutesOptions {
   readonly store: ClusterStore;
 }
 
-export interface ClusterOptions {
+export interface ClusterOptions extends Pick<ForkWatchOptions, "conflicts" | "events"> {
   readonly local: LocalState;
   /** host:port of the SuperNode. */
   readonly supernode: string;
@@ -114,6 +115,7 @@ export class Cluster {
     this.#check = new StoreCheck({
       local,
       peers,
+      forks: new ForkWatch(options),
       waitMs: options.witnessWaitMs,
       isForgiven: options.forgiveStore,
       onWentBack: (error) => {

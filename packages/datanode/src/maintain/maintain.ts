@@ -11,6 +11,7 @@ import { TombstoneCollector } from "./gc/tombstone-collector.js";
 import type { MaintenanceSources } from "./metrics.js";
 import { ChunkSource } from "./rebalance/chunk-source.js";
 import { Rebalance } from "./rebalance/rebalance.js";
+import { conflictRoutes, type ConflictRoutesOptions } from "./recovery/conflict-routes.js";
 import { recoveryRoutes } from "./recovery/recovery-routes.js";
 import type { Digests } from "./resync/digests.js";
 import { PartitionGate } from "./resync/partition-gate.js";
@@ -18,7 +19,7 @@ import { Resync } from "./resync/resync.js";
 import { ChunkRepair } from "./scrub/chunk-repair.js";
 import { DataIntegrity } from "./scrub/data-integrity.js";
 
-export interface MaintenanceOptions {
+export interface MaintenanceOptions extends Pick<ConflictRoutesOptions, "conflicts" | "fileAudit"> {
   readonly disk: Disk;
   readonly local: LocalState;
   readonly store: Store;
@@ -138,7 +139,8 @@ export class Maintenance {
       graceMs: options.tombstoneGraceMs,
     }));
     const recovery = recoveryRoutes({ store, context, chunks, large, lister, history, clock });
-    this.routes = [...integrity.routes, ...resync.routes, ...recovery, chunkSource.route];
+    const conflicts = conflictRoutes({ ...options, store, large });
+    this.routes = [...integrity.routes, ...resync.routes, ...recovery, ...conflicts, chunkSource.route];
     this.metrics = { integrity, resync, tombstones };
   }
 

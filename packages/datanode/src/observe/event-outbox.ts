@@ -25,6 +25,8 @@ const nodeEventKinds = [
   "node.full",
   "node.has-room",
   "node.disk-failed",
+  "node.forked",
+  "file.conflict",
   "node.set-aside",
   "clock.wrong",
   "clock.corrected",

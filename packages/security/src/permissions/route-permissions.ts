@@ -219,6 +219,10 @@ export const routePermissions = {
   "/quorumfs.v1.MaintenanceService/StartScrub": operate,
 
   "/quorumfs.v1.RecoveryService/CheckFiles": operate,
+  "/quorumfs.v1.RecoveryService/DropConflict": operate,
+  "/quorumfs.v1.RecoveryService/ListConflicts": operate,
+  // This right can create a key that reads any file.
+  "/quorumfs.v1.RecoveryService/ReadConflict": operate,
   "/quorumfs.v1.RecoveryService/FinishRecovery": operate,
   "/quorumfs.v1.RecoveryService/ListLostVersions": operate,
   "/quorumfs.v1.RecoveryService/PlanRecovery": operate,

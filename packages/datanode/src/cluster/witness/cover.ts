@@ -22,7 +22,8 @@ export function missingWitnesses(
   return [...new Set(missing)].sort((a, b) => a - b);
 }
 
-function groupsOf(view: ClusterView, self: NodeId): readonly (readonly NodeId[])[] {
+/** The replica sets that include `self`. */
+export function groupsOf(view: ClusterView, self: NodeId): readonly (readonly NodeId[])[] {
   const groups = [...new Set(assignmentsOf(view.layout))].flatMap(({ nodes, joining }) => [nodes, joining]);
   return groups.filter((group) => group.includes(self));
 }

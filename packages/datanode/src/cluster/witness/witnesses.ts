@@ -21,6 +21,7 @@ import { ReplicaServiceService, type StorePosition, type WitnessStatement } from
 import type { LocalState } from "../local-state.js";
 import type { Peers } from "../peers.js";
 import { fellowVoters } from "./cover.js";
+import type { ForkWatch } from "./fork-watch.js";
 import { Sightings } from "./sightings.js";
 
 /** The pause between two rounds of statements. It grows beyond ten peers, so that a node makes 20 calls a second. */
@@ -33,6 +34,7 @@ const callTimeoutMs = 3000;
 export interface WitnessesOptions {
   readonly local: Pick<LocalState, "identity" | "self" | "store">;
   readonly peers: Pick<Peers, "find">;
+  readonly forks: Pick<ForkWatch, "hear" | "doubt">;
   /** The operator accepts this store even if it is old. */
   readonly isForgiven: boolean;
   /** What this node says about itself. */
@@ -98,6 +100,7 @@ export class Witnesses {
 
   /** Sends a peer a statement soon, because its connection has come up or gone down. */
   recheck(node: NodeId): void {
+    this.#options.forks.doubt(node);
     this.#due.add(node);
     this.#runRound();
   }
@@ -159,7 +162,7 @@ export class Witnesses {
     }
     if (signal.aborted) return;
     // The peer has checked its store against our sighting, and would have sent no position if it had gone back.
-    if (statement?.position) this.#sightings.note(node, statement.position);
+    this.#believe(node, statement);
     this.#hear(node, statement);
   }
 
@@ -173,14 +176,22 @@ export class Witnesses {
     }
     if (this.#stop.signal.aborted) throw new QuorumError({ code: "unavailable", message: "the node is stopping" });
     this.#hear(node, statement);
-    if (statement.position) {
+    if (!statement.position || this.#sightings.isSameRun(node, statement.position)) this.#believe(node, statement);
+    else {
       // A new run must first check itself against the sighting that its position would replace.
-      if (this.#sightings.isSameRun(node, statement.position)) this.#sightings.note(node, statement.position);
-      else void this.#call(node, callTimeoutMs);
+      this.#options.forks.doubt(node);
+      void this.#call(node, callTimeoutMs);
     }
     return this.#statementFor(node);
   }
 
+  /** Takes in what a peer says about its own store. */
+  #believe(node: NodeId, statement: WitnessStatement | undefined): void {
+    if (statement?.position) this.#sightings.note(node, statement.position);
+    this.#options.forks.hear(node, statement);
+  }
+
+  /** Takes in what a peer says about this node's store. */
   #hear(node: NodeId, statement: WitnessStatement | undefined): void {
     const { local, isForgiven, onEvidence, onAnswer } = this.#options;
     const history = { starts: local.identity.starts, now: this.#position() };

@@ -39,7 +39,7 @@ import { openChunkRow, openLeaseRow, openOwnerRow } from "./chunk-rows.js";
 import { DiskSpace } from "./write/disk-space.js";
 import { LeftoverScan } from "./retention/leftovers.js";
 import { checkRanges } from "./retention/chunk-set.js";
-import { Reaper } from "./retention/reaper.js";
+import { Reaper, type ReaperOptions } from "./retention/reaper.js";
 import { keyAfter, type KeyRange, pageOf, wholeTable } from "./row-range.js";
 import { ChunkReader } from "./read/chunk-reader.js";
 import { type AbortResult, UnfinishedUploads, type UploadPage } from "./retention/unfinished-uploads.js";
@@ -61,6 +61,7 @@ export interface ChunkStoreOptions {
   readonly belongsHere: (upload: Uint8Array, index: number) => boolean;
   /** Whether the bucket may have shards. By default, no bucket does. */
   readonly hasStore?: (bucket: BucketId) => boolean;
+  readonly isPinned?: ReaperOptions["isPinned"];
   /** How long an upload is kept while no version references it. */
   readonly leaseMs: number;
   /** How long a chunk stays readable after it is retired. */
@@ -105,7 +106,7 @@ export class ChunkStore {
     const reader = new ChunkFileReader(files);
     const damage = new ChunkDamage(log);
     const diskSpace = new DiskSpace({ files, disk, clock, fullBelow });
-    const reaper = new Reaper({ index, files, reader, clock, log, retireAfterMs });
+    const reaper = new Reaper({ isPinned: options.isPinned, index, files, reader, clock, log, retireAfterMs });
     const onUse = (uploadKey: Buffer) => reaper.recordUse(uploadKey);
     const leases = new UploadLeases({ index, damage, clock, leaseMs, onUse });
     const onDiskError = (error: QuorumError) => this.#fail(error);

@@ -31,6 +31,7 @@ import {
   zeroBallot,
 } from "@quorumfs/core";
 import type { ChangeLog } from "../../store/feed/change-log.js";
+import { type Conflicts, overrules } from "../../store/records/conflicts.js";
 import { nameOf } from "../../store/records/file-name.js";
 import type { FileState } from "../../store/records/file-state.js";
 import type { Floors } from "../../store/records/floors.js";
@@ -45,6 +46,7 @@ import { unavailable, VoteAdmission, type VoteAdmissionOptions } from "./vote-ad
 
 export interface LocalReplicaOptions
   extends ReplicaStateOptions, ReplicaScansOptions, Omit<VoteAdmissionOptions, "batches"> {
+  readonly conflicts?: Pick<Conflicts, "isKeeping" | "keep">;
   /** Logs votes for the change feed. */
   readonly changeLog?: Pick<ChangeLog, "append">;
 }
@@ -121,6 +123,7 @@ export class LocalReplica {
     const file = cachedFile ?? this.#state.files.load({ name, bucket, path, partition });
     const step = this.#decide(file, request);
     const previousRecord = file.record;
+    if (step.store && request.kind === "accept") this.#keepIfOverruled(file, request.value);
     this.#perform(file, step);
     // `isMove`: the vote only copies a chosen value to a joining node, which is no change for the feed.
     const logEntry = target.isMove ? undefined : this.#options.changeLog?.append(file, previousRecord);
@@ -328,6 +331,14 @@ export class LocalReplica {
     const floor = this.#state.floors.of(file.partition);
     if (floor === undefined || file.unsyncedFloor === undefined) return floor;
     return Math.max(floor, file.unsyncedFloor);
+  }
+
+  #keepIfOverruled(file: FileState, next: Value): void {
+    const { conflicts } = this.#options;
+    if (!conflicts?.isKeeping || !file.record) return;
+    const { value } = file.record.decode();
+    const content = overrules(next, value) && this.#state.files.contentOf(file);
+    if (content) this.#state.write(file, conflicts.keep(file, withContent(value, content)));
   }
 
   #perform(file: FileState, step: ReplicaStep): void {

@@ -7,6 +7,8 @@ const witness = "datanode/src/cluster/witness";
 const history = "core/src/register/store-history.ts";
 const waitingStory = "a restored node waits for the peer that it has voted with";
 const restoredTogetherStory = "a SuperNode that was restored with the node is no witness";
+const conflicts = "datanode/src/store/records/conflicts.ts";
+const lateWitnessStory = "a witness that returns too late keeps the versions that lose, until they are dropped";
 const oldStoreCounts = /the old store/;
 
 /** Each patch replaces an expression. */
@@ -66,6 +68,30 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     find: "!sameBytes(sameStart.runId, seen.runId)",
     replace: "false",
     failure: oldStoreCounts,
+  },
+  {
+    rule: "a version that loses to a fork is kept",
+    story: lateWitnessStory,
+    file: "datanode/src/vote/replica/local-replica.ts",
+    find: "overrules(next, value)",
+    replace: "false",
+    failure: /the kept versions/,
+  },
+  {
+    rule: "versions are kept as soon as a fork is possible",
+    story: "versions that lose before the fork is known are kept too",
+    file: `${witness}/fork-watch.ts`,
+    find: "doubted.length > 0",
+    replace: "false",
+    failure: /the kept versions/,
+  },
+  {
+    rule: "the chunks of a kept version stay",
+    story: lateWitnessStory,
+    file: conflicts,
+    find: "pageOf(this.#table, prefixRange(ownerKey), 1).length > 0",
+    replace: "false",
+    failure: /has the content/,
   },
 ];
 

@@ -1,9 +1,10 @@
 /** Scenarios for PROTOCOL.md, "A DataNode that went back". Each fails by throwing. */
 import assert from "node:assert/strict";
-import { play } from "../recovery/disaster.js";
+import { all, large, play } from "../recovery/disaster.js";
 
 const three = { nodes: 3, replicas: 3 };
 const patient = { ...three, dataNode: { witnessWaitMs: Infinity } };
+const hasty = { ...three, dataNode: { witnessWaitMs: 0, retireAfterMs: 5000 } };
 const log = "files/log";
 
 /** Nodes 1 and 2 acknowledge an append while node 3 is down. Then everything stops, and node 1 goes back. */
@@ -44,14 +45,73 @@ async function expectServed(it): Promise<void> {
   assert.equal(await it.read(log), "first,", "the restart is slow");
 }
 
+/** The kept versions: the content for each file name. */
+async function conflictsOf({ fs }): Promise<Record<string, string>> {
+  const kept = {};
+  for await (const conflict of fs.recovery.conflicts.list()) {
+    kept[conflict.name] = Buffer.concat(await all(fs.recovery.conflicts.read(conflict))).toString();
+  }
+  return kept;
+}
+
+/** Both histories change three files. Each wins where it has written more often. */
+async function fork(it): Promise<void> {
+  // A client that has seen a version would write above it.
+  const { client: stranger } = await it.cluster.connect();
+  const meanwhile = async () => {
+    await it.fs.put("files/large", large("before"));
+    await it.fs.put("files/untouched", "before");
+    for (let count = 0; count < 6; count += 1) await it.fs.put("files/busy", `before ${count}`);
+  };
+  await it.fs.put("files/untouched", "first");
+  await forgetAnAppend(it, { withSuperNode: true, meanwhile });
+  await it.restart(1, 3);
+  await stranger.put("files/busy", "after");
+  for (let count = 0; count < 3; count += 1) {
+    await it.fs.append(log, "third,");
+    await it.fs.put("files/large", "after");
+  }
+}
+
+async function expectLosersKept(it): Promise<void> {
+  await expectReplacement(it);
+  await it.untilLayoutSettled();
+  // A start makes the nodes check which chunks they still need.
+  await it.kill(2, 3);
+  await it.world.sleep(20_000);
+  const losers = { [log]: "first,second,", "files/large": large("before").toString(), "files/busy": "after" };
+  assert.deepEqual(await conflictsOf(it), losers, "the kept versions are not those that lost");
+  assert.equal(await it.read("files/untouched"), "before");
+}
+
 export const stories = {
+  "a witness that returns too late keeps the versions that lose, until they are dropped": () =>
+    play(hasty, async (it) => {
+      await fork(it);
+      await expectLosersKept(it);
+      const { conflicts } = it.fs.recovery;
+      for (const conflict of await all(conflicts.list())) await conflicts.drop(conflict);
+      assert.deepEqual(await conflictsOf(it), {});
+      await it.world.sleep(5000);
+      assert.equal(it.node(2).volume.files.size, 0);
+    }),
+
+  "versions that lose before the fork is known are kept too": () =>
+    play(hasty, async (it) => {
+      await fork(it);
+      await it.kill(1);
+      await it.restart(2);
+      await it.world.sleep(20_000);
+      await expectLosersKept(it);
+    }),
+
   "a restored node waits for the peer that it has voted with": () =>
     play(patient, async (it) => {
       await forgetAnAppend(it);
       await it.restart(1, 3);
       await it.world.sleep(90_000);
       await expectNoOldContent(it);
-      await assert.rejects(it.fs.get(log, { timeoutMs: 3000 }), { code: "unavailable" });
+      await assert.rejects(it.fs.get(log, { timeoutMs: 3000 }), /waits for DataNode 2 at node2:7001/);
       await expectAppendSurvives(it);
     }),
 

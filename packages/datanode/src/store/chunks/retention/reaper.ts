@@ -1,7 +1,7 @@
 import { type CancelTimer, type Clock, clockToleranceMs, type ContentFiles, type Log } from "@quorumfs/core";
 import { GenerationCache } from "../../records/generation-cache.js";
 import type { ChunkIndex } from "../chunk-index.js";
-import { uploadPartOf } from "../chunk-key.js";
+import { ownerPartOf, uploadPartOf } from "../chunk-key.js";
 import type { ChunkFileReader } from "../read/chunk-file-reader.js";
 import { openLeaseRow, openRetiredKey, retiredKey } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
@@ -28,6 +28,8 @@ export interface ReaperOptions {
   readonly log: Log;
   /** How long a retired chunk stays readable. */
   readonly retireAfterMs: number;
+  /** Whether the retired chunks of a file must stay for now. */
+  readonly isPinned?: ((ownerKey: Buffer) => boolean) | undefined;
 }
 
 interface DueChunk {
@@ -141,7 +143,8 @@ export class Reaper {
   }
 
   #isInUse(chunkKey: Buffer): boolean {
-    const { clock, retireAfterMs } = this.#options;
+    const { clock, retireAfterMs, isPinned } = this.#options;
+    if (isPinned?.(ownerPartOf(uploadPartOf(chunkKey)))) return true;
     const use = this.#lastUses.get(uploadPartOf(chunkKey).toString("latin1"));
     return use !== undefined && clock.nowMs() - use.atMs < retireAfterMs;
   }

@@ -131,6 +131,47 @@ export interface FileLoss {
   lostBytes: number;
 }
 
+export interface ListConflictsRequest {
+}
+
+export interface ListConflictsResponse {
+  bucket: string;
+  path: string;
+  id: string;
+  version: number;
+  size: number;
+  modifiedAtMs: number;
+}
+
+export interface ReadConflictRequest {
+  bucket: string;
+  path: string;
+  id: string;
+}
+
+export interface ReadConflictResponse {
+  content: Uint8Array;
+}
+
+export interface DropConflictRequest {
+  bucket: string;
+  path: string;
+  id: string;
+}
+
+export interface DropConflictResponse {
+}
+
+/** A conflict as a DataNode stores it. */
+export interface KeptVersion {
+  version: number;
+  size: number;
+  modifiedAtMs: number;
+  /** The file's bytes, or its manifest. */
+  content: Uint8Array;
+  isManifest: boolean;
+}
+
 function createBasePlanRecoveryRequest(): PlanRecoveryRequest {
   return { lostNodes: [] };
 }
@@ -1166,6 +1207,523 @@ export const FileLoss: MessageFns<FileLoss> = {
   },
 };
 
+function createBaseListConflictsRequest(): ListConflictsRequest {
+  return {};
+}
+
+export const ListConflictsRequest: MessageFns<ListConflictsRequest> = {
+  encode(_: ListConflictsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListConflictsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListConflictsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListConflictsRequest>, I>>(base?: I): ListConflictsRequest {
+    return ListConflictsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListConflictsRequest>, I>>(_: I): ListConflictsRequest {
+    const message = createBaseListConflictsRequest();
+    return message;
+  },
+};
+
+function createBaseListConflictsResponse(): ListConflictsResponse {
+  return { bucket: "", path: "", id: "", version: 0, size: 0, modifiedAtMs: 0 };
+}
+
+export const ListConflictsResponse: MessageFns<ListConflictsResponse> = {
+  encode(message: ListConflictsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== "") {
+      writer.uint32(10).string(message.bucket);
+    }
+    if (message.path !== "") {
+      writer.uint32(18).string(message.path);
+    }
+    if (message.id !== "") {
+      writer.uint32(26).string(message.id);
+    }
+    if (message.version !== 0) {
+      writer.uint32(32).uint64(message.version);
+    }
+    if (message.size !== 0) {
+      writer.uint32(40).uint64(message.size);
+    }
+    if (message.modifiedAtMs !== 0) {
+      writer.uint32(48).uint64(message.modifiedAtMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListConflictsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListConflictsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.bucket = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.version = reader.safeUint64();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.size = reader.safeUint64();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.modifiedAtMs = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListConflictsResponse>, I>>(base?: I): ListConflictsResponse {
+    return ListConflictsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListConflictsResponse>, I>>(object: I): ListConflictsResponse {
+    const message = createBaseListConflictsResponse();
+    message.bucket = object.bucket ?? "";
+    message.path = object.path ?? "";
+    message.id = object.id ?? "";
+    message.version = object.version ?? 0;
+    message.size = object.size ?? 0;
+    message.modifiedAtMs = object.modifiedAtMs ?? 0;
+    return message;
+  },
+};
+
+function createBaseReadConflictRequest(): ReadConflictRequest {
+  return { bucket: "", path: "", id: "" };
+}
+
+export const ReadConflictRequest: MessageFns<ReadConflictRequest> = {
+  encode(message: ReadConflictRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== "") {
+      writer.uint32(10).string(message.bucket);
+    }
+    if (message.path !== "") {
+      writer.uint32(18).string(message.path);
+    }
+    if (message.id !== "") {
+      writer.uint32(26).string(message.id);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadConflictRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadConflictRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.bucket = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReadConflictRequest>, I>>(base?: I): ReadConflictRequest {
+    return ReadConflictRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReadConflictRequest>, I>>(object: I): ReadConflictRequest {
+    const message = createBaseReadConflictRequest();
+    message.bucket = object.bucket ?? "";
+    message.path = object.path ?? "";
+    message.id = object.id ?? "";
+    return message;
+  },
+};
+
+function createBaseReadConflictResponse(): ReadConflictResponse {
+  return { content: noBytes };
+}
+
+export const ReadConflictResponse: MessageFns<ReadConflictResponse> = {
+  encode(message: ReadConflictResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.content.length !== 0) {
+      writer.uint32(10).bytes(message.content);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadConflictResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadConflictResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.content = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReadConflictResponse>, I>>(base?: I): ReadConflictResponse {
+    return ReadConflictResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReadConflictResponse>, I>>(object: I): ReadConflictResponse {
+    const message = createBaseReadConflictResponse();
+    message.content = object.content ?? noBytes;
+    return message;
+  },
+};
+
+function createBaseDropConflictRequest(): DropConflictRequest {
+  return { bucket: "", path: "", id: "" };
+}
+
+export const DropConflictRequest: MessageFns<DropConflictRequest> = {
+  encode(message: DropConflictRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== "") {
+      writer.uint32(10).string(message.bucket);
+    }
+    if (message.path !== "") {
+      writer.uint32(18).string(message.path);
+    }
+    if (message.id !== "") {
+      writer.uint32(26).string(message.id);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DropConflictRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDropConflictRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.bucket = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DropConflictRequest>, I>>(base?: I): DropConflictRequest {
+    return DropConflictRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DropConflictRequest>, I>>(object: I): DropConflictRequest {
+    const message = createBaseDropConflictRequest();
+    message.bucket = object.bucket ?? "";
+    message.path = object.path ?? "";
+    message.id = object.id ?? "";
+    return message;
+  },
+};
+
+function createBaseDropConflictResponse(): DropConflictResponse {
+  return {};
+}
+
+export const DropConflictResponse: MessageFns<DropConflictResponse> = {
+  encode(_: DropConflictResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DropConflictResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDropConflictResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DropConflictResponse>, I>>(base?: I): DropConflictResponse {
+    return DropConflictResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DropConflictResponse>, I>>(_: I): DropConflictResponse {
+    const message = createBaseDropConflictResponse();
+    return message;
+  },
+};
+
+function createBaseKeptVersion(): KeptVersion {
+  return { version: 0, size: 0, modifiedAtMs: 0, content: noBytes, isManifest: false };
+}
+
+export const KeptVersion: MessageFns<KeptVersion> = {
+  encode(message: KeptVersion, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.version !== 0) {
+      writer.uint32(8).uint64(message.version);
+    }
+    if (message.size !== 0) {
+      writer.uint32(16).uint64(message.size);
+    }
+    if (message.modifiedAtMs !== 0) {
+      writer.uint32(24).uint64(message.modifiedAtMs);
+    }
+    if (message.content.length !== 0) {
+      writer.uint32(34).bytes(message.content);
+    }
+    if (message.isManifest !== false) {
+      writer.uint32(40).bool(message.isManifest);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KeptVersion {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKeptVersion();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.version = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.size = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.modifiedAtMs = reader.safeUint64();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.content = reader.bytes();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isManifest = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<KeptVersion>, I>>(base?: I): KeptVersion {
+    return KeptVersion.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<KeptVersion>, I>>(object: I): KeptVersion {
+    const message = createBaseKeptVersion();
+    message.version = object.version ?? 0;
+    message.size = object.size ?? 0;
+    message.modifiedAtMs = object.modifiedAtMs ?? 0;
+    message.content = object.content ?? noBytes;
+    message.isManifest = object.isManifest ?? false;
+    return message;
+  },
+};
+
 /** Recovery from the loss of more DataNodes than the quorums allow (PROTOCOL.md, "Recovery"). */
 export type RecoveryServiceService = typeof RecoveryServiceService;
 export const RecoveryServiceService = {
@@ -1246,6 +1804,39 @@ export const RecoveryServiceService = {
     responseSerialize: (value: CheckFilesResponse): Buffer => asBuffer(CheckFilesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CheckFilesResponse => CheckFilesResponse.decode(value),
   },
+  /** Served by DataNodes. Lists the versions that the node has kept because another voted with an old copy of its store. */
+  listConflicts: {
+    path: "/quorumfs.v1.RecoveryService/ListConflicts" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: ListConflictsRequest): Buffer => asBuffer(ListConflictsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListConflictsRequest => ListConflictsRequest.decode(value),
+    responseSerialize: (value: ListConflictsResponse): Buffer =>
+      asBuffer(ListConflictsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListConflictsResponse => ListConflictsResponse.decode(value),
+  },
+  /** Served by DataNodes. The content of such a version. */
+  readConflict: {
+    path: "/quorumfs.v1.RecoveryService/ReadConflict" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: ReadConflictRequest): Buffer => asBuffer(ReadConflictRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReadConflictRequest => ReadConflictRequest.decode(value),
+    responseSerialize: (value: ReadConflictResponse): Buffer =>
+      asBuffer(ReadConflictResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReadConflictResponse => ReadConflictResponse.decode(value),
+  },
+  /** Served by DataNodes. Deletes such a version. Idempotent. */
+  dropConflict: {
+    path: "/quorumfs.v1.RecoveryService/DropConflict" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: DropConflictRequest): Buffer => asBuffer(DropConflictRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DropConflictRequest => DropConflictRequest.decode(value),
+    responseSerialize: (value: DropConflictResponse): Buffer =>
+      asBuffer(DropConflictResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): DropConflictResponse => DropConflictResponse.decode(value),
+  },
 } as const;
 
 export interface RecoveryServiceServer extends UntypedServiceImplementation {
@@ -1270,6 +1861,12 @@ export interface RecoveryServiceServer extends UntypedServiceImplementation {
   listLostVersions: handleServerStreamingCall<ListLostVersionsRequest, ListLostVersionsResponse>;
   /** Served by DataNodes. Lists the files of a bucket that may be stale, or that lack chunks. */
   checkFiles: handleServerStreamingCall<CheckFilesRequest, CheckFilesResponse>;
+  /** Served by DataNodes. Lists the versions that the node has kept because another voted with an old copy of its store. */
+  listConflicts: handleServerStreamingCall<ListConflictsRequest, ListConflictsResponse>;
+  /** Served by DataNodes. The content of such a version. */
+  readConflict: handleServerStreamingCall<ReadConflictRequest, ReadConflictResponse>;
+  /** Served by DataNodes. Deletes such a version. Idempotent. */
+  dropConflict: handleUnaryCall<DropConflictRequest, DropConflictResponse>;
 }
 
 export interface RecoveryServiceClient extends Client {
@@ -1363,6 +1960,42 @@ export interface RecoveryServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<CheckFilesResponse>;
+  /** Served by DataNodes. Lists the versions that the node has kept because another voted with an old copy of its store. */
+  listConflicts(
+    request: ListConflictsRequest,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<ListConflictsResponse>;
+  listConflicts(
+    request: ListConflictsRequest,
+    metadata?: Metadata,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<ListConflictsResponse>;
+  /** Served by DataNodes. The content of such a version. */
+  readConflict(
+    request: ReadConflictRequest,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<ReadConflictResponse>;
+  readConflict(
+    request: ReadConflictRequest,
+    metadata?: Metadata,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<ReadConflictResponse>;
+  /** Served by DataNodes. Deletes such a version. Idempotent. */
+  dropConflict(
+    request: DropConflictRequest,
+    callback: (error: ServiceError | null, response: DropConflictResponse) => void,
+  ): ClientUnaryCall;
+  dropConflict(
+    request: DropConflictRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: DropConflictResponse) => void,
+  ): ClientUnaryCall;
+  dropConflict(
+    request: DropConflictRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: DropConflictResponse) => void,
+  ): ClientUnaryCall;
 }
 
 export const RecoveryServiceClient = makeGenericClientConstructor(
