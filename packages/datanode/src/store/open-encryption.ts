@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { type Log, QuorumError } from "@quorumfs/core";
 import { readKey } from "@quorumfs/platform";
-import { hasDataKeys, isEncrypted, KeyRing } from "@quorumfs/storage";
+import { hasDataKeys, isEncrypted, KeyRing, requireRoomToEncrypt } from "@quorumfs/storage";
 
 export interface EncryptionSettings {
   /** Where the operator's key comes from: a file or a command. If empty, the node does not encrypt. */
@@ -16,7 +16,7 @@ export interface EncryptionSettings {
  * @param options.store name of the directory of records
  * @returns undefined if the node does not encrypt
  * @throws QuorumError `permission_denied`: the data is encrypted, and the key is missing or wrong; `invalid_argument`,
- *   `unavailable`, `corrupt`
+ *   `unavailable`, `corrupt`; `resource_exhausted`: there is no room to begin, and nothing was changed
  */
 export async function openEncryption(
   { encryptWith, oldKey }: EncryptionSettings,
@@ -24,11 +24,14 @@ export async function openEncryption(
 ): Promise<KeyRing | undefined> {
   const { dataDirectory, store, log } = options;
   const isStoreEncrypted = isEncrypted(join(dataDirectory, store));
+  const isPlain = !isStoreEncrypted && !hasDataKeys(dataDirectory);
   if (encryptWith === "") {
-    if (!isStoreEncrypted && !hasDataKeys(dataDirectory)) return undefined;
+    if (isPlain) return undefined;
     const message = `the data in ${dataDirectory} is encrypted; start the node with --encrypt-with and its key`;
     throw new QuorumError({ code: "permission_denied", message });
   }
+  // Once there are keys, the node no longer starts without them.
+  if (isPlain) requireRoomToEncrypt(join(dataDirectory, store));
   return KeyRing.open({
     dataDirectory,
     isEncrypted: isStoreEncrypted,

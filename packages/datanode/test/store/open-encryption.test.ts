@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm, stat, statfs, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
@@ -41,4 +41,27 @@ test("--old-key rotates the key, and lost data keys are not replaced by new ones
   await expect(openEncryption({ encryptWith: second, oldKey: "" }, options())).rejects.toMatchObject({
     code: "corrupt",
   });
+});
+
+test("without room, encrypting does not begin, or pauses, and the node can start", async () => {
+  const records = join(directory, "node", "records");
+  await openLmdbDisk({ directory: records }).close();
+  const { size } = await stat(join(records, "data.mdb"));
+  const { bavail, bsize } = await statfs(records);
+  // A sparse tail makes the store look as large as the free space.
+  await truncate(join(records, "data.mdb"), bavail * bsize);
+  const settings = { encryptWith: await keyFile("1a"), oldKey: "" };
+  await expect(openEncryption(settings, options())).rejects.toMatchObject({ code: "resource_exhausted" });
+  expect(await openEncryption({ encryptWith: "", oldKey: "" }, options())).toBeUndefined();
+
+  await truncate(join(records, "data.mdb"), size);
+  (await openEncryption(settings, options()))?.close();
+  await truncate(join(records, "data.mdb"), bavail * bsize);
+  const ring = await openEncryption(settings, options());
+  const disk = openLmdbDisk({ directory: records, keys: ring?.keys });
+  await expect(disk.rewriteSome()).rejects.toMatchObject({ code: "resource_exhausted" });
+  await truncate(join(records, "plain", "data.mdb"), size + 2 ** 20);
+  while (await disk.rewriteSome());
+  await disk.close();
+  ring?.close();
 });

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type Log, QuorumError } from "@quorumfs/core";
-import { isMissing } from "../content/system-error.js";
+import { isMissing, systemCodeOf } from "../content/system-error.js";
 import { dataKeyBytes, DataKeys, nonceBytes } from "../encryption/data-keys.js";
 import { type StoredKeys, unwrapKeys, wrapKeys } from "../encryption/wrapped-keys.js";
 import { lockDirectory } from "./directory-lock.js";
@@ -68,9 +68,16 @@ export class KeyRing {
     return this.#stored.isComplete;
   }
 
-  /** Records that everything is encrypted with the current data key, and drops the older keys. */
+  /**
+   * Records that everything is encrypted with the current data key, and drops the older keys, unless a store that was
+   * set aside may need them.
+   */
   complete(): void {
-    this.#stored = { dataKeys: this.#stored.dataKeys.slice(-1), isComplete: true };
+    const { dataKeys } = this.#stored;
+    this.#stored = {
+      dataKeys: this.#setAsideStores().some(isEncrypted) ? dataKeys : dataKeys.slice(-1),
+      isComplete: true,
+    };
     this.#write();
   }
 
@@ -78,9 +85,13 @@ export class KeyRing {
    * Unencrypted stores that were moved to `set-aside-N` before encryption was enabled. The operator should delete them.
    */
   plainStores(): readonly string[] {
+    return this.#setAsideStores().filter((directory) => !isEncrypted(directory));
+  }
+
+  #setAsideStores(): readonly string[] {
     const { dataDirectory } = this.#options;
     const names = readdirSync(dataDirectory).filter((name) => name.startsWith(setAsidePrefix));
-    return names.map((name) => join(dataDirectory, name)).filter((directory) => !isEncrypted(directory));
+    return names.map((name) => join(dataDirectory, name));
   }
 
   /** Idempotent. */
@@ -131,11 +142,12 @@ function unwrapFirstIntact(
   texts: readonly (string | undefined)[],
   key: Uint8Array,
 ): StoredKeys | "another key" | undefined {
-  for (const text of texts) {
-    const stored = text === undefined ? undefined : unwrapKeys(text, key);
-    if (stored) return stored;
-  }
-  return undefined;
+  const results = texts.map((text) => (text === undefined ? undefined : unwrapKeys(text, key)));
+  // An unknown format in only one of the files is damage.
+  const stored = results.filter((result) => result !== "another format").find((result) => result !== undefined);
+  if (stored || !results.includes("another format")) return stored;
+  const message = "the file of data keys has a format that this release does not know; start a newer release";
+  throw new QuorumError({ code: "unavailable", message });
 }
 
 function nextKey(previousKeys?: StoredKeys): { readonly number: number; readonly bytes: Uint8Array } {
@@ -147,6 +159,8 @@ function readIfExists(path: string): string | undefined {
     return readFileSync(path, "utf8");
   } catch (error) {
     if (isMissing(error)) return undefined;
+    // An unreadable file counts as damaged, so that the other one is used.
+    if (systemCodeOf(error) === "EIO") return "";
     throw error;
   }
 }

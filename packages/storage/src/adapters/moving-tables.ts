@@ -34,6 +34,7 @@ export function isMoveComplete(encrypted: EncryptedTables): boolean {
 export class MovingTables implements Tables {
   readonly #plain: LmdbTables;
   readonly #encrypted: EncryptedTables;
+  readonly #requireRoom: () => void;
   readonly #onMoved: () => void;
   #isMoved = false;
   /** Serializes writes and migration steps. */
@@ -43,10 +44,13 @@ export class MovingTables implements Tables {
   constructor(options: {
     readonly plain: LmdbTables;
     readonly encrypted: EncryptedTables;
+    /** Throws if the remaining rows would not fit on the disk. */
+    readonly requireRoom: () => void;
     readonly onMoved: () => void;
   }) {
     this.#plain = options.plain;
     this.#encrypted = options.encrypted;
+    this.#requireRoom = options.requireRoom;
     this.#onMoved = options.onMoved;
   }
 
@@ -77,6 +81,7 @@ export class MovingTables implements Tables {
   }
 
   async #moveBatch(): Promise<RewriteStep> {
+    this.#requireRoom();
     const names = [...this.#plain.names()].sort();
     const { table, after } = readPosition(this.#encrypted) ?? { table: names[0] ?? "", after: emptyKey };
     const writes: LmdbWrite[] = [];

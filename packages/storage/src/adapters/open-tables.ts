@@ -46,8 +46,12 @@ export function openTables(
       dropPlain();
       return encrypted;
     }
-    requireFreeSpace(plainDirectory, encryptedDirectory);
-    return new MovingTables({ plain: new LmdbTables(plainDirectory, options), encrypted, onMoved: dropPlain });
+    return new MovingTables({
+      plain: new LmdbTables(plainDirectory, options),
+      encrypted,
+      requireRoom: () => requireRoomToEncrypt(directory),
+      onMoved: dropPlain,
+    });
   } catch (error) {
     // Nothing is pending, so the store closes immediately.
     void encrypted.close();
@@ -74,17 +78,23 @@ function encryptedTables(lmdb: LmdbTables, keys: DataKeys): EncryptedTables {
   }
 }
 
-/** Running out of space mid-migration would stop the node, and make every later start fail too. */
-function requireFreeSpace(plainDirectory: string, encryptedDirectory: string): void {
-  const [plain, encrypted] = [plainDirectory, encryptedDirectory].map(
-    (storeDirectory) => statSync(join(storeDirectory, "data.mdb")).size,
-  );
-  const neededBytes = (plain ?? 0) * growthMax - (encrypted ?? 0);
-  const { freeBytes } = volumeSpace(plainDirectory);
+/**
+ * Running out of space mid-migration would stop the node.
+ *
+ * @param directory of a store that is plain, being migrated, or missing
+ * @throws QuorumError `resource_exhausted`
+ */
+export function requireRoomToEncrypt(directory: string): void {
+  const bytesIn = (part: string) => statSync(join(directory, part, "data.mdb"), { throwIfNoEntry: false })?.size ?? 0;
+  const hasBegun = isEncrypted(directory);
+  const neededBytes = bytesIn(hasBegun ? "plain" : ".") * growthMax - bytesIn("encrypted");
+  if (neededBytes <= 0) return;
+  const { freeBytes } = volumeSpace(directory);
   if (freeBytes >= neededBytes) return;
+  const advice = hasBegun ? "it continues when there is room" : "make room, or start the node without --encrypt-with";
   const message =
-    `encrypting the records in ${dirname(plainDirectory)} takes ${formatBytes(neededBytes)} for a while, ` +
-    `and only ${formatBytes(freeBytes)} are free; make room and start the node again`;
+    `encrypting the records in ${directory} takes ${formatBytes(neededBytes)} for a while, ` +
+    `and only ${formatBytes(freeBytes)} are free; ${advice}`;
   throw new QuorumError({ code: "resource_exhausted", message });
 }
 

@@ -3,6 +3,7 @@
  * so a crash only wastes one copy. Each start checks all files again, reading 48 bytes of each.
  */
 import { Buffer } from "node:buffer";
+import { QuorumError } from "@quorumfs/core";
 import type { EncryptedFileSystem } from "../encryption/encrypted-file-system.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
 import type { DiskTrust } from "./disk-trust.js";
@@ -27,6 +28,8 @@ export interface RewriterOptions {
 export class Rewriter implements Rewritable {
   readonly #options: RewriterOptions;
   #paths: AsyncGenerator<string, void, undefined> | undefined;
+  /** Files that could not be rewritten. They still need their old key, so the work is not done while there are any. */
+  readonly #failed = new Set<string>();
   #isDone = false;
   #fractionChecked = 0;
   /** The file being rewritten. */
@@ -76,6 +79,11 @@ export class Rewriter implements Rewritable {
 
   async *#walk(): AsyncGenerator<string, void, undefined> {
     const { fileSystem, trust, directories } = this.#options;
+    // Try these first, so that one bad file does not cost a walk over all files at every retry.
+    const failedBefore = [...this.#failed];
+    this.#failed.clear();
+    yield* failedBefore;
+    this.#throwIfAnyFailed();
     const allDirectories = await directories();
     for (const [index, directory] of allDirectories.entries()) {
       this.#fractionChecked = index / allDirectories.length;
@@ -89,6 +97,15 @@ export class Rewriter implements Rewritable {
         await handle?.close();
       }
     }
+    this.#throwIfAnyFailed();
+  }
+
+  #throwIfAnyFailed(): void {
+    const [path] = this.#failed;
+    if (path === undefined) return;
+    const others = this.#failed.size > 1 ? ` and ${this.#failed.size - 1} more` : "";
+    const message = `cannot re-encrypt ${path}${others}; if that lasts, check the disk, and run quorumfs scrub start`;
+    throw new QuorumError({ code: "unavailable", message });
   }
 
   /** @returns the bytes copied; 0 if the file is up to date, gone or unreadable */
@@ -107,9 +124,11 @@ export class Rewriter implements Rewritable {
       return bytes;
     } catch (error) {
       await fileSystem.unlink(draft).catch(() => undefined);
-      // Leave an unreadable file alone: the scrub will find it and fetch another replica's copy.
-      if (isMissing(error) || systemCodeOf(error) === "EIO") return 0;
-      throw error;
+      if (!isMissing(error) && systemCodeOf(error) !== "EIO") throw error;
+      // What is missing may also be the draft.
+      const isGone = await fileSystem.size(path).then(() => false, isMissing);
+      if (!isGone) this.#failed.add(path);
+      return 0;
     } finally {
       this.#current = undefined;
     }

@@ -4,7 +4,6 @@
  */
 import { Buffer } from "node:buffer";
 import { createCipheriv, createDecipheriv } from "node:crypto";
-import { QuorumError } from "@quorumfs/core";
 import { algorithm, type DataKey, derivedKey, nonceBytes, tagBytes } from "./data-keys.js";
 
 const format = 1;
@@ -49,19 +48,16 @@ export function wrapKeys(
 }
 
 /** @returns undefined if the text is damaged; `"another key"` if `key` is not the one that it was wrapped with */
-export function unwrapKeys(text: string, key: Uint8Array): StoredKeys | "another key" | undefined {
+export function unwrapKeys(text: string, key: Uint8Array): StoredKeys | "another key" | "another format" | undefined {
   const file = parse(text);
   if (!file) return undefined;
-  if (file.format !== format) {
-    const message = `the file of data keys has format ${file.format}, and this release knows only ${format}; start a newer release`;
-    throw new QuorumError({ code: "unavailable", message });
-  }
-  if (file.wrappedWith !== fingerprintOf(key)) return "another key";
+  if (file.format !== format) return "another format";
   try {
     const dataKeys = file.dataKeys.map(({ number, wrapped }) => ({ number, bytes: unwrap(wrapped, number, key) }));
     return dataKeys.length === 0 ? undefined : { dataKeys, isComplete: file.isComplete };
   } catch {
-    return undefined;
+    // The fingerprint has no checksum, so it only explains a failure.
+    return file.wrappedWith === fingerprintOf(key) ? undefined : "another key";
   }
 }
 

@@ -122,6 +122,29 @@ describe("encrypted content files", () => {
     await directory.remove();
   });
 
+  test.each([
+    ["read", "EIO"],
+    ["write", "EIO"],
+    ["create", "ENOENT"],
+  ])("a rotation is not complete while a %s fails with %s", async (failing, code) => {
+    const directory = await temporaryDirectory();
+    const first = openContentFiles({ directory: directory.path, keys: testKeys(1) });
+    const place = await publish(first, "aa", contentAt(3));
+    await first.close();
+    const fileSystem = new FaultyFileSystem(nodeFileSystem);
+    const second = openContentFiles({ directory: directory.path, keys: testKeys(2), fileSystem });
+    fileSystem.failWhen(({ operation }) => (operation === failing ? code : undefined));
+    await expect(rewriteAll(second)).rejects.toThrow(place);
+    await expect(rewriteAll(second)).rejects.toThrow(place);
+    fileSystem.failWhen(() => undefined);
+    await rewriteAll(second);
+    await second.close();
+    const third = openContentFiles({ directory: directory.path, keys: new DataKeys(testKeys(2).all.slice(1)) });
+    expect((await contentOf(third, place))?.equals(contentAt(3))).toBe(true);
+    await third.close();
+    await directory.remove();
+  });
+
   test("a file removed while it is being encrypted does not come back", async () => {
     const directory = await temporaryDirectory();
     const plain = openContentFiles({ directory: directory.path });

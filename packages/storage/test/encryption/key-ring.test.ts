@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import type { Log } from "@quorumfs/core";
 import { KeyRing } from "../../src/adapters/key-ring.js";
+import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
 
 const [firstKey, secondKey, thirdKey] = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte));
@@ -81,6 +82,29 @@ describe("key ring", () => {
       await rm(join(directory.path, name));
       expect(ringWith(firstKey)).toEqual(made);
     }
+  });
+
+  test("a flipped bit in any field of the first key file is repaired from the second", async () => {
+    const made = ringWith(firstKey);
+    const path = join(directory.path, "data-keys.json");
+    for (const before of ['"format": ', '"wrappedWith": "', '"number": ', '"wrapped": "', '"isComplete": ']) {
+      const bytes = await readFile(path);
+      bytes[bytes.indexOf(before) + before.length] ^= 2;
+      await writeFile(path, bytes);
+      expect(ringWith(firstKey, { isEncrypted: true })).toEqual(made);
+      expect(await readFile(path)).toEqual(await readFile(join(directory.path, "data-keys.copy.json")));
+    }
+  });
+
+  test("a rotation keeps the data key of a store that was set aside", async () => {
+    const options = { dataDirectory: directory.path, isEncrypted: false, log: silent };
+    const first = KeyRing.open({ ...options, key: firstKey });
+    await openLmdbDisk({ directory: join(directory.path, "set-aside-1"), keys: first.keys }).close();
+    first.close();
+    const second = KeyRing.open({ ...options, key: secondKey, oldKey: firstKey });
+    second.complete();
+    second.close();
+    expect(ringWith(secondKey)).toMatchObject({ numbers: [1, 2], isComplete: true });
   });
 
   test("if both key files are lost, an encrypted store is reported as corrupt, not given a new key", async () => {
