@@ -20,10 +20,10 @@ import { checkLmdbTrees, markDamaged, pageFile } from "./lmdb-page-file.js";
 const tablesMax = 32;
 
 /**
- * Reserves address space only, not memory or disk. Large enough that the map should never have to grow while readers
- * are active; lmdb-js grows it if needed. Windows extends the file to the size of the map, so it starts small there.
+ * The least address space that the map takes. lmdb-js grows it as needed. A map for the largest store would not fit
+ * under `ulimit -v` or into 39 bits, and lmdb-js crashes if it cannot map.
  */
-const mapBytes = process.platform === "win32" ? undefined : 256 * 2 ** 30;
+const mapBytesMin = 16 * 2 ** 20;
 
 /** How long to wait for the cause of a failed batch. */
 const reasonTimeoutMs = 100;
@@ -82,7 +82,7 @@ export class LmdbTables implements Tables {
       keyEncoding: "binary",
       overlappingSync: false,
       eventTurnBatching: false,
-      ...(mapBytes === undefined ? {} : { mapSize: mapBytes }),
+      mapSize: mapBytesMin,
     });
     try {
       this.#descriptor = openSync(path, "r");
