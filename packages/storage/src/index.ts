@@ -9,5 +9,6 @@ export { type SetAside, setStoreAside } from "./adapters/set-aside.js";
 export type { DiskProbe } from "./content/disk-probe.js";
 export type { FileSystem, OpenDirectory, OpenFile } from "./content/file-system.js";
 export type { Rewritable } from "./encryption/rewrite-step.js";
+export { hasLostCommits, lostCommitsWrite } from "./journal/lost-commits.js";
 export { SealedTable } from "./sealed-table.js";
 export { watchedDisk } from "./watched-disk.js";

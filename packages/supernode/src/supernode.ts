@@ -22,6 +22,7 @@ import { controlRoutes } from "./group/control-routes.js";
 import { addressesOf, memberOf } from "./group/group.js";
 import { joinGroup } from "./group/joining.js";
 import { LeaderGate } from "./group/leader-gate.js";
+import { distrustIfCommitsLost } from "./group/lost-commits.js";
 import { Participant } from "./group/participant.js";
 import { Peers, removedReason } from "./group/peers.js";
 import type { Term } from "./group/term.js";
@@ -240,6 +241,7 @@ class Server {
       throw new QuorumError({ code: "precondition_failed", message });
     }
     if (identity) checkReplicas(identity, config.replicas);
+    await distrustIfCommitsLost(this.#voter, this.#options);
     if (group) return;
     if (identity && wantsToJoin) {
       throw invalidArgument(

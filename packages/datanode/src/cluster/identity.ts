@@ -1,6 +1,6 @@
 import { type Disk, type NodeId, nodeId, QuorumError, type Random, type StoreFault } from "@quorumfs/core";
 import { StoreHistory, type StorePosition } from "@quorumfs/proto";
-import { SealedTable } from "@quorumfs/storage";
+import { hasLostCommits, lostCommitsWrite, SealedTable } from "@quorumfs/storage";
 
 /** The identity of this DataNode, stored on its disk: a different disk is a different node. */
 export interface Identity {
@@ -81,7 +81,8 @@ export async function openIdentity(options: {
   const storeId = table.get(keys.storeId) ?? random.bytes(storeIdBytes);
   if (storeId.length !== storeIdBytes) throw corruptError("store id");
   const member = readMember(table);
-  const fault = forgive ? undefined : readFault(table);
+  const areCommitsLost = hasLostCommits(disk);
+  const fault = forgive ? undefined : (readFault(table) ?? (member && areCommitsLost ? "rolled_back" : undefined));
   const runId = random.bytes(runIdBytes);
   const identity = { storeId, runId, member, fault, isUnchecked: table.get(keys.unchecked) !== undefined };
   const earlierStarts = StoreHistory.decode(table.get(keys.history) ?? new Uint8Array()).starts;
@@ -92,6 +93,7 @@ export async function openIdentity(options: {
     table.write(keys.storeId, storeId),
     table.write(keys.incarnation, encoder.encode(String(incarnation))),
     table.write(keys.history, StoreHistory.encode({ starts }).finish()),
+    ...(areCommitsLost ? [lostCommitsWrite(disk, false)] : []),
     ...(forgive ? [table.write(keys.fault, undefined)] : []),
   ]);
   return { ...identity, incarnation, starts };

@@ -29,7 +29,9 @@ export function machinesUnsupportedError(): QuorumError {
 /** The cluster refused this store in an earlier run. */
 export function refusedEarlierError(storeFault: FinalFault): QuorumError {
   const why =
-    storeFault === "retired" ? "its node has left the cluster" : "it is older than what the cluster has seen of it";
+    storeFault === "retired"
+      ? "its node has left the cluster"
+      : "it is older than what the cluster has seen of it, or has lost its journal";
   return new QuorumError({
     code: "permission_denied",
     message: `the cluster has permanently refused this store: ${why}`,

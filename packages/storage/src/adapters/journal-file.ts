@@ -12,14 +12,19 @@ import {
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { alignedBuffer } from "@quorumfs/platform";
-import { systemCodeOf } from "../content/system-error.js";
+import { isMissing, systemCodeOf } from "../content/system-error.js";
 import { BlockingWrites } from "../journal/blocking-writes.js";
+import { frameAlign } from "../journal/frame.js";
+import { syncDirectory } from "./sync-directory.js";
 
 /**
  * At this size a segment is closed and its frames are applied to the tables. Larger segments would save some work,
  * since a repeatedly written file is applied only once, but up to two segments are also held in memory.
  */
 export const segmentBytes = 8 * 1024 * 1024;
+
+/** Frames begin after the label. */
+const labelBytes = frameAlign;
 
 // With O_DSYNC, a durable write costs one system call. Other platforms lack the flag, or (macOS) it does not flush the
 // disk's cache, which fdatasync does there.
@@ -50,7 +55,7 @@ export class JournalFile {
   #direct: { readonly files: Segments; readonly buffer: Uint8Array } | undefined;
   readonly #blocking: BlockingWrites | undefined;
   #current: 0 | 1 = 0;
-  #offset = 0;
+  #offset = labelBytes;
 
   constructor(directory: string, { mayBlock = false, directIo = false }: JournalOptions = {}) {
     this.#blocking = mayBlock && usesDsync ? new BlockingWrites() : undefined;
@@ -67,7 +72,7 @@ export class JournalFile {
 
   /** Whether appending `bytes` would overflow the current segment. */
   wouldFill(bytes: number): boolean {
-    return this.#offset > 0 && this.#offset + bytes > segmentBytes;
+    return this.#offset > labelBytes && this.#offset + bytes > segmentBytes;
   }
 
   /** Resolves when the frame is durable. Calls must not overlap. */
@@ -90,7 +95,7 @@ export class JournalFile {
   /** Switches to the start of the other segment, whose contents must already be in the tables. */
   switchSegment(): void {
     this.#current = this.#current === 0 ? 1 : 0;
-    this.#offset = 0;
+    this.#offset = labelBytes;
   }
 
   close(): void {
@@ -138,27 +143,40 @@ function writeSome(file: number, bytes: Uint8Array, offset: number): Promise<num
   });
 }
 
-/** Durably overwrites both segments with zeros, so that their contents cannot be recovered. */
-export function wipeSegments(directory: string): void {
+/**
+ * Creates the segments if necessary, and durably labels them with the store's id.
+ *
+ * @param options.wipe overwrites the rest with zeros, so that it cannot be recovered
+ */
+export function resetSegments(
+  directory: string,
+  { id, wipe }: { readonly id: Uint8Array; readonly wipe: boolean },
+): void {
   for (const number of [0, 1]) {
     const file = openSync(pathOf(directory, number), constants.O_RDWR | constants.O_CREAT, 0o644);
     try {
-      writeAllSync(file, Buffer.alloc(fstatSync(file).size), 0);
+      if (wipe) writeAllSync(file, Buffer.alloc(fstatSync(file).size), 0);
+      writeAllSync(file, Buffer.alloc(labelBytes, id), 0);
       fsyncSync(file);
     } finally {
       closeSync(file);
     }
   }
+  syncDirectory(directory);
 }
 
-/** Reads both segments. A missing one is returned as empty. */
-export function readSegments(directory: string): readonly Buffer[] {
+/** The label repeats the id, so damage to a part of it does no harm. */
+export function isLabelled(segment: Buffer, id: Uint8Array): boolean {
+  return segment.subarray(0, labelBytes).includes(Buffer.from(id));
+}
+
+/** Reads both segments; undefined for one that is missing. */
+export function readSegments(directory: string): readonly (Buffer | undefined)[] {
   return [0, 1].map((number) => {
     try {
       return readFileSync(pathOf(directory, number));
     } catch (error) {
-      if (typeof error === "object" && error !== null && "code" in error && error.code === "ENOENT")
-        return Buffer.alloc(0);
+      if (isMissing(error)) return undefined;
       throw error;
     }
   });

@@ -12,21 +12,21 @@
  * A commit is durable once its frame is. A journal segment is reused only when all its frames are durable in LMDB.
  * After a crash at any point, the next start replays the frames that LMDB lacks, in order.
  */
-import { randomBytes } from "node:crypto";
 import { dirname, resolve } from "node:path";
 import { type Disk, QuorumError, type Table, type TableWrite } from "@quorumfs/core";
 import { volumeSpace } from "@quorumfs/platform";
 import type { DataKeys } from "../encryption/data-keys.js";
-import { FrameCipher } from "../encryption/frame-cipher.js";
+import type { FrameCipher } from "../encryption/frame-cipher.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
 import { GroupCommit } from "../group-commit.js";
-import { encodeFrame, encryptFrame, frameBytes, saltBytes } from "../journal/frame.js";
+import { encodeFrame, encryptFrame, frameBytes } from "../journal/frame.js";
 import { Layer } from "../journal/layer.js";
 import { LayeredTable } from "../journal/layered-table.js";
-import { framesToReplay } from "../journal/recovery.js";
+import { journalTable } from "../journal/lost-commits.js";
 import { SealedTable } from "../sealed-table.js";
 import { lockDirectory } from "./directory-lock.js";
-import { JournalFile, type JournalOptions, readSegments, wipeSegments } from "./journal-file.js";
+import { JournalFile, type JournalOptions } from "./journal-file.js";
+import { appliedWrite, drainedWrite, replay, type ReplayResult, writesOf } from "./journal-replay.js";
 import { type DamageOptions, isDamage, type LmdbWrite, type Tables } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";
 import { syncDirectory } from "./sync-directory.js";
@@ -42,13 +42,6 @@ const settleMsEncrypted = 5000;
 
 /** Writes per LMDB batch. Submitting this many blocks the event loop for about a millisecond. */
 const writesPerBatch = 512;
-
-/** The journal's metadata. It is used as a `SealedTable`, which adds a checksum to each row; it does not encrypt. */
-const journalTable = "quorumfs.journal";
-const saltKey = Buffer.from("salt");
-const appliedKey = Buffer.from("applied");
-/** The metadata row with the number of the data key that encrypts the frames; absent if they are not encrypted. */
-const dataKeyKey = Buffer.from("data-key");
 
 export interface LmdbDiskOptions extends JournalOptions, DamageOptions {
   /** Created if missing. Only one process may use it at a time. */
@@ -96,7 +89,7 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
   try {
     const { keys, log, rowChecks } = options;
     tables = openTables({ directory, keys, log, rowChecks, onDamage });
-    const start = replay(tables, directory, keys);
+    const start = replay(tables, { directory, keys, log });
     const journal = new JournalFile(directory, options);
     // The directory entries must survive a crash too.
     syncDirectory(directory);
@@ -114,70 +107,6 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
       message: `cannot open the store in ${directory}: ${error instanceof Error ? error.message : String(error)}`,
       cause: error,
     });
-  }
-}
-
-interface ReplayResult {
-  /** The salt for new frames. */
-  readonly salt: Uint8Array;
-  /** Number of the last frame that is in the tables. */
-  readonly applied: number;
-  /** Undefined if the frames are not encrypted. */
-  readonly cipher: FrameCipher | undefined;
-}
-
-/**
- * Applies the journal frames that the tables lack, then picks a new salt. That invalidates all frames of earlier runs,
- * including a killed process's last write that reaches the disk late.
- */
-function replay(tables: Tables, directory: string, keys: DataKeys | undefined): ReplayResult {
-  const meta = new SealedTable(tables.table(journalTable));
-  const stored = meta.get(appliedKey);
-  const applied = stored ? Buffer.from(stored).readUIntLE(0, 6) : 0;
-  const lastSalt = meta.get(saltKey);
-  const lastKey = keys && meta.get(dataKeyKey);
-  const lastCipher =
-    lastKey && lastSalt && new FrameCipher({ keys, number: Buffer.from(lastKey).readUInt16LE(), salt: lastSalt });
-  const frames = lastSalt
-    ? framesToReplay({ segments: readSegments(directory), salt: lastSalt, applied, cipher: lastCipher })
-    : [];
-  const layer = new Layer();
-  for (const { writes } of frames) layer.add(writes);
-  const salt = randomBytes(saltBytes);
-  const start = { salt, applied: frames.at(-1)?.number ?? applied };
-  const saltWrite = { ...meta.write(saltKey, salt), table: journalTable };
-  const writes = [...writesOf(layer), appliedWrite(meta, start.applied), saltWrite];
-  if (!keys) {
-    tables.applySync(writes);
-    return { ...start, cipher: undefined };
-  }
-  const { number } = keys.current;
-  const storedNumber = Buffer.alloc(2);
-  storedNumber.writeUInt16LE(number);
-  const keyWrite = { ...meta.write(dataKeyKey, storedNumber), table: journalTable };
-  if (lastKey) tables.applySync([...writes, keyWrite]);
-  else {
-    // The journal still holds plaintext. This order ensures that it gets wiped, even after a crash at any point.
-    tables.applySync(writes);
-    wipeSegments(directory);
-    tables.applySync([keyWrite]);
-  }
-  return { ...start, cipher: new FrameCipher({ keys, number, salt }) };
-}
-
-function appliedWrite(meta: SealedTable, number: number): LmdbWrite {
-  const value = Buffer.alloc(6);
-  value.writeUIntLE(number, 0, 6);
-  return { ...meta.write(appliedKey, value), table: journalTable };
-}
-
-/** Sorted by key, because adjacent keys share a page. */
-function* writesOf(layer: Layer): Generator<LmdbWrite> {
-  for (const table of layer.tables) {
-    for (const { key, value } of layer.entries(table)) {
-      const bytes = value && value.frame.subarray(value.start, value.end);
-      yield { table, key: Buffer.from(key, "latin1"), value: bytes };
-    }
   }
 }
 
@@ -281,6 +210,7 @@ class JournaledDisk implements Disk, Rewritable {
       await this.#checkpointing;
       this.#checkpoint();
       await this.#checkpointing;
+      await this.#tables.apply([drainedWrite(this.#meta, this.#salt)]);
     } catch {
       // Anything not applied is still in the journal, and is replayed at the next start.
     }

@@ -19,22 +19,23 @@ export function framesToReplay(options: {
   readonly applied: number;
   /** Undefined if the frames are not encrypted. */
   readonly cipher?: FrameCipher | undefined;
+  /** For a caller that knows of the loss: returns the frames before a gap. */
+  readonly stopsAtGap?: boolean;
 }): readonly Frame[] {
   const { segments, salt, applied, cipher } = options;
   const frames = segments
     .flatMap((segment) => framesIn(segment, salt, cipher))
     .filter(({ number }) => number > applied)
     .sort((a, b) => a.number - b.number);
-  frames.forEach(({ number }, index) => {
-    if (number === applied + 1 + index) return;
-    throw new QuorumError({
-      code: "corrupt",
-      message:
-        `the journal has frame ${number} but not frame ${applied + 1 + index}: acknowledged writes were lost; ` +
-        "start the node again with an empty data directory",
-    });
+  const gap = frames.findIndex(({ number }, index) => number !== applied + 1 + index);
+  if (gap < 0) return frames;
+  if (options.stopsAtGap) return frames.slice(0, gap);
+  throw new QuorumError({
+    code: "corrupt",
+    message:
+      `the journal has frame ${frames[gap]?.number} but not frame ${applied + 1 + gap}: acknowledged writes were lost; ` +
+      "start the node again with an empty data directory",
   });
-  return frames;
 }
 
 /** Tries every offset at which a frame may start, including those after a damaged frame. */

@@ -4,6 +4,7 @@ import { describe, expect, test } from "@jest/globals";
 import type { Disk } from "@quorumfs/core";
 import { segmentBytes } from "../../src/adapters/journal-file.js";
 import { type CommittedGroup, openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
+import { hasLostCommits } from "../../src/journal/lost-commits.js";
 import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
 import { testKeys } from "../encryption/test-keys.js";
 import { diskContract } from "./disk-contract.js";
@@ -54,6 +55,26 @@ describe("LMDB", () => {
     expect(groups.map(({ writes }) => writes)).toEqual([3, 1]);
     expect(groups.every(({ bytes, elapsedMs }) => bytes > 0 && elapsedMs >= 0)).toBe(true);
     await disk.close();
+    await directory.remove();
+  });
+
+  (process.platform === "linux" ? test : test.skip)("the map starts small, and grows with the store", async () => {
+    const directory = await temporaryDirectory();
+    const value = Buffer.alloc(2 ** 20, 7);
+    for (const run of [0, 1]) {
+      const disk = openLmdbDisk({ directory: directory.path });
+      const table = disk.table("t");
+      for (let row = 0; row < 24; row += 1) await disk.commit([{ table, key: Buffer.of(run, row), value }]);
+      expect(value.equals(table.get(Buffer.of(0, 23)) ?? Buffer.of())).toBe(true);
+      const maps = (await readFile("/proc/self/maps", "utf8"))
+        .split("\n")
+        .filter((line) => line.includes(directory.path));
+      expect(maps).not.toEqual([]);
+      for (const [start, end] of maps.map((line) => line.split("-").map((address) => parseInt(address, 16)))) {
+        expect(end - start).toBeLessThan(2 ** 30);
+      }
+      await disk.close();
+    }
     await directory.remove();
   });
 
@@ -121,6 +142,25 @@ describe.each([
     for (const one of [directory, image, third]) await one.remove();
   });
 
+  test.each(["missing", "empty", "foreign"])("a journal that is %s after a crash marks the store", async (fault) => {
+    const [{ directory, disk, put }, other] = [await started(), await started()];
+    await put("k");
+    const [image, intact] = [await crashImage(directory), await crashImage(directory)];
+    await Promise.all([disk.close(), other.disk.close()]);
+    for (const path of [image, directory].map((store) => join(store.path, "journal-0"))) {
+      if (fault === "missing") await rm(path);
+      else if (fault === "empty") await truncate(path);
+      else await cp(join(other.directory.path, "journal-0"), path);
+    }
+    // The mark outlasts the start that sets it. A store that was closed does not need its journal.
+    for (const store of [image, image, intact, directory]) {
+      const reopened = openLmdbDisk({ directory: store.path, keys });
+      expect([hasLostCommits(reopened), holds(reopened, "k")]).toEqual([store === image, store !== image]);
+      await reopened.close();
+    }
+    for (const one of [directory, other.directory, image, intact]) await one.remove();
+  });
+
   test("a journal truncated anywhere recovers a prefix of the commits", async () => {
     const { directory, disk, put } = await started();
     for (let index = 0; index < 12; index += 1) await put(`k${index}`);
@@ -133,7 +173,7 @@ describe.each([
       const reopened = openLmdbDisk({ directory: cut.path, keys });
       const found = Array.from({ length: 12 }, (_, index) => holds(reopened, `k${index}`));
       expect(found.lastIndexOf(true)).toBe(found.filter(Boolean).length - 1);
-      expect(found.filter(Boolean).length).toBeGreaterThanOrEqual(Math.floor(kept / 4096));
+      expect(found.filter(Boolean).length).toBeGreaterThanOrEqual(Math.floor(kept / 4096) - 1);
       await reopened.close();
       await cut.remove();
     }
@@ -147,7 +187,7 @@ describe.each([
     await disk.close();
     const path = join(image.path, "journal-0");
     const journal = await readFile(path);
-    for (const frame of [2, 4]) journal[frame * 4096 + 100] = (journal[frame * 4096 + 100] ?? 0) ^ 4;
+    for (const frame of [2, 5]) journal[frame * 4096 + 100] = (journal[frame * 4096 + 100] ?? 0) ^ 4;
     await writeFile(path, journal);
     const copy = await copyOf(image);
     const reopened = openLmdbDisk({ directory: copy.path, keys });

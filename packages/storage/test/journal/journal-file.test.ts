@@ -30,13 +30,13 @@ describe.each([true, false])("direct I/O (blocking writes allowed: %s)", (mayBlo
       options,
       [1, 64, 65, 1, 100, 2].map((blocks) => blocks * frameAlign),
     );
-    expect(readSegments(directory.path)[0]?.equals(written)).toBe(true);
+    expect(readSegments(directory.path)[0]?.subarray(frameAlign).equals(written)).toBe(true);
   });
 
   test("a frame that the file system refuses goes through the page cache", async () => {
     const unaligned = 100;
     const written = await append(options, [frameAlign, unaligned, frameAlign]);
-    expect(readSegments(directory.path)[0]?.equals(written)).toBe(true);
+    expect(readSegments(directory.path)[0]?.subarray(frameAlign).equals(written)).toBe(true);
   });
 
   testCache("frames stay out of the page cache", async () => {

@@ -93,6 +93,22 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     replace: "false",
     failure: /has the content/,
   },
+  {
+    rule: "a DataNode's store without its journal counts as an old copy",
+    story: "a DataNode that has lost its journal is replaced",
+    file: "datanode/src/cluster/identity.ts",
+    find: "hasLostCommits(disk)",
+    replace: "false",
+    failure: oldStoreCounts,
+  },
+  {
+    rule: "a SuperNode's store without its journal counts as an old copy",
+    story: "one of several SuperNodes that has lost its journal votes only after it has joined again",
+    file: "supernode/src/group/lost-commits.ts",
+    find: "hasLostCommits(disk)",
+    replace: "false",
+    failure: oldStoreCounts,
+  },
 ];
 
 let mutant: { stories: typeof stories };

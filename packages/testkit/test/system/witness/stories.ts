@@ -1,5 +1,7 @@
 /** Scenarios for PROTOCOL.md, "A DataNode that went back". Each fails by throwing. */
 import assert from "node:assert/strict";
+import { lostCommitsWrite } from "../../../../storage/src/journal/lost-commits.js";
+import { SimulatedDisk } from "../../../src/system/storage/simulated-disk.js";
 import { all, large, play } from "../recovery/disaster.js";
 
 const three = { nodes: 3, replicas: 3 };
@@ -84,7 +86,49 @@ async function expectLosersKept(it): Promise<void> {
   assert.equal(await it.read("files/untouched"), "before");
 }
 
+/** Kills a server, and leaves the mark that a start without a journal file sets. */
+async function loseJournal(server): Promise<void> {
+  const disk = new SimulatedDisk({ volume: server.volume, process: server.process });
+  await disk.commit([lostCommitsWrite(disk, true)]);
+  server.kill("killed");
+}
+
 export const stories = {
+  "a DataNode that has lost its journal is replaced": () =>
+    play(three, async (it) => {
+      await loseJournal(it.node(1));
+      await expectReplacement(it);
+    }),
+
+  "a single SuperNode that has lost its journal changes nothing": () =>
+    play(three, async (it) => {
+      await loseJournal(it.cluster.superNode);
+      await it.cluster.superNode.start();
+      await it.world.sleep(3000);
+      await assert.rejects(it.fs.buckets.create("more"), /reseed/, "the old store is still in use");
+    }),
+
+  "one of several SuperNodes that has lost its journal votes only after it has joined again": () =>
+    play(three, async (it) => {
+      const { cluster, world } = it;
+      const join = cluster.endpoints;
+      const [second, third] = [cluster.addSuperNode(), cluster.addSuperNode()];
+      for (const server of [second, third]) {
+        cluster.flags.set(server.machine, { join });
+        await server.start();
+      }
+      const hasLeader = () => world.sleep(8000).then(() => cluster.superNodes.some(({ running }) => running?.isLeader));
+      assert(await hasLeader());
+      third.kill("killed");
+      await loseJournal(second);
+      void second.start();
+      assert(!(await hasLeader()), "the old store has voted");
+      void third.start();
+      assert(await hasLeader());
+      third.kill("killed");
+      assert(await hasLeader());
+    }),
+
   "a witness that returns too late keeps the versions that lose, until they are dropped": () =>
     play(hasty, async (it) => {
       await fork(it);

@@ -1,0 +1,20 @@
+/**
+ * A store that had to open without a part of its journal may lack commits that it has acknowledged, like an old copy.
+ * A mark says so until the store's owner has acted on it.
+ */
+import { Buffer } from "node:buffer";
+import type { Disk, TableWrite } from "@quorumfs/core";
+import { SealedTable } from "../sealed-table.js";
+
+/** The journal's metadata. It is used as a `SealedTable`, which adds a checksum to each row; it does not encrypt. */
+export const journalTable = "quorumfs.journal";
+const markKey = Buffer.from("lost-commits");
+
+export function hasLostCommits(disk: Pick<Disk, "table">): boolean {
+  return new SealedTable(disk.table(journalTable)).get(markKey) !== undefined;
+}
+
+/** The write that sets or clears the mark. */
+export function lostCommitsWrite(disk: Pick<Disk, "table">, areLost: boolean): TableWrite {
+  return new SealedTable(disk.table(journalTable)).write(markKey, areLost ? Uint8Array.of(1) : undefined);
+}
