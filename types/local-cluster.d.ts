@@ -606,6 +606,7 @@ interface ProcessMemberOptions {
   /** The binary's script. */
   readonly script: string;
   readonly args: readonly string[];
+  readonly environment?: Readonly<Record<string, string>> | undefined;
   readonly clock: Clock;
   /** Called when the process exits without being asked to. `wasReady` is false if it was still starting. */
   readonly onUnexpectedExit: (member: ProcessMember, exit: Exit, wasReady: boolean) => void;

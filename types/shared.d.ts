@@ -220,6 +220,14 @@ declare const eventKinds: {
     readonly severity: "error";
     readonly meaning: "A DataNode could not write to its disk and has stopped.";
   };
+  readonly "node.forked": {
+    readonly severity: "error";
+    readonly meaning: "A DataNode has voted with an old copy of its store.";
+  };
+  readonly "file.conflict": {
+    readonly severity: "error";
+    readonly meaning: "After `node.forked`, a version has lost to another, and is kept.";
+  };
   readonly "node.set-aside": {
     readonly severity: "warning";
     readonly meaning: "A DataNode has set its old records aside and joins as a new one.";
@@ -2544,10 +2552,38 @@ interface ClusterStatus {
   };
 }
 /**
+ * The versions that lost because a DataNode voted with an old copy of its store; see docs/RECOVERY.md. Every call needs
+ * the `operate` right, and fails with `unavailable` while a DataNode that holds files is down.
+ */
+interface Conflicts {
+  /** Each kept version once, in no particular order. `timeoutMs` does not limit the listing. */
+  list(options?: OperationOptions): AsyncIterable<Conflict>;
+  /**
+   * The content of a kept version. `timeoutMs` does not limit the transfer.
+   *
+   * @throws QuorumError `not_found` if there is no such conflict, or a part of its content is gone
+   */
+  read(conflict: Pick<Conflict, "name" | "id">, options?: OperationOptions): AsyncIterable<Uint8Array>;
+  /** Deletes a kept version for good. The file stays as it is. Idempotent. */
+  drop(conflict: Pick<Conflict, "name" | "id">, options?: OperationOptions): Promise<void>;
+}
+interface Conflict {
+  /** `BUCKET/PATH`. */
+  readonly name: string;
+  /** Tells the kept versions of one file apart. */
+  readonly id: string;
+  /** The number that the version had. The file's other history may have used it too. */
+  readonly version: number;
+  readonly size: number;
+  readonly modifiedAt: WallDate;
+}
+/**
  * Recovery after more DataNodes were lost than the quorums allow; see docs/RECOVERY.md. Every call needs the `operate`
  * right.
  */
 interface Recovery {
+  /** The versions that lost because a DataNode voted with an old copy of its store. */
+  readonly conflicts: Conflicts;
   /**
    * What {@link start} would do. Changes nothing.
    *
@@ -2963,11 +2999,11 @@ interface QuorumFs extends AsyncDisposable {
    *
    * Up to 128 KiB goes in one message. Larger content is sent as it is read, in chunks of 4 MiB, each to its own
    * replicas. Once every chunk is durable on W replicas, the nodes vote on the new version; until then, readers see the
-   * old one. A client holds at most 24 MiB of all its uploads in memory. If a put fails halfway, its error has the
+   * old one. A client sends at most 24 MiB of all its uploads at a time. If a put fails halfway, its error has the
    * `details.requestId` that `resume` needs.
    *
-   * A stream holds up to 4 MiB of that memory while it waits for more content, so six slow streams make further large
-   * uploads wait. These fail with `resource_exhausted` if none of the six yields anything for `timeoutMs`.
+   * Streams share about 64 MiB more for chunks that are not complete yet. Slow ones spill to `spillDirectory`, and do not
+   * delay the others. If that fails, an upload that finds no room for `timeoutMs` fails with `resource_exhausted`.
    *
    * @param content 0 bytes to 5 TiB, of known length or not.
    * @throws QuorumError `precondition_failed` (with `details.currentVersion`, unless only an earlier attempt saw it),
@@ -3407,6 +3443,11 @@ interface ConnectOptions {
    */
   readonly chunkCache?: ChunkCacheOptions | undefined;
   /**
+   * An existing directory for the content of slow uploads once they hold 32 MiB of memory: up to 4 MiB each, in
+   * encrypted files without names. Default: the system's temporary directory.
+   */
+  readonly spillDirectory?: string | undefined;
+  /**
    * Credentials for a cluster with TLS, as `parseLogin` reads them from a file. Default: what `quorumfs login` has
    * stored for the endpoints, or the file that the environment variable `QUORUMFS_LOGIN` names. `false` means none.
    */
@@ -3531,6 +3572,8 @@ export {
   type CodingInfo,
   type CompleteUploadOptions,
   type ConditionOptions,
+  type Conflict,
+  type Conflicts,
   type ConnectOptions,
   type CopyOptions,
   type CopyState,

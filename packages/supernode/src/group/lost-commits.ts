@@ -14,12 +14,12 @@ export async function distrustIfCommitsLost(
 ): Promise<void> {
   if (!hasLostCommits(disk)) return;
   const { id, group } = voter.state;
+  const identity = ControlStore.identityOn(disk);
   if (group ? group.members.length > 1 : id !== 0) {
     log.error("supernode.rolled-back", { reason: "this store has lost commits; joining again as a new member" });
     await voter.begin(voterState({ id: newMemberId(random), group }));
-  } else if (ControlStore.identityOn(disk)) {
-    const store = await ControlStore.open({ disk, random, replicas: undefined });
-    await store.markOutdated();
+  } else if (identity) {
+    await ControlStore.peek(disk, identity).markOutdated();
   }
   await disk.commit([lostCommitsWrite(disk, false)]);
 }

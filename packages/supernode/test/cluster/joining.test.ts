@@ -135,6 +135,24 @@ describe("join", () => {
       "rolled_back",
       "has already run start number 5",
     ],
+    [
+      "a store whose commits have caught up in later runs",
+      request({
+        nodeId: 1,
+        storeId: store(1),
+        incarnation: 9,
+        commits: 500,
+        history: { starts: [{ incarnation: 6, runId: store(6), commits: 99 }] },
+      }),
+      "rolled_back",
+      "has only 99",
+    ],
+    [
+      "a store that a peer has exposed",
+      request({ nodeId: 1, storeId: store(1), incarnation: 6, commits: 500, wentBack: true }),
+      "rolled_back",
+      "went back",
+    ],
   ])("permanently refuses %s", (_what, join, storeFault, message) => {
     const members = [member(1, { commits: 100 }), member(4, { role: "lost" })];
     const formers = [{ id: nodeId(2), storeId: store(2), leftAtMs: 1 }];

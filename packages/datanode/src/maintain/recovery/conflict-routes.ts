@@ -2,6 +2,7 @@ import {
   type CancelSignal,
   type ChunkPiece,
   chunksOf,
+  noop,
   QuorumError,
   type Route,
   serverStreamRoute,
@@ -34,8 +35,15 @@ export function conflictRoutes({ conflicts, store, large, fileAudit }: ConflictR
     return [...conflicts.list({ bucket: bucketId, path })].filter((conflict) => conflict.id === id);
   }
 
-  async function* contentOf(owner: FileOwner, { content, isManifest, size }: KeptVersion, signal: CancelSignal) {
-    if (!isManifest) return yield content;
+  async function* contentOf(
+    owner: FileOwner,
+    { content, isManifest, size }: KeptVersion,
+    signal: CancelSignal,
+  ): AsyncGenerator<Uint8Array> {
+    if (!isManifest) {
+      yield content;
+      return;
+    }
     const extents = await large.pages.extentsOf(owner, { manifest: decodeManifest(content), size }, signal);
     for (const chunk of chunksOf(extents, { offset: 0, length: size })) {
       const bytes = await readChunk(owner, chunk, signal);
@@ -48,6 +56,7 @@ export function conflictRoutes({ conflicts, store, large, fileAudit }: ConflictR
     const pieces: Buffer[] = [];
     const into = async () => ({
       write: async (bytes: Uint8Array) => void pieces.push(Buffer.from(bytes)),
+      releaseBufferSpace: noop,
       commit: async () => undefined,
       discard: async () => void pieces.splice(0),
     });

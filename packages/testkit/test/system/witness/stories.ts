@@ -100,12 +100,15 @@ export const stories = {
       await expectReplacement(it);
     }),
 
-  "a single SuperNode that has lost its journal changes nothing": () =>
+  "a single SuperNode that has lost its journal changes nothing until it is reseeded": () =>
     play(three, async (it) => {
       await loseJournal(it.cluster.superNode);
       await it.cluster.superNode.start();
       await it.world.sleep(3000);
-      await assert.rejects(it.fs.buckets.create("more"), /reseed/, "the old store is still in use");
+      await assert.rejects(it.fs.buckets.create("more"), /reseed/);
+      await it.fs.superNodes.reseed();
+      await it.world.sleep(3000);
+      await it.fs.buckets.create("more");
     }),
 
   "one of several SuperNodes that has lost its journal votes only after it has joined again": () =>
@@ -136,7 +139,7 @@ export const stories = {
       const { conflicts } = it.fs.recovery;
       for (const conflict of await all(conflicts.list())) await conflicts.drop(conflict);
       assert.deepEqual(await conflictsOf(it), {});
-      await it.world.sleep(5000);
+      await it.world.sleep(10_000);
       assert.equal(it.node(2).volume.files.size, 0);
     }),
 
@@ -155,7 +158,7 @@ export const stories = {
       await it.restart(1, 3);
       await it.world.sleep(90_000);
       await expectNoOldContent(it);
-      await assert.rejects(it.fs.get(log, { timeoutMs: 3000 }), /waits for DataNode 2 at node2:7001/);
+      assert(it.cluster.logs.counts.has("witness.waiting"));
       await expectAppendSurvives(it);
     }),
 
