@@ -1,8 +1,10 @@
 import { startStopwatch } from "./adapters/stopwatch.js";
 import { type Batch, runInProcesses } from "./adapters/seed-processes.js";
 import { Coverage } from "./simulation/coverage.js";
+import { drawAccidentPlan } from "./system/accidents/accident-plan.js";
+import { runAccidents } from "./system/accidents/run-accidents.js";
 import { drawSystemPlan } from "./system/plan/system-plan.js";
-import { runSystem } from "./system/run-system.js";
+import { type RunOptions, runSystem } from "./system/run-system.js";
 import { shrinkSystemPlan } from "./system/shrink-system-plan.js";
 
 /**
@@ -50,7 +52,7 @@ export async function systemCommand(options: SystemOptions, signal: AbortSignal)
   await runInProcesses({ seed, seeds, jobs, batchSeeds, signal, onBatch });
   for (const [situation, count] of coverage.entries()) console.log(`${String(count).padStart(12)}  ${situation}`);
   const [first] = failures;
-  if (first && shrink && !signal.aborted) await printSmallestPlan(first.seed);
+  if (first && shrink && !hasAccidents(first.seed) && !signal.aborted) await printSmallestPlan(first.seed);
   return failures.length === 0;
 }
 
@@ -59,7 +61,7 @@ export async function runBatch(from: number, count: number): Promise<Batch> {
   const coverage = new Coverage();
   const failures: { seed: number; violation: string }[] = [];
   for (let seed = from; seed < from + count; seed += 1) {
-    const result = await runSystem(drawSystemPlan(seed));
+    const result = await runOf(seed).run({});
     coverage.add(result.coverage);
     if (result.violation !== undefined) failures.push({ seed, violation: result.violation });
   }
@@ -68,15 +70,28 @@ export async function runBatch(from: number, count: number): Promise<Batch> {
 
 /** Runs one seed and prints its trace. */
 export async function traceSystem(seed: number): Promise<boolean> {
-  const plan = drawSystemPlan(seed);
+  const { plan, run } = runOf(seed);
   console.log(JSON.stringify(plan, undefined, 2));
-  const { trace, violation, checksum, events, virtualMs } = await runSystem(plan, { traced: true });
+  const { trace, violation, checksum, events, virtualMs } = await run({ traced: true });
   for (const line of trace) console.log(line);
   console.log(
     `seed ${seed}: ${events} events in ${(virtualMs / 1000).toFixed(1)} virtual seconds, checksum ${checksum}`,
   );
   console.log(violation ?? "no violation");
   return violation === undefined;
+}
+
+/** Every eighth seed. Those plans are short enough not to need shrinking. */
+function hasAccidents(seed: number): boolean {
+  return seed % 8 === 3;
+}
+
+function runOf(seed: number) {
+  const plan = hasAccidents(seed) ? drawAccidentPlan(seed) : drawSystemPlan(seed);
+  return {
+    plan,
+    run: (options: RunOptions) => ("accidents" in plan ? runAccidents(plan, options) : runSystem(plan, options)),
+  };
 }
 
 async function printSmallestPlan(seed: number): Promise<void> {

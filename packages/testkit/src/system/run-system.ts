@@ -52,9 +52,18 @@ export interface RunOptions {
 }
 
 /** Runs a plan to its end and checks the result. */
-export async function runSystem(plan: SystemPlan, options: RunOptions = {}): Promise<SystemResult> {
-  const world = new World({ seed: plan.seed, readable: options.traced ?? false });
-  const run = new SystemRun(plan, world);
+export function runSystem(plan: SystemPlan, options: RunOptions = {}): Promise<SystemResult> {
+  return playToEnd(plan.seed, (world) => new SystemRun(plan, world), options);
+}
+
+/** Plays a run in a world of its own, and turns whatever it throws into a violation. */
+export async function playToEnd(
+  seed: number,
+  runIn: (world: World) => Pick<SystemRun, "cluster" | "coverage" | "play" | "check">,
+  options: RunOptions,
+): Promise<SystemResult> {
+  const world = new World({ seed, readable: options.traced ?? false });
+  const run = runIn(world);
   options.prepare?.(run.cluster);
   let violation: string | undefined;
   try {
@@ -68,6 +77,7 @@ export async function runSystem(plan: SystemPlan, options: RunOptions = {}): Pro
     violation = violation === undefined ? historyViolation : `${historyViolation}\nthen: ${violation}`;
   const { coverage } = run;
   coverage.count("runs");
+  for (const [event, count] of run.cluster.logs.counts) coverage.count(`log: ${event}`, count);
   coverage.count("events", world.events);
   coverage.count("virtual seconds", Math.round(world.nowMs / 1000));
   const { checksum, lines } = world.trace;
@@ -194,7 +204,6 @@ class SystemRun {
     this.coverage.count("operations", this.#history.operations.length);
     this.coverage.count("votes seen", this.#ballots.votes);
     this.coverage.count("layouts published", this.#layouts.published);
-    for (const [event, count] of this.#cluster.logs.counts) this.coverage.count(`log: ${event}`, count);
     if (verdict.ok) return this.#versioned?.check(this.coverage);
     return `${verdict.file} is not linearizable:\n${formatTimeline(verdict.minimal)}`;
   }

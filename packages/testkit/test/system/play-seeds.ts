@@ -7,10 +7,11 @@ import { runSystem } from "../../src/system/run-system.js";
 export function playSeeds(
   { from, count }: { readonly from: number; readonly count: number },
   planOf = drawSystemPlan,
+  run = runSystem,
 ): void {
   const seeds = Array.from({ length: count }, (_, index) => from + index);
   const seedsOfSuite = isSoak ? seeds.slice(count / 25) : seeds.slice(0, count / 25);
   test.each(seedsOfSuite)("seed %i causes no violation", async (seed) => {
-    expect((await runSystem(planOf(seed))).violation).toBeUndefined();
+    expect((await run(planOf(seed))).violation).toBeUndefined();
   });
 }

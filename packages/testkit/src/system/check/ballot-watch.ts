@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { blockOf, type Value } from "@quorumfs/core";
+import { type Ballot, blockOf, type Value } from "@quorumfs/core";
 import { requestFromWire } from "@quorumfs/datanode";
 import { type ExchangeRequest, ReplicaServiceService } from "@quorumfs/proto";
 
@@ -16,21 +16,30 @@ export class BallotWatch {
   }
 
   /** @throws Error if a ballot carries two values */
-  observe(path: string, message: unknown): void {
-    if (path !== ReplicaServiceService.exchange.path || !isExchange(message)) return;
-    for (const wireRequest of message.requests) {
-      const hasValue = wireRequest.vote?.$case === "accept" || wireRequest.vote?.$case === "create";
-      const request = hasValue ? requestFromWire(wireRequest).request : undefined;
-      if (request?.kind !== "accept") continue;
-      const { ballot, value } = request;
+  observe(route: string, message: unknown): void {
+    for (const { bucket, path, ballot, value } of acceptsIn(route, message)) {
       this.#votes += 1;
-      const key = `${wireRequest.bucket}/${wireRequest.path} ${ballot.counter}.${ballot.node}.${ballot.incarnation}`;
+      const key = `${bucket}/${path} ${ballot.counter}.${ballot.node}.${ballot.incarnation}`;
       const newFingerprint = fingerprint(value);
       const earlierFingerprint = this.#fingerprintByBallot.get(key);
       if (earlierFingerprint === undefined) this.#fingerprintByBallot.set(key, newFingerprint);
       else if (earlierFingerprint !== newFingerprint)
         throw new Error(`two values at ballot ${key}: ${earlierFingerprint} and ${newFingerprint}`);
     }
+  }
+}
+
+/** The values that a message on the network proposes. */
+export function* acceptsIn(
+  route: string,
+  message: unknown,
+): Generator<{ readonly bucket: number; readonly path: string; readonly ballot: Ballot; readonly value: Value }> {
+  if (route !== ReplicaServiceService.exchange.path || !isExchange(message)) return;
+  for (const wireRequest of message.requests) {
+    const { bucket, path, vote } = wireRequest;
+    const request =
+      vote?.$case === "accept" || vote?.$case === "create" ? requestFromWire(wireRequest).request : undefined;
+    if (request?.kind === "accept") yield { bucket, path, ballot: request.ballot, value: request.value };
   }
 }
 

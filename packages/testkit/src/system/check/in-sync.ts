@@ -13,11 +13,13 @@ export async function untilInSync(options: {
   readonly withinMs: number;
   /** The latest node id of each machine, so that a restarting node is not taken for lost. */
   readonly idsInUse: () => readonly number[];
+  /** Runs before each look, and returns what else is still wrong. */
+  readonly mend?: () => Promise<string | undefined>;
 }): Promise<void> {
   const { world, admin, withinMs, idsInUse } = options;
   const endMs = world.nowMs + withinMs;
   for (;;) {
-    const problem = await findClusterProblem(admin);
+    const problem = (await options.mend?.()) ?? (await findClusterProblem(admin));
     if (problem === undefined) return;
     await removeLostNodes(admin, idsInUse());
     if (world.nowMs > endMs) throw new Error(`${withinMs} ms after all faults were healed: ${problem}`);

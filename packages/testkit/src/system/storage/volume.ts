@@ -43,6 +43,8 @@ export class Volume {
   readonly flips: { readonly table: string; readonly key: string }[] = [];
   /** Called when the program, not a fault, has taken a file out of `files`. */
   onDestroyed: ((file: DestroyedFile) => void) | undefined;
+  /** Called when the removal of a row has become durable. */
+  onRowRemoved: ((table: string, key: string) => void) | undefined;
 
   constructor(random: Prng) {
     this.random = random;
@@ -53,7 +55,10 @@ export class Volume {
   }
 
   apply(writes: readonly RowWrite[]): void {
-    for (const { table, key, value } of writes) this.rows(table).set(key, value);
+    for (const { table, key, value } of writes) {
+      this.rows(table).set(key, value);
+      if (value === undefined) this.onRowRemoved?.(table, key);
+    }
   }
 
   rows(table: string): Rows {
