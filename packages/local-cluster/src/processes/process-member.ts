@@ -63,9 +63,9 @@ export class ProcessMember {
   }
 
   /** Resolves when the process is ready, or rejects with the reason it failed to start. */
-  async start(): Promise<void> {
+  async start(environment = this.#options.environment ?? {}): Promise<void> {
     if (this.running) return;
-    const { script, args, environment = {}, onUnexpectedExit } = this.#options;
+    const { script, args, onUnexpectedExit } = this.#options;
     this.#stopping = false;
     this.#paused = false;
     const child = startChild(script, args, { environment });

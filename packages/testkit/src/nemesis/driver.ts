@@ -119,9 +119,10 @@ export class Driver {
       // Once time is up, only the kinds that have not run yet are still injected.
       const shouldRun = !this.#isPaused && (!this.#isTimeUp || !this.#kindsInjected.has(kind.name));
       // With `--leader-kills`, no fault waits to run alone, so that leaders are also killed during joins and drains.
-      if (shouldRun && tools.leaderKills === 0 && tools.random.chance(soloShare)) await this.#acquireSolo(loop);
-      const plannedFault =
-        shouldRun && (this.#soloLoop === undefined || this.#soloLoop === loop) ? this.#plan(kind) : undefined;
+      const isSolo = shouldRun && (kind.isExclusive ?? (tools.leaderKills === 0 && tools.random.chance(soloShare)));
+      if (isSolo) await this.#acquireSolo(loop);
+      const hasTurn = this.#soloLoop === loop || (this.#soloLoop === undefined && !kind.isExclusive);
+      const plannedFault = shouldRun && hasTurn ? this.#plan(kind) : undefined;
       if (!plannedFault) {
         if (!this.#kindsInjected.has(kind.name)) shuffle.postpone(kind);
         this.#releaseSolo(loop);
@@ -254,7 +255,7 @@ function toleratedFailuresOf(replicas: number): number {
 }
 
 function isDestructive(name: Fault["name"]): boolean {
-  return name === "bit-flip" || name === "lose-disk" || name === "swap-disk";
+  return name === "bit-flip" || name === "lose-disk" || name === "swap-disk" || name === "lose-directory";
 }
 
 /** Yields fault kinds in random order: each once in the first round, then as often as its weight says. */

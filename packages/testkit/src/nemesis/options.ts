@@ -1,5 +1,8 @@
 import { invalidArgument } from "@quorumfs/core";
 
+/** A run with one of these faults also keeps an archive, with locks and lifecycle rules. */
+export const accidentNames = ["restore", "lose-directory", "clock"] as const;
+
 export const faultNames = [
   "kill",
   "pause",
@@ -16,6 +19,7 @@ export const faultNames = [
   "scheme",
   "supernode",
   "gateway",
+  ...accidentNames,
 ] as const;
 export type FaultName = (typeof faultNames)[number];
 
@@ -54,7 +58,7 @@ export const settings = {
   minutes: { type: "number", default: 10, describe: "How long to inject faults; each kind occurs at least once" },
   faults: {
     type: "string",
-    defaultDescription: "all but swap-disk; gateway only with --gateways",
+    defaultDescription: "all but swap-disk, restore, lose-directory and clock; gateway only with --gateways",
     describe: `Kinds of faults, separated by commas: ${faultNames.join(", ")}`,
   },
   seed: {
@@ -136,12 +140,17 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
     throw invalidArgument("--timeout-minutes must be above 0 and at most 10080, a week");
   }
   const gateways = requireInteger("--gateways", values.gateways, { min: 0, max: 8 });
-  // swap-disk is not a default, because it takes minutes, during which no other fault may change data or membership.
-  const defaultFaults = faultNames.filter((name) => name !== "swap-disk" && (name !== "gateway" || gateways > 0));
+  // These take long, and meanwhile no other fault may change data or membership.
+  const onRequest: readonly FaultName[] = ["swap-disk", ...accidentNames];
+  const defaultFaults = faultNames.filter((name) => !onRequest.includes(name) && (name !== "gateway" || gateways > 0));
   const faults = values.faults === undefined ? defaultFaults : parseFaults(values.faults);
   if (gateways === 0 && faults.includes("gateway")) throw invalidArgument("the fault gateway needs --gateways");
   const leaderKills = requireInteger("--leader-kills", values["leader-kills"], { min: 0, max: 10_000 });
   if (![1, 3, 5].includes(values.supernodes)) throw invalidArgument("--supernodes must be 1, 3 or 5");
+  if (values.minutes > 45 && accidentNames.some((name) => faults.includes(name))) {
+    throw invalidArgument(`with ${accidentNames.join(", ")}, --minutes is at most 45: the files expire after an hour`);
+  }
+  if (leaderKills > 0 && faults.includes("restore")) throw invalidArgument("--leader-kills excludes the fault restore");
   if (leaderKills > 0 && (values.supernodes === 1 || !faults.includes("supernode"))) {
     throw invalidArgument("--leader-kills needs --supernodes 3 or 5, and the fault supernode");
   }

@@ -3,6 +3,9 @@ import type { QuorumFs } from "@quorumfs/client";
 import { type Clock, pause, QuorumError, type Random } from "@quorumfs/core";
 import { partyName } from "@quorumfs/local-cluster";
 import { checkLinearizable, formatTimeline, type Operation, type Plot } from "@quorumfs/workload-generator";
+import { Archive } from "../archive.js";
+import { Prng } from "../simulation/prng.js";
+import { fakeTimeEnvironment } from "./adapters/fake-time.js";
 import type { Machine } from "./adapters/machine.js";
 import { compareReplicas, type Copies, untilNoOrphanedChunks, readAll } from "./audit/final-state.js";
 import { findViolations, type Violation } from "./audit/violations.js";
@@ -17,7 +20,7 @@ import { ClientPool } from "./load/client-pool.js";
 import type { FileSet, Target } from "./load/messages.js";
 import { Samples } from "./load/samples.js";
 import { versionedBucket, VersionLoad, type VersionsReport } from "./load/version-load.js";
-import type { FaultName, NemesisConfig } from "./options.js";
+import { accidentNames, type FaultName, type NemesisConfig } from "./options.js";
 import { Progress } from "./progress.js";
 import { type NemesisReport, rowsOf, type Verification } from "./report/report.js";
 import { setupOf } from "./report/table.js";
@@ -131,6 +134,7 @@ async function supportedFaults({ config, machine }: RunOptions) {
   // Only disk-full needs small volumes. Undefined means that they are both needed and available.
   const whyNoVolumes = config.faults.includes("disk-full") ? await machine.whyNoVolumes() : "not wanted";
   if (whyNoVolumes !== undefined) skipFaults(["disk-full"], `no small volume can be mounted here (${whyNoVolumes})`);
+  if (!(await fakeTimeEnvironment("+0"))) skipFaults(["clock"], "faketime is not installed");
   const kinds = config.faults.filter((name) => !skipped.some((other) => other.name === name));
   return { kinds, skipped, volumes: whyNoVolumes === undefined };
 }
@@ -159,6 +163,7 @@ class Run {
   #clientPool: ClientPool | undefined;
   #control: ControlLoad | undefined;
   #versionLoad: VersionLoad | undefined;
+  #archive: Archive | undefined;
   #versions: VersionsReport | undefined;
   #driver: Driver | undefined;
   #copies: Copies | undefined;
@@ -214,6 +219,11 @@ class Run {
     await admin.buckets.create(narrowBucket, { readQuorum: 1, writeQuorum: config.replicas });
     await admin.buckets.create(copiesBucket);
     await admin.buckets.create(versionedBucket, { versioning: "enabled" });
+    if (accidentNames.some((name) => config.faults.includes(name))) {
+      this.#archive = new Archive(new Prng(config.seed));
+      await this.#archive.create(admin);
+      await this.#archive.work(admin);
+    }
     const clientPool = new ClientPool({
       ...{ targets: targetsOf(bed, config), operationsPerSecond: config.operationsPerSecond, files: loadFiles },
       ...{ timeoutMs: operationTimeoutMs, random: this.#random, clock: this.#clock },
@@ -235,7 +245,9 @@ class Run {
     this.#versionLoad = new VersionLoad({ client: admin, operationsPerSecond, seed, clock: this.#clock });
     const { endpoints, login } = bed;
     const changeEveryMs = config.leaderKills > 0 ? busyControlMs : calmControlMs;
-    if (superNodes > 1) this.#control = new ControlLoad({ admin, endpoints, login, changeEveryMs, clock: this.#clock });
+    // The control load checks that the SuperNodes never go back, which is just what `restore` makes them do.
+    if (superNodes > 1 && !config.faults.includes("restore"))
+      this.#control = new ControlLoad({ admin, endpoints, login, changeEveryMs, clock: this.#clock });
     const apis = gateways > 0 ? (["sdk", "s3"] as const) : (["sdk"] as const);
     const isServed = (api: Target["api"]) => Object.keys(this.#samples.answered(api)).length > 0;
     await health.until("clients are served", async () => apis.every(isServed));
@@ -268,6 +280,7 @@ class Run {
         },
         ...{ initialNodes: config.nodes, replicas: config.replicas },
         control: this.#control,
+        archive: this.#archive,
         leaderKills: config.leaderKills,
       },
       untilServing: () => health.untilServing(),
@@ -309,6 +322,7 @@ class Run {
     );
     clientPool.history.add(reads);
     for (const { file, why } of unreadable) this.#addViolation("lost", why, file);
+    await this.#recordFailureAs("lost", async () => this.#archive?.audit(admin));
     await this.#recordFailureAs("not-recovered", () => health.scrubAndRepair());
     await this.#recordFailureAs("not-recovered", async () => {
       this.#copies = await compareReplicas({ client: admin, health });

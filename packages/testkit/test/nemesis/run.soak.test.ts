@@ -25,6 +25,14 @@ test.each([
   900_000,
 );
 
+test(`restored snapshots, missing directories and wrong clocks break no guarantee (seed ${seed})`, async () => {
+  const size = ["--minutes", "2", "--ops-rate", "20", "--timeout-minutes", "14"];
+  const result = await run([...size, "--faults", "restore,lose-directory,clock,kill", "--seed", seed, "--json"]);
+  const report = reportIn(result);
+  expect(report).toMatchObject({ violations: [], complete: true });
+  expect(faultsIn(report)).toEqual(expect.arrayContaining(report.config.faults));
+}, 900_000);
+
 test("Ctrl-C ends a run cleanly, with a partial report and no leftover files", async () => {
   const before = workspaces();
   const args = ["--minutes", "5", "--faults", "pause", "--nodes", "3", "--ops-rate", "20", "--json"];

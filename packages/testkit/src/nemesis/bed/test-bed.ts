@@ -251,11 +251,11 @@ export class TestBed {
     return this.startMember(this.node(party).member);
   }
 
-  async startMember(member: ProcessMember): Promise<void> {
+  async startMember(member: ProcessMember, environment?: Readonly<Record<string, string>>): Promise<void> {
     if (member.running) return;
     const { watchdog, progress } = this.#options;
     const name = partyName(member.party);
-    const started = member.start();
+    const started = member.start(environment);
     const { pid } = member;
     if (pid !== undefined) watchdog.add("process", pid);
     try {
@@ -284,19 +284,19 @@ export class TestBed {
     await this.#endProcess(member, () => member.stop());
   }
 
-  /** Erases the disk of a stopped DataNode, including its certificate and its data keys. */
-  wipe(party: number): Promise<void> {
+  /** Erases the disk of a stopped node, including its certificate and its data keys. */
+  wipe(party: Party): Promise<void> {
     return emptyDirectory(this.node(party).member.directory);
   }
 
-  /** Copies the disk of a stopped DataNode. @returns the path of the copy */
-  async copyOut(party: number): Promise<string> {
+  /** Copies the disk of a stopped node. @returns the path of the copy */
+  async copyOut(party: Party): Promise<string> {
     const copy = join(this.#options.dataDir, `copy-of-${party}`);
     await copyContents(this.node(party).member.directory, copy);
     return copy;
   }
 
-  async copyIn(party: number, copy: string): Promise<void> {
+  async copyIn(party: Party, copy: string): Promise<void> {
     await this.wipe(party);
     await copyContents(copy, this.node(party).member.directory);
     await removeDirectory(copy);
@@ -351,6 +351,8 @@ export class TestBed {
       hasVolume: false,
       args: [
         ...["--replicas", String(replicas), "--initial-nodes", String(nodes), "--console-port", "off"],
+        // A lifecycle pass runs every five seconds, and the archive's rules of 30 days are due after an hour.
+        ...["--lifecycle-day", "120s"],
         ...(tls ? ["--tls", "required"] : []),
         ...(party === "supernode" ? [] : ["--join", this.access.tls?.superNodeJoin ?? this.node("supernode").address]),
       ],

@@ -1,6 +1,7 @@
 import type { QuorumFs } from "@quorumfs/client";
 import type { Clock } from "@quorumfs/core";
 import type { Party } from "@quorumfs/local-cluster";
+import type { Archive } from "../../archive.js";
 import type { Disks } from "../adapters/flip-bits.js";
 import type { ClusterHealth } from "../bed/health.js";
 import type { TestBed } from "../bed/test-bed.js";
@@ -37,7 +38,7 @@ export interface Fault {
 export interface FaultTools {
   readonly bed: TestBed;
   readonly clientPool: ClientPool;
-  /** The load on the SuperNodes, which also times their takeovers. Undefined if there is only one SuperNode. */
+  /** The load on the SuperNodes, which also times their takeovers. Undefined with one SuperNode, or `restore`. */
   readonly control: ControlLoad | undefined;
   /** The run continues until this many leaders have been killed. 0 if it lasts for a fixed time instead. */
   readonly leaderKills: number;
@@ -47,6 +48,8 @@ export interface FaultTools {
   readonly admin: QuorumFs;
   /** The bucket that has the large files. */
   readonly bucket: string;
+  /** Undefined in a run without accidents. */
+  readonly archive: Archive | undefined;
   readonly health: ClusterHealth;
   readonly disks: Disks;
   readonly random: RandomChoices;
@@ -74,6 +77,8 @@ export interface FaultKind {
   readonly category: "transient" | "lasting";
   /** How often this kind is picked, relative to the others in its category. */
   readonly weight: number;
+  /** Set if it restarts processes that other faults pick too, so that it has to run alone. */
+  readonly isExclusive?: true;
   /** Returns undefined if the fault is not possible right now. */
   plan(tools: FaultTools, targets: FaultTargets): Fault | undefined;
 }

@@ -1,4 +1,5 @@
 import type { FaultName } from "../options.js";
+import { loseDirectory, restore, wrongClock } from "./accidents.js";
 import { bitFlip, diskFull, loseDisk, swapDisk } from "./disks.js";
 import type { FaultKind } from "./fault.js";
 import { gateway } from "./gateway.js";
@@ -10,6 +11,7 @@ import { scheme } from "./scheme.js";
 const allFaultKinds: readonly FaultKind[] = [
   ...[kill, pause, partition, oneWay, slow, diskFull],
   ...[bitFlip, loseDisk, swapDisk, join, drain, resize, scheme, superNode, gateway],
+  ...[restore, loseDirectory, wrongClock],
 ];
 
 export function kindsOf(names: readonly FaultName[]): readonly FaultKind[] {
