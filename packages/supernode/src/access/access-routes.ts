@@ -6,6 +6,7 @@ import {
   mayInCluster,
   notAllowed,
   pause,
+  QuorumError,
   requireAccess,
   type Route,
   serverStreamRoute,
@@ -21,6 +22,7 @@ import { dayKeyOf, dayOf } from "@quorumfs/security";
 import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireConfirmed, requireFollowable } from "../cluster/confirmation.js";
+import { outdatedMessage } from "../cluster/identity.js";
 import { Watchers } from "../watchers.js";
 import type { AccessKeys, StoredKey } from "./access-keys.js";
 import type { GatewayKeys } from "./gateway-keys.js";
@@ -108,6 +110,8 @@ export function accessRoutes({ keys, gateways, state, clock, stopping }: AccessR
       if (principal?.kind !== "datanode" && !mayInCluster(principal, "operate")) {
         throw notAllowed(principal, "to revoke access keys");
       }
+      // Not a refusal, so that the caller turns to the DataNodes.
+      if (state.isOutdated) throw new QuorumError({ code: "unavailable", message: outdatedMessage });
       const atMs = request.revokedAtMs === 0 ? clock.wallMs() : request.revokedAtMs;
       const isInForce =
         principal?.kind === "datanode" || (principal?.kind === "trusted" && call.identity.has("quorumfs-node"));

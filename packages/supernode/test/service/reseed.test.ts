@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
-import { LayoutChangeState } from "@quorumfs/proto";
+import { AccessServiceService, LayoutChangeState } from "@quorumfs/proto";
 import { ClusterState } from "../../src/cluster/cluster-state.js";
 import { ControlStore } from "../../src/cluster/control-store.js";
 import { seedFrom } from "../../src/reseed/seed.js";
@@ -131,6 +131,9 @@ describe("an old copy of the SuperNode's store", () => {
     await expect(fixture.node(2).join({ revision: 0 })).rejects.toMatchObject({ code: "unavailable" });
     await expect(fixture.createBucket("refused")).rejects.toMatchObject({ code: "precondition_failed" });
     expect(await fixture.condition()).toContain("supernode reseed");
+    // The client then revokes the key at the DataNodes.
+    const revocation = fixture.channel.unary(AccessServiceService.revokeAccessKey, { name: "ci", revokedAtMs: 0 }, {});
+    await expect(revocation).rejects.toMatchObject({ code: "unavailable" });
     // DataNodes also get views by watching, and install any with a higher revision.
     expect((await fixture.cluster()).revision).toBeLessThan(fixture.node(1).cluster?.revision ?? 0);
     await fixture.restart({ reseedFrom: addresses() });
