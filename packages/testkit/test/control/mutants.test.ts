@@ -45,7 +45,7 @@ const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, RegExp])
     "a takeover raises the revision",
     patch("cluster/control-store.ts", "changes: identity.changes + 1", "changes: identity.changes"),
     "fence",
-    /revision went back|twice/,
+    /revision went back|did not grow|twice/,
   ],
   [
     "a follower supports no candidate while it has a leader",

@@ -166,10 +166,11 @@ export class ControlBed {
       server.volume.failsNext = false;
     }
     await this.world.sleep(1000);
-    await this.until("all nodes are up", async () => {
-      const nodes = [...(await this.client.superNodes.list()), ...(await this.client.status()).nodes];
-      return nodes.every(({ state }) => state === "up");
+    const { outdated } = await this.until("all nodes are up", async () => {
+      const [superNodes, status] = [await this.client.superNodes.list(), await this.client.status()];
+      return (status.outdated ?? [...superNodes, ...status.nodes].every(({ state }) => state === "up")) && status;
     });
+    assert(!outdated, "the SuperNodes have lost a change that a DataNode knows");
   }
 
   /** Reads the newest events, none of which may ever change. @returns their messages */
