@@ -628,7 +628,7 @@ declare class ProcessMember {
   /** Set for a SuperNode that serves the console. */
   get consoleUrl(): string | undefined;
   /** Resolves when the process is ready, or rejects with the reason it failed to start. */
-  start(): Promise<void>;
+  start(environment?: Readonly<Record<string, string>>): Promise<void>;
   get paused(): boolean;
   /** Sends SIGSTOP. The process freezes, but its connections stay open and the kernel still accepts data for it. */
   pause(): void;

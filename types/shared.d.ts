@@ -756,6 +756,8 @@ interface LifecycleRule {
   readonly abortUploadsDays?: number;
   /** How an S3 client wrote the filter, so that it reads back the same: as a bare `Prefix`, or inside `And`. */
   readonly s3Form?: "prefix" | "and";
+  /** An S3 client chose `varies_by_storage_class`. That concerns only transitions, and is stored to be returned. */
+  readonly s3MinimumVaries?: boolean;
 }
 /**
  * The change feed shows only that a file was written or deleted, so every write is a `Put`, and every delete a
@@ -774,6 +776,7 @@ interface NotificationRule {
   /** The name of a registered target. */
   readonly target: string;
   readonly events: readonly NotificationEvent[];
+  /** Prefix and suffix match as they are written, and also URL-decoded. */
   readonly prefix?: string;
   readonly suffix?: string;
   /** The region in the ARN that an S3 client gave. It has no effect, and is only stored to be returned. */
@@ -1371,6 +1374,11 @@ interface SetAttributesOptions extends OperationOptions, ConditionOptions {
    * one. While the version is locked, only `s3:tags` and `s3:acl` can change.
    */
   readonly versionId?: string;
+  /**
+   * Changes the current version in place, as S3 does for tags: the file keeps its `modifiedAt`, and so its age for
+   * lifecycle rules, and no notification is sent. This holds once all DataNodes run 0.3.0 or later. Default: false.
+   */
+  readonly inPlace?: boolean;
 }
 /** Needs `versionId` or `asOf`. Conditions apply to the current version. */
 interface RestoreOptions extends Omit<MutationOptions, "trace">, VersionOptions {
@@ -2848,6 +2856,8 @@ interface ChunkHolder {
 /** A file was created or overwritten, or got other attributes. */
 interface PutChange extends FileInfo {
   readonly type: "put";
+  /** Only attributes were changed in place, as S3 tags are. The write of the content has a change of its own. */
+  readonly attributesOnly?: true;
   /** Once this change and all before it are handled, a watch can resume here. */
   readonly cursor: string;
 }

@@ -19,6 +19,9 @@ export interface SlowTask {
 /** The error of each transfer that has failed. */
 export type SlowOutcome = readonly string[];
 
+/** A gateway disconnects a client that pauses for a minute. */
+const pauseMsMax = 40_000;
+
 async function transfer(task: SlowTask): Promise<SlowOutcome> {
   const { endpoint, credentials, clients, rate, seconds } = task;
   const [upload, download] = [randomBytes(rate * seconds), randomBytes(task.downloadBytes)];
@@ -45,7 +48,8 @@ function paceOf({ rate, seconds }: SlowTask, pauses: boolean): Pace {
   return (bytes) => {
     movedBytes += bytes;
     const share = Math.min(1, movedBytes / (rate * seconds));
-    return startMs + (pauses ? Math.round(share) : share) * seconds * 1000 - performance.now();
+    const dueMs = startMs + (pauses ? Math.round(share) : share) * seconds * 1000;
+    return Math.min(pauseMsMax, dueMs - performance.now());
   };
 }
 
