@@ -280,6 +280,20 @@ tests:
         exp_samples:
           - value: 2
 
+  - name: DataInQuarantine fires unless the node takes everything back soon
+    interval: 1m
+    input_series:
+      - series: quorumfs_datanode_quarantined{node="1", what="chunk"}
+        values: 9x10 0x20
+      - series: quorumfs_datanode_quarantined{node="2", what="chunk"}
+        values: 9x10 1x20
+    promql_expr_test:
+      - expr: ALERTS{alertname="QuorumFSDataInQuarantine", alertstate="firing"}
+        eval_time: 20m
+        exp_samples:
+          - labels: ALERTS{alertname="QuorumFSDataInQuarantine", alertstate="firing", node="2", what="chunk", severity="warning"}
+            value: 1
+
   - name: a disk that fills up raises DiskFilling, and then NodeFull
     interval: 1m
     input_series:

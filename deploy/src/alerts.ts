@@ -228,6 +228,17 @@ export const alerts: readonly Alert[] = [
     todo: "Start all nodes. `quorumfs state --node ID` and `quorumfs explain BUCKET/PATH` show what each replica has. If no replica has a good copy, restore the file from a backup.",
   },
   {
+    name: "DataInQuarantine",
+    severity: "warning",
+    expr: "quorumfs_datanode_quarantined > 0",
+    forAtLeast: "15m",
+    summary: "DataNode {{ $labels.node }} has set {{ $value }} {{ $labels.what }}s aside",
+    description: "Its records do not account for them.",
+    meaning:
+      "A directory of the node was removed, restored or mixed up. The node has taken back what files need, and keeps the rest in case that was a mistake.",
+    todo: "Find out what happened to the disk. If no file is missing, run `quorumfs quarantine empty`; see [the quarantine](QUARANTINE.md).",
+  },
+  {
     name: "ScrubOverdue",
     severity: "warning",
     expr:

@@ -200,6 +200,8 @@ export const datanode: Dashboard = {
       panels: [
         gauge("Damage found since the store was created", "damage_found_total", "short", ["what"]),
         gauge("Damage repaired", "damage_repaired_total", "short", ["what"]),
+        gauge("In quarantine", "quarantined", "short", ["what"]),
+        gauge("Size of the quarantine", "quarantined_bytes", "bytes"),
         gauge("Waiting for repair", "repairs_waiting", "short", ["what"]),
         {
           title: "Scrub",

@@ -90,6 +90,8 @@ import { type Lifecycle, lifecycleOf } from "./lifecycle/lifecycle.js";
 import { type NotificationTargets, notificationTargetsOf } from "./admin/notification-targets.js";
 import { ClusterRecovery } from "./admin/recovery.js";
 import type { Recovery } from "./model/recovery.js";
+import type { Quarantine } from "./model/quarantine.js";
+import { quarantineOf } from "./admin/quarantine.js";
 import { scrubOf } from "./admin/scrub.js";
 import { stateQuery } from "./admin/state-query.js";
 import { type SuperNodes, superNodesOf } from "./admin/super-nodes.js";
@@ -130,6 +132,7 @@ export class Client implements QuorumFs {
   readonly security: Security;
   readonly audit: Audit;
   readonly scrub: Scrub;
+  readonly quarantine: Quarantine;
   readonly layout: Layout;
   readonly recovery: Recovery;
   readonly time: Time;
@@ -206,6 +209,7 @@ export class Client implements QuorumFs {
       view();
       return nodes();
     });
+    this.quarantine = quarantineOf(nodes);
     this.recovery = new ClusterRecovery({ control: this.#control, nodes });
     this.checkup = checkupOf({ control: this.#control, clock, nodes });
     this.time = timeOf({ fs: this, nodes, clock });

@@ -65,6 +65,7 @@ export type { NotificationTargets } from "./admin/notification-targets.js";
 export type { ClusterStatus } from "./model/cluster.js";
 export type { Conflict, Conflicts } from "./model/conflicts.js";
 export type { FileLoss, Recovery, RecoveryPlan, RecoveryRisk } from "./model/recovery.js";
+export type { EmptiedQuarantine, Quarantine, QuarantineInfo } from "./model/quarantine.js";
 export type { DamageInfo, NodeScrub, ScrubInfo } from "./model/scrub.js";
 export type { FileState, StateQuery, StateSummary } from "./model/file-state.js";
 export type { NodeInfo, NodeLoadInfo, SyncInfo } from "./model/node.js";

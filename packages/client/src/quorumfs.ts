@@ -22,6 +22,7 @@ import type { BucketStoreChange, StorePlan } from "./model/bucket-store.js";
 import type { ClusterStatus } from "./model/cluster.js";
 import type { NodeInfo } from "./model/node.js";
 import type { Recovery } from "./model/recovery.js";
+import type { Quarantine } from "./model/quarantine.js";
 import type { NodeScrub } from "./model/scrub.js";
 import type { StateQuery } from "./model/file-state.js";
 import type { ClusterEvent, EventPage } from "./model/event.js";
@@ -103,6 +104,7 @@ export interface QuorumFs extends AsyncDisposable {
   readonly security: Security;
   readonly audit: Audit;
   readonly scrub: Scrub;
+  readonly quarantine: Quarantine;
   readonly layout: Layout;
   readonly recovery: Recovery;
   readonly superNodes: SuperNodes;

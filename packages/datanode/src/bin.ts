@@ -6,7 +6,14 @@ import { createLog, type ProcessLog } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
 import { keepHeapHeadroom, processFacts, processProbe, runBinary, type Running } from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
-import { type KeyRing, openContentFiles, openDiskProbe, openLmdbDisk, setStoreAside } from "@quorumfs/storage";
+import {
+  type KeyRing,
+  openContentFiles,
+  openDiskProbe,
+  openLmdbDisk,
+  setAsideStoresIn,
+  setStoreAside,
+} from "@quorumfs/storage";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { type CertificateKeeper, certificateFiles, certificateHosts, nodeCertificate } from "@quorumfs/security";
 import { type BinaryConfig, binaryConfigOf, configFor, flags } from "./config.js";
@@ -168,6 +175,7 @@ async function startRun(
       encrypts: keyRing !== undefined,
       disk,
       content,
+      setAsideStores: setAsideStoresIn(config.dataDirectory),
       auditFiles: openAuditFiles({ directory: join(config.dataDirectory, "audit"), keys: keyRing?.keys, log }),
       clock: systemClock(),
       random: systemRandom(),

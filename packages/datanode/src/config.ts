@@ -63,6 +63,8 @@ export interface DataNodeConfig {
   readonly uploadLeaseMs: number;
   /** How long a chunk that is no longer referenced stays readable after its last read. */
   readonly retireAfterMs: number;
+  /** How long the cluster must have been in sync before a quarantined chunk that no file needs is deleted. */
+  readonly quarantineMs: number;
   /** Fraction of the volume. With less free space than this, new content goes to other nodes. */
   readonly fullBelow: number;
   /** Rate, in files per second, at which the background scans check whether stored chunks are still needed. */
@@ -84,6 +86,8 @@ const dayMs = 86_400_000;
 const uploadLeaseMsDefault = dayMs;
 /** Even a slow download pauses only seconds between two chunks that it reads from this node. */
 const retireAfterMsDefault = 600_000;
+/** Long enough for an operator to notice an alert and to undo a mistake. */
+const quarantineMsDefault = 7 * dayMs;
 /** Leaves room for records, repairs, and writes that arrive before others learn that this node is full. */
 const fullBelowDefault = 0.05;
 
@@ -124,6 +128,7 @@ export function dataNodeConfig(settings: Partial<DataNodeConfig> & { readonly su
     scrubPeriodMs: scrubPeriodMsDefault,
     uploadLeaseMs: uploadLeaseMsDefault,
     retireAfterMs: retireAfterMsDefault,
+    quarantineMs: quarantineMsDefault,
     fullBelow: fullBelowDefault,
     ownersPerSecond: ownersPerSecondDefault,
     catchUpRecordsPerSecond: catchUpRecordsPerSecondDefault,
@@ -148,6 +153,7 @@ export function dataNodeConfig(settings: Partial<DataNodeConfig> & { readonly su
   }
   requireInteger("upload lease in ms", config.uploadLeaseMs, { min: 1000, max: 366 * dayMs });
   requireInteger("time until retired chunks are deleted, in ms,", config.retireAfterMs, { min: 0, max: 366 * dayMs });
+  requireInteger("quarantine period in ms", config.quarantineMs, { min: 1000, max: 3660 * dayMs });
   if (!(config.fullBelow >= 0 && config.fullBelow < 1)) {
     throw invalidArgument(
       `the share of the volume to keep free must be at least 0 and below 1, got ${config.fullBelow}`,
@@ -299,6 +305,12 @@ export const flags = {
     default: "10m",
     describe: "How long readers that have already started can still read overwritten or deleted content",
   },
+  "quarantine-period": {
+    type: "string",
+    default: "7d",
+    describe:
+      "How long quarantined chunks that no file needs are kept; only time in which the cluster is in sync counts",
+  },
   "full-below": {
     type: "string",
     default: "5%",
@@ -372,6 +384,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       capacityBytes: values.capacity === "" ? 0 : parseBytes(values.capacity),
       uploadLeaseMs: parseDuration(values["upload-lease"]),
       retireAfterMs: parseDuration(values["retire-after"]),
+      quarantineMs: parseDuration(values["quarantine-period"]),
       fullBelow: parsePercentage(values["full-below"]),
       auditKeepMs: parseDuration(values["audit-keep"]),
       auditBytesMax: parseBytes(values["audit-size"]),

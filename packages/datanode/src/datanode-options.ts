@@ -10,6 +10,7 @@ import type {
   Tracer,
 } from "@quorumfs/core";
 import type { Metrics } from "@quorumfs/service/metrics";
+import type { SetAsideStores } from "@quorumfs/storage";
 import type { DataNodeConfig } from "./config.js";
 import type { AuditFiles } from "./observe/audit/audit-files.js";
 import type { Checkup } from "./maintain/checkup-routes.js";
@@ -31,6 +32,8 @@ export interface DataNodeOptions {
   readonly disk: Disk;
   /** Chunk files, on any volume. The caller closes them, like `disk`. */
   readonly content: ContentFiles;
+  /** The stores that earlier runs have set aside. Without it, they do not count as part of the quarantine. */
+  readonly setAsideStores?: SetAsideStores;
   /** Audit log files. Without them the node refuses operations that a bucket requires to be audited. */
   readonly auditFiles?: AuditFiles;
   readonly clock: Clock;

@@ -71,6 +71,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const { events, activity, lanes } = observe;
   const { disk, onDiskFailure } = stopOnDiskFailure({ disk: options.disk, events, onFatal });
 
+  const commitsAtStart = disk.commits;
   const local = await openLocalState({
     disk,
     version,
@@ -104,6 +105,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     disk,
     onDiskFailure,
     files: options.content,
+    opened: { storeId: local.identity.storeId, commits: commitsAtStart },
     storeMeter: options.storeMeter,
     belongsHere: (upload, index) => holdsChunk(context, upload, index),
     hasStore: (bucket) => local.store.view.buckets.get(bucket)?.store !== undefined,
@@ -150,6 +152,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     sync,
     damage: () => maintain.integrity.damage,
     coding: () => maintain.coding.status(),
+    quarantine: () => maintain.quarantine.usage,
     onReview: (chunks) => maintain.coding.requestReview(chunks),
     probe: options.probe,
     countsOperations: options.countsOperations ?? true,
@@ -161,6 +164,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     serve,
     conflicts,
     digests,
+    setAsideStores: options.setAsideStores,
     rates: { recordsPerSecond: config.catchUpRecordsPerSecond, bytesPerSecond: config.catchUpBytesPerSecond },
   });
 
@@ -237,7 +241,10 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       events,
       metricsAddress: options.metricsAddress ?? "",
       synced: () => maintain.rebalance.synced(),
-      onLoads: (loads) => vote.links.full.noteLoads(loads),
+      onLoads: (loads) => {
+        vote.links.full.noteLoads(loads);
+        maintain.quarantine.noteLoads(loads);
+      },
       onRefused: onFatal,
       onLeft: () => {
         log.info("datanode.left", { node: local.self.id });

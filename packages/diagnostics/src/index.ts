@@ -13,3 +13,4 @@ export {
   recordsLimitText,
   schemeText,
 } from "./store-description.js";
+export { quarantineText } from "./doctor/check-quarantine.js";

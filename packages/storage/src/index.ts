@@ -5,7 +5,7 @@ export { hasDataKeys, KeyRing } from "./adapters/key-ring.js";
 export { nodeFileSystem } from "./adapters/node-file-system.js";
 export { openDiskProbe } from "./adapters/open-disk-probe.js";
 export { isEncrypted, requireRoomToEncrypt } from "./adapters/open-tables.js";
-export { type SetAside, setStoreAside } from "./adapters/set-aside.js";
+export { type SetAside, type SetAsideStores, setAsideStoresIn, setStoreAside } from "./adapters/set-aside.js";
 export type { DiskProbe } from "./content/disk-probe.js";
 export type { FileSystem, OpenDirectory, OpenFile } from "./content/file-system.js";
 export type { Rewritable } from "./encryption/rewrite-step.js";

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
-import { openLmdbDisk, setStoreAside } from "../src/index.js";
+import { openLmdbDisk, setAsideStoresIn, setStoreAside } from "../src/index.js";
 import { type TemporaryDirectory, temporaryDirectory } from "./temporary-directory.js";
 
 describe("setting a store aside", () => {
@@ -26,10 +26,14 @@ describe("setting a store aside", () => {
     expect(readFileSync(join(directory.path, "set-aside-1", "data"), "utf8")).toBe("1");
   });
 
-  test("keeps the newest three and never reuses a number", () => {
+  test("keeps every store until they are removed, and removes nothing else", async () => {
     for (let round = 1; round <= 11; round += 1) put(round);
-    expect(readdirSync(directory.path).sort()).toEqual(["set-aside-10", "set-aside-11", "set-aside-9"]);
     expect(readFileSync(join(directory.path, "set-aside-10", "data"), "utf8")).toBe("10");
+    mkdirSync(join(directory.path, "records"));
+    const stores = setAsideStoresIn(directory.path);
+    expect(await stores.usage()).toEqual({ stores: 11, bytes: 13 });
+    await stores.remove();
+    expect(readdirSync(directory.path)).toEqual(["records"]);
   });
 
   test("fails with advice if the store does not exist", () => {

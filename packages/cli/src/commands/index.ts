@@ -27,6 +27,7 @@ import { mv } from "./mv.js";
 import { node } from "./node.js";
 import { notify } from "./notify.js";
 import { put } from "./put.js";
+import { quarantine } from "./quarantine.js";
 import { recover } from "./recover.js";
 import { replicate } from "./replicate.js";
 import { restore, undelete } from "./restore.js";
@@ -96,6 +97,7 @@ export const commands: readonly Command[] = [
   layout,
   recover,
   scrub,
+  quarantine,
   time,
   state,
   completion,

@@ -47,7 +47,7 @@ const report = command({
   describe: "List the files that are lost or may be old",
   details:
     "unreadable    a part of the content is gone\n" +
-    "missing       some content survives, but not the file; it may also have been deleted, or never been completed\n" +
+    "missing       some content survives, but not its file or version, which may also have been deleted or never completed\n" +
     "old           a newer version was acknowledged, and is gone\n" +
     "possibly old  a newer version, or a delete, may have been acknowledged\n\n" +
     "A file drops out of the report when it is written again.",

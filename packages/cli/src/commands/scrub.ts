@@ -6,7 +6,7 @@ import { tableText } from "../output/table.js";
 import { partialSuccess, Reported } from "../transfer/for-each-file.js";
 import { timeText } from "../output/wording.js";
 
-const nodeOption = {
+export const nodeOption = {
   node: {
     type: "number",
     array: true,
@@ -71,7 +71,7 @@ const status = command({
   },
 });
 
-function nodesOf(nodes: readonly number[] | undefined): { readonly nodes?: readonly number[] } {
+export function nodesOf(nodes: readonly number[] | undefined): { readonly nodes?: readonly number[] } {
   if (nodes === undefined) return {};
   if (nodes.every((id) => Number.isInteger(id) && id >= 1)) return { nodes };
   throw invalidArgument("--node must be the id of a DataNode, a whole number from 1");

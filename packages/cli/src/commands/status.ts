@@ -1,6 +1,6 @@
 import type { ClusterStatus } from "@quorumfs/client";
 import { formatBytes, isInternalBucket } from "@quorumfs/core";
-import { costText, describeCoding, failuresText, schemeText } from "@quorumfs/diagnostics";
+import { costText, describeCoding, failuresText, quarantineText, schemeText } from "@quorumfs/diagnostics";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
 import { timeText } from "../output/wording.js";
@@ -26,10 +26,13 @@ export const status = command({
     const facts = `cluster ${clusterId}  N = ${replicas}  layout ${layout ?? "none yet"}`;
     const superNode = `SuperNode ${version} since ${timeText(startedAt)}`;
     const changeLine = change ? `\n${changeText(change)}` : "";
+    const quarantineLines = nodes.map(({ id, load }) =>
+      load?.quarantine ? `\nnode ${id} has ${quarantineText(load.quarantine)} in quarantine` : "",
+    );
     const protection = protectionTable(state);
     await context.printer.one(
       state,
-      `${condition}\n${facts}\n${superNode}${changeLine}\n\n${nodeTable(nodes)}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
+      `${condition}\n${facts}\n${superNode}${changeLine}\n\n${nodeTable(nodes)}${quarantineLines.join("")}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
     );
   },
 });

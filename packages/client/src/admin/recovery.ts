@@ -89,9 +89,12 @@ export class ClusterRecovery implements Recovery {
     const channels = this.#survivorChannels(cluster);
     // Files of which a survivor holds chunks of a lost version. Such a finding replaces a mere `possibly_old` below.
     const lostVersions = new Map<string, FileLoss>();
+    const lostOlderVersions = new Map<string, FileLoss>();
     for (const channel of channels) {
       for await (const { files } of channel.serverStream(RecoveryServiceService.listLostVersions, { layout }, call)) {
-        for (const loss of files.map(toFileLoss)) lostVersions.set(loss.name, loss);
+        for (const loss of files.map(toFileLoss)) {
+          (loss.versionId === undefined ? lostVersions : lostOlderVersions).set(loss.name, loss);
+        }
       }
     }
     for (const { name: bucket } of userBuckets(cluster)) {
@@ -108,6 +111,7 @@ export class ClusterRecovery implements Recovery {
       }
     }
     yield* lostVersions.values();
+    yield* lostOlderVersions.values();
   }
 
   async finish(options: OperationOptions = {}): Promise<void> {

@@ -2,6 +2,7 @@ import { type Load, type Node, NodeState, SyncState, type SyncStatus } from "@qu
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { type CodingInfo, toCodingInfo } from "./coding.js";
 import { type NodeRole, toRole } from "./layout.js";
+import { type QuarantineInfo, toQuarantineInfo } from "./quarantine.js";
 import { type DamageInfo, toDamageInfo } from "./scrub.js";
 
 export interface NodeLoadInfo {
@@ -28,6 +29,8 @@ export interface NodeLoadInfo {
   readonly sync: SyncInfo | undefined;
   /** Absent while no bucket has a scheme. */
   readonly coding?: CodingInfo;
+  /** Absent while nothing is set aside. */
+  readonly quarantine?: QuarantineInfo;
 }
 
 /** How far a DataNode is behind its fellow replicas, and its progress with moving partitions. */
@@ -122,6 +125,7 @@ export function toLoadInfo(load: Load): NodeLoadInfo {
     damage: toDamageInfo(load.damage),
     sync: load.sync && toSyncInfo(load.sync),
     ...(load.coding && { coding: toCodingInfo([load.coding]) }),
+    ...(load.quarantine && { quarantine: toQuarantineInfo(load.quarantine) }),
   };
 }
 

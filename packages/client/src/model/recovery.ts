@@ -83,7 +83,7 @@ export interface FileLoss {
   readonly kind: "unreadable" | "missing" | "old" | "possibly_old";
   /** `BUCKET/PATH`. */
   readonly name: string;
-  /** Set if this is about an older version of the file. */
+  /** Set if this is about an older version of the file; "unknown" if that version is `missing`. */
   readonly versionId?: string;
   /** Of the surviving version; absent if there is none. */
   readonly size?: number;

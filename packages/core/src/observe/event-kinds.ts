@@ -48,6 +48,15 @@ export const eventKinds = {
     severity: "warning",
     meaning: "A DataNode has set its old records aside and joins as a new one.",
   },
+  "node.chunks-lost": {
+    severity: "error",
+    meaning: "A DataNode has started without some of its chunk files, and fetches them again.",
+  },
+  "quarantine.filled": {
+    severity: "warning",
+    meaning: "A DataNode keeps chunk files that its records do not account for.",
+  },
+  "quarantine.emptied": { severity: "info", meaning: "An operator has emptied a DataNode's quarantine." },
   "clock.wrong": { severity: "warning", meaning: "A machine's clock is more than a minute off the cluster's time." },
   "clock.corrected": { severity: "info", meaning: "A clock that was wrong is right again." },
   "expiry.paused": { severity: "warning", meaning: "A DataNode is not sure of the time, so it lets nothing expire." },

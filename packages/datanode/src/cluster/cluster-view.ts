@@ -256,9 +256,18 @@ export class ClusterView {
 
   /** Whether an unfinished recovery may have lost acknowledged writes to this file. */
   isAtRisk(bucket: BucketView, path: string): boolean {
+    return this.#riskyPartitionsOf(bucket).has(filePartition(this.layout, bucket.id, path));
+  }
+
+  /** Whether it may have lost any version of this file. The entries of older ones can be in any partition. */
+  isAnyVersionAtRisk(bucket: BucketView, path: string): boolean {
+    return bucket.versioning ? this.#riskyPartitionsOf(bucket).size > 0 : this.isAtRisk(bucket, path);
+  }
+
+  #riskyPartitionsOf(bucket: BucketView): ReadonlySet<number> {
     const partitions = this.#partitionsAtRisk.get(bucket.id) ?? partitionsAtRisk(this.layout?.recovery, bucket.quorums);
     this.#partitionsAtRisk.set(bucket.id, partitions);
-    return partitions.has(filePartition(this.layout, bucket.id, path));
+    return partitions;
   }
 
   /** The quorums of all buckets in a group of this size. */

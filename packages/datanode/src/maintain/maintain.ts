@@ -1,4 +1,5 @@
 import type { Clock, Disk, Log, Random, Rates, Route } from "@quorumfs/core";
+import type { SetAsideStores } from "@quorumfs/storage";
 import type { Cluster } from "../cluster/cluster.js";
 import type { LocalState } from "../cluster/local-state.js";
 import type { Observability } from "../observe/observe.js";
@@ -9,6 +10,7 @@ import type { Voting } from "../vote/vote.js";
 import { CodingLoop } from "./coding/coding-loop.js";
 import { TombstoneCollector } from "./gc/tombstone-collector.js";
 import type { MaintenanceSources } from "./metrics.js";
+import { Quarantine } from "./quarantine/quarantine.js";
 import { ChunkSource } from "./rebalance/chunk-source.js";
 import { Rebalance } from "./rebalance/rebalance.js";
 import { conflictRoutes, type ConflictRoutesOptions } from "./recovery/conflict-routes.js";
@@ -29,6 +31,8 @@ export interface MaintenanceOptions extends Pick<ConflictRoutesOptions, "conflic
   readonly observe: Observability;
   /** Kept up to date by the replica. */
   readonly digests: Digests;
+  readonly setAsideStores: SetAsideStores | undefined;
+  readonly quarantineMs: number;
   readonly scrubPeriodMs: number;
   readonly tombstoneGraceMs: number;
   readonly compareEveryMs: number;
@@ -47,6 +51,7 @@ export class Maintenance {
   readonly coding: CodingLoop;
   readonly rebalance: Rebalance;
   readonly resync: Resync;
+  readonly quarantine: Quarantine;
   readonly tombstones: TombstoneCollector;
 
   constructor(options: MaintenanceOptions) {
@@ -138,10 +143,28 @@ export class Maintenance {
       isBusy,
       graceMs: options.tombstoneGraceMs,
     }));
-    const recovery = recoveryRoutes({ store, context, chunks, large, lister, history, clock });
+    const quarantine = (this.quarantine = new Quarantine({
+      store,
+      chunks,
+      large,
+      events,
+      clock,
+      log,
+      isBusy,
+      setAsideStores: options.setAsideStores,
+      periodMs: options.quarantineMs,
+    }));
+    const recovery = recoveryRoutes({ store, context, chunks, large, lister, history, quarantine, clock });
     const conflicts = conflictRoutes({ ...options, store, large });
-    this.routes = [...integrity.routes, ...resync.routes, ...recovery, ...conflicts, chunkSource.route];
-    this.metrics = { integrity, resync, tombstones };
+    this.routes = [
+      ...integrity.routes,
+      ...resync.routes,
+      ...recovery,
+      ...conflicts,
+      chunkSource.route,
+      quarantine.route,
+    ];
+    this.metrics = { integrity, resync, tombstones, quarantine };
   }
 
   start(): void {
@@ -150,11 +173,12 @@ export class Maintenance {
     this.tombstones.start();
     this.rebalance.start();
     this.coding.start();
+    this.quarantine.start();
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
-    const parts = [this.integrity, this.resync, this.tombstones, this.rebalance, this.coding];
+    const parts = [this.integrity, this.resync, this.tombstones, this.rebalance, this.coding, this.quarantine];
     await Promise.all(parts.map((part) => part.close()));
   }
 }

@@ -2,12 +2,14 @@ import { SyncState } from "@quorumfs/proto";
 import type { Metrics } from "@quorumfs/service/metrics";
 import { readings } from "../observe/readings.js";
 import type { TombstoneCollector } from "./gc/tombstone-collector.js";
+import type { Quarantine } from "./quarantine/quarantine.js";
 import { fetchOutcomes } from "./resync/record-catch-up.js";
 import type { Resync } from "./resync/resync.js";
 import type { DataIntegrity } from "./scrub/data-integrity.js";
 
 export interface MaintenanceSources {
   readonly integrity: DataIntegrity;
+  readonly quarantine: Quarantine;
   readonly resync: Resync;
   readonly tombstones: TombstoneCollector;
 }
@@ -39,6 +41,20 @@ function integrityMetrics(metrics: Metrics, sources: () => MaintenanceSources | 
       { labels: { what: "record" }, value: damage.recordsRepaired },
       { labels: { what: "chunk" }, value: damage.chunksRepaired },
     ]),
+  });
+  metrics.gauge({
+    name: "quorumfs_datanode_quarantined",
+    help: "Chunk files that the records do not account for, and stores that were set aside.",
+    labels: ["what"],
+    read: one(({ quarantine: { usage } }) => [
+      { labels: { what: "chunk" }, value: usage?.chunks ?? 0 },
+      { labels: { what: "store" }, value: usage?.stores ?? 0 },
+    ]),
+  });
+  metrics.gauge({
+    name: "quorumfs_datanode_quarantined_bytes",
+    help: "Bytes of the chunk files and stores in quarantine.",
+    read: one(({ quarantine }) => quarantine.usage?.bytes ?? 0),
   });
   metrics.gauge({
     name: "quorumfs_datanode_repairs_waiting",

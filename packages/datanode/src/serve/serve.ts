@@ -24,7 +24,7 @@ import { VersionCalls } from "./versions/version-calls.js";
 
 export interface ServingOptions
   extends
-    Pick<LoadMeterOptions, "probe" | "disk" | "damage" | "sync" | "coding">,
+    Pick<LoadMeterOptions, "probe" | "disk" | "damage" | "sync" | "coding" | "quarantine">,
     Pick<ChunkRoutesOptions, "onReview"> {
   readonly local: LocalState;
   readonly store: Store;

@@ -19,6 +19,7 @@ import {
   checkSuperNode,
   checkVersions,
 } from "./check-members.js";
+import { checkQuarantine } from "./check-quarantine.js";
 import { checkShards } from "./check-shards.js";
 import { checkTls } from "./check-tls.js";
 import type { Facts } from "./facts.js";
@@ -34,6 +35,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>>
   copies: checkCopies,
   shards: checkShards,
   damage: checkDamage,
+  quarantine: checkQuarantine,
   space: checkSpace,
   machines: checkMachines,
   zones: checkZones,

@@ -5,7 +5,7 @@ import { invalidArgument, type Log, replicasMax, silentLog, type Tracer } from "
 import { systemClock, systemRandom, installedVersion } from "@quorumfs/platform";
 import { Metrics } from "@quorumfs/service/metrics";
 import { processFacts } from "@quorumfs/service/process";
-import { openDiskProbe } from "@quorumfs/storage";
+import { openDiskProbe, setAsideStoresIn } from "@quorumfs/storage";
 import { type DataNodeConfig, dataNodeConfig, openAuditFiles, startDataNode } from "@quorumfs/datanode";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { startSuperNode, type SuperNodeConfig, superNodeConfig } from "@quorumfs/supernode";
@@ -216,6 +216,7 @@ function dataNodeMember(options: {
       startDataNode({
         ...ports,
         content: openContent(),
+        setAsideStores: setAsideStoresIn(join(dataDir, `datanode-${id}`)),
         auditFiles: openAuditFiles({ directory: join(dataDir, `datanode-${id}`, "audit"), log: ports.log }),
         ...(tracer && { tracer }),
         checkup: { processFacts, diskProbe: openDiskProbe(join(dataDir, `datanode-${id}`)) },

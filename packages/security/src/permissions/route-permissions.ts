@@ -215,6 +215,7 @@ export const routePermissions = {
   "/quorumfs.v1.MaintenanceService/GetScrub": observe,
   "/quorumfs.v1.MaintenanceService/ListPlaintextCallers": observe,
   "/quorumfs.v1.MaintenanceService/PauseScrub": operate,
+  "/quorumfs.v1.MaintenanceService/EmptyQuarantine": operate,
   "/quorumfs.v1.MaintenanceService/ProbeDisk": operate,
   "/quorumfs.v1.MaintenanceService/StartScrub": operate,
 

@@ -1,10 +1,8 @@
-import { readdirSync, renameSync, rmSync } from "node:fs";
+import { readdirSync, renameSync } from "node:fs";
+import { readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { QuorumError } from "@quorumfs/core";
 import { syncDirectory } from "./sync-directory.js";
-
-/** Keeps enough stores to recover from a mistake, while bounding disk usage. */
-const keptMax = 3;
 
 /** The names of set-aside stores are this prefix and a number. */
 export const setAsidePrefix = "set-aside-";
@@ -14,13 +12,38 @@ const namePattern = /^set-aside-(\d+)$/;
 export interface SetAside {
   /** The store's new location. */
   readonly directory: string;
-  /** Older stores that were deleted to make room. */
+  /** Always empty: only an operator deletes a store. */
   readonly removed: readonly string[];
+}
+
+/** The stores that have been set aside in a data directory. */
+export interface SetAsideStores {
+  usage(): Promise<{ readonly stores: number; readonly bytes: number }>;
+  /** Deletes all of them. */
+  remove(): Promise<void>;
+}
+
+export function setAsideStoresIn(dataDirectory: string): SetAsideStores {
+  const list = async () =>
+    (await readdir(dataDirectory)).filter((name) => namePattern.test(name)).map((name) => join(dataDirectory, name));
+  return {
+    async usage() {
+      const stores = await list();
+      let bytes = 0;
+      for (const store of stores) {
+        for (const name of await readdir(store)) bytes += (await stat(join(store, name))).size;
+      }
+      return { stores: stores.length, bytes };
+    },
+    async remove() {
+      for (const store of await list()) await rm(store, { recursive: true, force: true });
+    },
+  };
 }
 
 /**
  * Moves a closed store aside: `dataDirectory/store` becomes `dataDirectory/set-aside-N`, with N increasing. The name
- * is durable when this returns. Only the newest three are kept.
+ * is durable when this returns.
  *
  * @throws QuorumError `unavailable`
  */
@@ -34,11 +57,7 @@ export function setStoreAside(options: { readonly dataDirectory: string; readonl
     const directory = join(dataDirectory, `set-aside-${(numbers.at(-1) ?? 0) + 1}`);
     renameSync(join(dataDirectory, store), directory);
     syncDirectory(dataDirectory);
-    const removed = numbers
-      .slice(0, Math.max(0, numbers.length + 1 - keptMax))
-      .map((number) => join(dataDirectory, `set-aside-${number}`));
-    for (const old of removed) rmSync(old, { recursive: true, force: true });
-    return { directory, removed };
+    return { directory, removed: [] };
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     const message = `cannot set ${join(dataDirectory, store)} aside: ${reason}; move it away by hand`;

@@ -96,8 +96,8 @@ export class PieceDelivery {
     );
     if (!file || receivers.size === 0) return;
     // Send the KEEP notice too: a piece counts only once its holder knows that a version references it.
-    // During a recovery, it must not retire chunks of versions that the file may have lost.
-    const adds = findings.some(({ view }) => view.isAtRisk(bucket, owner.path));
+    // It must not retire chunks of versions that the file may have lost.
+    const adds = file.lacksRemoval === true || findings.some(({ view }) => view.isAnyVersionAtRisk(bucket, owner.path));
     await Promise.allSettled(
       [...receivers].map((node) => large.peers.keep(node, owner, file.value.version, file.ranges, { adds })),
     );

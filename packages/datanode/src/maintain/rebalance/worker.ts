@@ -2,13 +2,15 @@ import { type CancelTimer, type Clock, type Log, QuorumError } from "@quorumfs/c
 
 // An unreachable node usually returns within seconds; the back-off limits the cost of one that never does.
 const retryFirstMs = 500;
-const retryLongestMs = 5_000;
+const retryLongestMsDefault = 5_000;
 
 export interface WorkerOptions {
   readonly clock: Clock;
   readonly log: Log;
   /** The worker's name in the log. */
   readonly name: string;
+  /** The longest delay before a retry. Default: 5 s. */
+  readonly retryLongestMs?: number;
   /** Runs one pass. @returns whether all work is done; if not, the pass is retried after a delay */
   readonly work: (signal: AbortSignal) => Promise<boolean>;
 }
@@ -65,7 +67,7 @@ export class Worker {
     }
     if (isDone || signal.aborted) return;
     this.#cancelRetry = this.#options.clock.after(this.#retryMs, () => this.#run());
-    this.#retryMs = Math.min(retryLongestMs, this.#retryMs * 2);
+    this.#retryMs = Math.min(this.#options.retryLongestMs ?? retryLongestMsDefault, this.#retryMs * 2);
   }
 
   async #runPass(): Promise<boolean> {

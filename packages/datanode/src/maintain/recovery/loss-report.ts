@@ -28,22 +28,31 @@ import type { BucketView } from "../../cluster/cluster-view.js";
 import { wasGivenUp } from "../../cluster/given-up.js";
 import { searchPieces } from "../../serve/coding/piece-search.js";
 import type { LargeContent } from "../../serve/large-files/large-content.js";
+import { lacksPages } from "../../serve/large-files/manifest-pages.js";
 import type { VersionHistory, VersionQuery } from "../../serve/versions/history.js";
-import type { FileOwner } from "../../store/chunks/chunk-key.js";
+import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
+import type { Quarantine } from "../quarantine/quarantine.js";
 import { withRetries } from "./retries.js";
 
 export interface LossReportOptions {
   readonly store: Pick<ClusterStore, "view">;
-  readonly chunks: Pick<ChunkStore, "entries" | "knownVersionCounter">;
-  readonly large: Pick<LargeContent, "peers" | "places" | "pages" | "pieces">;
+  readonly chunks: Pick<ChunkStore, "entries" | "knownVersionCounter" | "quarantine">;
+  readonly quarantine: Pick<Quarantine, "adoptNeeded">;
+  readonly large: Pick<LargeContent, "peers" | "places" | "pages" | "pieces" | "needed">;
   readonly history: VersionHistory;
   readonly clock: Clock;
 }
 
 const versionsPerPage = 1000;
+const chunksAtOnce = 4096;
+/** The id of a lost version went with its entry. */
+const lostVersionId = "unknown";
 // Enough to hide the round trips without crowding out clients.
 const filesAtOnce = 8;
+
+type FileChunkKeys = [ChunkKey, ...ChunkKey[]];
 
 export class LossReport {
   readonly #options: LossReportOptions;
@@ -52,31 +61,74 @@ export class LossReport {
     this.#options = options;
   }
 
-  /** The files for which this node has chunks of a lost version. */
+  /** The files for which this node has chunks of a lost version. A file may come more than once. */
   async *lostVersions(signal: CancelSignal): AsyncGenerator<FileLoss> {
-    const { store, chunks, history, clock } = this.#options;
-    let previousOwner: FileOwner | undefined;
-    for await (const { key, isRetired } of chunks.entries()) {
-      const { owner } = key;
-      if (signal.aborted) return;
-      if (isRetired || (previousOwner?.bucket === owner.bucket && previousOwner.path === owner.path)) continue;
-      previousOwner = owner;
+    const { store, quarantine, clock } = this.#options;
+    // Clients call this first, so `checkFiles` calls nothing unreadable that a quarantine can supply.
+    await withRetries(clock, signal, () => quarantine.adoptNeeded());
+    for await (const keys of this.#chunksByFile(signal)) {
+      const [{ owner }] = keys;
       const bucket = store.view.buckets.get(owner.bucket);
-      if (!bucket || !store.view.isAtRisk(bucket, owner.path)) continue;
-      // The counter of the newest chosen version that this node has heard of. Look it up before the read: if the read
-      // then finds an older version or none, that version has been lost.
-      const knownCounter = chunks.knownVersionCounter(owner);
-      const read = (deadlineMs: number) =>
-        history.read({ bucket, path: owner.path, deadlineMs }, { withContent: false, signal });
-      const value = (await withRetries(clock, signal, read))?.value;
-      if (value && revisionOf(value) >= knownCounter) continue;
-      const liveValue = value?.kind === "live" ? value : undefined;
-      yield lossOf(liveValue ? LossKind.LOSS_KIND_OLD : LossKind.LOSS_KIND_MISSING, {
-        bucket,
-        path: owner.path,
-        value: liveValue,
-      });
+      if (!bucket || !store.view.isAnyVersionAtRisk(bucket, owner.path)) continue;
+      const loss =
+        (await this.#lostHead(bucket, owner, signal)) ?? (await this.#lostOlderVersion(bucket, keys, signal));
+      if (loss) yield loss;
     }
+  }
+
+  /** The chunks of the index and of the quarantine, in runs that belong to one file. */
+  async *#chunksByFile(signal: CancelSignal): AsyncGenerator<FileChunkKeys> {
+    const { chunks } = this.#options;
+    let run: FileChunkKeys | undefined;
+    for await (const { key, isRetired } of chunks.entries()) {
+      if (signal.aborted) return;
+      if (isRetired) continue;
+      const { bucket, path } = key.owner;
+      if (run?.[0].owner.bucket === bucket && run[0].owner.path === path && run.length < chunksAtOnce) run.push(key);
+      else {
+        if (run) yield run;
+        run = [key];
+      }
+    }
+    if (run) yield run;
+    for await (const batch of chunks.quarantine.inspect(chunksAtOnce, signal)) {
+      for (const { piece, isLeftover } of batch) if (piece && !isLeftover) yield [piece.key];
+    }
+  }
+
+  async #lostHead(bucket: BucketView, owner: FileOwner, signal: CancelSignal): Promise<FileLoss | undefined> {
+    const { store, chunks, history, clock } = this.#options;
+    const { path } = owner;
+    if (!store.view.isAtRisk(bucket, path)) return undefined;
+    // The counter of the newest chosen version that this node has heard of. Look it up before the read: if the read
+    // then finds an older version or none, that version has been lost.
+    const knownCounter = chunks.knownVersionCounter(owner);
+    const read = (deadlineMs: number) => history.read({ bucket, path, deadlineMs }, { withContent: false, signal });
+    const value = (await withRetries(clock, signal, read))?.value;
+    if (value && revisionOf(value) >= knownCounter) return undefined;
+    const liveValue = value?.kind === "live" ? value : undefined;
+    return lossOf(liveValue ? LossKind.LOSS_KIND_OLD : LossKind.LOSS_KIND_MISSING, { bucket, path, value: liveValue });
+  }
+
+  async #lostOlderVersion(
+    bucket: BucketView,
+    keys: FileChunkKeys,
+    signal: CancelSignal,
+  ): Promise<FileLoss | undefined> {
+    const { large, clock } = this.#options;
+    const { path } = keys[0].owner;
+    if (!bucket.versioning) return undefined;
+    const needed = await withRetries(clock, signal, (deadlineMs) =>
+      large.needed.read({ bucket, path, deadlineMs }, signal).catch((thrown: unknown) => {
+        // `checkFiles` lists such a file as unreadable.
+        if (lacksPages(thrown)) return undefined;
+        throw thrown;
+      }),
+    );
+    if (!needed) return undefined;
+    const namedChunks = new ChunkSet(needed.ranges);
+    if (keys.every(({ upload, index }) => namedChunks.has(upload, index))) return undefined;
+    return { ...lossOf(LossKind.LOSS_KIND_MISSING, { bucket, path, value: undefined }), versionId: lostVersionId };
   }
 
   /** Yields, in pages, a bucket's files that may have been rolled back and the versions that lack chunks. */

@@ -91,10 +91,10 @@ export class Resync {
   }
 
   get status(): SyncStatus {
-    const { large, rebalance } = this.#options;
+    const { chunks, large, rebalance } = this.#options;
     const { state, obstacle, ...progress } = this.#catchUp.status;
     const rebalanceStatus = rebalance();
-    const behindChunks = large.missingChunks;
+    const behindChunks = large.missingChunks + chunks.lostChunks;
     const lacksChunks = behindChunks > 0 || this.#largeFiles.isBusy;
     return {
       ...progress,

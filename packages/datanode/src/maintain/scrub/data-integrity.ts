@@ -9,10 +9,12 @@ import type { ConditionWatch, DamagedKind } from "../../observe/condition-watch.
 import type { EventOutbox } from "../../observe/event-outbox.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
 import { recordKey } from "../../store/records/record-key.js";
+import type { Worker } from "../rebalance/worker.js";
 import type { ChunkRepair } from "./chunk-repair.js";
 import { ChunkWalk } from "./chunk-walk.js";
 import { DamageLedger } from "./damage-ledger.js";
 import { fileOfKey } from "./damaged-file-key.js";
+import { lostFilesWorker } from "./lost-files.js";
 import { maintenanceRoutes } from "./maintenance-routes.js";
 import { PromiseWalk } from "./promise-walk.js";
 import { RecordWalk } from "./record-walk.js";
@@ -27,7 +29,7 @@ export interface RecordRepairer {
 
 export interface DataIntegrityOptions {
   readonly disk: Disk;
-  readonly chunks: Pick<ChunkStore, "entries" | "verify" | "usage" | "onDamage">;
+  readonly chunks: Pick<ChunkStore, "entries" | "verify" | "usage" | "onDamage" | "lostChunks" | "reportLost">;
   readonly chunkRepair: Pick<ChunkRepair, "repair">;
   readonly recordRepair: RecordRepairer;
   /** Reports returning nodes, which may have a good copy, and supplies bucket names. */
@@ -58,6 +60,7 @@ export class DataIntegrity {
   readonly #scrub: Scrub;
   readonly #recordRepairs: RepairQueue<DamagedFile>;
   readonly #chunkRepairs: RepairQueue<ChunkKey>;
+  readonly #lostFiles: Worker;
   readonly #unsubscribe: () => void;
 
   constructor(options: DataIntegrityOptions) {
@@ -95,6 +98,7 @@ export class DataIntegrity {
     chunks.onDamage((key) => {
       if (this.#chunkRepairs.add(key)) options.conditions.found("chunk", this.#nameOfChunk(key));
     });
+    this.#lostFiles = lostFilesWorker({ ...options, isCongested: () => this.#chunkRepairs.isCongested });
     const onDamage = (file: DamagedFile) => this.onRecordDamage(file);
     this.#scrub = new Scrub({
       walks: [new RecordWalk({ disk, clock, onDamage }), new PromiseWalk({ disk, onDamage }), new ChunkWalk(chunks)],
@@ -151,12 +155,18 @@ export class DataIntegrity {
     this.#recordRepairs.resume();
     this.#chunkRepairs.resume();
     this.#scrub.resume();
+    this.#lostFiles.start();
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
     this.#unsubscribe();
-    await Promise.all([this.#scrub.close(), this.#recordRepairs.close(), this.#chunkRepairs.close()]);
+    await Promise.all([
+      this.#scrub.close(),
+      this.#lostFiles.close(),
+      this.#recordRepairs.close(),
+      this.#chunkRepairs.close(),
+    ]);
   }
 
   #reportRepaired(kind: DamagedKind, itemName: string): void {

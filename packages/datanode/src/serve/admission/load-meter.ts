@@ -1,5 +1,5 @@
 import type { Clock, Disk } from "@quorumfs/core";
-import type { CodingStatus, DamageCounts, Load, SyncStatus } from "@quorumfs/proto";
+import type { CodingStatus, DamageCounts, Load, QuarantineUsage, SyncStatus } from "@quorumfs/proto";
 import type { Admission } from "./admission.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
@@ -28,6 +28,8 @@ export interface LoadMeterOptions {
   readonly sync: () => SyncStatus;
   /** Undefined while no bucket uses erasure coding. */
   readonly coding?: () => CodingStatus | undefined;
+  /** Undefined while nothing is set aside. */
+  readonly quarantine?: () => QuarantineUsage | undefined;
 }
 
 // Counting records means inspecting pending writes, so it is done every few seconds instead of on every heartbeat.
@@ -87,6 +89,7 @@ export class LoadMeter {
       damage: damage(),
       sync: sync(),
       coding: this.#options.coding?.(),
+      quarantine: this.#options.quarantine?.(),
     };
   }
 }

@@ -26,6 +26,13 @@ export const pagesBytesMax = 8 * 1024 * 1024;
 // Decoding takes about 25 MiB per file, and few files have pages.
 const readAtOnceMax = 1;
 
+class UnreadablePage extends Error {}
+
+/** Whether a manifest was found, but not its pages. After a loss, that can last. */
+export function lacksPages(thrown: unknown): boolean {
+  return thrown instanceof QuorumError && thrown.cause instanceof UnreadablePage;
+}
+
 export class ManifestPages {
   readonly #peers: Pick<ChunkPeers, "read">;
   readonly #places: Pick<ChunkPlaces, "nearestFirst" | "elsewhere">;
@@ -93,7 +100,7 @@ export class ManifestPages {
     throw new QuorumError({
       code: "unavailable",
       message: `no DataNode has an intact copy of page ${page.index} of upload ${uploadName(page.upload)}; send it again`,
-      cause: lastError,
+      cause: new UnreadablePage("a page of the manifest cannot be read", { cause: lastError }),
     });
   }
 }

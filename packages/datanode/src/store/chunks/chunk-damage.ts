@@ -1,18 +1,57 @@
 import { Buffer } from "node:buffer";
 import { type Log, QuorumError, schemeName } from "@quorumfs/core";
-import type { ChunkKey } from "./chunk-key.js";
+import type { ChunkIndex } from "./chunk-index.js";
+import { type ChunkKey, chunkKeyOf, uploadPartOf } from "./chunk-key.js";
+import { openChunkRow } from "./chunk-rows.js";
+import { PlaceSet } from "./quarantine/inventory.js";
+import { wholeTable } from "./row-range.js";
 
 /** Limit on remembered damaged chunks. Damage beyond it is simply detected again. */
 const damagedMax = 65_536;
 
 /** Chunks known to be damaged. They do not count as stored until they are repaired. */
 export class ChunkDamage {
+  readonly #index: ChunkIndex;
   readonly #log: Log;
   readonly #damagedKeys = new Set<string>();
+  /** The files that were missing at the start. */
+  #lostPlaces = new PlaceSet();
+  #lostChunks = 0;
   #listener: (chunk: ChunkKey) => void = () => undefined;
 
-  constructor(log: Log) {
+  constructor(index: ChunkIndex, log: Log) {
+    this.#index = index;
     this.#log = log;
+  }
+
+  /** See `ChunkStore.lostChunks`. */
+  get lostChunks(): number {
+    return this.#lostChunks;
+  }
+
+  markLost(places: PlaceSet): void {
+    this.#lostPlaces = places;
+    this.#lostChunks = places.size;
+  }
+
+  /** See `ChunkStore.reportLost`. */
+  async *reportLost(): AsyncGenerator<void> {
+    if (this.#lostPlaces.size === 0) return;
+    const { chunks, kept } = this.#index.tables;
+    let isAnyLeft = false;
+    let neededCount = 0;
+    for await (const { key, value } of this.#index.scan(chunks, wholeTable)) {
+      const row = openChunkRow(key, value);
+      if (!row || !this.#lostPlaces.has(row.place)) continue;
+      isAnyLeft = true;
+      const chunk = chunkKeyOf(key);
+      if (!chunk || row.retiredAtMs > 0) continue;
+      if (kept.get(uploadPartOf(key))) neededCount += 1;
+      this.#listener(chunk);
+      yield;
+    }
+    this.#lostChunks = neededCount;
+    if (!isAnyLeft) this.#lostPlaces.clear();
   }
 
   /** At most one listener. The same chunk may be reported more than once. */
@@ -21,6 +60,7 @@ export class ChunkDamage {
   }
 
   has(keyBytes: Buffer): boolean {
+    if (this.#lostPlaceOf(keyBytes) !== undefined) return true;
     return this.#damagedKeys.size > 0 && this.#damagedKeys.has(mapKeyOf(keyBytes));
   }
 
@@ -40,6 +80,13 @@ export class ChunkDamage {
   /** Call when the chunk was repaired, or turned out to be intact. */
   forget(keyBytes: Buffer): void {
     this.#damagedKeys.delete(mapKeyOf(keyBytes));
+    const place = this.#lostPlaceOf(keyBytes);
+    if (place !== undefined) this.#lostPlaces.delete(place);
+  }
+
+  #lostPlaceOf(keyBytes: Buffer): string | undefined {
+    const row = this.#lostPlaces.size > 0 ? this.#index.chunk(keyBytes) : undefined;
+    return typeof row === "object" && this.#lostPlaces.has(row.place) ? row.place : undefined;
   }
 }
 

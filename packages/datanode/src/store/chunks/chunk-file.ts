@@ -89,6 +89,12 @@ export function keyInFooter(bytes: Buffer): Buffer | undefined {
   return isIntact(bytes) ? keyIn(bytes) : undefined;
 }
 
+/** The size and checksum in a footer that is known to be intact. */
+export function contentInFooter(bytes: Buffer): Pick<ChunkFooter, "size" | "checksum"> {
+  const tail = bytes.subarray(bytes.length - tailBytes);
+  return { size: tail.readUInt32LE(tailOffsets.size), checksum: tail.readUInt32LE(tailOffsets.checksum) };
+}
+
 function isIntact(bytes: Buffer): boolean {
   const tail = bytes.subarray(bytes.length - tailBytes);
   const checkedBytes = bytes.subarray(0, bytes.length - tailBytes + tailOffsets.footerChecksum);

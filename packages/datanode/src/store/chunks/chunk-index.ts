@@ -30,6 +30,7 @@ export interface ChunkTables {
   readonly leases: Table;
   readonly kept: Table;
   readonly owners: Table;
+  readonly quarantine: Table;
 }
 
 /** Sums over all rows. */
@@ -93,6 +94,7 @@ export class ChunkIndex {
       leases: disk.table("chunk-leases"),
       kept: disk.table("chunk-kept"),
       owners: disk.table("chunk-owners"),
+      quarantine: disk.table("chunk-quarantine"),
     };
     const newLeaseEndMs = () => clock.wallMs() + leaseMs;
     const keptTimestampOf = (uploadKey: Buffer) => (hasStore(bucketPartOf(uploadKey)) ? clock.wallMs() : undefined);
@@ -108,11 +110,14 @@ export class ChunkIndex {
   /**
    * Computes the totals; call it once, before the first change. Also restores lost entries of the table of retired
    * chunks.
+   *
+   * @param onPlace receives the place of each chunk's file
    */
-  async computeTotals(): Promise<void> {
+  async computeTotals(onPlace: (place: string) => void): Promise<void> {
     const { totals, tables } = this;
     for await (const { key, value } of this.scan(tables.chunks, wholeTable)) {
       const row = openChunkRow(key, value);
+      if (row) onPlace(row.place);
       totals.chunks += 1;
       totals.bytes += row?.size ?? 0;
       if (isShardKey(key)) {

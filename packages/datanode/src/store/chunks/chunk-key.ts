@@ -10,7 +10,6 @@
  * store treats a shard like a chunk with a longer key, so the two share their lease, their retirement and the scrub.
  */
 import { Buffer } from "node:buffer";
-import { createHash } from "node:crypto";
 import { type BucketId, bucketId, bucketOfTwin, isTwinBucketId, parseEntryPath, type ShardId } from "@quorumfs/core";
 
 /** The file that a chunk belongs to. */
@@ -110,11 +109,6 @@ export function uploadPartOf(chunkKey: Buffer): Buffer {
 /** The owner prefix of an upload key. */
 export function ownerPartOf(uploadKey: Buffer): Buffer {
   return uploadKey.subarray(0, uploadKey.length - uploadIdBytes);
-}
-
-/** SHA-256 of a chunk key, used to name the chunk's file. */
-export function chunkKeyHash(chunkKey: Uint8Array): Buffer {
-  return createHash("sha256").update(chunkKey).digest();
 }
 
 /** The owner of the chunks that a record names. Those of an older version belong to its file. */

@@ -133,11 +133,11 @@ export function placeKey(place: string): Buffer {
   return Buffer.from(place, "latin1");
 }
 
-function withChecksum(key: Uint8Array, bytes: Buffer): Buffer {
+export function withChecksum(key: Uint8Array, bytes: Buffer): Buffer {
   bytes.writeUInt32LE(crc32(bytes.subarray(checksumBytes), keySeed(key)), 0);
   return bytes;
 }
 
-function isIntact(key: Uint8Array, bytes: Buffer): boolean {
+export function isIntact(key: Uint8Array, bytes: Buffer): boolean {
   return crc32(bytes.subarray(checksumBytes), keySeed(key)) === bytes.readUInt32LE(0);
 }

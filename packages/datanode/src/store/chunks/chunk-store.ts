@@ -37,7 +37,9 @@ import {
 import { ChunkFileReader } from "./read/chunk-file-reader.js";
 import { openChunkRow, openLeaseRow, openOwnerRow } from "./chunk-rows.js";
 import { DiskSpace } from "./write/disk-space.js";
-import { LeftoverScan } from "./retention/leftovers.js";
+import { newFileName, type StoreMoment } from "./chunk-name.js";
+import { ChunkQuarantine } from "./quarantine/chunk-quarantine.js";
+import { takeInventory } from "./quarantine/inventory.js";
 import { checkRanges } from "./retention/chunk-set.js";
 import { Reaper, type ReaperOptions } from "./retention/reaper.js";
 import { keyAfter, type KeyRange, pageOf, wholeTable } from "./row-range.js";
@@ -54,6 +56,8 @@ const entriesPerPage = 64;
 export interface ChunkStoreOptions {
   readonly disk: Disk;
   readonly files: ContentFiles;
+  /** The store on `disk`, as this process found it. */
+  readonly opened: StoreMoment;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -75,6 +79,7 @@ export interface ChunkStoreOptions {
 export class ChunkStore {
   /** The copies and shards of erasure-coded buckets. */
   readonly pieces: LocalPieces;
+  readonly quarantine: ChunkQuarantine;
   readonly #options: ChunkStoreOptions;
   readonly #index: ChunkIndex;
   readonly #fileReader: ChunkFileReader;
@@ -85,7 +90,6 @@ export class ChunkStore {
   readonly #chunkReader: ChunkReader;
   readonly #keeper: ChunkKeeper;
   readonly #reaper: Reaper;
-  readonly #leftoverScan: LeftoverScan;
   readonly #diskSpace: DiskSpace;
   #onMissing: (chunk: ChunkKey) => void = () => undefined;
   #onForeign: (chunk: ChunkKey) => void = () => undefined;
@@ -94,7 +98,7 @@ export class ChunkStore {
 
   private constructor(options: ChunkStoreOptions) {
     const { disk, files, clock, random, log, fullBelow, leaseMs, retireAfterMs, belongsHere } = options;
-    const { hasStore = () => false } = options;
+    const { opened, hasStore = () => false } = options;
     const index = new ChunkIndex({
       disk,
       clock,
@@ -104,7 +108,7 @@ export class ChunkStore {
       onFailure: (error) => this.#fail(error),
     });
     const reader = new ChunkFileReader(files);
-    const damage = new ChunkDamage(log);
+    const damage = new ChunkDamage(index, log);
     const diskSpace = new DiskSpace({ files, disk, clock, fullBelow });
     const reaper = new Reaper({ isPinned: options.isPinned, index, files, reader, clock, log, retireAfterMs });
     const onUse = (uploadKey: Buffer) => reaper.recordUse(uploadKey);
@@ -113,8 +117,17 @@ export class ChunkStore {
     const drop = (select: () => readonly ChunkKey[]) => this.#drop(select);
     const pieces = (this.pieces = new LocalPieces({ index, damage, hasStore, drop }));
     const onChanged = (chunk: ChunkKey) => pieces.notifyChanged(chunk);
-    const parts = { index, files, reader, damage, leases, diskSpace };
-    const writer = new ChunkWriter({ ...parts, random, log, onStored: onChanged, onDiskError });
+    const onFilesDeleted = () => diskSpace.onFilesDeleted();
+    const quarantine = (this.quarantine = new ChunkQuarantine({ index, files, reader, opened, onFilesDeleted }));
+    const parts = { index, files, reader, damage, leases, diskSpace, quarantine };
+    const writer = new ChunkWriter({
+      ...parts,
+      newFileName: (key) => newFileName(key, { ...opened, commits: disk.commits }, random),
+      log,
+      onStored: onChanged,
+      onDiskError,
+    });
+    const adopt = (chunk: ChunkKey) => writer.adopt(chunk);
     const onMissing = (chunk: ChunkKey) => this.#onMissing(chunk);
     const onForeign = (chunk: ChunkKey) => this.#onForeign(chunk);
     this.#options = options;
@@ -124,19 +137,28 @@ export class ChunkStore {
     this.#leases = leases;
     this.#unfinishedUploads = new UnfinishedUploads({ index, files, reader, leaseMs, clock });
     this.#writer = writer;
-    this.#chunkReader = new ChunkReader({ index, reader, damage, onUse });
-    this.#keeper = new ChunkKeeper({ index, clock, belongsHere, hasStore, onChanged, onMissing, onForeign });
+    this.#chunkReader = new ChunkReader({ index, reader, damage, onUse, adopt });
+    this.#keeper = new ChunkKeeper({
+      index,
+      quarantine,
+      clock,
+      belongsHere,
+      hasStore,
+      onChanged,
+      onMissing,
+      onForeign,
+    });
     this.#reaper = reaper;
-    this.#leftoverScan = new LeftoverScan({ index, files, reader, clock, log, writesSettled: () => writer.settled() });
     this.#diskSpace = diskSpace;
   }
 
-  /** Computes the totals and starts garbage collection. */
+  /** Compares the rows with the files, and starts garbage collection. */
   static async open(options: ChunkStoreOptions): Promise<ChunkStore> {
     const store = new ChunkStore(options);
-    await store.#index.computeTotals();
+    const { unindexed, lost } = await takeInventory(store.#index, options.files);
+    store.quarantine.open(unindexed);
+    store.#damage.markLost(lost);
     store.#reaper.start();
-    store.#leftoverScan.start();
     return store;
   }
 
@@ -168,6 +190,27 @@ export class ChunkStore {
   async replace(key: ChunkKey, content: ChunkContent, signal: CancelSignal): Promise<ChunkWrite> {
     this.#checkOpen();
     return this.#writer.replace(key, content, signal);
+  }
+
+  /**
+   * Takes a copy or shard out of the quarantine after verifying all of it, as if another node had sent it. `begin`,
+   * `read` and `verify` try this themselves.
+   *
+   * @returns false if the quarantine has no intact file with this content, or the index has one already
+   */
+  async adopt(key: ChunkKey, content: ChunkContent): Promise<boolean> {
+    this.#checkOpen();
+    return this.#writer.adopt(key, content);
+  }
+
+  /** How many needed chunks have had no file since the start, as of the last {@link reportLost}. */
+  get lostChunks(): number {
+    return this.#damage.lostChunks;
+  }
+
+  /** Reports each chunk that has had no file since the start to {@link onDamage}, and yields after each. */
+  reportLost(): AsyncGenerator<void> {
+    return this.#damage.reportLost();
   }
 
   /**
@@ -244,8 +287,9 @@ export class ChunkStore {
     options: KeepOptions = {},
   ): Promise<void> {
     this.#checkOpen();
-    const { afterIdentityRound = false, adds = false } = options;
-    await this.#keeper.keep(owner, version, ranges, { afterIdentityRound, adds });
+    const { afterIdentityRound = false, adds = false, quarantines = false } = options;
+    if (quarantines) await this.quarantine.ready();
+    await this.#keeper.keep(owner, version, ranges, { afterIdentityRound, adds, quarantines });
   }
 
   /** Whether the chunk is here, not known to be damaged, and not retired. */
@@ -417,7 +461,7 @@ export class ChunkStore {
   async #close(): Promise<void> {
     const reason = stoppingError();
     this.#writer.refuse(reason);
-    await Promise.all([this.#reaper.close(), this.#leftoverScan.close()]);
+    await Promise.all([this.#reaper.close(), this.quarantine.settled()]);
     await this.#writer.close(reason);
     await this.#keeper.settled();
     // A failed commit has been reported through `onDiskFailure`.

@@ -95,4 +95,6 @@ export interface KeepOptions {
    * does not reference are then retired if their lease has expired.
    */
   readonly afterIdentityRound?: boolean;
+  /** Set if nothing shows that a version with chunks was removed. Kept chunks are then quarantined, not retired. */
+  readonly quarantines?: boolean | undefined;
 }

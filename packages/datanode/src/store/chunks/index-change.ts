@@ -247,6 +247,15 @@ export class IndexChange {
     this.#delete(this.#tables.places, placeKey(place));
   }
 
+  quarantineRow(key: Buffer): Buffer | undefined {
+    return this.#get(this.#tables.quarantine, key);
+  }
+
+  /** @param row undefined deletes it */
+  setQuarantineRow(key: Buffer, row: Buffer | undefined): void {
+    this.#put(this.#tables.quarantine, key, row);
+  }
+
   /** Deletes an upload's rows if it has no chunks, and then its file's owner row if that has no other uploads. */
   dropUploadIfEmpty(uploadKey: Buffer): void {
     const { chunks, leases, kept, owners } = this.#tables;

@@ -12,7 +12,7 @@ test.each([
   const ranges = [{ upload: chunk.upload, first: 0, count: 1 }];
   const keep = jest.fn(async () => undefined);
   const large = { needed: { read: async () => ({ value: { version }, ranges }) }, peers: { keep } };
-  const view = { buckets: new Map([[owner.bucket, { id: owner.bucket }]]), isAtRisk: () => isAtRisk };
+  const view = { buckets: new Map([[owner.bucket, { id: owner.bucket }]]), isAnyVersionAtRisk: () => isAtRisk };
   // Node 2 has the piece already, but does not know that a version references it.
   const finding = { task: { chunk }, view, reported: [{ node: 2 }], step: { send: [{ node: 2 }] } };
   await new PieceDelivery({ large, clock: new StepClock() }).deliver([finding], new AbortController().signal);

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, jest, test } from "@jest/globals";
+import { chunkKeyBytes } from "../../../src/store/chunks/chunk-key.js";
 import { blockBytes, bucketId } from "@quorumfs/core";
 import { alignedBuffers } from "@quorumfs/platform";
 import { crc32c } from "@quorumfs/platform";
@@ -139,7 +140,7 @@ describe("store and read", () => {
 });
 
 describe("durability", () => {
-  test("a write waits for both file and row; a file orphaned by a crash is removed", async () => {
+  test("a write waits for both file and row; a file orphaned by a crash raises no alert", async () => {
     const node = await start();
     const write = await node.store.begin(keyOf(1, 0), contentOf(bytesOf(1, 1000)), never);
     if (write === "held") throw new Error("held");
@@ -154,8 +155,8 @@ describe("durability", () => {
     const crashed = node.disk.crash();
     const after = await start({ disk: crashed, files: node.files, clock: node.clock });
     expect(await after.isHere(keyOf(1, 0))).toBe(false);
-    await after.clock.pass(11_000);
-    expect(node.files.places).toEqual([]);
+    expect(await after.store.quarantine.filesOf(chunkKeyBytes(keyOf(1, 0)))).toMatchObject([{ isLeftover: true }]);
+    expect(after.store.quarantine.usage.files).toBe(0);
     node.disk.release();
     await committed;
   });
@@ -190,7 +191,7 @@ describe("durability", () => {
     await expect(node.store.stat(owner, [range(1, 0, 2)])).rejects.toMatchObject({ code: "unavailable" });
   });
 
-  test("keeps stored chunks across a restart, and removes only files without a row", async () => {
+  test("keeps stored chunks across a restart, and quarantines only files without a row", async () => {
     const node = await start();
     for (let index = 0; index < 5; index += 1) await node.put(keyOf(1, index), bytesOf(index, 1000));
     const stray = node.files.create("abc");
@@ -200,23 +201,9 @@ describe("durability", () => {
     const again = await node.restart(node.disk.crash());
     open.push(again);
     expect(again.store.usage()).toEqual(usage);
-    await again.clock.pass(11_000);
-    expect(again.files.places).toHaveLength(5);
+    await again.store.quarantine.ready();
+    expect(again.store.quarantine.usage.files).toBe(1);
     for (let index = 0; index < 5; index += 1) expect(await again.store.verify(keyOf(1, index))).toBe("intact");
-  });
-
-  test("does not remove a chunk that is published during the leftover scan", async () => {
-    const node = await start();
-    const write = await node.store.begin(keyOf(1, 0), contentOf(bytesOf(1, 1000)), never);
-    if (write === "held") throw new Error("held");
-    await write.write(bytesOf(1, 1000));
-    node.disk.hold();
-    const committed = write.commit();
-    await node.clock.pass(11_000);
-    node.disk.release();
-    await committed;
-    await node.clock.pass(1000);
-    expect(await node.store.verify(keyOf(1, 0))).toBe("intact");
   });
 
   test("a failed fsync stops all acknowledgements and stops the process", async () => {

@@ -194,7 +194,7 @@ function flipRow(node: TestStore, table: string, rowKey: Uint8Array, at: number)
 }
 
 describe("damaged rows", () => {
-  test("a damaged chunk row is detected, found by a scrub, and repaired along with the totals", async () => {
+  test("a damaged chunk row is detected, and repaired from its own file, along with the totals", async () => {
     for (let at = 0; at < 40; at += 3) {
       const { node } = await startWithChunk();
       flipRow(node, "chunks", chunkKeyBytes(key), at);
@@ -202,18 +202,15 @@ describe("damaged rows", () => {
       open.push(again);
       await expect(again.bytes(key)).rejects.toMatchObject({ code: "corrupt" });
       expect(again.damaged).toEqual([key]);
-      expect(await again.store.verify(key)).toBe("damaged");
       expect(await again.isHere(key)).toBe(false);
       const entries = [];
       for await (const entry of again.store.entries()) entries.push(entry);
       expect(entries).toMatchObject([{ key, content: undefined }]);
-      await repair(again);
       expect(await again.store.verify(key)).toBe("intact");
       expect(again.store.usage()).toMatchObject({ chunks: 1, bytes: size });
       const once = await again.restart();
       open.push(once);
       await once.clock.pass(11_000);
-      // The file that the damaged row pointed to has no row now.
       expect(once.files.places).toHaveLength(1);
       expect(await once.store.verify(key)).toBe("intact");
     }
@@ -285,7 +282,7 @@ describe("damaged rows", () => {
     for await (const upload of node.store.lapsedUploads()) throw new Error(`still in doubt: ${upload.owner.path}`);
   });
 
-  test("a chunk file is identified by its footer and kept if its file-to-chunk row is damaged or lost", async () => {
+  test("a chunk file is kept if its file-to-chunk row is damaged or lost", async () => {
     const node = await start();
     for (const index of [0, 1, 2]) await node.put(keyOf(1, index), bytes);
     const table = node.disk.table("chunk-places");
@@ -298,12 +295,7 @@ describe("damaged rows", () => {
     await again.clock.pass(11_000);
     expect(again.files.places).toHaveLength(3);
     for (const index of [0, 1, 2]) expect(await again.store.verify(keyOf(1, index))).toBe("intact");
-    const places = table.rows.map(({ key, value }) => [key.toString(), value.toString("hex")]);
-    expect(places.sort()).toEqual(
-      again.files.places
-        .map((place) => [place, chunkKeyBytes(keyOf(1, again.files.places.indexOf(place))).toString("hex")])
-        .sort(),
-    );
+    expect(again.store.quarantine.isEmpty).toBe(true);
   });
 
   test("a lost entry in the retired table is restored at the next start", async () => {

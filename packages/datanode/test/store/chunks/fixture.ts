@@ -93,6 +93,7 @@ export class TestStore {
     const files = given.files ?? new MemoryContentFiles();
     const failures: Error[] = [];
     const store = await ChunkStore.open({
+      opened: { storeId: new Uint8Array(16), commits: disk.commits },
       random: new DeterministicRandom(),
       log: silentLog,
       belongsHere: () => true,

@@ -34,6 +34,7 @@ async function open(): Promise<ChunkStore> {
   const disk = openLmdbDisk({ directory: join(directory, "records") });
   const files = openContentFiles({ directory: join(directory, "chunks") });
   const store = await ChunkStore.open({
+    opened: { storeId: new Uint8Array(16), commits: disk.commits },
     disk,
     files,
     clock,

@@ -36,6 +36,7 @@ const keys = values.encrypt
 const disk = openLmdbDisk({ directory: join(directory, "records"), keys });
 const files = openContentFiles({ directory: join(directory, "chunks"), keys });
 const store = await ChunkStore.open({
+  opened: { storeId: new Uint8Array(16), commits: disk.commits },
   disk,
   files,
   clock: systemClock(),

@@ -132,9 +132,10 @@ function findMismatch(referenced: ReferencedChunks, stores: readonly Store[]): s
     const expectedChunks = referenced.byNode ? (referenced.byNode.get(nodeId) ?? 0) : rows;
     if (rows !== expectedChunks)
       return `${name} holds ${rows} chunks, but current versions reference ${expectedChunks} there`;
-    if (volume.files.size !== rows) return `${name} has ${volume.files.size} files for ${rows} chunks`;
+    const files = volume.filesInUse();
+    if (files.size !== rows) return `${name} has ${files.size} files for ${rows} chunks`;
     copiesHeld += rows;
-    for (const [place, bytes] of volume.files) {
+    for (const [place, bytes] of files) {
       const key = volume.rows("chunk-places").get(Buffer.from(place, "latin1"))?.toString("latin1");
       if (key === undefined) return `${name} has a file that belongs to no chunk, ${place}`;
       const copy = copies.get(key);

@@ -31,7 +31,8 @@ export function findShardMismatch(
   const byChunk = new Map<string, Piece[]>();
   for (const { nodeId, volume } of stores) {
     const rows = volume.rows("chunks");
-    if (volume.files.size !== rows.size) return `node ${nodeId} has ${volume.files.size} files for ${rows.size} rows`;
+    const files = volume.filesInUse();
+    if (files.size !== rows.size) return `node ${nodeId} has ${files.size} files for ${rows.size} rows`;
     for (let rowIndex = 0; rowIndex < rows.size; rowIndex += 1) {
       const key = Buffer.from(rows.keyAt(rowIndex) ?? "", "latin1");
       // A key is: bucket (4 bytes), path, NUL, upload id (16), index (4), and for a shard its k, m and number.

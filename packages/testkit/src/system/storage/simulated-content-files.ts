@@ -39,7 +39,7 @@ export class SimulatedContentFiles implements ContentFiles {
       write: async (bytes) => {
         assert(!ended, "a draft that was published or dropped is used again");
         await this.#simulateAccessDelay();
-        if (bytes.byteLength > this.space().freeBytes) {
+        if (volume.refusesFiles || bytes.byteLength > this.space().freeBytes) {
           throw new QuorumError({ code: "resource_exhausted", message: "the disk is full (ENOSPC)" });
         }
         parts.push(Buffer.from(bytes));

@@ -35,6 +35,8 @@ export class Volume {
   syncMs = { min: 0.05, max: 2 };
   /** Rejects every write that needs space. */
   isFull = false;
+  /** Rejects new content files, although the volume reports free space. */
+  refusesFiles = false;
   /** Makes the next fsync fail, which ends the process. */
   failsNext = false;
   /** Reports writes as durable long before they are. Tests use this to show that a broken disk is detected. */
@@ -68,6 +70,13 @@ export class Volume {
       this.tables.set(table, rows);
     }
     return rows;
+  }
+
+  /** The content files that the DataNode has not put into its quarantine. */
+  filesInUse(): ReadonlyMap<string, Buffer> {
+    // A key there is a hash of 24 digits, followed by the place.
+    const quarantined = new Set([...this.rows("chunk-quarantine").entries()].map(([key]) => key.slice(24)));
+    return new Map([...this.files].filter(([place]) => !quarantined.has(place)));
   }
 
   usedBytes(): number {

@@ -18,6 +18,11 @@ export interface FileChunks {
   /** The value, whose version number determines the order of the file's KEEP notices. */
   readonly value: Pick<Value, "version">;
   readonly ranges: readonly ChunkRange[];
+  /**
+   * Set if the file is versioned, and its head records no removal of a version with chunks. If `ranges` then lacks a
+   * chunk that was kept, that shows only that its version is absent from a listing.
+   */
+  readonly lacksRemoval?: boolean;
 }
 
 export interface NeededChunksOptions {
@@ -84,7 +89,11 @@ export class NeededChunks {
       throw new QuorumError({ code: "unavailable", message: "a version was removed while the history was being read" });
     }
     // Notices are ordered by the head's revision, since removing an older version does not raise the head's version.
-    return { value: { version: { ...head.version, counter: block.revision } }, ranges: [...ranges.values()] };
+    return {
+      value: { version: { ...head.version, counter: block.revision } },
+      ranges: [...ranges.values()],
+      lacksRemoval: !block.chunksRemovedAt,
+    };
   }
 }
 

@@ -6,7 +6,7 @@
  * Walks run one at a time in rotation, so a long or failing one cannot starve the others. A walk that is incomplete for
  * lack of a quorum is retried later.
  */
-import { type CancelTimer, type Clock, type Log, type NodeId, QuorumError } from "@quorumfs/core";
+import { type CancelTimer, type Clock, isRecovering, type Log, type NodeId, QuorumError } from "@quorumfs/core";
 import type { FileOwner } from "../../../store/chunks/chunk-key.js";
 import type { ClusterStore } from "../../../cluster/cluster-store.js";
 import type { ClusterView } from "../../../cluster/cluster-view.js";
@@ -115,6 +115,8 @@ export class OwnerChecks {
 
   /** A node that was down, or has restarted, may have missed a KEEP. */
   #onViewChange(view: ClusterView, before: ClusterView): void {
+    // The walks retire nothing of the files at risk until a recovery is finished.
+    if (isRecovering(before.layout) && !isRecovering(view.layout)) this.#ownersDue = true;
     for (const { id, state, incarnation } of view.nodes.values()) {
       const previous = before.nodes.get(id);
       if (!previous || state !== "up" || (previous.state === "up" && previous.incarnation === incarnation)) continue;

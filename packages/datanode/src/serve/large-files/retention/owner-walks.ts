@@ -19,6 +19,7 @@ import {
   zeroBallot,
 } from "@quorumfs/core";
 import { type FileOwner, ownerOfRecord } from "../../../store/chunks/chunk-key.js";
+import type { KeepOptions } from "../../../store/chunks/chunk.js";
 import type { ChunkStore } from "../../../store/chunks/chunk-store.js";
 import type { ClusterStore } from "../../../cluster/cluster-store.js";
 import type { BucketView } from "../../../cluster/cluster-view.js";
@@ -77,7 +78,10 @@ export class OwnerWalks {
       if (!file) return chunks.release(owner);
       if (this.#isAtRisk(file)) return;
       const needed = await current.settle({ ...file, orTombstone: true }, signal);
-      await chunks.keep(owner, needed?.value.version ?? zeroBallot, needed?.ranges ?? [], { afterIdentityRound: true });
+      await chunks.keep(owner, needed?.value.version ?? zeroBallot, needed?.ranges ?? [], {
+        afterIdentityRound: true,
+        ...this.#cautionFor(file, needed),
+      });
     });
   }
 
@@ -98,13 +102,19 @@ export class OwnerWalks {
         (await current.read(file, signal)) ??
         (await current.settle(file, signal)) ??
         (await this.#renewTombstone(file, signal));
-      if (needed) await chunks.keep(owner, needed.value.version, needed.ranges);
+      if (needed) await chunks.keep(owner, needed.value.version, needed.ranges, this.#cautionFor(file, needed));
     });
   }
 
   /** Until the operator has finished a recovery, the walks retire no chunk of a file that may have lost versions. */
   #isAtRisk({ bucket, path }: FileRequest): boolean {
-    return this.#options.store.view.isAtRisk(bucket, path);
+    return this.#options.store.view.isAnyVersionAtRisk(bucket, path);
+  }
+
+  /** Call it after the read, because a recovery may have begun meanwhile. */
+  #cautionFor(file: FileRequest, needed: FileChunks | undefined): KeepOptions {
+    if (this.#isAtRisk(file)) return { adds: true };
+    return needed?.lacksRemoval ? { quarantines: true } : {};
   }
 
   /** If a deleted file's tombstone was collected, writes a new one. A file that never existed is left alone. */
@@ -119,7 +129,8 @@ export class OwnerWalks {
     return this.#walk(this.#largeFilesHere(signal), signal, async (owner, file) => {
       const needed = file && !this.#isAtRisk(file) && (await current.read(file, signal));
       if (!needed || needed.ranges.length === 0) return;
-      const notice = { owner, version: needed.value.version, ranges: needed.ranges };
+      const adds = needed.lacksRemoval === true || this.#isAtRisk(file);
+      const notice = { owner, version: needed.value.version, ranges: needed.ranges, adds };
       if (recipients === "all") notices.notifyAll(notice);
       else for (const node of recipients) notices.notify(node, notice);
     });
@@ -134,7 +145,8 @@ export class OwnerWalks {
       // already.
       const needed =
         (await current.read(file, signal)) ?? (await current.settle({ ...file, orTombstone: true }, signal));
-      if (needed) notices.notifyAll({ owner, version: needed.value.version, ranges: needed.ranges });
+      if (needed && !this.#isAtRisk(file))
+        notices.notifyAll({ owner, version: needed.value.version, ranges: needed.ranges });
     });
   }
 

@@ -5,6 +5,7 @@ import { GenerationCache } from "../../records/generation-cache.js";
 import {
   blocksIn,
   type ChunkFooter,
+  contentInFooter,
   footerBytes,
   footerBytesOf,
   keyInFooter,
@@ -12,7 +13,7 @@ import {
   tailBytes,
 } from "../chunk-file.js";
 import type { ChunkRow } from "../chunk-rows.js";
-import type { StoredPiece } from "../chunk.js";
+import type { ChunkContent, StoredPiece } from "../chunk.js";
 
 /** Maximum cached footers, about 600 bytes each: enough for 32 GiB of chunks. */
 const footersMax = 8192;
@@ -90,8 +91,8 @@ export class ChunkFileReader {
     return combinedChecksum === checksum;
   }
 
-  /** The chunk key in a file's footer. @returns undefined if the file is damaged or not a chunk */
-  async keyIn(place: string): Promise<Buffer | undefined> {
+  /** What a file's footer says. @returns undefined if the file is damaged or not a chunk */
+  async identify(place: string): Promise<{ readonly key: Buffer; readonly content: ChunkContent } | undefined> {
     const fileBytes = (await this.#sizeOf(place)) ?? 0;
     const tail = Buffer.alloc(tailBytes);
     await this.#read(place, Math.max(0, fileBytes - tailBytes), tail);
@@ -99,7 +100,8 @@ export class ChunkFileReader {
     if (length === undefined || length > fileBytes) return undefined;
     const footer = Buffer.alloc(length);
     await this.#read(place, fileBytes - length, footer);
-    return keyInFooter(footer);
+    const key = keyInFooter(footer);
+    return key && { key, content: contentInFooter(footer) };
   }
 
   forget(place: string): void {

@@ -14,6 +14,8 @@ export interface ChunkReaderOptions {
   readonly damage: ChunkDamage;
   /** Called when a retired upload is read, to postpone its deletion. */
   readonly onUse: (uploadKey: Buffer) => void;
+  /** Takes the chunk out of the quarantine. @returns whether it was there */
+  readonly adopt: (key: ChunkKey) => Promise<boolean>;
 }
 
 /** Reads and verifies chunks by their keys, and reports the damage that it finds. */
@@ -32,6 +34,7 @@ export class ChunkReader {
     pieceBytes: number,
   ): AsyncGenerator<StoredPiece, void, undefined> {
     const keyBytes = chunkKeyBytes(key);
+    if (!this.#options.index.chunk(keyBytes)) await this.#options.adopt(key);
     const chunk = { key, keyBytes, row: this.#rowOf(key, keyBytes) };
     const { size, place } = chunk.row;
     if (range.offset >= size) {
@@ -60,7 +63,7 @@ export class ChunkReader {
 
   /** See `ChunkStore.verify`. */
   async verify(key: ChunkKey): Promise<"intact" | "damaged" | "gone"> {
-    const { index, damage } = this.#options;
+    const { index, damage, adopt } = this.#options;
     const keyBytes = chunkKeyBytes(key);
     for (;;) {
       const row = index.chunk(keyBytes);
@@ -73,7 +76,7 @@ export class ChunkReader {
       if (currentRow === undefined) return "gone";
       if (!isReplaced(row, currentRow)) {
         damage.report(key, keyBytes);
-        return "damaged";
+        return (await adopt(key)) ? "intact" : "damaged";
       }
     }
   }

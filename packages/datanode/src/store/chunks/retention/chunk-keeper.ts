@@ -35,6 +35,7 @@ import {
 } from "../chunk-key.js";
 import { openChunkRow } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
+import type { ChunkQuarantine } from "../quarantine/chunk-quarantine.js";
 import { type KeyRange, prefixRange, rangeAfter, type RowEntry } from "../row-range.js";
 import { ChunkSet } from "./chunk-set.js";
 
@@ -57,6 +58,7 @@ const keptStanding: UploadStanding = { kind: "kept" };
 
 export interface ChunkKeeperOptions {
   readonly index: ChunkIndex;
+  readonly quarantine: Pick<ChunkQuarantine, "take">;
   readonly clock: Clock;
   /** Whether this node is among the replicas of a chunk. */
   readonly belongsHere: (upload: Uint8Array, index: number) => boolean;
@@ -80,6 +82,8 @@ interface Notice {
    * The notice covers only one of the file's versions. Such notices may be applied in any order, and retire nothing.
    */
   readonly adds: boolean;
+  /** See `KeepOptions`. */
+  readonly quarantines: boolean;
 }
 
 /** A notice that is being applied. */
@@ -141,7 +145,7 @@ export class ChunkKeeper {
     owner: FileOwner,
     version: Ballot,
     ranges: readonly ChunkRange[],
-    options: Pick<Notice, "afterIdentityRound" | "adds">,
+    options: Pick<Notice, "afterIdentityRound" | "adds" | "quarantines">,
   ): Promise<void> {
     return this.#submit({ owner, version, referencedChunks: new ChunkSet(ranges), ...options });
   }
@@ -154,6 +158,7 @@ export class ChunkKeeper {
       referencedChunks: new ChunkSet([]),
       afterIdentityRound: true,
       adds: false,
+      quarantines: false,
     });
   }
 
@@ -312,7 +317,7 @@ export class ChunkKeeper {
   /** @param scan.uploadsWithChunks collects the uploads that have an unreferenced chunk here */
   #retire(
     change: IndexChange,
-    { owner, ownerKey, referencedChunks, afterIdentityRound, hasStore, changed }: Job,
+    { owner, ownerKey, referencedChunks, afterIdentityRound, quarantines, hasStore, changed }: Job,
     { page, uploadsWithChunks }: { readonly page: readonly RowEntry[]; readonly uploadsWithChunks: Set<string> },
   ): void {
     const nowMs = Math.floor(this.#options.clock.wallMs());
@@ -326,8 +331,9 @@ export class ChunkKeeper {
       if (row && row.retiredAtMs > 0) continue;
       const upload = change.upload(uploadPartOf(key));
       if (!upload || fateOf({ named: false, upload, afterIdentityRound, nowMs: expiryMs }) !== "retire") continue;
-      if (row) change.retire(key, row, nowMs);
-      else change.dropDamaged(key);
+      if (!row) change.dropDamaged(key);
+      else if (quarantines && upload.kind === "kept") this.#options.quarantine.take(change, key, row, nowMs);
+      else change.retire(key, row, nowMs);
       if (hasStore) changed.push(chunk);
     }
   }

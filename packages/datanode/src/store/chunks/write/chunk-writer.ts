@@ -1,4 +1,4 @@
-import { Buffer } from "node:buffer";
+import type { Buffer } from "node:buffer";
 import {
   blockBytes,
   type CancelSignal,
@@ -7,7 +7,6 @@ import {
   invalidArgument,
   type Log,
   QuorumError,
-  type Random,
   Semaphore,
   sizeOfShard,
 } from "@quorumfs/core";
@@ -15,11 +14,12 @@ import { type ChunkDamage, logFieldsOf } from "../chunk-damage.js";
 import { blocksIn, footerBytes } from "../chunk-file.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import { ChunkFileWrite } from "./chunk-file-write.js";
-import { type ChunkKey, chunkKeyBytes, chunkKeyHash, uploadPartOf } from "../chunk-key.js";
+import { type ChunkKey, chunkKeyBytes, uploadPartOf } from "../chunk-key.js";
 import type { ChunkFileReader } from "../read/chunk-file-reader.js";
 import type { ChunkRow } from "../chunk-rows.js";
 import type { ChunkContent, ChunkWrite } from "../chunk.js";
 import type { DiskSpace } from "./disk-space.js";
+import type { ChunkQuarantine } from "../quarantine/chunk-quarantine.js";
 import { queueFullRefusal } from "../queue-full-refusal.js";
 import type { UploadLeases } from "../retention/upload-leases.js";
 
@@ -43,7 +43,8 @@ export interface ChunkWriterOptions {
   readonly damage: ChunkDamage;
   readonly leases: UploadLeases;
   readonly diskSpace: DiskSpace;
-  readonly random: Random;
+  readonly quarantine: ChunkQuarantine;
+  readonly newFileName: (chunkKey: Buffer) => string;
   readonly log: Log;
   /** Called when a new or repaired copy or shard is durable. */
   readonly onStored: (key: ChunkKey) => void;
@@ -89,6 +90,8 @@ export class ChunkWriter {
   ): Promise<"held" | ChunkWrite> {
     const chunk = { ...checkedIncomingChunk(key, content), ...sender };
     if (await this.#isHeld(chunk)) return "held";
+    // Before the check for space, since the disk may be full of the very chunks that a rebuild asks for.
+    if (!sender.fromClient && (await this.adopt(key, content))) return "held";
     const bytes = content.size + footerBytes({ size: content.size, keyBytes: chunk.keyBytes.length });
     const { diskSpace } = this.#options;
     const isShard = key.shard !== undefined;
@@ -119,6 +122,21 @@ export class ChunkWriter {
     const releaseBuffer = await this.#bufferSpace.acquire(bufferBytesOf(content), signal);
     const addToIndex = (place: string) => this.#replaceInIndex(chunk, place);
     return this.#openWrite(chunk, { releaseBuffer, releaseSpace: () => undefined, addToIndex });
+  }
+
+  /** See `ChunkStore.adopt`. */
+  async adopt(key: ChunkKey, expected?: ChunkContent): Promise<boolean> {
+    const { index, quarantine, reader } = this.#options;
+    if (quarantine.isEmpty) return false;
+    const keyBytes = chunkKeyBytes(key);
+    for (const { place } of await quarantine.filesOf(keyBytes)) {
+      const row = index.chunk(keyBytes);
+      const content = expected ?? (typeof row === "object" ? row : (await reader.identify(place))?.content);
+      if (!content || !isConsistentShard(key, content)) continue;
+      const isIntact = await reader.isIntact({ keyBytes, row: { ...content, retiredAtMs: 0, place } });
+      if (isIntact && (await this.#adoptFile({ key, keyBytes, content, fromClient: false }, place))) return true;
+    }
+    return false;
   }
 
   /** Rejects all waiting and future writers. */
@@ -169,11 +187,9 @@ export class ChunkWriter {
       readonly addToIndex: (place: string) => Promise<void>;
     },
   ): ChunkWrite {
-    const { files, random, onDiskError } = this.#options;
-    // Every file gets a unique name, even for the same chunk, so no file is ever overwritten.
-    const name = `${chunkKeyHash(keyBytes).toString("hex", 0, 24)}${Buffer.from(random.bytes(8)).toString("hex")}`;
+    const { files, newFileName, onDiskError } = this.#options;
     const write = new ChunkFileWrite({
-      draft: files.create(name),
+      draft: files.create(newFileName(keyBytes)),
       keyBytes,
       expected: content,
       // Not cancellable: a complete chunk is committed even if its caller disconnects.
@@ -217,6 +233,28 @@ export class ChunkWriter {
     await this.#onReplaced(chunk, previousRow);
   }
 
+  async #adoptFile(chunk: IncomingChunk, place: string): Promise<boolean> {
+    const { index, quarantine, damage, leases, onStored } = this.#options;
+    const { key, keyBytes, content } = chunk;
+    const adoption = await index.change((change) => {
+      const row = change.chunk(keyBytes);
+      const hasRow = typeof row === "object";
+      if (hasRow && !(damage.has(keyBytes) && isSameContent(row, content))) return undefined;
+      if (!quarantine.release(change, place)) return undefined;
+      leases.extend(change, uploadPartOf(keyBytes));
+      leases.protect(change, uploadPartOf(keyBytes));
+      const newRow = hasRow ? { ...row, place } : { ...content, retiredAtMs: 0, place };
+      if (row) change.moveChunk(keyBytes, row, newRow);
+      else change.addChunk(keyBytes, newRow);
+      leases.renew(change, uploadPartOf(keyBytes), [keyBytes]);
+      return { previousRow: row };
+    });
+    if (!adoption) return false;
+    if (adoption.previousRow) await this.#onReplaced(chunk, adoption.previousRow);
+    else onStored(key);
+    return true;
+  }
+
   /** @throws QuorumError `corrupt`, after removing the file */
   async #readBack({ keyBytes, content }: IncomingChunk, place: string): Promise<void> {
     if (await this.#options.reader.isIntact({ keyBytes, row: { ...content, retiredAtMs: 0, place } })) return;
@@ -244,7 +282,7 @@ export class ChunkWriter {
     damage.forget(keyBytes);
     this.#options.onStored(key);
     log.info("chunk.replaced", { ...logFieldsOf(key) });
-    // The file of a damaged row is unknown; the leftover scan removes it.
+    // The file of a damaged row is unknown; the inventory of the next start finds it.
     if (previousRow === "damaged") return;
     reader.forget(previousRow.place);
     try {
@@ -260,7 +298,7 @@ export class ChunkWriter {
     try {
       await files.remove([place]);
     } catch (error) {
-      // The leftover scan removes it later.
+      // The inventory of the next start finds it.
       log.warn("chunk.removing-failed", { error });
     }
   }

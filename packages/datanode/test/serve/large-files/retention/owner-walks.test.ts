@@ -68,7 +68,10 @@ class Subject {
         notifyAll: ({ owner: { path } }) => void this.notified.push(`all: ${path}`),
       },
       store: {
-        view: Object.assign(clusterOf(3, down).view, { isAtRisk: () => this.isAtRisk, isDeleted: (id) => id === 77 }),
+        view: Object.assign(clusterOf(3, down).view, {
+          isAnyVersionAtRisk: () => this.isAtRisk,
+          isDeleted: (id) => id === 77,
+        }),
       },
       isLocal: (node) => node === local,
       clock: this.clock,

@@ -328,7 +328,7 @@ describe("leases", () => {
     expect(node.files.places).toEqual([]);
   });
 
-  test("files are removed at startup if a crash came between deleting rows and files", async () => {
+  test("files count as leftovers if a crash came between deleting rows and files", async () => {
     const node = await start({ retireAfterMs: 0 });
     await putAll(node, 1, 3);
     await node.store.keep(owner, version(1), [range(1, 0, 3)]);
@@ -340,8 +340,8 @@ describe("leases", () => {
     Reflect.deleteProperty(node.files, "remove");
     const again = await node.restart(node.disk.crash());
     open.push(again);
-    await again.clock.pass(11_000);
-    expect(again.files.places).toEqual([]);
+    const { value: found } = await again.store.quarantine.inspect(10, { aborted: false }).next();
+    expect(found.map(({ isLeftover }) => isLeftover)).toEqual([true, true, true]);
   });
 });
 

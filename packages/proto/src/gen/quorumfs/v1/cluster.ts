@@ -237,7 +237,20 @@ export interface Load {
     | SyncStatus
     | undefined;
   /** Absent means that no bucket has a BucketStore, or the node runs an earlier release. */
-  coding?: CodingStatus | undefined;
+  coding?:
+    | CodingStatus
+    | undefined;
+  /** Absent means that nothing is set aside. */
+  quarantine?: QuarantineUsage | undefined;
+}
+
+/** What a DataNode cannot account for, and keeps in case it is needed. It is not part of Load.chunks. */
+export interface QuarantineUsage {
+  chunks: number;
+  /** Directories of records that were set aside. */
+  stores: number;
+  /** The size of both. */
+  bytes: number;
 }
 
 /**
@@ -1099,6 +1112,7 @@ function createBaseLoad(): Load {
     damage: undefined,
     sync: undefined,
     coding: undefined,
+    quarantine: undefined,
   };
 }
 
@@ -1151,6 +1165,9 @@ export const Load: MessageFns<Load> = {
     }
     if (message.coding !== undefined) {
       CodingStatus.encode(message.coding, writer.uint32(130).fork()).join();
+    }
+    if (message.quarantine !== undefined) {
+      QuarantineUsage.encode(message.quarantine, writer.uint32(482).fork()).join();
     }
     return writer;
   },
@@ -1296,6 +1313,14 @@ export const Load: MessageFns<Load> = {
             message.coding = CodingStatus.decode(reader, reader.uint32());
             continue;
           }
+          case 60: {
+            if (tag !== 482) {
+              break;
+            }
+
+            message.quarantine = QuarantineUsage.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1335,6 +1360,88 @@ export const Load: MessageFns<Load> = {
     message.coding = (object.coding !== undefined && object.coding !== null)
       ? CodingStatus.fromPartial(object.coding)
       : undefined;
+    message.quarantine = (object.quarantine !== undefined && object.quarantine !== null)
+      ? QuarantineUsage.fromPartial(object.quarantine)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseQuarantineUsage(): QuarantineUsage {
+  return { chunks: 0, stores: 0, bytes: 0 };
+}
+
+export const QuarantineUsage: MessageFns<QuarantineUsage> = {
+  encode(message: QuarantineUsage, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.chunks !== 0) {
+      writer.uint32(8).uint64(message.chunks);
+    }
+    if (message.stores !== 0) {
+      writer.uint32(16).uint32(message.stores);
+    }
+    if (message.bytes !== 0) {
+      writer.uint32(24).uint64(message.bytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): QuarantineUsage {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseQuarantineUsage();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.chunks = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.stores = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.bytes = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<QuarantineUsage>, I>>(base?: I): QuarantineUsage {
+    return QuarantineUsage.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<QuarantineUsage>, I>>(object: I): QuarantineUsage {
+    const message = createBaseQuarantineUsage();
+    message.chunks = object.chunks ?? 0;
+    message.stores = object.stores ?? 0;
+    message.bytes = object.bytes ?? 0;
     return message;
   },
 };

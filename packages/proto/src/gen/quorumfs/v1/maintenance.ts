@@ -17,7 +17,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Cluster, DamageCounts } from "./cluster.js";
+import { Cluster, DamageCounts, QuarantineUsage } from "./cluster.js";
 import { ProcessFacts } from "./types.js";
 
 export const ScrubState = {
@@ -101,6 +101,15 @@ export interface ScrubStatus {
   bytesTotal: number;
   /** All damage found since the store was created, by scrubbing or otherwise. */
   damage: DamageCounts | undefined;
+}
+
+export interface EmptyQuarantineRequest {
+}
+
+export interface EmptyQuarantineResponse {
+  /** Absent means empty. */
+  before: QuarantineUsage | undefined;
+  after: QuarantineUsage | undefined;
 }
 
 export interface GetMemoryRequest {
@@ -654,6 +663,120 @@ export const ScrubStatus: MessageFns<ScrubStatus> = {
     message.bytesTotal = object.bytesTotal ?? 0;
     message.damage = (object.damage !== undefined && object.damage !== null)
       ? DamageCounts.fromPartial(object.damage)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseEmptyQuarantineRequest(): EmptyQuarantineRequest {
+  return {};
+}
+
+export const EmptyQuarantineRequest: MessageFns<EmptyQuarantineRequest> = {
+  encode(_: EmptyQuarantineRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EmptyQuarantineRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEmptyQuarantineRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<EmptyQuarantineRequest>, I>>(base?: I): EmptyQuarantineRequest {
+    return EmptyQuarantineRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<EmptyQuarantineRequest>, I>>(_: I): EmptyQuarantineRequest {
+    const message = createBaseEmptyQuarantineRequest();
+    return message;
+  },
+};
+
+function createBaseEmptyQuarantineResponse(): EmptyQuarantineResponse {
+  return { before: undefined, after: undefined };
+}
+
+export const EmptyQuarantineResponse: MessageFns<EmptyQuarantineResponse> = {
+  encode(message: EmptyQuarantineResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.before !== undefined) {
+      QuarantineUsage.encode(message.before, writer.uint32(10).fork()).join();
+    }
+    if (message.after !== undefined) {
+      QuarantineUsage.encode(message.after, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EmptyQuarantineResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEmptyQuarantineResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.before = QuarantineUsage.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.after = QuarantineUsage.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<EmptyQuarantineResponse>, I>>(base?: I): EmptyQuarantineResponse {
+    return EmptyQuarantineResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<EmptyQuarantineResponse>, I>>(object: I): EmptyQuarantineResponse {
+    const message = createBaseEmptyQuarantineResponse();
+    message.before = (object.before !== undefined && object.before !== null)
+      ? QuarantineUsage.fromPartial(object.before)
+      : undefined;
+    message.after = (object.after !== undefined && object.after !== null)
+      ? QuarantineUsage.fromPartial(object.after)
       : undefined;
     return message;
   },
@@ -1457,6 +1580,21 @@ export const MaintenanceServiceService = {
     responseSerialize: (value: GetScrubResponse): Buffer => asBuffer(GetScrubResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetScrubResponse => GetScrubResponse.decode(value),
   },
+  /**
+   * Adopts the quarantined chunks that a file needs, and deletes the others. What cannot be checked against a file is
+   * deleted only if the cluster is in sync. Refused during a recovery.
+   */
+  emptyQuarantine: {
+    path: "/quorumfs.v1.MaintenanceService/EmptyQuarantine" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: EmptyQuarantineRequest): Buffer =>
+      asBuffer(EmptyQuarantineRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): EmptyQuarantineRequest => EmptyQuarantineRequest.decode(value),
+    responseSerialize: (value: EmptyQuarantineResponse): Buffer =>
+      asBuffer(EmptyQuarantineResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): EmptyQuarantineResponse => EmptyQuarantineResponse.decode(value),
+  },
   /** This DataNode's identity and its last view of the cluster, from which a SuperNode's lost store is rebuilt. */
   getMemory: {
     path: "/quorumfs.v1.MaintenanceService/GetMemory" as const,
@@ -1522,6 +1660,11 @@ export interface MaintenanceServiceServer extends UntypedServiceImplementation {
   /** Pauses the pass. It stays paused across restarts. */
   pauseScrub: handleUnaryCall<PauseScrubRequest, PauseScrubResponse>;
   getScrub: handleUnaryCall<GetScrubRequest, GetScrubResponse>;
+  /**
+   * Adopts the quarantined chunks that a file needs, and deletes the others. What cannot be checked against a file is
+   * deleted only if the cluster is in sync. Refused during a recovery.
+   */
+  emptyQuarantine: handleUnaryCall<EmptyQuarantineRequest, EmptyQuarantineResponse>;
   /** This DataNode's identity and its last view of the cluster, from which a SuperNode's lost store is rebuilt. */
   getMemory: handleUnaryCall<GetMemoryRequest, GetMemoryResponse>;
   /** Describes this process's runtime and reports its clock. */
@@ -1584,6 +1727,25 @@ export interface MaintenanceServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetScrubResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Adopts the quarantined chunks that a file needs, and deletes the others. What cannot be checked against a file is
+   * deleted only if the cluster is in sync. Refused during a recovery.
+   */
+  emptyQuarantine(
+    request: EmptyQuarantineRequest,
+    callback: (error: ServiceError | null, response: EmptyQuarantineResponse) => void,
+  ): ClientUnaryCall;
+  emptyQuarantine(
+    request: EmptyQuarantineRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: EmptyQuarantineResponse) => void,
+  ): ClientUnaryCall;
+  emptyQuarantine(
+    request: EmptyQuarantineRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: EmptyQuarantineResponse) => void,
   ): ClientUnaryCall;
   /** This DataNode's identity and its last view of the cluster, from which a SuperNode's lost store is rebuilt. */
   getMemory(

@@ -120,7 +120,7 @@ export interface FileLoss {
   kind: LossKind;
   bucket: string;
   path: string;
-  /** Set if this is about an older version. */
+  /** Set if this is about an older version; "unknown" if that version is MISSING. */
   versionId?:
     | string
     | undefined;

@@ -1,0 +1,170 @@
+/** Looks after what this node has set aside: schedules the reviews, keeps the time, and answers the operator. */
+import {
+  type CancelTimer,
+  describePrincipal,
+  isRecovering,
+  QuorumError,
+  type Route,
+  Semaphore,
+  unaryRoute,
+} from "@quorumfs/core";
+import { type Load, MaintenanceServiceService, type NodeLoad, type QuarantineUsage, SyncState } from "@quorumfs/proto";
+import type { SetAsideStores } from "@quorumfs/storage";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { EventOutbox } from "../../observe/event-outbox.js";
+import { Worker } from "../rebalance/worker.js";
+import { type Disposal, QuarantineReview, type QuarantineReviewOptions } from "./quarantine-review.js";
+
+/** With the default period, the time advances every ten minutes, and files are reviewed every seventeen hours. */
+const ticksPerPeriod = 1000;
+const reviewsPerPeriod = 10;
+const tickMsMin = 1000;
+
+/** A review reads the footers of all files, so one that keeps failing must not run all the time. */
+const retryLongestMs = 600_000;
+
+/** The SuperNode sends the loads every second. */
+const loadsValidMs = 5000;
+
+export interface QuarantineOptions extends QuarantineReviewOptions {
+  readonly store: Pick<ClusterStore, "view" | "onInstalled">;
+  readonly setAsideStores: SetAsideStores | undefined;
+  readonly events: Pick<EventOutbox, "notice">;
+  /** How long the cluster must have been in sync before a file that nothing needs is deleted. */
+  readonly periodMs: number;
+}
+
+export class Quarantine {
+  readonly route: Route;
+  readonly #options: QuarantineOptions;
+  readonly #worker: Worker;
+  readonly #reviews = new Semaphore({ unitsMax: 1 });
+  readonly #stop = new AbortController();
+  readonly #unsubscribe: () => void;
+  #loads: { readonly nodes: readonly NodeLoad[]; readonly atMs: number } = { nodes: [], atMs: -Infinity };
+  #stores = { stores: 0, bytes: 0 };
+  #reportedFiles = 0;
+  #isReviewOwed = true;
+  /** By the quarantine's time. */
+  #reviewedAtMs = 0;
+  #cancelTick: CancelTimer | undefined;
+
+  constructor(options: QuarantineOptions) {
+    const { store, clock, log } = options;
+    this.#options = options;
+    this.#worker = new Worker({ clock, log, name: "quarantine", retryLongestMs, work: () => this.#work() });
+    this.#unsubscribe = store.onInstalled((view, before) => {
+      // A bucket that was unknown may have come back, or a quorum that the last review lacked.
+      if (this.#isReviewOwed || view.buckets.size > before.buckets.size) this.#worker.wake();
+    });
+    this.route = unaryRoute(MaintenanceServiceService.emptyQuarantine, async (_, { principal }) => {
+      const before = this.usage;
+      await this.#empty(describePrincipal(principal));
+      return { before, after: this.usage };
+    });
+  }
+
+  /** Undefined if nothing is set aside. */
+  get usage(): QuarantineUsage | undefined {
+    const { files, bytes } = this.#options.chunks.quarantine.usage;
+    const { stores, bytes: storeBytes } = this.#stores;
+    return files + stores > 0 ? { chunks: files, stores, bytes: bytes + storeBytes } : undefined;
+  }
+
+  noteLoads(nodes: readonly NodeLoad[]): void {
+    this.#loads = { nodes, atMs: this.#options.clock.nowMs() };
+  }
+
+  start(): void {
+    this.#worker.start();
+    void this.#tick(0);
+  }
+
+  /** Adopts everything that a version names. @throws QuorumError if a file cannot be read */
+  async adoptNeeded(): Promise<void> {
+    await this.#review({ arrivedByMs: -Infinity, includesUnknown: false });
+  }
+
+  /** Idempotent. */
+  async close(): Promise<void> {
+    this.#stop.abort();
+    this.#unsubscribe();
+    this.#cancelTick?.();
+    await this.#worker.close();
+    await this.#reviews.run(() => Promise.resolve());
+  }
+
+  get #isClusterInSync(): boolean {
+    const { store, clock } = this.#options;
+    const { nodes, atMs } = this.#loads;
+    if (clock.nowMs() - atMs > loadsValidMs || isRecovering(store.view.layout)) return false;
+    const isAllUp = [...store.view.nodes.values()].every(({ state }) => state === "up");
+    return isAllUp && nodes.every(({ load }) => load && lacksNothing(load));
+  }
+
+  async #work(): Promise<boolean> {
+    const { chunks, periodMs } = this.#options;
+    this.#isReviewOwed = true;
+    await chunks.quarantine.ready();
+    this.#reportArrivals();
+    this.#reviewedAtMs = chunks.quarantine.timeMs;
+    const arrivedByMs = this.#isClusterInSync ? this.#reviewedAtMs - periodMs : -Infinity;
+    const { stranded } = await this.#review({ arrivedByMs, includesUnknown: false });
+    this.#isReviewOwed = stranded > 0;
+    return !this.#isReviewOwed;
+  }
+
+  #review(disposal: Disposal): Promise<{ readonly stranded: number }> {
+    return this.#reviews.run(() => new QuarantineReview(this.#options, disposal, this.#stop.signal).run());
+  }
+
+  /** Counts ticks instead of reading a clock, so neither a leap nor a suspended machine shortens the period. */
+  async #tick(passedMs: number): Promise<void> {
+    const { chunks, setAsideStores, periodMs, clock, log } = this.#options;
+    const tickMs = Math.max(tickMsMin, periodMs / ticksPerPeriod);
+    this.#cancelTick = clock.after(tickMs, () => void this.#tick(tickMs));
+    try {
+      this.#reportArrivals();
+      if (!chunks.quarantine.isEmpty && this.#isClusterInSync) {
+        await chunks.quarantine.advanceTime(passedMs);
+        if (chunks.quarantine.timeMs - this.#reviewedAtMs >= periodMs / reviewsPerPeriod) this.#worker.wake();
+      }
+      if (setAsideStores) this.#stores = await setAsideStores.usage();
+    } catch (error) {
+      log.warn("quarantine.failed", { error });
+    }
+  }
+
+  #reportArrivals(): void {
+    const { chunks, events } = this.#options;
+    const { files } = chunks.quarantine.usage;
+    if (files > this.#reportedFiles) {
+      const message = `chunk files that the records do not account for are in quarantine: ${files}`;
+      events.notice("quarantine.filled", message, { chunks: files });
+    }
+    this.#reportedFiles = files;
+  }
+
+  async #empty(by: string | undefined): Promise<void> {
+    const { store, setAsideStores, events } = this.#options;
+    if (!this.usage) return;
+    if (isRecovering(store.view.layout)) {
+      const message = "the quarantine may hold the remains of lost files; run quorumfs recover finish first";
+      throw new QuorumError({ code: "precondition_failed", message });
+    }
+    // What cannot be checked file by file goes only if the cluster lacks nothing.
+    const includesUnknown = this.#isClusterInSync;
+    await this.#review({ arrivedByMs: Infinity, includesUnknown });
+    if (setAsideStores && includesUnknown) {
+      await setAsideStores.remove();
+      this.#stores = await setAsideStores.usage();
+    }
+    const fields = { left_bytes: this.usage?.bytes ?? 0, ...(by !== undefined && { by }) };
+    events.notice("quarantine.emptied", `the quarantine was emptied; ${fields.left_bytes} bytes are left`, fields);
+  }
+}
+
+function lacksNothing({ sync, coding }: Load): boolean {
+  if (sync?.state !== SyncState.SYNC_STATE_IN_SYNC || sync.joiningPartitions > 0) return false;
+  return !coding || (!coding.scanning && coding.degraded.length === 0);
+}

@@ -1,0 +1,33 @@
+import { type Clock, type Log, pause } from "@quorumfs/core";
+import type { EventOutbox } from "../../observe/event-outbox.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import { Worker } from "../rebalance/worker.js";
+
+const congestedPauseMs = 1000;
+
+/** A pass reads all rows of the index. */
+const retryLongestMs = 60_000;
+
+export interface LostFilesOptions {
+  readonly chunks: Pick<ChunkStore, "lostChunks" | "reportLost">;
+  /** Whether the queue of repairs has to drain first. */
+  readonly isCongested: () => boolean;
+  readonly events: Pick<EventOutbox, "notice">;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** Feeds the chunks whose files were missing at the start to the repair, which can queue only a part of a whole disk. */
+export function lostFilesWorker({ chunks, isCongested, events, clock, log }: LostFilesOptions): Worker {
+  const count = chunks.lostChunks;
+  if (count > 0)
+    events.notice("node.chunks-lost", `chunk files are missing from the disk: ${count}`, { chunks: count });
+  const work = async (signal: AbortSignal) => {
+    for await (const _ of chunks.reportLost()) {
+      while (isCongested() && !signal.aborted) await pause(clock, congestedPauseMs, signal);
+      if (signal.aborted) break;
+    }
+    return chunks.lostChunks === 0;
+  };
+  return new Worker({ clock, log, name: "lost-files", retryLongestMs, work });
+}

@@ -1,0 +1,49 @@
+/**
+ * The name of a chunk's file, in hexadecimal. Part of the storage format.
+ *
+ *     12 bytes   of the SHA-256 of the chunk's key: finds a file that has no row, without opening any
+ *      6 bytes   of the id of the store that wrote it
+ *      6 bytes   that store's number of commits at the time
+ *      8 bytes   random, so that no file is ever overwritten
+ *
+ * Each file thus says which records it belongs with, even if directories of different stores or ages are mixed. Up to
+ * 0.2.0 the hash had 24 bytes, so those files look like another store's.
+ */
+import { Buffer } from "node:buffer";
+import { createHash } from "node:crypto";
+import type { Random } from "@quorumfs/core";
+
+const namePattern = /([0-9a-f]{24})([0-9a-f]{12})([0-9a-f]{12})[0-9a-f]{16}$/;
+
+export const keyHashDigits = 24;
+
+/** A store at one moment of its history. */
+export interface StoreMoment {
+  readonly storeId: Uint8Array;
+  readonly commits: number;
+}
+
+export function newFileName(chunkKey: Uint8Array, { storeId, commits }: StoreMoment, random: Random): string {
+  const unique = Buffer.from(random.bytes(8)).toString("hex");
+  return `${keyHashOf(chunkKey)}${tagOf(storeId)}${commits.toString(16).padStart(12, "0")}${unique}`;
+}
+
+export function keyHashOf(chunkKey: Uint8Array): string {
+  return createHash("sha256").update(chunkKey).digest("hex").slice(0, keyHashDigits);
+}
+
+/** Zeros if the file is not named like a chunk. */
+export function keyHashIn(place: string): string {
+  return namePattern.exec(place)?.[1] ?? "0".repeat(keyHashDigits);
+}
+
+/** Who wrote a file: this store up to the given moment, this store after it, or another one. */
+export function originOf(place: string, { storeId, commits }: StoreMoment): "earlier" | "later" | "foreign" {
+  const [, , tag, commitsThen] = namePattern.exec(place) ?? [];
+  if (tag !== tagOf(storeId) || commitsThen === undefined) return "foreign";
+  return Number.parseInt(commitsThen, 16) > commits ? "later" : "earlier";
+}
+
+function tagOf(storeId: Uint8Array): string {
+  return Buffer.from(storeId).toString("hex", 0, 6);
+}
