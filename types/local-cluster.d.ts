@@ -191,6 +191,8 @@ interface DataNodeConfig {
   readonly uploadLeaseMs: number;
   /** How long a chunk that is no longer referenced stays readable after its last read. */
   readonly retireAfterMs: number;
+  /** How long the cluster must have been in sync before a quarantined chunk that no file needs is deleted. */
+  readonly quarantineMs: number;
   /** Fraction of the volume. With less free space than this, new content goes to other nodes. */
   readonly fullBelow: number;
   /** Rate, in files per second, at which the background scans check whether stored chunks are still needed. */

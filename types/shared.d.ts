@@ -115,6 +115,8 @@ interface ErrorDetails {
   readonly deleteMarker?: string;
   /** With `permission_denied`: a retention or a legal hold protects the version. */
   readonly locked?: true;
+  /** With `unavailable`: the server refused the caller by a time that it is not sure of. */
+  readonly clockDiffers?: true;
   /** Why a DataNode may not join with its store. */
   readonly storeFault?: StoreFault;
   /** With `unavailable`: the SuperNode that was asked is not the leader, and has not acted on the request. */
@@ -231,6 +233,18 @@ declare const eventKinds: {
   readonly "node.set-aside": {
     readonly severity: "warning";
     readonly meaning: "A DataNode has set its old records aside and joins as a new one.";
+  };
+  readonly "node.chunks-lost": {
+    readonly severity: "error";
+    readonly meaning: "A DataNode has started without some of its chunk files, and fetches them again.";
+  };
+  readonly "quarantine.filled": {
+    readonly severity: "warning";
+    readonly meaning: "A DataNode keeps chunk files that its records do not account for.";
+  };
+  readonly "quarantine.emptied": {
+    readonly severity: "info";
+    readonly meaning: "An operator has emptied a DataNode's quarantine.";
   };
   readonly "clock.wrong": {
     readonly severity: "warning";
@@ -546,6 +560,12 @@ interface ProvedCaller {
   readonly issuedAtMs: number;
   /** Why the peer's certificate is not trusted; a server should refuse the peer with this reason. */
   readonly fault?: string | undefined;
+  /** Set if the only fault is the certificate's dates, by this machine's clock, which may be wrong. */
+  readonly untimely?: UntimelyCertificate | undefined;
+}
+interface UntimelyCertificate extends Pick<ProvedCaller, "name" | "issuedAtMs"> {
+  readonly fromMs: number;
+  readonly toMs: number;
 }
 /** The part of `AbortSignal` that the core needs; every `AbortSignal` is one. */
 interface CancelSignal {
@@ -1983,6 +2003,36 @@ interface LayoutChange {
 }
 /** Whether a change has reached a final state. */
 declare function hasEnded({ state }: LayoutChange): boolean;
+/** What a DataNode cannot account for, and keeps in case it is needed. */
+interface QuarantineInfo {
+  readonly chunks: number;
+  /** Directories of records that were set aside. */
+  readonly stores: number;
+  /** The size of both. */
+  readonly bytes: number;
+}
+/** A DataNode's quarantine before and after it was emptied, or why that failed. */
+type EmptiedQuarantine =
+  | {
+      readonly node: number;
+      readonly before: QuarantineInfo;
+      readonly after: QuarantineInfo;
+      readonly error?: undefined;
+    }
+  | {
+      readonly node: number;
+      readonly error: QuorumError;
+    };
+/** `nodes()` shows what each DataNode has set aside, as `load.quarantine`. */
+interface Quarantine {
+  /**
+   * Deletes for good what the DataNodes have set aside. Chunks that a file needs are never deleted. Stores, and chunks
+   * that cannot be checked against a file, stay unless the cluster is in sync. The default timeout is a day.
+   *
+   * @returns a result for each node; its error is `precondition_failed` during a recovery
+   */
+  empty(options?: MaintenanceOptions): Promise<readonly EmptiedQuarantine[]>;
+}
 /** Damage found since the node's store was created, and how much of it was repaired and verified. */
 interface DamageInfo {
   readonly recordsDamaged: number;
@@ -2043,6 +2093,8 @@ interface NodeLoadInfo {
   readonly sync: SyncInfo | undefined;
   /** Absent while no bucket has a scheme. */
   readonly coding?: CodingInfo;
+  /** Absent while nothing is set aside. */
+  readonly quarantine?: QuarantineInfo;
 }
 /** How far a DataNode is behind its fellow replicas, and its progress with moving partitions. */
 interface SyncInfo {
@@ -2659,7 +2711,7 @@ interface FileLoss {
   readonly kind: "unreadable" | "missing" | "old" | "possibly_old";
   /** `BUCKET/PATH`. */
   readonly name: string;
-  /** Set if this is about an older version of the file. */
+  /** Set if this is about an older version of the file; "unknown" if that version is `missing`. */
   readonly versionId?: string;
   /** Of the surviving version; absent if there is none. */
   readonly size?: number;
@@ -2989,6 +3041,7 @@ interface QuorumFs extends AsyncDisposable {
   readonly security: Security;
   readonly audit: Audit;
   readonly scrub: Scrub;
+  readonly quarantine: Quarantine;
   readonly layout: Layout;
   readonly recovery: Recovery;
   readonly superNodes: SuperNodes;
@@ -3597,6 +3650,7 @@ export {
   type DeleteOptions,
   type DeleteResult,
   type DurabilityClass,
+  type EmptiedQuarantine,
   type ErrorCode,
   type ErrorDetails,
   type EventFilterOptions,
@@ -3682,6 +3736,8 @@ export {
   type PutChange,
   type PutOptions,
   type PutResult,
+  type Quarantine,
+  type QuarantineInfo,
   QuorumError,
   type QuorumFs,
   Random,

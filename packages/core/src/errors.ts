@@ -62,6 +62,8 @@ export interface ErrorDetails {
   readonly deleteMarker?: string;
   /** With `permission_denied`: a retention or a legal hold protects the version. */
   readonly locked?: true;
+  /** With `unavailable`: the server refused the caller by a time that it is not sure of. */
+  readonly clockDiffers?: true;
   /** Why a DataNode may not join with its store. */
   readonly storeFault?: StoreFault;
   /** With `unavailable`: the SuperNode that was asked is not the leader, and has not acted on the request. */

@@ -92,6 +92,7 @@ export * from "./register/value.js";
 export * from "./sync/digest-table.js";
 export * from "./sync/record-hash.js";
 export * from "./sync/sub-range-set.js";
+export * from "./time/clock-step.js";
 export * from "./time/cluster-clock.js";
 export * from "./time/cluster-time.js";
 export * from "./units/address.js";

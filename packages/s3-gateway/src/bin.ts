@@ -13,6 +13,7 @@ import { answerMetricsRequests, isWorker, startWorkers, type WorkerProcesses } f
 import { actsFor } from "./auth/acting-for.js";
 import { openGatewayTls } from "./adapters/gateway-tls.js";
 import { followRevocations } from "./auth/revocations.js";
+import { followClusterTime } from "./cluster-time.js";
 import { type BinaryConfig, binaryConfigOf, flags } from "./config.js";
 import { startS3Gateway } from "./gateway.js";
 
@@ -76,7 +77,6 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
   const page = isWorker
     ? undefined
     : await openMetricsPage(config, log, { tls: tls.forMetrics, text, status: () => status });
-  const clock = systemClock();
   const cacheFile = join(dataDirectory, "cluster.json");
   const fs = await connect({
     ...tls.connection,
@@ -91,6 +91,8 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
     spillDirectory: dataDirectory,
   });
   tls.renewAt(() => fs.superNodes.known());
+  const closing = new AbortController();
+  const clock = followClusterTime({ time: fs.time, machine: systemClock(), log, signal: closing.signal });
   const random = systemRandom();
   const keys = new CachedAccessKeys({
     watch: (signal) => fs.keys.watch({ signal }),
@@ -120,6 +122,7 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
       status = "closing";
       await gateway.close();
       await revocations.close();
+      closing.abort();
       await keys.close();
       await fs.close();
       await tls.close();

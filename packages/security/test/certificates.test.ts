@@ -119,9 +119,14 @@ describe("a certificate", () => {
     let changes = 0;
     keeper.onChange(() => (changes += 1));
     keeper.start();
-    await clock.advance(19 * dayMs);
+    const skip = (ms: number) => {
+      const wallMs = clock.wallMs.bind(clock);
+      clock.wallMs = () => wallMs() + ms;
+      return clock.advance(3_600_000);
+    };
+    await skip(19 * dayMs);
     expect(asked).toBe(0);
-    await clock.advance(2 * dayMs);
+    await skip(2 * dayMs);
     expect(asked).toBeGreaterThan(1);
     expect(keeper.id).toBe("n1");
     isAway = false;
@@ -132,6 +137,18 @@ describe("a certificate", () => {
     }
     expect(keeper).toMatchObject({ id: "n2", authority: "newer" });
     expect(stored).toHaveLength(1);
+    await keeper.close();
+  });
+
+  test("is renewed within seconds once a clock that was ahead is corrected", async () => {
+    const clock = new VirtualClock();
+    let asked = 0;
+    const { keeper } = await keeperWith(() => Promise.reject(new Error(`attempt ${(asked += 1)}`)), clock);
+    keeper.start();
+    const correctMs = clock.wallMs() - 730 * dayMs;
+    clock.wallMs = () => correctMs + clock.nowMs();
+    await clock.advance(6000);
+    expect(asked).toBe(1);
     await keeper.close();
   });
 

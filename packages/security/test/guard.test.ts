@@ -272,3 +272,30 @@ describe("an open stream", () => {
     expect(failures).toMatchObject([{ code: "permission_denied" }]);
   });
 });
+
+describe("when a clock may be wrong", () => {
+  function outcomeOf(call: CallContext, { isInDoubt = false, admitsPostdated = false } = {}): string {
+    const options = { clusterId: () => "c1", server: () => server, nodeOf: members, keys: { isKnown: true } };
+    try {
+      return new Callers({ ...options, admitsPostdated, clock: { wallMs: now, isInDoubt } }).identify(call)().kind;
+    } catch (thrown) {
+      return QuorumError.from(thrown).code;
+    }
+  }
+
+  test.each([
+    ["datanode", -5, {}, "datanode"],
+    ["datanode", 5, {}, "permission_denied"],
+    ["datanode", 5, { isInDoubt: true }, "unavailable"],
+    ["datanode", 5, { admitsPostdated: true }, "datanode"],
+    ["datanode", -15, { admitsPostdated: true }, "permission_denied"],
+    ["client", 5, { admitsPostdated: true }, "permission_denied"],
+  ])("a %s's certificate that is valid from %d ms for 10 ms, with %j: %s", (role, inMs, options, outcome) => {
+    const untimely = { name: { clusterId: "c1", role, id: "n2" }, fromMs: now() + inMs, toMs: now() + inMs + 10 };
+    expect(outcomeOf(callFrom({ proved: { fault: "its dates", untimely } }), options)).toBe(outcome);
+  });
+
+  test("a server that is not sure of the time sends a caller with another time elsewhere", () => {
+    expect(outcomeOf(withKey(pair.secretKey, now() + 3_600_000), { isInDoubt: true })).toBe("unavailable");
+  });
+});

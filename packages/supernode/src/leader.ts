@@ -80,7 +80,7 @@ export interface LeaderOptions {
   /** The pair that is derived from the cluster secret. */
   readonly machinesPair: KeyPair | undefined;
   /** Undefined if the cluster has no TLS. */
-  readonly openAuthority: ((clusterId: string) => Promise<Authority>) | undefined;
+  readonly openAuthority: ((clusterId: string, clock: ReportedClock) => Promise<Authority>) | undefined;
   /** Called when this SuperNode has removed itself from its group. */
   readonly onRemoved: () => Promise<void>;
   /** Replaces these services by new ones, which start from the rebuilt store. */
@@ -122,7 +122,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const state = new ClusterState({ store, wallMs: clock.wallMs(), tlsMode });
   const { clusterId } = state;
   await recoverDeletions(state);
-  const authority = await options.openAuthority?.(clusterId);
+  const authority = await options.openAuthority?.(clusterId, clock);
   const stopping = new AbortController();
   // Every watch listens to this signal, and Node.js would warn of a leak beyond ten listeners.
   setMaxListeners(0, stopping.signal);

@@ -81,12 +81,12 @@ export interface SuperNodeOptions {
 export interface SuperNodeSecurity {
   /** With `off`, callers that have a certificate or a login still use TLS, but nobody is required to. */
   readonly tlsMode: TlsSetting;
-  /** Called before the SuperNode listens; from then on its network speaks TLS. */
-  readonly open: (clusterId: string) => Promise<Authority>;
+  /** Called before the SuperNode listens; from then on its network speaks TLS. `clock` dates certificates. */
+  readonly open: (clusterId: string, clock?: Clock) => Promise<Authority>;
   /**
    * Like `open`, for a lost store: takes the cluster id from the authority. @returns false if there is no authority yet
    */
-  readonly openKnown: () => Promise<boolean>;
+  readonly openKnown: (clock?: Clock) => Promise<boolean>;
   /** Stores the first administrator's login durably. Its key is created afterwards. */
   readonly keepLogin?: (login: Login) => Promise<void>;
   /** The first administrator's key, if one has to be created. Default: a random one. */
@@ -123,7 +123,8 @@ export interface SuperNode {
  *   was removed, `unavailable` if the port is taken or it cannot join; what `reseed` throws
  */
 export async function startSuperNode(options: SuperNodeOptions): Promise<SuperNode> {
-  const { config, clock, log, version = "", metrics = new Metrics(), security } = options;
+  const { config, log, version = "", metrics = new Metrics(), security } = options;
+  const clock = new ReportedClock(options.clock);
   const instruments = superNodeInstruments(metrics);
   const monitoredDisk = watchedDisk(options.disk, (error) => {
     log.error("supernode.disk-failed", { reason: error.message });
@@ -140,11 +141,11 @@ export async function startSuperNode(options: SuperNodeOptions): Promise<SuperNo
       lost,
       disk,
       version,
-      hasTls: (await security?.openKnown()) ?? false,
+      hasTls: (await security?.openKnown(clock)) ?? false,
     }));
   const server = new Server({
     ...options,
-    clock: new ReportedClock(clock),
+    clock,
     disk,
     version,
     metrics,
@@ -210,7 +211,8 @@ class Server {
     // Id 0 means that this SuperNode has always been alone, so it leads without an election.
     const soleLeader = voter.state.id === 0 ? await this.#openLeader(participant.leadAlone()) : undefined;
     // A sole leader has just opened its authority. A SuperNode that is still joining has no cluster id yet.
-    if (!soleLeader) await (voter.clusterId === "" ? security?.openKnown() : security?.open(voter.clusterId));
+    if (!soleLeader)
+      await (voter.clusterId === "" ? security?.openKnown(clock) : security?.open(voter.clusterId, clock));
     const routes = [...gate.routes, ...controlRoutes({ voter, participant, gate, tlsMode: security?.tlsMode, clock })];
     const { address } = (this.#listener = await network.listen({ host: config.host, port: config.port, routes }));
     this.#address = this.#advertisedAddress(address);

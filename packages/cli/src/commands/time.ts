@@ -40,7 +40,7 @@ async function timesOf(context: Context): Promise<readonly NodeTime[]> {
   const answers = await (await context.cluster()).checkup.processes(operationOptions(context));
   return answers.map(({ node, process, error }) => {
     if (process?.time) return { node, time: process.time };
-    const message = `node ${node} goes by its own clock; upgrade it to 0.3.0`;
+    const message = "it goes by its own clock; upgrade it to 0.3.0";
     return { node, error: error ?? new QuorumError({ code: "precondition_failed", message }) };
   });
 }
@@ -55,7 +55,9 @@ async function show({ printer }: Context, nodes: readonly NodeTime[]): Promise<v
     ms === 0 ? "-" : `${durationText(Math.abs(ms) / 1000)} ${ms > 0 ? "ahead" : "behind"}`,
   ]);
   await printer.one({ nodes: answers }, tableText(["NODE", "STATE", "TIME", "OWN CLOCK"], rows));
-  const failures = nodes.flatMap(({ error }) => error ?? []);
+  const failures = nodes.flatMap(({ node, error }) =>
+    error ? new QuorumError({ code: error.code, message: `node ${node}: ${error.message}`, cause: error }) : [],
+  );
   for (const error of failures) printer.problem(error);
   const [first] = failures;
   if (first) throw new Reported(first, answers.length > 0 ? partialSuccess : undefined);

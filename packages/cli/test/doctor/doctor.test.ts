@@ -149,6 +149,11 @@ function factsOf({ nodes = [1, 2, 3].map((id) => nodeOf(id)), status, layout, fa
 const loaded = (id: number, part: Partial<NodeLoadInfo>) => nodeOf(id, { load: { ...load, ...part } });
 const clocks = (...aheadMs: number[]): readonly NodeProcess[] =>
   aheadMs.map((clockAheadMs, index) => ({ node: index + 1, process: { ...processInfo, clockAheadMs } }));
+const times = (state: string, ...aheadMs: number[]): readonly NodeProcess[] =>
+  clocks(...aheadMs).map(({ node, process }) => ({
+    node,
+    process: { ...process, time: { state, machineAheadMs: process.clockAheadMs } },
+  }));
 const disksOf = (...syncMs: number[][]): readonly NodeDisk[] =>
   syncMs.map((times, index) => ({ node: index + 1, syncMs: times }));
 const failure = new QuorumError({ code: "unavailable", message: "connection refused" });
@@ -460,6 +465,22 @@ describe("doctor: checks", () => {
       "clocks",
       "ok",
       /within/,
+    ],
+    ["a lone clock has leapt", { facts: { processes: times("leapt", 0) } }, "clocks", "error", /has leapt/],
+    ["the time is disputed", { facts: { processes: times("disputed", 0) } }, "clocks", "warning", /no majority/],
+    [
+      "most nodes share one wrong clock",
+      { facts: { processes: times("agreed", 1e9, 1e9, 1e9) } },
+      "clocks",
+      "error",
+      /node 1 is 11 days/,
+    ],
+    [
+      "a node refuses calls by its clock",
+      { facts: { processes: [{ node: 1, error: { ...failure, details: { clockDiffers: true } } }] } },
+      "clocks",
+      "error",
+      /node 1 is so far off/,
     ],
     ["slow disk", { facts: { disks: disksOf([12, 14, 13]) } }, "disks", "warning", /node 1 takes 13 ms/],
     ["very slow disk", { facts: { disks: disksOf([250, 250]) } }, "disks", "error", /250 ms/],

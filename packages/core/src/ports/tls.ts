@@ -37,4 +37,11 @@ export interface ProvedCaller {
   readonly issuedAtMs: number;
   /** Why the peer's certificate is not trusted; a server should refuse the peer with this reason. */
   readonly fault?: string | undefined;
+  /** Set if the only fault is the certificate's dates, by this machine's clock, which may be wrong. */
+  readonly untimely?: UntimelyCertificate | undefined;
+}
+
+export interface UntimelyCertificate extends Pick<ProvedCaller, "name" | "issuedAtMs"> {
+  readonly fromMs: number;
+  readonly toMs: number;
 }

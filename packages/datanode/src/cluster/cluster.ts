@@ -1,6 +1,6 @@
 import {
   type CancelSignal,
-  type Clock,
+  type ClusterClock,
   type Disk,
   type Log,
   type Network,
@@ -49,7 +49,7 @@ export interface ClusterOptions extends Pick<ForkWatchOptions, "conflicts" | "ev
   /** Called if this node must stop. */
   readonly onFatal: (error: QuorumError) => void;
   readonly network: Network;
-  readonly clock: Clock;
+  readonly clock: ClusterClock;
   readonly random: Random;
   readonly log: Log;
 }

@@ -35,8 +35,13 @@ export function checkClocks({ superNode, processes }: Facts): readonly CheckResu
     const advice = "set up chrony or systemd-timesyncd there";
     return [minimumSkewMs < skewErrorMs ? warning(message, advice, node) : error(message, advice, node)];
   });
+  const refusals = processes
+    .filter((answer) => answer.error?.details.clockDiffers === true)
+    .map(({ node }) =>
+      error(`the clock of node ${node} is so far off that it refuses calls`, "correct it; no restart is needed", node),
+    );
   const worstSkewMs = Math.max(...clocks.map(({ aheadMs }) => Math.abs(aheadMs - medianMs)));
-  return faultsOrOk([...pausedExpiry(processes), ...faults], `all within ${skewText(worstSkewMs)}`);
+  return faultsOrOk([...pausedExpiry(processes), ...faults, ...refusals], `all within ${skewText(worstSkewMs)}`);
 }
 
 function pausedExpiry(processes: Facts["processes"]): readonly CheckResult[] {

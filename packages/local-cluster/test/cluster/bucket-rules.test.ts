@@ -434,3 +434,9 @@ test("a backup restores rules and their targets, except into a bucket with a dif
   expect((await fs.buckets.settings(bucket)).settings).toEqual(settings);
   expect((await fs.lifecycle.status("renamed")).rules).toEqual([]);
 });
+
+test("the time command shows each node's time, and asks before it accepts a clock", async () => {
+  expect((await cli("time status")).out).toMatch(/^1 +agreed /m);
+  expect((await cli("time accept")).err).toContain("--yes");
+  expect((await cli("time accept --yes")).code).toBe(0);
+});

@@ -48,16 +48,16 @@ export function provedBy(certificate: X509Certificate): ProvedCaller {
 /**
  * Checks a caller's certificate. A Node.js TLS server trusts only self-signed authorities, and then everything below
  * them; we trust exactly this authority, whether or not it is self-signed.
- *
- * @returns why the certificate is rejected; undefined if it is valid
  */
-export function rejectionReasonOf(certificate: X509Certificate, authority: string): string | undefined {
+export function checkCaller(certificate: X509Certificate, authority: string): ProvedCaller {
   const issuer = new X509Certificate(authority);
+  const nobody = { name: undefined, issuedAtMs: 0 };
   if (certificate.ca || !certificate.checkIssued(issuer) || !certificate.verify(issuer.publicKey)) {
-    return "its certificate was not issued by this cluster";
+    return { ...nobody, fault: "its certificate was not issued by this cluster" };
   }
   const nowMs = Date.now();
-  if (nowMs >= Date.parse(certificate.validTo)) return "its certificate has expired";
-  if (nowMs < Date.parse(certificate.validFrom)) return "its certificate is not valid yet; check the clocks";
-  return undefined;
+  const [fromMs, toMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
+  if (nowMs >= fromMs && nowMs < toMs) return provedBy(certificate);
+  const fault = nowMs >= toMs ? "its certificate has expired" : "its certificate is not valid yet; check the clocks";
+  return { ...nobody, fault, untimely: { ...provedBy(certificate), fromMs, toMs } };
 }

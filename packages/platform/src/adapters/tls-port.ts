@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { createServer, type TLSSocket } from "node:tls";
 import type { Log, ProvedCaller, TlsSource } from "@quorumfs/core";
-import { rejectionReasonOf, provedBy, TlsContexts } from "./tls-contexts.js";
+import { checkCaller, TlsContexts } from "./tls-contexts.js";
 
 export interface TlsPortOptions {
   readonly source: TlsSource;
@@ -107,6 +107,5 @@ export class TlsPort {
 function callerOf(socket: TLSSocket, authority: string): ProvedCaller {
   const certificate = socket.getPeerX509Certificate();
   if (!certificate) return { name: undefined, issuedAtMs: 0 };
-  const fault = rejectionReasonOf(certificate, authority);
-  return fault === undefined ? provedBy(certificate) : { name: undefined, issuedAtMs: 0, fault };
+  return checkCaller(certificate, authority);
 }

@@ -64,6 +64,7 @@ export function errorToDetail(error: QuorumError): ErrorDetail {
     ...(error.details.notLeader && { notLeader: true }),
     ...(error.details.quotaExceeded && { quotaExceeded: true }),
     ...(deleteMarker !== undefined && { deleteMarker }),
+    ...(error.details.clockDiffers && { clockDiffers: true }),
     ...(error.details.locked && { locked: true }),
   };
 }
@@ -83,6 +84,7 @@ export function errorFromDetail(detail: ErrorDetail): QuorumError {
     ...(detail.notLeader === true && { notLeader: true }),
     ...(detail.quotaExceeded === true && { quotaExceeded: true }),
     ...(detail.deleteMarker !== undefined && { deleteMarker: detail.deleteMarker }),
+    ...(detail.clockDiffers === true && { clockDiffers: true }),
     ...(detail.locked === true && { locked: true }),
   };
   return new QuorumError({ code, message: detail.message, details });

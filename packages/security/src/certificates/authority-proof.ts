@@ -60,7 +60,7 @@ export function answerProof(
   },
 ): ProveAuthorityResponse {
   const { find, fingerprint, clusterId, wallMs } = server;
-  checkSkew(atSeconds, wallMs);
+  checkSkew(atSeconds, { wallMs });
   const credential = find(accessKey);
   const dayKey = credential && signingKeyFor(credential, dayOf(atSeconds * 1000));
   if (!dayKey || !isEqualProof(proof, proofOf(dayKey, "client", fingerprint, atSeconds))) {

@@ -3,10 +3,10 @@ import {
   type Clock,
   type Log,
   type OwnCertificate,
-  pause,
   QuorumError,
   type Random,
   type TlsSource,
+  watchForStep,
 } from "@quorumfs/core";
 import { validityOf } from "../adapters/validity.js";
 import { certificateNameIn, newCertificateKeys } from "./key-pair.js";
@@ -113,25 +113,28 @@ export class CertificateKeeper implements TlsSource {
     const { signal } = this.#closing;
     const backOff = new BackOff(retryBackOff, random);
     while (!signal.aborted) {
-      if (clock.wallMs() < this.#renewalDueAtMs() && isOutdated?.(this.#certificate) !== true) {
-        await pause(clock, checkEveryMs, signal);
+      const wait = watchForStep(clock);
+      if (!this.#isRenewalDue() && isOutdated?.(this.#certificate) !== true) {
+        await wait(checkEveryMs, signal);
         continue;
       }
       try {
         await this.renew();
         backOff.reset();
         // The new certificate may be due too, if an earlier release issued it or the authority is about to expire.
-        await pause(clock, checkEveryMs, signal);
+        await wait(checkEveryMs, signal);
       } catch (thrown) {
         const { expiresAtMs } = this;
         log.warn("tls.certificate-not-renewed", { reason: QuorumError.from(thrown).message, expiresAtMs });
-        await pause(clock, backOff.nextMs(), signal);
+        await wait(backOff.nextMs(), signal);
       }
     }
   }
 
-  #renewalDueAtMs(): number {
+  /** A certificate that is not valid yet was issued while a clock was ahead. */
+  #isRenewalDue(): boolean {
+    const wallMs = this.#options.clock.wallMs();
     const { fromMs, toMs } = validityOf(this.#certificate.chain);
-    return fromMs + (toMs - fromMs) * renewAtFraction;
+    return wallMs < fromMs || wallMs >= fromMs + (toMs - fromMs) * renewAtFraction;
   }
 }

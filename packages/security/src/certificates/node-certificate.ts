@@ -43,7 +43,7 @@ export async function nodeCertificate(options: NodeCertificateOptions): Promise<
     certificate = { ...(await enrol({ ...options, join })), hosts };
     await files.write(certificate);
   } else if (storedCertificate && !isUsable) {
-    const message = `the certificate in ${files.directory} has expired; start once with --join and a token from \`quorumfs token\``;
+    const message = `the certificate in ${files.directory} has expired; start once with --join and a token from \`quorumfs token\`, or correct this machine's clock`;
     throw new QuorumError({ code: "permission_denied", message });
   }
   if (!certificate) return undefined;
@@ -63,7 +63,7 @@ export async function nodeCertificate(options: NodeCertificateOptions): Promise<
     random,
     log,
   });
-  if (isOutdated(certificate)) {
+  if (isOutdated(certificate) || clock.wallMs() < validityOf(certificate.chain).fromMs) {
     await keeper.renew().catch((thrown: unknown) => {
       log.warn("tls.certificate-outdated", { wanted: hosts.join(","), reason: QuorumError.from(thrown).message });
     });

@@ -4,7 +4,7 @@
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { type AccessCredential, type KeyPair, QuorumError } from "@quorumfs/core";
-import { checkSkew } from "./clock-skew.js";
+import { checkSkew, type ServerTime } from "./clock-skew.js";
 import { dayKeyOf, dayOf, signingKeyFor } from "./day-keys.js";
 
 export const accessHeader = "quorumfs-access";
@@ -19,22 +19,21 @@ export function proveAccess(pair: KeyPair, server: string, wallMs: number): Read
   return new Map([[accessHeader, `1 ${pair.accessKey} ${seconds} ${proof.toString("hex")}`]]);
 }
 
-export interface AccessChecks {
+export interface AccessChecks extends ServerTime {
   readonly find: (accessKey: string) => AccessCredential | undefined;
   /** This server's identity, as in its certificate. */
   readonly server: string;
-  readonly wallMs: number;
 }
 
 /**
  * @param text the header's value
  * @throws QuorumError `permission_denied`, with the same message for an unknown key and a wrong secret
  */
-export function checkAccess(text: string, { find, server, wallMs }: AccessChecks): AccessCredential {
+export function checkAccess(text: string, { find, server, ...time }: AccessChecks): AccessCredential {
   const [, accessKey = "", secondsText = "", proofHex = ""] = headerPattern.exec(text) ?? [];
   const seconds = Number(secondsText);
   // A malformed header has no time to check, and fails below like an unknown key.
-  if (accessKey !== "") checkSkew(seconds, wallMs);
+  if (accessKey !== "") checkSkew(seconds, time);
   const credential = find(accessKey);
   const key = credential && signingKeyFor(credential, dayOf(seconds * 1000));
   if (credential && key && timingSafeEqual(proofOf(key, server, seconds), Buffer.from(proofHex, "hex")))

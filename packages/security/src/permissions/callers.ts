@@ -6,9 +6,11 @@ import {
   certificateTickMs,
   type Clock,
   type Principal,
+  type ProvedCaller,
   QuorumError,
 } from "@quorumfs/core";
 import { accessHeader, checkAccess } from "../credentials/access-proof.js";
+import { refusalByTime } from "../credentials/clock-skew.js";
 
 /** Looks up access keys; see `AccessKeys` in core. */
 export interface KeyLookup {
@@ -30,7 +32,9 @@ export interface CallersOptions {
   /** The node id of the member with this certificate id; undefined if there is none. */
   readonly nodeOf: (certificateId: string) => number | undefined;
   readonly keys: KeyLookup;
-  readonly clock: Clock;
+  /** Admits DataNodes and gateways whose certificates are not valid yet, so that they can renew them. */
+  readonly admitsPostdated?: boolean;
+  readonly clock: Pick<Clock, "wallMs" | "isInDoubt">;
 }
 
 /** Each gateway has its own access key, whose secret is never revealed. Disabling that key locks the gateway out. */
@@ -59,12 +63,23 @@ export class Callers {
   identify({ proved, identity }: CallContext): () => Principal {
     // `proved` is what TLS has verified, and is undefined over plaintext. `identity` holds the caller's own headers.
     if (!proved) return () => this.#withoutTls();
-    if (proved.fault !== undefined) throw denied(`the caller is refused: ${proved.fault}`);
-    const { name, issuedAtMs } = proved;
+    const { name, issuedAtMs } = proved.fault === undefined ? proved : this.#despiteFault(proved);
     if (name) return () => this.#fromCertificate(name, issuedAtMs, identity);
     const access = identity.get(accessHeader);
     if (access !== undefined) return this.#fromAccessKey(access);
     return () => this.#withoutKey();
+  }
+
+  /** TLS judges dates by the machine's clock. The cluster's time overrules its refusal. */
+  #despiteFault({ fault, untimely }: ProvedCaller): ProvedCaller {
+    const { clock, admitsPostdated = false } = this.#options;
+    const message = `the caller is refused: ${fault}`;
+    if (!untimely) throw denied(message);
+    const { name, fromMs, toMs } = untimely;
+    const mayBeEarly = admitsPostdated && (name?.role === "datanode" || name?.role === "gateway");
+    const wallMs = clock.wallMs();
+    if (wallMs < toMs && (wallMs >= fromMs || mayBeEarly)) return untimely;
+    throw refusalByTime(message, clock);
   }
 
   #withoutTls(): Principal {
@@ -129,7 +144,12 @@ export class Callers {
     const { server, keys, clock } = this.#options;
     this.#requireKeys();
     const find = (accessKey: string) => keys.find(accessKey);
-    const { accessKey, name: keyName } = checkAccess(text, { find, server: server(), wallMs: clock.wallMs() });
+    const { accessKey, name: keyName } = checkAccess(text, {
+      find,
+      server: server(),
+      wallMs: clock.wallMs(),
+      isInDoubt: clock.isInDoubt,
+    });
     // The proof is verified only once per stream, because it expires after a few minutes.
     return () => {
       const credential = find(accessKey);

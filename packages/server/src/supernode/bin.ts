@@ -84,8 +84,8 @@ await runBinary({
       processFacts,
       security: security && {
         tlsMode: security.tlsMode,
-        open: (clusterId) => security.tls.open(clusterId),
-        openKnown: () => security.tls.openKnown(),
+        open: (clusterId, clusterClock) => security.tls.open(clusterId, clusterClock),
+        openKnown: (clusterClock) => security.tls.openKnown(clusterClock),
         keepLogin: (login) => keepAdminLogin(login, config.dataDirectory),
         operatorKey: secret?.key,
       },

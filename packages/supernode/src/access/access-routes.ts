@@ -5,12 +5,12 @@ import {
   describePrincipal,
   mayInCluster,
   notAllowed,
-  pause,
   QuorumError,
   requireAccess,
   type Route,
   serverStreamRoute,
   unaryRoute,
+  watchForStep,
 } from "@quorumfs/core";
 import {
   AccessServiceService,
@@ -156,14 +156,18 @@ async function* watchKeys(options: {
   try {
     let sentRevision: number | undefined;
     let dueMs = Infinity;
+    let sentDay: number | undefined;
     while (!done.signal.aborted) {
-      if (keys.revision === sentRevision && clock.nowMs() < dueMs) {
+      // After a step of the clock, the day keys that were sent may be for the wrong days.
+      const isOtherDay = isDataNode && dayOf(clock.wallMs()) !== sentDay;
+      if (keys.revision === sentRevision && !isOtherDay && clock.nowMs() < dueMs) {
         await waitForChangeOrDeadline(keys, { clock, dueMs, signal: done.signal });
         continue;
       }
       sentRevision = keys.revision;
       const currentKeys = keys.withSecrets();
       if (isDataNode) {
+        sentDay = dayOf(clock.wallMs());
         dueMs = clock.nowMs() + dayKeysEveryMs;
         const withoutSecrets = currentKeys.map(({ key }) => ({ key, secrets: new Map<string, string>() }));
         yield { clusterId, revision: sentRevision, keys: withoutSecrets, dayKeys: dayKeysOf(currentKeys, clock) };
@@ -184,7 +188,7 @@ async function waitForChangeOrDeadline(
   const wake = new AbortController();
   const end = (): void => wake.abort();
   signal.addEventListener("abort", end, { once: true });
-  await Promise.race([keys.changed.next(wake.signal), pause(clock, dueMs - clock.nowMs(), wake.signal)]);
+  await Promise.race([keys.changed.next(wake.signal), watchForStep(clock)(dueMs - clock.nowMs(), wake.signal)]);
   signal.removeEventListener("abort", end);
   end();
 }

@@ -83,6 +83,7 @@ export function guardSuperNode(
     server: () => "supernode",
     nodeOf: (certificateId) => state.memberWithCertificate(certificateId)?.id,
     keys,
+    admitsPostdated: true,
     clock,
   });
   const guard = new Guard(callers, clock);

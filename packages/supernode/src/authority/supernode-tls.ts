@@ -50,10 +50,11 @@ export class SuperNodeTls implements TlsSource {
   /**
    * Opens the existing authority, or creates one for a new cluster.
    *
+   * @param clock dates the certificates that it issues
    * @throws QuorumError `invalid_argument` if the existing one belongs to another cluster
    */
-  open(clusterId: string): Promise<Authority> {
-    return (this.#opening ??= this.#open(clusterId));
+  open(clusterId: string, clock = this.#options.clock): Promise<Authority> {
+    return (this.#opening ??= this.#open(clusterId, clock));
   }
 
   /**
@@ -61,10 +62,10 @@ export class SuperNodeTls implements TlsSource {
    *
    * @returns false if there is none, or if no cluster has adopted it yet
    */
-  async openKnown(): Promise<boolean> {
+  async openKnown(clock?: Clock): Promise<boolean> {
     const stored = await this.#options.files.read();
     if (stored?.clusterId === undefined) return false;
-    await this.open(stored.clusterId);
+    await this.open(stored.clusterId, clock);
     return true;
   }
 
@@ -73,8 +74,8 @@ export class SuperNodeTls implements TlsSource {
     await this.#keeper?.close();
   }
 
-  async #open(clusterId: string): Promise<Authority> {
-    const { files, hosts, clock, random, log } = this.#options;
+  async #open(clusterId: string, clock: Clock): Promise<Authority> {
+    const { files, hosts, random, log } = this.#options;
     const own = await this.#authorityFor(clusterId);
     const authority = new Authority({ own, clusterId, clock, random });
     const renew = (publicKey: Uint8Array) => authority.issue({ role: "supernode", hosts, publicKey });

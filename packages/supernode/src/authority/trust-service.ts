@@ -6,6 +6,7 @@ import {
   certificateTickMs,
   type Clock,
   describePrincipal,
+  expiryTimeMs,
   invalidArgument,
   notAllowed,
   pause,
@@ -80,18 +81,21 @@ class TrustService {
     const isNew = request.joinToken !== "";
     const name = isNew ? this.#nameByToken(request, call) : nameOf(call.principal);
     const subject = { hosts: checkHosts(request.hosts), publicKey: checkPublicKey(request.publicKey) };
+    const { gateways, clock } = this.#options;
+    const wallMs = clock.wallMs();
+    // If the old certificate is not valid yet, it may be this clock that is wrong. The new one is valid either way.
+    const days = Math.max(nodeCertificateDays, Math.ceil(((call.proved?.untimely?.toMs ?? 0) - wallMs) / dayMs));
     if (name.role === "gateway") {
-      const { gateways, clock } = this.#options;
-      const wallMs = clock.wallMs();
       const from = call.peer.replace(/:\d+$/, "");
       // `place` is the gateway's machine and port; a new gateway at the same place replaces the old one. The caller's
       // address is added because machines that were cloned from one image may have the same host name.
       const place = request.place ? `${request.place.slice(0, placeCharsMax)} from ${from}` : "";
-      const record = { place, certificateExpiresAtMs: wallMs + nodeCertificateDays * dayMs };
-      if (isNew) await gateways.add(name.id, record, { by: `a gateway at ${from} with a join token`, wallMs });
+      const record = { place, certificateExpiresAtMs: wallMs + days * dayMs };
+      const by = `a gateway at ${from} with a join token`;
+      if (isNew) await gateways.add(name.id, record, { by, wallMs: expiryTimeMs(clock) });
       else await gateways.recordRenewal(name.id, record);
     }
-    return authority.issue({ ...name, ...subject });
+    return authority.issue({ ...name, ...subject, days });
   }
 
   /** The role and id for a new node's certificate. `proved` is undefined on a plaintext connection. */

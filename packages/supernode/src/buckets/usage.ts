@@ -6,6 +6,7 @@ import {
   type Clock,
   dayMs,
   type Disk,
+  expiryTimeMs,
   isInternalBucket,
   type Log,
   mayInCluster,
@@ -138,7 +139,9 @@ export class BucketUsage {
     if (staleKeys.length > 0) await disk.commit(staleKeys.map((key) => this.#table.write(key, undefined)));
     // One commit per bucket, to keep each entry of the SuperNodes' log small.
     for (const bucket of state.buckets.filter(({ id }) => this.#measurements.has(id))) {
-      const row = GetBucketUsageResponse.encode({ samples: thinned(this.#samplesOf(bucket), clock.wallMs()) }).finish();
+      const row = GetBucketUsageResponse.encode({
+        samples: thinned(this.#samplesOf(bucket), expiryTimeMs(clock)),
+      }).finish();
       await disk.commit([this.#table.write(Buffer.from(String(bucket.id)), row)]);
     }
   }

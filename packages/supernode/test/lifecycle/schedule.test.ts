@@ -35,7 +35,7 @@ function start({ passMinutes = 0, failure = undefined, isConfirmed = true } = {}
     bucket.settingsRevision = clock.wallMs();
     for (let minute = 0; minute < minutes; minute += 1) await clock.advance(minuteMs);
   };
-  return { runs, announced, keepFor };
+  return { runs, announced, keepFor, clock };
 }
 
 const [a, b] = ["a", "b"].map((id) => ({ id, expireDays: 1 }));
@@ -51,6 +51,15 @@ test("no pass starts before most machines have confirmed the store", async () =>
   const { runs, keepFor } = start({ isConfirmed: false });
   await keepFor(90, a);
   expect(runs).toEqual([]);
+});
+
+test("a rule that was added in the future applies an hour after the clock is corrected", async () => {
+  const { runs, keepFor, clock } = start();
+  clock.wallMs = () => 4e12;
+  await keepFor(2, a);
+  delete clock.wallMs;
+  for (let minute = 0; minute < 70; minute += 1) await clock.advance(minuteMs);
+  expect(runs).toEqual(["63 a"]);
 });
 
 test("a bucket's next pass waits nine times as long as its last one took", async () => {

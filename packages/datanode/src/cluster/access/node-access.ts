@@ -1,7 +1,7 @@
 /** Access control of this DataNode: follows the cluster's access keys, and rejects unauthorized callers. */
 import {
   type CancelSignal,
-  type Clock,
+  type ClusterClock,
   type Disk,
   type Log,
   noop,
@@ -29,7 +29,7 @@ export interface NodeAccessOptions {
   readonly insecure: boolean;
   readonly disk: Disk;
   readonly onRefused: OnRefused;
-  readonly clock: Clock;
+  readonly clock: ClusterClock;
   readonly random: Random;
   readonly log: Log;
 }
@@ -62,7 +62,13 @@ export class NodeAccess {
           return cachedKeys()?.anonymousRules ?? [];
         },
       },
-      clock,
+      clock: {
+        // In doubt, go by the machine, so that an operator with the right time can get in to end the doubt.
+        wallMs: () => (clock.isInDoubt ? clock.machine : clock).wallMs(),
+        get isInDoubt() {
+          return clock.isInDoubt;
+        },
+      },
     });
     this.#guard = new Guard(callers, clock, options.onRefused);
     this.#revocations = new Revocations({

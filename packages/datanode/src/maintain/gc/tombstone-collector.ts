@@ -14,10 +14,12 @@ import {
   type CancelSignal,
   type CancelTimer,
   type Clock,
+  dayMs,
   filePartition,
   type Log,
   type NodeId,
   QuorumError,
+  replicasMax,
   replicasOf,
   Semaphore,
 } from "@quorumfs/core";
@@ -124,7 +126,13 @@ export class TombstoneCollector {
 
   get #untilNextPassMs(): number {
     const { clock } = this.#options;
-    return Math.max(this.#dueMs - clock.wallMs(), this.#notBeforeMs - clock.nowMs());
+    return Math.max(this.#unlessPostdated(this.#dueMs) - clock.wallMs(), this.#notBeforeMs - clock.nowMs());
+  }
+
+  /** A time that was taken while the clock was far ahead counts as long past, instead of being waited for. */
+  #unlessPostdated(atMs: number): number {
+    const { clock, graceMs } = this.#options;
+    return atMs > clock.wallMs() + replicasMax * graceMs + dayMs ? 0 : atMs;
   }
 
   #startPassIfDue(): void {
@@ -193,7 +201,7 @@ export class TombstoneCollector {
     const rank = replicasOf(layout, bucket, path).findIndex(isLocal);
     // Skip buckets that are being deleted, which take no votes, and partitions that have moved away.
     if (rank < 0 || buckets.get(bucket)?.deleting !== false) return false;
-    const graceStartMs = modifiedAtMs + rank * graceMs;
+    const graceStartMs = this.#unlessPostdated(modifiedAtMs) + rank * graceMs;
     const isDue = graceStartMs + graceMs <= clock.wallMs() && this.#canCollectIn(partition);
     if (!isDue) this.onTombstone(Math.max(graceStartMs, clock.wallMs() - graceMs));
     return isDue;

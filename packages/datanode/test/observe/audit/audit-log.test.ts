@@ -119,6 +119,16 @@ test("an edit in the middle is left in place for verification to find", async ()
   expect((await blocksOf(second)).map(({ isWhole }) => isWhole)).toEqual([true, false, true, true]);
 });
 
+test("a file that began in the future does not stop expiry", async () => {
+  const audit = await open(onDisk(), { keepMs: 3 * dayMs });
+  for (const day of [0, 730, 2, 4, 9]) {
+    clock.wallMs = () => day * dayMs;
+    audit.append(entry(day));
+    await audit.flush();
+  }
+  expect(audit.expired).toBe(3);
+});
+
 test("files expire by age and by size, except the last one", async () => {
   const audit = await open(onDisk(), { keepMs: 3 * dayMs });
   for (let day = 0; day < 6; day += 1) {
@@ -127,6 +137,9 @@ test("files expire by age and by size, except the last one", async () => {
     await clock.pass(dayMs + 1);
   }
   expect(readdirSync(directory)).toHaveLength(6);
+  clock.isInDoubt = true;
+  expect(audit.expired).toBe(0);
+  clock.isInDoubt = false;
   expect(audit.expired).toBe(3);
   await audit.removeExpired(audit.expired);
   expect(await linesOf(audit)).toEqual([3, 4, 5].map(entry));

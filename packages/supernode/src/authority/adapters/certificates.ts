@@ -25,6 +25,8 @@ import { type CertificateName, certificateLeewayMs, formatCertificateName, type 
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const dayMs = 24 * 60 * 60 * 1000;
 const authorityDays = 3650;
+/** An authority cannot be replaced, so it must be valid even if the clock was ahead when it was created. */
+const authorityFromMs = Date.UTC(2020, 0);
 
 /** Creates a self-signed certificate authority for a cluster. */
 export async function createAuthority(options: {
@@ -38,7 +40,7 @@ export async function createAuthority(options: {
     serialNumber,
     // Verifiers would confuse two authorities with the same name, and report their signatures as invalid.
     name: [{ O: ["QuorumFS"] }, { CN: [`Cluster ${clusterId}, authority ${serialNumber.slice(0, 8)}`] }],
-    notBefore: new Date(wallMs - certificateLeewayMs),
+    notBefore: new Date(Math.min(authorityFromMs, wallMs - certificateLeewayMs)),
     notAfter: new Date(wallMs + authorityDays * dayMs),
     signingAlgorithm: algorithm,
     keys,

@@ -12,7 +12,7 @@ export class Bed {
   readonly world = new World({ seed: 1 });
   readonly cluster: SimulatedCluster;
   readonly #machines: string[];
-  readonly #config = { sweepEveryMs: 1000, retireAfterMs: 1000 };
+  readonly #config = { tombstoneGraceMs: 2000, retireAfterMs: 1000 };
   readonly #locked = [];
   fs;
   /** The client's machine, whose clock is always right. */

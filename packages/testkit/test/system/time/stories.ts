@@ -55,6 +55,16 @@ const stories = {
       assert.equal(await bed.purge(), "purged");
     },
   ],
+  "a leap of the SuperNode and most DataNodes, on one machine, expires nothing": [
+    "aaabc",
+    async (bed) => {
+      await leap(bed, yearsMs);
+      bed.cluster.superNode.machine.jump(yearsMs);
+      await bed.expect("nothing is due");
+      await bed.pass(31 * dayMs);
+      await bed.expect("all is due");
+    },
+  ],
   "two machines that differ keep the time, and pause expiry until they agree": [
     "ab",
     async (bed) => {
@@ -138,6 +148,7 @@ const stories = {
       await bed.expect("paused");
       assert.equal(volume.rows("changes").size, feedRows, "the feed was trimmed");
       assert.equal(volume.files.size, 1, "the upload has lapsed");
+      const records = volume.rows("records").size;
       await fs.put("files/brief", large);
       await fs.delete("files/brief");
       await bed.world.sleep(200);
@@ -146,6 +157,7 @@ const stories = {
       await bed.boot("a");
       await bed.settle();
       await bed.expect("nothing is due");
+      assert.equal(volume.rows("records").size, records, "a tombstone from the future is still there");
       await fs.uploads.complete("locked/open", { uploadId, parts: [part] });
       assert.equal(volume.files.size, 1, "a chunk that was retired in the future is still there");
     },

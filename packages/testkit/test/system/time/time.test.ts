@@ -87,14 +87,29 @@ const mutants = [
   ]),
 ];
 
+const earlierRelease = mutant(
+  "nodes report the cluster's time",
+  "most DataNodes",
+  ["datanode/src/cluster/heartbeats.ts", "clock.isInDoubt === false", "false"],
+  ["datanode/src/maintain/checkup-routes.ts", "time.status", "undefined"],
+);
+const load = mutantLoader(
+  "testkit/test/system/time/stories.ts",
+  [...mutants, earlierRelease].map(({ patches }) => patches),
+);
+
 test.each(storyNames)("%s", (story) => expect(play(story)).resolves.toBeUndefined(), timeoutMs);
 
-describe("a wrong clock does harm without this rule", () => {
-  const load = mutantLoader(
-    "testkit/test/system/time/stories.ts",
-    mutants.map(({ patches }) => patches),
-  );
+test(
+  "a leap expires nothing while DataNodes report only their own clocks, as before 0.3.0",
+  async () => {
+    const { story, patches } = earlierRelease;
+    await expect((await load(patches)).play(story)).resolves.toBeUndefined();
+  },
+  timeoutMs,
+);
 
+describe("a wrong clock does harm without this rule", () => {
   test.each(mutants)(
     "$rule",
     async ({ story, patches }) => {

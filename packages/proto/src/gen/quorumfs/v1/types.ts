@@ -370,7 +370,11 @@ export interface ErrorDetail {
     | string
     | undefined;
   /** Set with PERMISSION_DENIED if a retention or a legal hold protects the version. */
-  locked?: boolean | undefined;
+  locked?:
+    | boolean
+    | undefined;
+  /** With UNAVAILABLE: the server refused the caller by a time that it is not sure of. */
+  clockDiffers?: boolean | undefined;
 }
 
 /** A moment in the life of a DataNode's store. For the fields, see JoinRequest. */
@@ -1915,6 +1919,7 @@ function createBaseErrorDetail(): ErrorDetail {
     quotaExceeded: undefined,
     deleteMarker: undefined,
     locked: undefined,
+    clockDiffers: undefined,
   };
 }
 
@@ -1958,6 +1963,9 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     }
     if (message.locked !== undefined) {
       writer.uint32(104).bool(message.locked);
+    }
+    if (message.clockDiffers !== undefined) {
+      writer.uint32(560).bool(message.clockDiffers);
     }
     return writer;
   },
@@ -2079,6 +2087,14 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
             message.locked = reader.bool();
             continue;
           }
+          case 70: {
+            if (tag !== 560) {
+              break;
+            }
+
+            message.clockDiffers = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2109,6 +2125,7 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     message.quotaExceeded = object.quotaExceeded ?? undefined;
     message.deleteMarker = object.deleteMarker ?? undefined;
     message.locked = object.locked ?? undefined;
+    message.clockDiffers = object.clockDiffers ?? undefined;
     return message;
   },
 };
