@@ -204,7 +204,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   try {
     // `guard` rejects calls until the node votes; `protect` rejects callers that are not authorized.
     const gatedRoutes = cluster.guard([
-      ...serve.routes,
+      ...time.guard(serve.routes),
       ...feed.routes,
       ...vote.routes,
       ...maintain.routes,
@@ -252,13 +252,13 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       },
       signal: options.signal,
     });
-    await time.start();
   } catch (error) {
     await close();
     throw error;
   }
   const { id: nodeId, incarnation } = local.self;
   const { address } = listener;
+  const clocksRead = time.start();
   cluster.start(() => {
     observe.start();
     auditHeads?.start();
@@ -267,6 +267,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     maintain.start();
     log.info("datanode.serving", { node: nodeId, address, incarnation });
   });
+  await clocksRead;
   return {
     nodeId,
     address,

@@ -10,33 +10,8 @@ export class JoinGate {
   }
 
   guard(routes: readonly Route[]): readonly Route[] {
-    return routes.map((route): Route => {
-      switch (route.kind) {
-        case "unary":
-          return {
-            ...route,
-            handle: async (request: unknown, call: CallContext) => this.#ifOpen(() => route.handle(request, call)),
-          };
-        case "serverStream":
-          return {
-            ...route,
-            handle: (request: unknown, call: CallContext) => this.#ifOpen(() => route.handle(request, call)),
-          };
-        case "duplex":
-          return {
-            ...route,
-            handle: (stream: ServedDuplex<unknown, unknown>, call: CallContext) => {
-              if (this.#check.isVoting) route.handle(stream, call);
-              else stream.fail(this.#closedError());
-            },
-          };
-      }
-    });
-  }
-
-  #ifOpen<Result>(handle: () => Result): Result {
-    if (this.#check.isVoting) return handle();
-    throw this.#closedError();
+    const refusal = () => (this.#check.isVoting ? undefined : this.#closedError());
+    return routes.map((route) => gated(route, refusal));
   }
 
   #closedError(): QuorumError {
@@ -45,5 +20,32 @@ export class JoinGate {
       ? `this DataNode has restarted, and waits for ${awaited} to confirm that its store is not an old copy`
       : "this DataNode has not joined its cluster yet";
     return new QuorumError({ code: "unavailable", message });
+  }
+}
+
+/** Wraps a route so that its calls fail for as long as `refusal` returns an error. */
+export function gated(route: Route, refusal: () => QuorumError | undefined): Route {
+  const ifOpen = <Result>(handle: () => Result): Result => {
+    const error = refusal();
+    if (error) throw error;
+    return handle();
+  };
+  switch (route.kind) {
+    case "unary":
+      return {
+        ...route,
+        handle: async (request: unknown, call: CallContext) => ifOpen(() => route.handle(request, call)),
+      };
+    case "serverStream":
+      return { ...route, handle: (request: unknown, call: CallContext) => ifOpen(() => route.handle(request, call)) };
+    case "duplex":
+      return {
+        ...route,
+        handle: (stream: ServedDuplex<unknown, unknown>, call: CallContext) => {
+          const error = refusal();
+          if (error) stream.fail(error);
+          else route.handle(stream, call);
+        },
+      };
   }
 }

@@ -15,8 +15,9 @@ import {
   type TimeVerdict,
   unaryRoute,
 } from "@quorumfs/core";
-import { type ClusterTime, MaintenanceServiceService, TimeState } from "@quorumfs/proto";
+import { type ClusterTime, FileServiceService, MaintenanceServiceService, TimeState } from "@quorumfs/proto";
 import type { EventOutbox } from "../../observe/event-outbox.js";
+import { gated } from "../join-gate.js";
 import type { LocalState } from "../local-state.js";
 import type { Peers } from "../peers.js";
 import { clockPrecisionMs, originOf, readClocks } from "./clock-round.js";
@@ -54,6 +55,7 @@ export class Timekeeper {
   readonly #stop = new AbortController();
   /** Its times are origins; see `clock-round.ts`. */
   #verdict: TimeVerdict;
+  #hasStarted = false;
   #everyMs = roundEveryMsMin;
   /** The number of the newest round that has begun, and of the newest that has been judged. */
   #begun = 0;
@@ -109,7 +111,15 @@ export class Timekeeper {
     });
   }
 
-  /** Call once the node has joined, and before it serves. */
+  /** Rejects operations on files until {@link start} has ended, since they are stamped. Votes need not wait. */
+  guard(routes: readonly Route[]): readonly Route[] {
+    const paths = new Set<string>(Object.values(FileServiceService).map(({ path }) => path));
+    const message = "this DataNode has not read its cluster's time yet";
+    const refusal = () => (this.#hasStarted ? undefined : new QuorumError({ code: "unavailable", message }));
+    return routes.map((route) => (paths.has(route.method.path) ? gated(route, refusal) : route));
+  }
+
+  /** Call once the node has joined. Resolves when it has read the others' clocks, or has waited long enough. */
   async start(): Promise<void> {
     const { clock, local } = this.#options;
     this.#unsubscribe = local.store.onInstalled((view, before) => {
@@ -117,6 +127,7 @@ export class Timekeeper {
     });
     this.#scheduleTick();
     await Promise.race([this.#compareOrLog(), pause(clock, startWaitMs, this.#stop.signal)]);
+    this.#hasStarted = true;
   }
 
   /** Compares the clocks at once, unless they agree. Call when more machines may answer than before. */
