@@ -29,7 +29,7 @@ export class ClusterClock implements Clock {
 
   /** How far the machine's wall clock is ahead of the cluster's time. */
   get machineAheadMs(): number {
-    const wallMs = this.machine.wallMs();
+    const wallMs = Math.floor(this.machine.wallMs());
     return wallMs - this.#corrected(wallMs);
   }
 
@@ -39,7 +39,7 @@ export class ClusterClock implements Clock {
   }
 
   wallMs(): number {
-    return this.#corrected(this.machine.wallMs());
+    return this.#corrected(Math.floor(this.machine.wallMs()));
   }
 
   nowMs(): number {

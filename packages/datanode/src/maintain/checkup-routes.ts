@@ -21,7 +21,7 @@ export function checkupRoutes(
 ): readonly Route[] {
   return [
     unaryRoute(MaintenanceServiceService.describeProcess, async () => ({
-      process: { wallMs: clock.wallMs(), ...(checkup?.processFacts() ?? emptyProcessFacts) },
+      process: { wallMs: Math.floor(clock.wallMs()), ...(checkup?.processFacts() ?? emptyProcessFacts) },
       time: time.status,
     })),
     unaryRoute(MaintenanceServiceService.probeDisk, async ({ files }) => {
