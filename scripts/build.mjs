@@ -132,7 +132,7 @@ function writeIfChanged(path, text) {
 /** Rewrites imports of our packages from names to relative paths. */
 function withRelativeImports(text, { target, home, packages }) {
   return text.replace(
-    /(?<=(?:from |import\(|require\(|^import ))"(@quorumfs\/[a-z-]+)(?:\/([a-z-]+))?"/gm,
+    /(?<=(?:from |import\(|require\(|^import ))"(@quorumfs\/[\w-]+)(?:\/([\w-]+))?"/gm,
     (_, name, entry) => {
       const folder = packages.get(name);
       const { exports } = manifestOf(folder);
