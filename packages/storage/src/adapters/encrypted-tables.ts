@@ -183,7 +183,7 @@ export class EncryptedTables implements Tables {
     const root = row && decodeRoot(row);
     if (root) return root;
     const message =
-      "the first row of the encrypted store is damaged; start the node again with an empty data directory";
+      "the first row of the encrypted store is damaged; move only the store's own directory away, and start the node again";
     throw new QuorumError({ code: "corrupt", message });
   }
 

@@ -59,14 +59,14 @@ export function markDamaged(path: string, cause: Error): QuorumError {
   }
   const message =
     `${path} is damaged (${cause.message}); the next start checks the whole store and tries to correct it; ` +
-    "if this error returns, start the node with an empty data directory";
+    "if this error returns, move only the store's own directory away, and start the node again";
   return new QuorumError({ code: "corrupt", message, cause });
 }
 
 function uncorrectableError(path: string, cause: Error): QuorumError {
   const message =
     `${path} is damaged (${cause.message}): acknowledged writes may be missing from it; ` +
-    "start the node again with an empty data directory";
+    "move only the store's own directory away, and start the node again";
   return new QuorumError({ code: "corrupt", message, cause });
 }
 

@@ -31,7 +31,7 @@ export function setAsideStoresIn(dataDirectory: string): SetAsideStores {
       const stores = await list();
       let bytes = 0;
       for (const store of stores) {
-        for (const name of await readdir(store)) bytes += (await stat(join(store, name))).size;
+        for (const name of await readdir(store, { recursive: true })) bytes += (await stat(join(store, name))).size;
       }
       return { stores: stores.length, bytes };
     },

@@ -34,7 +34,7 @@ export function framesToReplay(options: {
     code: "corrupt",
     message:
       `the journal has frame ${frames[gap]?.number} but not frame ${applied + 1 + gap}: acknowledged writes were lost; ` +
-      "start the node again with an empty data directory",
+      "move only the store's own directory away, and start the node again",
   });
 }
 

@@ -188,7 +188,7 @@ const emptyLeaf: TreeNode = { kind: "leaf", keys: [], values: [] };
 function damagedRowError(row: number): QuorumError {
   const message =
     `row ${row} of the encrypted store is damaged or missing: acknowledged writes may be missing from it; ` +
-    "start the node again with an empty data directory";
+    "move only the store's own directory away, and start the node again";
   return new QuorumError({ code: "corrupt", message });
 }
 

@@ -119,7 +119,7 @@ export class QuarantineReview {
       if (this.#signal.aborted) return;
       if (await this.#isDuplicate(piece)) this.#decide(piece, "duplicate");
       else if (namedChunks?.has(piece.key.upload, piece.key.index)) wanted.push(piece);
-      else this.#decide(piece, namedChunks ? "unneeded" : "unknown");
+      else if (!this.#options.chunks.isPinned(owner)) this.#decide(piece, namedChunks ? "unneeded" : "unknown");
     }
     while (wanted.length > 0) {
       const some = wanted.splice(0, findChunksMax);

@@ -155,7 +155,7 @@ export class Quarantine {
     // What cannot be checked file by file goes only if the cluster lacks nothing.
     const includesUnknown = this.#isClusterInSync;
     await this.#review({ arrivedByMs: Infinity, includesUnknown });
-    if (setAsideStores && includesUnknown) {
+    if (setAsideStores && this.#isClusterInSync) {
       await setAsideStores.remove();
       this.#stores = await setAsideStores.usage();
     }

@@ -287,9 +287,16 @@ export class ChunkStore {
     options: KeepOptions = {},
   ): Promise<void> {
     this.#checkOpen();
-    const { afterIdentityRound = false, adds = false, quarantines = false } = options;
+    const { afterIdentityRound = false, adds = false } = options;
+    // Pinned chunks are safe when they are retired, and stay readable.
+    const quarantines = options.quarantines === true && !this.isPinned(owner);
     if (quarantines) await this.quarantine.ready();
     await this.#keeper.keep(owner, version, ranges, { afterIdentityRound, adds, quarantines });
+  }
+
+  /** Whether a file's chunks must stay even if no version names them. */
+  isPinned(owner: FileOwner): boolean {
+    return this.#options.isPinned?.(ownerKeyBytes(owner)) === true;
   }
 
   /** Whether the chunk is here, not known to be damaged, and not retired. */

@@ -66,3 +66,15 @@ test("a chunk whose file is missing counts for no vote, from the start on", asyn
   expect(await node.put(key, bytes)).toBe("stored");
   expect(node.store.has(key)).toBe(true);
 });
+
+test.each([
+  [false, 1],
+  [true, 0],
+])("with pinned = %s, a listing that lacks a kept chunk quarantines %i", async (isPinned, files) => {
+  node = await TestStore.open({ isPinned: () => isPinned });
+  await node.put(key, bytes);
+  const version = { counter: 1, node: 1, incarnation: 1 };
+  await node.store.keep(owner, version, [range(1, 0, 1)]);
+  await node.store.keep(owner, version, [], { quarantines: true });
+  expect(node.store.quarantine.usage.files).toBe(files);
+});

@@ -6,6 +6,7 @@ import { type ContentFiles, type Disk, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { openContentFiles, openLmdbDisk } from "@quorumfs/storage";
 import { ChunkStore } from "../../../src/store/chunks/chunk-store.js";
+import { testKeys } from "../../../../storage/test/encryption/test-keys.js";
 import { cachedBytes, testCache } from "../../../../storage/test/page-cache.js";
 import { StepClock } from "../../support/step-clock.js";
 import { bytesOf, contentOf, keyOf, never, owner, range } from "./fixture.js";
@@ -29,10 +30,10 @@ async function close(): Promise<void> {
   opened = undefined;
 }
 
-async function open(): Promise<ChunkStore> {
+async function open(keys?: ReturnType<typeof testKeys>): Promise<ChunkStore> {
   await close();
-  const disk = openLmdbDisk({ directory: join(directory, "records") });
-  const files = openContentFiles({ directory: join(directory, "chunks") });
+  const disk = openLmdbDisk({ directory: join(directory, "records"), keys });
+  const files = openContentFiles({ directory: join(directory, "chunks"), keys });
   const store = await ChunkStore.open({
     opened: { storeId: new Uint8Array(16), commits: disk.commits },
     disk,
@@ -72,6 +73,27 @@ async function until(what: string, condition: () => boolean): Promise<void> {
   }
   throw new Error(`never: ${what}`);
 }
+
+test("an encrypted store that has lost its records adopts its copies and shards", async () => {
+  const bytes = bytesOf(1, 65_536);
+  const shardKey = { ...keyOf(2, 0), shard: { data: 2, parity: 1, number: 2 } };
+  const shardContent = { ...contentOf(bytes), whole: { size: 2 * bytes.length, blocks: [1, 2] } };
+  const first = await open(testKeys());
+  await put(first, 1, 0, bytes);
+  const write = await first.begin(shardKey, shardContent, never);
+  await write.write(bytes);
+  await write.commit();
+  const files = filesOnDisk();
+  await close();
+  rmSync(join(directory, "records"), { recursive: true });
+
+  const second = await open(testKeys());
+  const { value: found } = await second.quarantine.inspect(10, never).next();
+  expect(found.map(({ piece }) => piece.content.size)).toEqual([bytes.length, bytes.length]);
+  expect(await second.begin(keyOf(1, 0), contentOf(bytes), never)).toBe("held");
+  expect(await second.begin(shardKey, shardContent, never)).toBe("held");
+  expect(filesOnDisk()).toEqual(files);
+});
 
 test("chunks on a real disk survive a restart, and are deleted when overwritten", async () => {
   const first = await open();
