@@ -171,6 +171,15 @@ groups:
           summary: DataNode {{ $labels.node }} cannot repair {{ $value }} {{ $labels.what }}s
           description: They have been damaged for an hour, and no good copy was available.
           runbook_url: docs/ALERTS.md#quorumfsdamageremains
+      - alert: QuorumFSDataInQuarantine
+        expr: quorumfs_datanode_quarantined > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: DataNode {{ $labels.node }} has set {{ $value }} {{ $labels.what }}s aside
+          description: Its records do not account for them.
+          runbook_url: docs/ALERTS.md#quorumfsdatainquarantine
       - alert: QuorumFSScrubOverdue
         expr: time() - quorumfs_datanode_scrub_completed_timestamp_seconds > 28 * 86400 or (time() - process_start_time_seconds{process="datanode"} > 28 * 86400 unless on (instance) quorumfs_datanode_scrub_completed_timestamp_seconds)
         for: 1h

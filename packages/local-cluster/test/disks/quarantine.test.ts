@@ -20,6 +20,7 @@ test("the operator sees what a restored node has set aside, and deletes only wha
   await cluster.ready();
   await fs.delete("files/gone");
   await cluster.replaceDisk(3, { snapshot });
+  await until("node 3 is down", async () => (await fs.nodes()).some(({ id, state }) => id === 3 && state === "down"));
 
   const bench = new CliBench(fs);
   const connectTo = () => connect({ endpoints: cluster.endpoints });
@@ -29,6 +30,8 @@ test("the operator sees what a restored node has set aside, and deletes only wha
     await until("status shows the quarantine", async () => line.test((await cli("status")).out));
     expect((await cli("doctor")).out).toMatch(line);
     expect((await cli("quarantine empty")).err).toContain("add --yes");
+    expect((await cli("quarantine empty --node 4 --yes")).out).toMatch(/195 KiB removed; kept .* \(1 old store\)/);
+    await fs.layout.replace(3, 4, { lost: true });
     await until("nothing is left", async () =>
       /^node 4: .* removed$/m.test((await cli("quarantine empty --node 4 --yes")).out),
     );

@@ -119,15 +119,17 @@ test("chunks on a real disk survive a restart, and are deleted when overwritten"
   expect(await third.verify(keyOf(2, 0))).toBe("intact");
 });
 
-test("a file without a row is removed after a start", async () => {
+test("a file without a row stays in quarantine until it is destroyed", async () => {
   await open();
   const draft = opened?.files.create("ab12");
   await draft?.write(bytesOf(1, 1000));
-  await draft?.publish();
+  const place = await draft?.publish();
   expect(filesOnDisk()).toHaveLength(1);
   const store = await open();
   await put(store, 1, 0, bytesOf(1, 1000));
-  await until("the stranger went", () => filesOnDisk().length === 1);
+  expect(store.quarantine.usage.files).toBe(1);
+  await store.quarantine.destroy([place]);
+  expect(filesOnDisk()).toHaveLength(1);
   expect(await store.verify(keyOf(1, 0))).toBe("intact");
 });
 
