@@ -193,7 +193,7 @@ export const stories = {
       await disaster.recover(1, 2);
       await assert.rejects(
         fs.watch("box", { since: cursor, follow: false })[Symbol.asyncIterator]().next(),
-        /no longer kept/,
+        /has expired/,
       );
     }),
 
