@@ -95,7 +95,7 @@ export async function benchSlow(args: readonly string[]): Promise<void> {
     ),
     `gateway's peak memory: ${Math.round(peakBytes / mebibyte)} MiB`,
     `failed: ${failures.length} of ${2 * load.clients} slow transfers`,
-    ...[...new Set(failures)].slice(0, 5),
+    ...new Set(failures.map((failure) => failure.split(" <?xml", 1)[0])),
   ];
   process.stdout.write(`${lines.join("\n")}\n`);
   await writeResults(values.name, { machine: describeMachine(), ...load, rows, peakBytes, failed: failures.length });

@@ -47,8 +47,8 @@ export class Download {
   #remainder: ChunkRemainder | undefined;
   /** In file order; the first is being read. */
   readonly #spans: (SpanRead | CachedSpanRead | DecodingRead)[] = [];
-  /** What is left of a piece that is delivered in blocks. */
-  #rest: Uint8Array | undefined;
+  /** A piece that is delivered in blocks. All of it stays reserved until the last one, since all of it is in memory. */
+  #split: { readonly piece: Uint8Array; readonly offset: number } | undefined;
   #hasDelivered = false;
   #wake: () => void = noop;
 
@@ -99,7 +99,7 @@ export class Download {
   async #next(): Promise<Uint8Array | undefined> {
     for (;;) {
       this.#options.lifetime.check();
-      if (this.#rest) return this.#deliver(this.#rest);
+      if (this.#split) return this.#deliver(this.#split.piece);
       this.#prefetch();
       const [span] = this.#spans;
       if (!span) {
@@ -115,8 +115,9 @@ export class Download {
   }
 
   #deliver(piece: Uint8Array): Uint8Array {
-    const isSplit = this.#rest !== undefined || (piece.length > blockBytes && this.#context.readAhead.isCrowded);
+    const isSplit = this.#split !== undefined || (piece.length > blockBytes && this.#context.readAhead.isCrowded);
     const bytes = isSplit ? this.#splitBlock(piece) : piece;
+    if (!this.#split) this.#share.free(piece.length);
     this.#position += bytes.length;
     this.#share.onDelivered(bytes.length);
     this.#hasDelivered = true;
@@ -124,12 +125,14 @@ export class Download {
     return bytes;
   }
 
-  /** Copies the first block, since a view would keep the whole piece in memory for as long as the reader takes. */
+  /** Copies the next block, since a view would keep the whole piece in memory for as long as the reader takes. */
   #splitBlock(piece: Uint8Array): Uint8Array {
-    const block = plainBuffers.take(Math.min(piece.length, blockBytes));
-    block.set(piece.subarray(0, block.length));
-    this.#rest = piece.length > block.length ? piece.subarray(block.length) : undefined;
-    if (!this.#rest) plainBuffers.giveBack(piece);
+    const start = this.#split?.offset ?? 0;
+    const end = Math.min(piece.length, start + blockBytes);
+    const block = plainBuffers.take(end - start);
+    block.set(piece.subarray(start, end));
+    this.#split = end < piece.length ? { piece, offset: end } : undefined;
+    if (!this.#split) plainBuffers.giveBack(piece);
     return block;
   }
 
@@ -226,8 +229,8 @@ export class Download {
       span.cancel();
       for (let piece = span.take(); piece; piece = span.take()) plainBuffers.giveBack(piece);
     }
-    if (this.#rest) plainBuffers.giveBack(this.#rest);
-    this.#rest = undefined;
+    if (this.#split) plainBuffers.giveBack(this.#split.piece);
+    this.#split = undefined;
     this.#share.free();
   }
 }

@@ -98,7 +98,10 @@ function withHashCheck(next: NextPiece, { name, etag }: FoundFile["file"]): Next
 
 /** Lends each piece to `sink`, and reuses its memory afterwards. */
 export async function writeTo(sink: ByteSink, next: NextPiece, lifetime: Lifetime): Promise<void> {
-  for (let piece = await next(); piece; piece = await next()) {
+  // A function of its own, because a variable of the loop would keep a piece in memory while the next one is awaited.
+  const lendNext = async (): Promise<boolean> => {
+    const piece = await next();
+    if (!piece) return false;
     try {
       await sink(piece);
     } catch (cause) {
@@ -106,7 +109,9 @@ export async function writeTo(sink: ByteSink, next: NextPiece, lifetime: Lifetim
       throw cause;
     }
     plainBuffers.giveBack(piece);
-  }
+    return true;
+  };
+  while (await lendNext());
 }
 
 /** A stream over bytes that are already in memory. */

@@ -62,7 +62,7 @@ export class ReadShare {
     if (!isIdle && (this.#reservedBytes + bytes > windowBytes || budget.turns.taken === turnsMax)) return 0;
     if (!budget.makeRoom(bytes, this)) {
       if (!isIdle) return 0;
-      bytes = Math.min(bytes, budget.reservedBytes < readAheadBytesMax + overdraftBytesMax ? readBytesMin : blockBytes);
+      bytes = Math.min(bytes, budget.reservedBytes < budget.limitBytes + overdraftBytesMax ? readBytesMin : blockBytes);
     }
     this.#reservedBytes += bytes;
     budget.reservedBytes += bytes;
@@ -77,7 +77,6 @@ export class ReadShare {
 
   /** The reader takes these bytes, and is away until {@link onRead}. */
   onDelivered(bytes: number): void {
-    this.free(bytes);
     this.#heldBytes = bytes;
     this.#budget.heldBytes += bytes;
     this.#awaySinceMs = this.#budget.clock.nowMs();
@@ -113,6 +112,11 @@ export class ReadAhead {
     return this.heldBytes > crowdedBytes;
   }
 
+  /** A crowded client reads less ahead, to make up for what its readers hold. */
+  get limitBytes(): number {
+    return this.isCrowded ? readAheadBytesMax / 2 : readAheadBytesMax;
+  }
+
   /** Whether downloads have to keep to the pace of their readers. */
   get isShort(): boolean {
     return this.isCrowded || this.reservedBytes > readAheadBytesMax / 2;
@@ -120,7 +124,7 @@ export class ReadAhead {
 
   /** @returns whether `bytes` fit into the budget now */
   makeRoom(bytes: number, asking: ReadShare): boolean {
-    const fits = (): boolean => this.reservedBytes + bytes <= readAheadBytesMax;
+    const fits = (): boolean => this.reservedBytes + bytes <= this.limitBytes;
     for (const [share, sinceMs] of this.away) {
       if (fits() || share === asking || this.clock.nowMs() - sinceMs < awayMs) break;
       this.away.delete(share);
