@@ -45,8 +45,8 @@ const closeGraceMs = 2000;
  *
  * With a layout on disk, it returns as soon as the SuperNode accepts it, or after a second without an answer, and then
  * joins in the background. It refuses calls until a witness has checked its store, or `witnessWaitMs` have passed.
- * On its very first start it waits indefinitely for the SuperNode. It also waits, without
- * serving, if the cluster permanently refuses its store but cannot yet do without it.
+ * On its very first start it waits indefinitely for the SuperNode. It also waits, without serving, if the cluster
+ * permanently refuses its store but cannot yet do without it.
  *
  * @throws QuorumError `unavailable`: the port is in use; `permission_denied`, `invalid_argument`,
  * `precondition_failed`: the cluster refuses this node (with `isStoreUseless`, it would accept an empty disk);

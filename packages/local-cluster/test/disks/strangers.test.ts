@@ -114,7 +114,8 @@ test("DataNodes ignore a SuperNode restored from an old backup, keep serving, an
   await cluster.restart("supernode");
   await cluster.waitUntil(
     "the SuperNode answers with the old layout",
-    async () => (await client.status()).layout === 1,
+    // On a slow machine, the replacement of node 2 has begun before the backup.
+    async () => (await client.status()).layout < before.number,
   );
   // This also holds after a restart of the DataNodes that have the newer state.
   await cluster.restart(1);

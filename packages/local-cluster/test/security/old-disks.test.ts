@@ -46,3 +46,23 @@ test("a node that starts on an old copy of its disk joins as a new one, without 
   await waitUntil({ what: "the node is up as node 4", condition, timeoutMs: 60_000, clock: systemClock() });
   expect(cluster.program(3).stderr).toContain("datanode.store-set-aside");
 }, 120_000);
+
+test("so does one whose old copy only its peers recognize", async () => {
+  const until = (what, condition) => waitUntil({ what, condition, timeoutMs: 120_000, clock: systemClock() });
+  const directory = join(cluster.directory, "node-2");
+  await until("node 3 is replaced", async () => {
+    const { number, change } = await admin.layout.show();
+    return number > 1 && !change;
+  });
+  await cluster.stop("supernode");
+  await cluster.stop(2);
+  await cp(directory, `${directory}-copy`, { recursive: true });
+  await cluster.startNode(2);
+  await until("node 2 votes", async () => (await admin.put("files/a", "new")).acknowledged.includes(2));
+  await cluster.stop(2);
+  await rm(directory, { recursive: true });
+  await rename(`${directory}-copy`, directory);
+  await cluster.startSuperNode();
+  await cluster.startNode(2);
+  await until("the node has joined as node 5", async () => (await ids()).includes(5));
+}, 240_000);
