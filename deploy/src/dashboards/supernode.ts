@@ -35,6 +35,7 @@ export const supernode: Dashboard = {
         gauge("Buckets", "buckets", "short", "buckets"),
         gauge("Leader", "leader", "short", "{{instance}}"),
         gauge("SuperNodes down", "peers_down", "short", "down"),
+        gauge("Store out of date", "outdated", "short", "outdated"),
       ],
     },
     {

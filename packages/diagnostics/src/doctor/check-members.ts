@@ -32,6 +32,8 @@ export function checkSuperNode({
 }
 
 export function checkNodes({ status, nowMs }: Facts): readonly CheckResult[] {
+  // An outdated SuperNode admits no node, so healthy ones look down, and must not be given up.
+  if (status.outdated) return [warning("the state of the DataNodes is unknown", "check again after the reseed")];
   const faults = status.nodes.flatMap((node): readonly CheckResult[] => {
     const secondsInState = Math.max(0, nowMs - node.stateSince.getTime()) / 1000;
     const since = `for ${durationText(secondsInState)}`;

@@ -197,16 +197,19 @@ test("keys of another cluster are refused", async () => {
   expect(await stored("c1")).toBe(true);
 });
 
-test("keeps the cached keys if the SuperNode has never had a key, but drops keys that it has deleted", async () => {
-  await cacheFromEarlierRun(setOf(9, ["A"]));
-  const source = new Source();
-  source.publish(setOf(0, [], { anonymousRules: [] }));
-  const keys = await open(source);
-  await until("the problem is logged", () => logged.some((line) => line.startsWith("access.keys-kept")));
-  expect(keys.find("A")).toBeDefined();
-  source.publish(setOf(10, []));
-  await until("the key is gone", () => keys.find("A") === undefined);
-});
+test.each([0, 8])(
+  "keeps the cached keys if the SuperNode went back to revision %i, but not deleted ones",
+  async (old) => {
+    await cacheFromEarlierRun(setOf(9, ["A"]));
+    const source = new Source();
+    source.publish(setOf(old, [], { anonymousRules: [] }));
+    const keys = await open(source);
+    await until("the problem is logged", () => logged.some((line) => line.startsWith("access.keys-kept")));
+    expect(keys.find("A")).toBeDefined();
+    source.publish(setOf(10, []));
+    await until("the key is gone", () => keys.find("A") === undefined);
+  },
+);
 
 test("the cache file stays private even if a world-readable draft was left behind", async () => {
   await cacheFromEarlierRun(setOf(1, ["A"]));

@@ -247,6 +247,15 @@ describe("reseeding is refused", () => {
     });
   });
 
+  test("if two buckets have one id, since one would show the files of the other", async () => {
+    const { cluster } = fixture.node(4);
+    const buckets = cluster.buckets.map((bucket) => (bucket.name === "more" ? { ...bucket, createdAtMs: 1 } : bucket));
+    fixture.node(4).cluster = { ...cluster, buckets };
+    await expect(fixture.restart({ reseedFrom: addresses() })).rejects.toThrow(
+      "DataNodes 4 has the id of another bucket",
+    );
+  });
+
   test("if the DataNodes belong to two clusters", async () => {
     fixture.node(3).clusterId = "other";
     fixture.node(3).cluster = { ...(fixture.node(3).cluster ?? (await fixture.cluster())), clusterId: "other" };
