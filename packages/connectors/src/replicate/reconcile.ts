@@ -1,4 +1,4 @@
-import { isContentHash, noop, QuorumError } from "@quorumfs/core";
+import { isContentHash, QuorumError } from "@quorumfs/core";
 import { hashStream, consuming } from "@quorumfs/platform";
 import { unlessMissing } from "../unless-missing.js";
 import type { ClusterBucket } from "./cluster-bucket.js";
@@ -66,10 +66,8 @@ async function transfer(sides: CheckedSides, task: Task, replacing: TargetFile |
   if (!sourceRead) return { action: "unchanged", bytes: 0 };
   const { file, body } = sourceRead;
   await consuming(body, async () => {
-    // A new file destroys nothing, so it need not wait.
-    const confirmed = sides.history.confirm();
-    if (replacing) await confirmed;
-    else confirmed.catch(noop);
+    // Even a new file waits: after a restore that went unnoticed, an older change could destroy its copy.
+    await sides.history.confirm();
     // If this copy turns out wrong, the next attempt may replace it.
     task.proof ??= "written";
     if (task.upload?.version !== file.version) await abandonUpload(target, task);

@@ -53,6 +53,7 @@ export class Replication {
   readonly #startedAtMs: number;
   readonly #stored: Checkpoint | undefined;
   #replicator: Replicator | undefined;
+  #lastSave: Promise<void> = Promise.resolve();
   #source: QuorumFs | undefined;
 
   /** Reads the state file. */
@@ -114,7 +115,7 @@ export class Replication {
       );
       // Save before copying the first file, or the next start would mistake that copy for somebody else's file.
       await stateFile.write(start);
-      this.#replicator = new Replicator({ ...sides, retries, stop: this.#stop }, start);
+      this.#replicator = new Replicator({ ...sides, retries, stop: this.#stop, save: () => this.#save() }, start);
       await this.#replicator.run();
     } catch (thrown) {
       this.#stop.abort(thrown);
@@ -156,8 +157,13 @@ export class Replication {
     };
   }
 
-  async #save(): Promise<void> {
-    if (this.#replicator) await this.#options.stateFile.write(this.#replicator.checkpoint);
+  /** One at a time, so that an older checkpoint never replaces a newer one. */
+  #save(): Promise<void> {
+    const saved = this.#lastSave.then(
+      () => this.#replicator && this.#options.stateFile.write(this.#replicator.checkpoint),
+    );
+    this.#lastSave = saved.catch(noop);
+    return saved;
   }
 
   /**

@@ -11,7 +11,7 @@ import { comparedPaths } from "./compared-paths.js";
 import { reconcile, type Sides } from "./reconcile.js";
 import { onceAttemptsMax, isOutage, type Retries } from "./retries.js";
 import { probePrefix } from "./s3-probe.js";
-import { SourceHistory } from "./source-history.js";
+import { SourceHistory, type SourceHistoryOptions } from "./source-history.js";
 import { hasFiles } from "./target.js";
 
 // An idle feed answers every two seconds, so a silence shorter than this means that nothing has changed.
@@ -39,7 +39,7 @@ export interface ReplicationStatus {
   readonly bytes: number;
 }
 
-export interface ReplicatorOptions extends Sides {
+export interface ReplicatorOptions extends Sides, SourceHistoryOptions {
   /** Catch up and then end, instead of following the feed forever. */
   readonly once: boolean;
   /** Time between routine passes; Infinity for none. */
@@ -48,8 +48,6 @@ export interface ReplicatorOptions extends Sides {
   readonly retries: Retries;
   readonly clock: Clock;
   readonly reporter: Reporter;
-  /** Aborting this ends the replication, which fails with the abort's reason. */
-  readonly stop: AbortController;
 }
 
 export class Replicator {

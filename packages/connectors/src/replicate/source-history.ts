@@ -8,16 +8,23 @@ import { isCursorExpired } from "@quorumfs/client";
 import { noop } from "@quorumfs/core";
 import type { ClusterBucket } from "./cluster-bucket.js";
 
+export interface SourceHistoryOptions {
+  readonly source: ClusterBucket;
+  /** Aborting this ends the replication, which fails with the abort's reason. */
+  readonly stop: AbortController;
+  /** Stores the current checkpoint durably. */
+  readonly save: () => Promise<void>;
+}
+
 export class SourceHistory {
-  readonly #source: ClusterBucket;
-  readonly #stop: AbortController;
+  readonly #options: SourceHistoryOptions;
   #seen: string;
+  #saved: string | undefined;
   #last: Promise<unknown> = Promise.resolve();
   #next: Promise<string> | undefined;
 
-  constructor({ source, stop }: { readonly source: ClusterBucket; readonly stop: AbortController }, seen: string) {
-    this.#source = source;
-    this.#stop = stop;
+  constructor(options: SourceHistoryOptions, seen: string) {
+    this.#options = options;
     this.#seen = seen;
   }
 
@@ -28,7 +35,8 @@ export class SourceHistory {
 
   /**
    * Confirms that what was read before this call continues all that was confirmed earlier, and stops the replication if
-   * it does not. Callers share a request, but never one that is already under way.
+   * it does not. The confirmation is saved, so that the next process knows of all that this one has copied. Callers
+   * share a request, but never one that is already under way.
    *
    * @returns a cursor for the present
    */
@@ -39,12 +47,15 @@ export class SourceHistory {
   }
 
   async #ask(): Promise<string> {
+    const { source, stop, save } = this.#options;
     this.#next = undefined;
     try {
-      this.#seen = await this.#source.cursor(this.#seen);
+      this.#seen = await source.cursor(this.#seen);
+      if (this.#saved !== this.#seen) await save();
+      this.#saved = this.#seen;
       return this.#seen;
     } catch (error) {
-      if (isCursorExpired(error)) this.#stop.abort(error);
+      if (isCursorExpired(error)) stop.abort(error);
       throw error;
     }
   }

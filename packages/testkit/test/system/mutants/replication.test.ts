@@ -7,6 +7,7 @@ const stamps = "datanode/src/store/feed/log-stamps.ts";
 const continuity = "datanode/src/serve/feed/continuity.ts";
 const reader = "datanode/src/serve/feed/feed-reader.ts";
 const reconcile = "connectors/src/replicate/reconcile.ts";
+const history = "connectors/src/replicate/source-history.ts";
 const replicator = "connectors/src/replicate/replicator.ts";
 
 /** The rules that each story needs: the rule, its file, its text, and what replaces that. */
@@ -18,11 +19,14 @@ const rules = {
     ["a missing stamp expires the cursor", continuity, "page.wentBack", "false"],
   ],
   "workers reach the restored source before the feed": [
-    ["the source is confirmed before an overwrite", reconcile, "if (replacing)", "if (false)"],
-    ["the source is confirmed before a delete", reconcile, "await sides.history.confirm();", ""],
+    ["the source is confirmed before an overwrite", reconcile, "await sides.history.confirm();\n    //", "//"],
+    ["the source is confirmed before a delete", reconcile, "await sides.history.confirm();\n  await", "await"],
   ],
   "workers had copied what is newer than the feed's cursor": [
     ["the last confirmation is saved", replicator, "seen: this.#history.seen,", ""],
+  ],
+  "the process is killed right after a copy": [
+    ["a confirmation is saved before the copy", history, "this.#saved !== this.#seen", "false"],
   ],
   "the state file is restored too": [
     ["absence deletes nothing", reconcile, 'task.proof !== "deleted"', "false"],

@@ -13,6 +13,8 @@ import { play } from "../recovery/disaster.js";
 class Mirror {
   /** The state file. */
   state;
+  /** What a process would leave that is killed right after its last copy. */
+  stateAtLastCopy;
   readonly #copies = new Map();
   readonly #disaster;
 
@@ -70,7 +72,8 @@ class Mirror {
     let [replicator, ended] = [undefined, ""];
     try {
       const start = await startingPoint(options, { stored: this.state, nowMs: clock.wallMs() });
-      replicator = new Replicator({ ...options, retries: new Retries(options) }, start);
+      const save = async () => void (this.state = structuredClone(replicator.checkpoint));
+      replicator = new Replicator({ ...options, save, retries: new Retries(options) }, start);
       await this.#disaster.world.sleep(feedDelayMs);
       await replicator.run();
       ended = replicator.status.state;
@@ -100,7 +103,10 @@ class Mirror {
       stat: async (path) => copies.get(path),
       isListed: async () => true,
       isCopyOf: (copy, file) => copy.etag === file.etag,
-      put: async ({ path }, { file }) => void copies.set(path, file),
+      put: async ({ path }, { file }) => {
+        copies.set(path, file);
+        this.stateAtLastCopy = this.state;
+      },
       delete: async (path) => void copies.delete(path),
     };
   }
@@ -164,6 +170,16 @@ export const stories = {
     mirror.state.cursor = olderState.cursor;
     await mirror.write({ a: "other" });
     await mirror.expect("went back", newer);
+  }),
+  "the process is killed right after a copy": story(async (mirror) => {
+    await mirror.write({ c: "first" });
+    await mirror.write({ c: null });
+    const restore = mirror.snapshot();
+    await mirror.write({ c: "only copy" });
+    await mirror.expect("in sync", { ...newer, c: "only copy" });
+    mirror.state = mirror.stateAtLastCopy;
+    await restore();
+    await mirror.expect("went back", { ...newer, c: "only copy" });
   }),
   "the state file is restored too": story(async (mirror, { restore, olderState }) => {
     await restore();
