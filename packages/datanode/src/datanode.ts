@@ -148,6 +148,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const vote = new Voting({ ...shared, context, replica, hasCaughtUp });
   const serve: Serving = new Serving({
     ...shared,
+    time,
     vote,
     sync,
     damage: () => maintain.integrity.damage,

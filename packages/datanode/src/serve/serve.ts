@@ -1,6 +1,7 @@
 import type { Clock, Log, Random, Route, Tracer } from "@quorumfs/core";
 import type { Cluster } from "../cluster/cluster.js";
 import type { LocalState } from "../cluster/local-state.js";
+import type { Timekeeper } from "../cluster/time/timekeeper.js";
 import type { AuditLog } from "../observe/audit/audit-log.js";
 import type { Observability } from "../observe/observe.js";
 import type { Store } from "../store/store.js";
@@ -29,6 +30,7 @@ export interface ServingOptions
   readonly local: LocalState;
   readonly store: Store;
   readonly cluster: Cluster;
+  readonly time: Timekeeper;
   readonly vote: Voting;
   readonly observe: Observability;
   /** Undefined if the node has no audit log. */
@@ -107,6 +109,7 @@ export class Serving {
       versions: new VersionCalls({ history, changes: large.versions, files: large.changes, clock, random }),
       lister,
       buckets,
+      time: options.time,
       admission,
       meter: options.countsOperations ? meter : undefined,
       hotFiles,

@@ -1,11 +1,14 @@
 /** Keeps this node's clock at the cluster's time, by comparing the machines' clocks now and then. */
 import { setMaxListeners } from "node:events";
 import {
+  byClock,
   type CancelTimer,
   clockToleranceMs,
   type ClusterClock,
   type Disk,
   durationText,
+  hasQuorum,
+  hostOf,
   judgeTime,
   type Log,
   memoryAfterRestart,
@@ -17,6 +20,7 @@ import {
 } from "@quorumfs/core";
 import { type ClusterTime, FileServiceService, MaintenanceServiceService, TimeState } from "@quorumfs/proto";
 import type { EventOutbox } from "../../observe/event-outbox.js";
+import type { BucketView } from "../cluster-view.js";
 import { gated } from "../join-gate.js";
 import type { LocalState } from "../local-state.js";
 import type { Peers } from "../peers.js";
@@ -56,6 +60,9 @@ export class Timekeeper {
   /** Its times are origins; see `clock-round.ts`. */
   #verdict: TimeVerdict;
   #hasStarted = false;
+  /** Whether the verdict rests on an agreement in this run, or on another machine's clock. */
+  #isChecked = false;
+  #roundForWrites: Promise<void> | undefined;
   #everyMs = roundEveryMsMin;
   /** The number of the newest round that has begun, and of the newest that has been judged. */
   #begun = 0;
@@ -119,6 +126,21 @@ export class Timekeeper {
     return routes.map((route) => (paths.has(route.method.path) ? gated(route, refusal) : route));
   }
 
+  /**
+   * A clock that is behind would backdate a write. So one that needs another machine's vote also needs its clock.
+   *
+   * @returns undefined if the write may be stamped now. The promise rejects with `unavailable` if no machine answers.
+   */
+  beforeWrite(bucket: BucketView, path: string): Promise<void> | undefined {
+    if (this.#isChecked || !this.#needsOtherMachine(bucket, path)) return undefined;
+    return (this.#roundForWrites ??= this.#compareOrLog().then(() => {
+      this.#roundForWrites = undefined;
+      if (this.#isChecked) return;
+      const message = "no quorum: this DataNode reaches no other machine to check its clock; run `quorumfs status`";
+      throw new QuorumError({ code: "unavailable", message });
+    }));
+  }
+
   /** Call once the node has joined. Resolves when it has read the others' clocks, or has waited long enough. */
   async start(): Promise<void> {
     const { clock, local } = this.#options;
@@ -145,6 +167,17 @@ export class Timekeeper {
     this.#stop.abort();
     this.#cancelTick?.();
     this.#unsubscribe?.();
+  }
+
+  #needsOtherMachine(bucket: BucketView, path: string): boolean {
+    const { self, store } = this.#options.local;
+    const voters = store.view.place(bucket, path)?.voters;
+    const nodes = [...store.view.nodes.values()];
+    const own = byClock(nodes).find((group) => group.some(({ id }) => id === self.id));
+    if (!voters || !own) return false;
+    // Unnamed nodes on a cluster's only host have a vote each, but the same clock.
+    const near = nodes.filter((node) => own.some((it) => hostOf(it) === hostOf(node) && it.machine === node.machine));
+    return !hasQuorum(voters, "write", (voter) => near.some(({ id }) => id === voter));
   }
 
   #scheduleTick(): void {
@@ -191,6 +224,7 @@ export class Timekeeper {
       ? judgeTime({ ...round, isLone: round.isLone && !acceptsLeap }, memory)
       : { ...judgeTime({ ...round, machines: Infinity }, memory), state: "starting" };
     const { state, timeMs } = this.#verdict;
+    this.#isChecked = this.#verdict.memory?.downtimeMs === 0 || round.clocksMs.length > 1;
     clock.set({ originMs: timeMs, agreedForMs: state === "agreed" ? 2 * this.#everyMs : 0 });
     this.#reportChanges();
     const durable = memoryAfterRestart(this.#verdict);

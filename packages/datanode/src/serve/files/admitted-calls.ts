@@ -1,6 +1,7 @@
 import { isInternalBucket, noop, QuorumError } from "@quorumfs/core";
 import type { Buckets } from "../../cluster/buckets.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
+import type { Timekeeper } from "../../cluster/time/timekeeper.js";
 import type { HotFiles } from "../../observe/hot-files.js";
 import { type MeteredKind, type OperationMeter, outcomeOf } from "../../observe/operation-meter.js";
 import { type OperationLog, slowOperationMs } from "../../observe/tracing/operation-log.js";
@@ -10,6 +11,7 @@ import type { Call, FileResult } from "./call.js";
 
 export interface AdmittedCallsOptions {
   readonly buckets: Buckets;
+  readonly time: Pick<Timekeeper, "beforeWrite">;
   readonly admission: Admission;
   /** Undefined if metrics are off. */
   readonly meter: OperationMeter | undefined;
@@ -51,7 +53,7 @@ export class AdmittedCalls {
     done: Done<FileResult>,
     begin: (bucket: BucketView, settle: Done<FileResult>) => CancelOperation,
   ): CancelOperation {
-    const { admission, buckets } = this.#options;
+    const { admission, buckets, time } = this.#options;
     const refusal = admission.enter(call);
     if (refusal) {
       this.#count(subject, 0, { error: refusal, contentBytes: 0 });
@@ -67,11 +69,17 @@ export class AdmittedCalls {
       done(error, result);
     };
     call.tracer?.admitted();
-    const beginInBucket: Begin = (bucket) => begin(bucket, finish);
+    const beginInBucket: Begin = (bucket) => {
+      const clocksRead = call.kind === "write" ? time.beforeWrite(bucket, subject.path ?? "") : undefined;
+      if (!clocksRead) return begin(bucket, finish);
+      // The bucket's settings may change meanwhile.
+      const found = clocksRead.then(() => buckets.named(subject.bucket) ?? buckets.lookUp(subject.bucket));
+      return this.#beginWhenFound(found, beginInBucket, finish);
+    };
     const bucket = buckets.named(subject.bucket);
     return bucket
       ? beginOrFail(beginInBucket, bucket, finish)
-      : this.#beginWhenFound(subject.bucket, beginInBucket, finish);
+      : this.#beginWhenFound(buckets.lookUp(subject.bucket), beginInBucket, finish);
   }
 
   #logOutcome(
@@ -105,11 +113,10 @@ export class AdmittedCalls {
     hotFiles.touched(bucket, path, kind === "get" || kind === "stat" ? "read" : "write");
   }
 
-  /** For a bucket that was just created or does not exist. */
-  #beginWhenFound(bucketName: string, begin: Begin, finish: Done<FileResult>): CancelOperation {
+  #beginWhenFound(found: Promise<BucketView>, begin: Begin, finish: Done<FileResult>): CancelOperation {
     let cancelled = false;
     let cancel: CancelOperation | undefined;
-    this.#options.buckets.lookUp(bucketName).then(
+    found.then(
       (bucket) => {
         if (cancelled) finish(new QuorumError({ code: "cancelled", message: "cancelled by the caller" }), undefined);
         else cancel = beginOrFail(begin, bucket, finish);

@@ -1,5 +1,6 @@
 /** A simulated cluster with a locked bucket and one with a lifecycle rule, whose clocks a story can move. */
 import assert from "node:assert/strict";
+import { FileServiceService, PutRequest } from "@quorumfs/proto";
 import { SimulatedCluster } from "../../../src/system/cluster/simulated-cluster.js";
 import { World } from "../../../src/system/world/world.js";
 
@@ -14,6 +15,7 @@ export class Bed {
   readonly #machines: string[];
   readonly #config = { tombstoneGraceMs: 2000, retireAfterMs: 1000 };
   readonly #locked = [];
+  #network;
   fs;
   /** The client's machine, whose clock is always right. */
   reference;
@@ -36,6 +38,7 @@ export class Bed {
     await this.boot(this.#machines.join(""));
     const { client, process } = await this.cluster.connect();
     [this.fs, this.reference] = [client, process.machine];
+    this.#network = this.cluster.network.of(process);
     const objectLock = { defaultRetention: { mode: "compliance", days: 30 } };
     await client.buckets.create("locked");
     await client.buckets.setSettings("locked", { versioning: "enabled", objectLock });
@@ -47,12 +50,16 @@ export class Bed {
   }
 
   async boot(machines: string): Promise<void> {
-    const starts = this.nodesOn(machines).map((node) => {
-      this.#config.machine = this.#machines[this.cluster.dataNodes.indexOf(node)];
-      return node.start();
-    });
+    const starts = this.nodesOn(machines).map((node) =>
+      this.startOn(node, this.#machines[this.cluster.dataNodes.indexOf(node)]),
+    );
     await Promise.all(starts);
     await this.world.sleep(3000);
+  }
+
+  startOn(node, machine: string): Promise<void> {
+    this.#config.machine = machine;
+    return node.start();
   }
 
   async addNode(machine: string): Promise<void> {
@@ -90,6 +97,15 @@ export class Bed {
         assert(Math.abs(stampMs - this.reference.wallMs()) < 60_000, `${path} has the wrong time`);
       }
     }
+  }
+
+  /** Has this node coordinate one write, without a retry, and checks the stamp. */
+  async writeThrough({ machine }): Promise<void> {
+    const request = PutRequest.fromPartial({ bucket: "locked", path: "direct", content: Buffer.from("x") });
+    const channel = this.#network.connect({ address: `${machine.name}:7001`, purpose: "files", identity: new Map() });
+    await channel.unary(FileServiceService.put, request, { timeoutMs: 10_000 });
+    const { file } = await this.fs.stat("locked/direct");
+    assert(Math.abs(file.lock.retention.until - 30 * dayMs - this.reference.wallMs()) < 60_000, "it is backdated");
   }
 
   /** Tries to purge the locked versions. @returns the distinct outcomes */

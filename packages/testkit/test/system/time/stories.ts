@@ -25,6 +25,21 @@ async function leap(bed: Bed, byMs: number): Promise<void> {
   await bed.world.sleep(12_000);
 }
 
+/** One machine is silent, so reading the clocks takes seconds. */
+async function bootBehind(bed: Bed, { hasRun }: { readonly hasRun: boolean }): Promise<void> {
+  const [a, , c] = bed.cluster.dataNodes;
+  const { links } = bed.cluster.network;
+  await bed.start();
+  if (hasRun) bed.kill("a");
+  await bed.pass(40 * dayMs);
+  bed.kill("c");
+  const node = hasRun ? a : bed.cluster.addDataNode();
+  node.machine.jump(bed.reference.wallMs() - 40 * dayMs - node.machine.wallMs());
+  links.block(node.machine, c.machine);
+  await bed.startOn(node, hasRun ? "a" : "d");
+  await bed.writeThrough(node);
+}
+
 /** Each story has a letter for each DataNode, which names its machine. */
 const stories = {
   "a machine that is years behind changes nothing": ["abc", (bed) => wrongFromTheStart(bed, -yearsMs)],
@@ -90,6 +105,14 @@ const stories = {
       await bed.boot("a");
       await bed.write();
     },
+  ],
+  "a machine that boots behind writes only after it has read another clock": [
+    "abc",
+    (bed) => bootBehind(bed, { hasRun: true }),
+  ],
+  "a new machine that is behind does not backdate its first writes": [
+    "abc",
+    (bed) => bootBehind(bed, { hasRun: false }),
   ],
   "after a cold start, two machines that differ go by the plausible clock": [
     "ab",

@@ -39,6 +39,9 @@ const mutants = [
     "if (memory) return clocksMs[0];",
   ]),
   mutant("a starting node takes a running node's time", "days ahead", [rules, "carriedMs.length > 0", "false"]),
+  ...["boots behind", "its first writes"].map((story) =>
+    mutant(`a write waits for another machine's clock: ${story}`, story, [timekeeper, "this.#isChecked ||", "true ||"]),
+  ),
   mutant("a guess prefers plausible clocks", "cold start", [rules, "plausibleMs.length > 0", "false"]),
   mutant("a lone clock must not leap", "until it is accepted", [rules, "!continues(memory, agreedMs)", "false"]),
   mutant("a new node heeds a leap that others have seen", "until it is accepted", [
