@@ -65,9 +65,9 @@ export class Archive {
   /** Has `takeSnapshot` see a rule that is removed afterwards, and that would delete the files which follow. */
   async withPassingRule<Result>(client: QuorumFs, takeSnapshot: () => Promise<Result>): Promise<Result> {
     const rule = { id: "passing", prefix: `${this.#folder + 1}/`, expireAtMs: longAgoMs };
-    await client.buckets.setSettings(buckets.ruled, { lifecycle: [rule] }, patientCall);
+    await setRule(client, rule);
     const snapshot = await takeSnapshot();
-    await client.buckets.setSettings(buckets.ruled, { lifecycle: [monthRule] }, patientCall);
+    await setRule(client, monthRule);
     this.#folder += 1;
     return snapshot;
   }
@@ -135,6 +135,12 @@ export class Archive {
   #name(kind: string): string {
     return `${kind}-${(this.#names += 1)}`;
   }
+}
+
+/** The first attempt may meet a connection that an earlier loss of power has left dead. */
+async function setRule(client: QuorumFs, rule: LifecycleRule): Promise<void> {
+  const set = () => client.buckets.setSettings(buckets.ruled, { lifecycle: [rule] }, patientCall);
+  await set().catch(set);
 }
 
 function nameOf({ bucket, path }: ArchivedFile): string {
