@@ -35,6 +35,7 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
   const { signal } = search;
   setMaxListeners(0, signal);
   const outcomes = new Map<string, QuorumError | "pending" | "follower">();
+  const rejoining = new Map<string, FindLeaderResponse>();
   const end = (): void => search.abort();
   let leader: FoundLeader | undefined;
 
@@ -49,6 +50,7 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
       leader = leaderIn(answer, address);
       if (leader) return end();
       outcomes.set(address, answer instanceof QuorumError ? answer : "follower");
+      if (!(answer instanceof QuorumError) && answer.rejoining) rejoining.set(address, answer);
       pollOthers();
       if ([...outcomes.values()].every((outcome) => outcome instanceof QuorumError)) return end();
       await pause(clock, pollEveryMs, signal);
@@ -65,7 +67,9 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
   if (leader) return leader;
   const errors = [...outcomes.values()].filter((outcome) => outcome instanceof QuorumError);
   const followers = [...outcomes.keys()].filter((address) => outcomes.get(address) === "follower");
-  throw errors.find(({ code }) => code === "permission_denied") ?? noLeaderError(followers, errors[0]);
+  throw (
+    errors.find(({ code }) => code === "permission_denied") ?? noLeaderError(followers, adviceFor(rejoining), errors[0])
+  );
 }
 
 function leaderIn(answer: FindLeaderResponse | QuorumError, address: string): FoundLeader | undefined {
@@ -74,13 +78,21 @@ function leaderIn(answer: FindLeaderResponse | QuorumError, address: string): Fo
   return answer.leads ? { address, term: `${answer.superNodes?.generation}.${answer.term}` } : undefined;
 }
 
-function noLeaderError(followers: readonly string[], cause: QuorumError | undefined): QuorumError {
+function adviceFor(rejoining: ReadonlyMap<string, FindLeaderResponse>): string {
+  const group = [...rejoining.values()][0]?.superNodes;
+  if (!group || rejoining.size * 2 < group.addresses.length)
+    return "a majority of them must be running and able to reach each other";
+  return (
+    `those at ${[...rejoining.keys()].join(", ")} were restored from old copies and have lost their votes; restart ` +
+    `another one with --generation ${group.generation + 1} and --reseed-from with the addresses of all DataNodes`
+  );
+}
+
+function noLeaderError(followers: readonly string[], advice: string, cause: QuorumError | undefined): QuorumError {
   if (followers.length === 0) {
     const message = cause?.message ?? "no SuperNode has answered in time";
     return new QuorumError({ code: "unavailable", message, details: { mayHaveRun: false }, cause });
   }
-  const message =
-    `the SuperNodes have no leader (reached ${followers.join(", ")}); ` +
-    "a majority of them must be running and able to reach each other";
+  const message = `the SuperNodes have no leader (reached ${followers.join(", ")}); ${advice}`;
   return new QuorumError({ code: "unavailable", message, details: { mayHaveRun: false, notLeader: true }, cause });
 }

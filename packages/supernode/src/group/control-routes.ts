@@ -47,6 +47,7 @@ export function controlRoutes({ voter, participant, gate, tlsMode, clock }: Cont
         superNodes: { generation: group?.generation ?? 0, addresses: addressesOf(group) },
         leads: gate.term?.isFollowed ?? false,
         term: gate.term?.number ?? 0,
+        ...(voter.isRejoining && { rejoining: true }),
         storeFormat: shardsFormat,
       };
     }),

@@ -82,6 +82,11 @@ export class Voter {
     return this.#state.group?.clusterId ?? ControlStore.identityOn(this.#options.disk)?.clusterId ?? "";
   }
 
+  /** Whether it has given up its id because its store is an old copy, and no leader has admitted it since. */
+  get isRejoining(): boolean {
+    return this.#state.group !== undefined && isZeroBallot(this.#state.accepted);
+  }
+
   /** Stores the first record. */
   begin(state: VoterState): Promise<void> {
     return this.#lock.run(() => this.#store(state));
@@ -166,6 +171,8 @@ export class Voter {
     const { id, accepted, group, retired } = this.#state;
     if (retired !== "") return;
     if (theirs.clusterId === this.clusterId && theirs.generation > (group?.generation ?? 0)) {
+      // It has no part in the old group, so it may join the new one.
+      if (this.isRejoining) return;
       await this.#retire(`the SuperNodes at ${addressesOf(theirs).join(", ")} have taken over this cluster`);
     } else if (id === 0 && ControlStore.isUnused(this.#options.disk)) {
       // A member lost its disk and was restarted without --join. Clients must not mistake its empty cluster for theirs.

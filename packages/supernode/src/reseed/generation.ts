@@ -31,7 +31,11 @@ export async function checkGeneration(facts: GenerationFacts): Promise<boolean> 
   if (current === 0) return false;
   const addresses = [...new Set([...addressesOf(group), ...published.flatMap((one) => one.addresses)])];
   const answers = await Promise.all(addresses.map((address) => probe(address, facts)));
-  const running = addresses.filter((_, index) => answers[index]?.clusterId === memories[0]?.cluster.clusterId);
+  // One that has given up its vote cannot keep the old group alive.
+  const running = addresses.filter((_, index) => {
+    const answer = answers[index];
+    return answer?.clusterId === memories[0]?.cluster.clusterId && !answer?.rejoining;
+  });
   if (running.length > 0) {
     throw refused(
       `this cluster still has SuperNodes running at ${running.join(", ")}; use --join to add this one to them, ` +

@@ -9,6 +9,18 @@ test.each(names)("the cluster recovers if %s", (name) => play(name));
 /** A rule, the patch that removes it, a part of a story's name, and the harm that must result. */
 const mutants = [
   [
+    "a SuperNode without a vote does not prevent a new group",
+    [{ file: "supernode/src/reseed/generation.ts", find: "!answer?.rejoining", replace: "true" }],
+    "differ in age",
+    "was refused",
+  ],
+  [
+    "a SuperNode without a vote joins a new group",
+    [{ file: "supernode/src/group/voter.ts", find: "if (this.isRejoining) return;", replace: "" }],
+    "differ in age",
+    "have retired",
+  ],
+  [
     "a Join from another history marks the store",
     [{ file: "supernode/src/membership/joins.ts", find: "!continues(storedView, request)", replace: "false" }],
     "a key",

@@ -75,6 +75,33 @@ export const stories = {
     assert.deepEqual((await bed.client.buckets.settings("vault")).settings.objectLock.defaultRetention.years, 7);
   },
 
+  async "the SuperNodes' snapshots differ in age"(bed: Bed) {
+    const [, ...nodes] = await bed.start({ superNodes: 3 });
+    const [first, second, last] = bed.cluster.superNodes;
+    const snapshots = [first, second].map(({ volume }) => volume.snapshot());
+    for (const name of ["one", "two"]) await bed.client.buckets.create(name);
+    const restoreLast = bed.snapshot(last);
+    await fillVault(bed);
+    await restoreLast();
+    for (const server of [first, second]) {
+      server.volume.restore(snapshots.shift());
+      await bed.boot(server);
+    }
+    await bed.boot(...nodes);
+    await expectVault(bed);
+    await assert.rejects(bed.client.status(), /--generation 2/);
+    await last.stop();
+    const reseedFrom = nodes.map(({ machine }) => `${machine.name}:7001`);
+    bed.cluster.flags.set(last.machine, { reseedFrom, generation: 2 });
+    await bed.boot(last);
+    assert(last.isAlive, "the new group was refused");
+    await bed.world.sleep(10_000);
+    assert(first.isAlive && second.isAlive, "the others have retired");
+    last.kill("killed");
+    await bed.world.sleep(6000);
+    await expectVault(bed);
+  },
+
   async "the old copy has a lifecycle rule that was removed"(bed: Bed) {
     const [superNode, first, second, third] = await bed.start();
     await bed.client.buckets.setSettings("files", { lifecycle: [{ id: "all", expireDays: 1 }] });

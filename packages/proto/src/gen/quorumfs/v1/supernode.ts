@@ -45,7 +45,11 @@ export interface FindLeaderResponse {
   /** Grows with every change of leader within a generation. */
   term: number;
   /** The newest format of the control state that this SuperNode's release can open. Absent means 3. */
-  storeFormat?: number | undefined;
+  storeFormat?:
+    | number
+    | undefined;
+  /** Its store was an old copy, so it has given up its vote, and waits for a leader to admit it again. */
+  rejoining?: boolean | undefined;
 }
 
 export interface GroupMember {
@@ -365,7 +369,7 @@ export const FindLeaderRequest: MessageFns<FindLeaderRequest> = {
 };
 
 function createBaseFindLeaderResponse(): FindLeaderResponse {
-  return { clusterId: "", superNodes: undefined, leads: false, term: 0, storeFormat: undefined };
+  return { clusterId: "", superNodes: undefined, leads: false, term: 0, storeFormat: undefined, rejoining: undefined };
 }
 
 export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
@@ -384,6 +388,9 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
     }
     if (message.storeFormat !== undefined) {
       writer.uint32(40).uint32(message.storeFormat);
+    }
+    if (message.rejoining !== undefined) {
+      writer.uint32(640).bool(message.rejoining);
     }
     return writer;
   },
@@ -441,6 +448,14 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
             message.storeFormat = reader.uint32();
             continue;
           }
+          case 80: {
+            if (tag !== 640) {
+              break;
+            }
+
+            message.rejoining = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -465,6 +480,7 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
     message.leads = object.leads ?? false;
     message.term = object.term ?? 0;
     message.storeFormat = object.storeFormat ?? undefined;
+    message.rejoining = object.rejoining ?? undefined;
     return message;
   },
 };
