@@ -9,6 +9,8 @@ export interface Accident {
   readonly loss: "nothing" | "snapshot" | "records" | "chunks" | "disk";
   /** The machines whose SuperNode goes back to the snapshot. */
   readonly restoredSuperNodes: readonly number[];
+  /** Those of them whose snapshot is taken earlier, oldest first, with changes in between. */
+  readonly earlySnapshots: readonly number[];
   /** A machine that goes off after the snapshot, and so misses what the others then forget. */
   readonly absent: number | undefined;
   /** The machines that lose power, in the order in which they boot. */
@@ -55,10 +57,15 @@ function drawAccident(random: Prng, { machines, superNodes }: Pick<AccidentPlan,
     ? { machine: random.pick(all), byMs, from: random.pick(["start", "boot"] as const) }
     : undefined;
   const isBlackout = random.chance(0.6);
-  const boots = all
-    .filter((machine) => isBlackout || [victim, absent, ...restoredSuperNodes].includes(machine))
+  const dark = all.filter((machine) => isBlackout || [victim, absent, ...restoredSuperNodes].includes(machine));
+  const boots = shuffled(dark, random).map((machine) => ({ machine, afterMs: random.pick([0, 500, 5_000]) }));
+  const earlySnapshots = shuffled(restoredSuperNodes, random).slice(0, random.pick([0, 1, 2, 2]));
+  return { victim, loss, restoredSuperNodes, earlySnapshots, absent, boots, clock };
+}
+
+function shuffled(machines: readonly number[], random: Prng): readonly number[] {
+  return machines
     .map((machine) => ({ machine, rank: random.fraction() }))
     .sort((a, b) => a.rank - b.rank)
-    .map(({ machine }) => ({ machine, afterMs: random.pick([0, 500, 5_000]) }));
-  return { victim, loss, restoredSuperNodes, absent, boots, clock };
+    .map(({ machine }) => machine);
 }

@@ -1,7 +1,7 @@
 /**
  * Restores machines, removes directories and moves clocks under an archive with locks and lifecycle rules. The operator
- * does only what the manual says: reseed a SuperNode that reports an old store, give up node ids that are gone, and
- * set the clock right.
+ * does only what the manual says: reseed a SuperNode that reports an old store, found the next generation if an
+ * error asks for it, give up node ids that are gone, and set the clock right.
  */
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
@@ -13,6 +13,7 @@ import { untilInSync } from "../check/in-sync.js";
 import { SimulatedCluster, superNodeAddress } from "../cluster/simulated-cluster.js";
 import type { SimulatedServer } from "../cluster/simulated-server.js";
 import { playToEnd, type RunOptions, type SystemResult } from "../run-system.js";
+import type { Volume } from "../storage/volume.js";
 import type { World } from "../world/world.js";
 import type { Accident, AccidentPlan } from "./accident-plan.js";
 
@@ -20,6 +21,7 @@ type Server = SimulatedServer<{ close(): Promise<void> }>;
 
 /** A pass runs every five seconds, and 30 days outlast any run. */
 const lifecycleDayMs = 120_000;
+const leaderWaitMs = 10_000;
 const healTimeoutMs = 180_000;
 /** Long enough for peers to note how far a node has voted; RELIABILITY.md names this limit. */
 const witnessedAfterMs = 2_000;
@@ -97,7 +99,7 @@ class AccidentRun {
     const world = this.#world;
     const archive = this.#archive;
     if (clock?.from === "start") this.#moveClock(clock.machine, clock.byMs);
-    const loseData = await archive.withPassingRule(client, async () => this.#prepareLoss(accident));
+    const loseData = await archive.withPassingRule(client, () => this.#prepareLoss(accident, client));
     if (absent !== undefined) this.#powerOff(absent);
     await archive.addLockedBucket(client);
     await archive.work(client);
@@ -112,7 +114,7 @@ class AccidentRun {
       await Promise.all([world.sleep(afterMs), afterMs > witnessedAfterMs && archive.work(client)]);
       for (const server of this.#serversOn(machine)) server.release();
     }
-    await newcomer;
+    await Promise.all([newcomer, this.#regainLeader(client)]);
     // The operator is not always quick.
     await world.sleep(world.random.pick([0, cleanUpMs]));
     await this.#asNewClient(async (admin) => {
@@ -124,13 +126,19 @@ class AccidentRun {
   }
 
   /** Takes the snapshots. @returns a function that does the damage */
-  #prepareLoss({ victim, loss, restoredSuperNodes }: Accident): () => void {
+  async #prepareLoss(accident: Accident, client: QuorumFs): Promise<() => void> {
+    const { victim, loss, restoredSuperNodes, earlySnapshots } = accident;
     const { superNodes, dataNodes } = this.cluster;
+    const early = new Map<Volume, ReturnType<Volume["snapshot"]>>();
+    for (const { volume } of earlySnapshots.flatMap((machine) => superNodes[machine] ?? [])) {
+      early.set(volume, volume.snapshot());
+      await this.#archive.addLockedBucket(client);
+    }
     const victims = dataNodes.filter((server) => this.#machineOf.get(server) === victim);
     const restored = [
       ...superNodes.filter((_, machine) => restoredSuperNodes.includes(machine)),
       ...(loss === "snapshot" ? victims : []),
-    ].map(({ volume }) => ({ volume, snapshot: volume.snapshot() }));
+    ].map(({ volume }) => ({ volume, snapshot: early.get(volume) ?? volume.snapshot() }));
     return () => {
       this.#world.log(() => `machine ${victim} loses: ${loss}; SuperNodes restored: ${restoredSuperNodes.join()}`);
       this.coverage.count(`accidents: DataNodes: ${loss}`);
@@ -157,8 +165,34 @@ class AccidentRun {
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       if (error.code === "internal") throw error;
+      await this.#followAdvice(error.message);
       return error.message;
     }
+  }
+
+  /** A new client cannot connect without a leader. */
+  async #regainLeader(client: QuorumFs): Promise<void> {
+    for (const endMs = this.#world.nowMs + healTimeoutMs; ; await this.#world.sleep(1_000)) {
+      try {
+        await client.superNodes.list({ timeoutMs: leaderWaitMs });
+        return;
+      } catch (thrown) {
+        if (this.#world.nowMs > endMs) throw thrown;
+        await this.#followAdvice(QuorumError.from(thrown).message);
+      }
+    }
+  }
+
+  /** Reads the error as an operator does, so the run fails unless it names the mend. The flags stay set. */
+  async #followAdvice(message: string): Promise<void> {
+    const { superNodes, dataNodes, flags } = this.cluster;
+    const [, voteless, generation] = /those at (.*) were restored.* --generation (\d+)/.exec(message) ?? [];
+    const survivor = superNodes.find((server) => voteless?.includes(superNodeAddress(server)) === false);
+    if (!survivor) return;
+    const reseedFrom = dataNodes.flatMap(({ running }) => running?.address ?? []);
+    flags.set(survivor.machine, { reseedFrom, generation: Number(generation) });
+    await survivor.stop();
+    this.coverage.count("accidents: new generations");
   }
 
   async #asNewClient(work: (client: QuorumFs) => Promise<void>): Promise<void> {
