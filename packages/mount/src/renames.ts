@@ -10,7 +10,7 @@ import type { InodeTable } from "./inode-table.js";
 import { directoryPrefix, type Inode, type InodeContext, isWithin, splitPath } from "./inode.js";
 import { isEmptyDirectory } from "./listing.js";
 import type { Caller, OpenFiles } from "./open-files.js";
-import type { Call, Listed } from "./remote.js";
+import type { Call } from "./remote.js";
 
 interface Target {
   readonly path: string;
@@ -92,10 +92,10 @@ export class Renames {
       const edits = this.#inodes.at(path.slice(0, -1))?.unsavedTime() ?? {};
       markers.set(path, { marker, copy: await remote.copy(marker, renamed(path), { ifAbsent, edits }, caller) });
     };
-    async function* files(): AsyncGenerator<Required<Listed>> {
+    async function* files(): AsyncGenerator<string> {
       for await (const { path, file } of remote.walk(prefix, caller)) {
         if (path.endsWith("/")) await copyMarker(path, file).catch(ignoreMissing);
-        else yield { path, file };
+        else yield path;
         caller.onProgress();
       }
     }
@@ -131,23 +131,22 @@ export class Renames {
     if (!exists) throw new SystemError("ENOENT");
   }
 
-  async #moveFiles(
-    files: AsyncGenerator<Required<Listed>>,
-    renamed: (path: string) => string,
-    caller: Caller,
-  ): Promise<void> {
+  async #moveFiles(files: AsyncGenerator<string>, renamed: (path: string) => string, caller: Caller): Promise<void> {
     const { remote } = this.#context;
-    const move = async (from: string, file: FileInfo): Promise<void> => {
+    const move = async (from: string): Promise<void> => {
       const [inode, to] = [this.#inodes.at(from), renamed(from)];
       // Never replace a file that another machine has put into the target meanwhile.
       if (inode && inode.kind !== "directory") return this.renameFile(inode, { path: to, ifAbsent: true }, caller);
+      // The listing may be minutes old, and its attributes must not be put on newer content.
+      const file = await remote.stat(from, caller);
+      if (!file) return;
       await remote.copy(file, to, { ifAbsent: true }, caller);
       await this.#deleteCopied(from, file, caller);
       this.#files.locks.onMove({ from, to });
     };
     // The loops share one iterator, so the first that fails ends them all.
     const loops = Array.from({ length: movesMax }, async () => {
-      for await (const { path, file } of files) await move(path, file).catch(ignoreMissing);
+      for await (const path of files) await move(path).catch(ignoreMissing);
     });
     await Promise.allSettled(loops);
     await Promise.all(loops);

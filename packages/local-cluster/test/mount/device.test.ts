@@ -211,6 +211,13 @@ async function versionsOf(prefix) {
     expect(output).toBe("absent\ntext");
   });
 
+  test("a script with the name of a copying program takes its lock at the open", async () => {
+    const output = await shell(`
+      printf '#!/bin/bash\nset -C; exec 3> a/installing; true > b/installing || echo held' > install
+      chmod +x install; ./install`);
+    expect(output).toBe("held");
+  });
+
   testWith("rsync")("rsync saves one version", async () => {
     await shell("mkdir v/rsync; head -c 200000 /dev/urandom > data; rsync -a data v/rsync/; cmp data v/rsync/data");
     expect(await versionsOf("rsync")).toEqual(["rsync/ 0", "rsync/data 200000"]);

@@ -330,6 +330,18 @@ describe("renaming a directory", () => {
     expect((await a.inode("in")).stat.mode).toBe(0o700);
   });
 
+  test("moves a file that was replaced after the listing with its new mode", async () => {
+    const copy = async (from, ...rest) => {
+      if (from.endsWith("/")) await client.put(`${from}f`, "secret", { attributes: { mode: "100600" } });
+      return client.copy(from, ...rest);
+    };
+    const { a, folder } = share({ cluster: intercepting("copy", copy) });
+    await a.mkdir("in");
+    await client.put(`${folder}in/f`, "public");
+    await a.rename("in", "done");
+    expect([await a.text("done/f"), (await a.inode("done/f")).stat.mode]).toEqual(["secret", 0o600]);
+  });
+
   test("loses nothing if it fails halfway, and replaces no file that has appeared in the target", async () => {
     const copy = async (from, to, options) => {
       if (from.endsWith("/g")) await client.put(to, "other");

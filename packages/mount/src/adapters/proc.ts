@@ -1,6 +1,6 @@
 /** What `/proc` says about the mount and the programs that use it. Reading it sends no request to the mount. */
 import { opendirSync, readFileSync, readlinkSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { openModeOf } from "../fuse/messages.js";
 import type { OpenFile, Processes } from "../open-files.js";
 
@@ -37,7 +37,7 @@ export function processesOf(directory: string): Processes {
   };
 
   return {
-    nameOf: (pid) => read(`${pid}/comm`).trimEnd(),
+    nameOf: executableOf,
     staysOpen(file, closer) {
       if (holds(String(closer), file, ownDescriptorsMax)) return true;
       if (closer === file.opener) return false;
@@ -46,6 +46,15 @@ export function processesOf(directory: string): Processes {
       return [opener, field(status, "PPid")].some((pid) => holds(pid, file, otherDescriptorsMax));
     },
   };
+}
+
+/** Not `comm`, which would pass off a shell script named `install` as that program. */
+function executableOf(pid: number): string {
+  try {
+    return basename(readlinkSync(`/proc/${pid}/exe`));
+  } catch {
+    return "";
+  }
 }
 
 function descriptorsOf(pid: string, countMax: number): string[] {
