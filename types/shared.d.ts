@@ -728,6 +728,8 @@ interface AccessCredential extends KeyPair {
   readonly createdAtMs: number;
   /** When the key itself was created. Earlier certificates with its name belong to a key that was deleted. */
   readonly keyCreatedAtMs?: number | undefined;
+  /** Whether the machines log in with this pair. Only DataNodes are told. */
+  readonly isOfClusterSecret?: boolean;
   /** When the pair expires. If undefined, it is valid until it is deleted or replaced. */
   readonly expiresAtMs: number | undefined;
   /** Pairs and certificates of this key that were created up to this time are revoked. 0 means that none are. */

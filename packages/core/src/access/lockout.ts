@@ -25,3 +25,11 @@ export function checkNoLockout(name: string, { before, after }: Record<"before" 
       "first create another key that does not expire: quorumfs key create NAME --allow 'all,operate:*'",
   });
 }
+
+/** The refusal of a change after which the machines of `quorumfs-server` could not start. */
+export function machinesNeedKey(name: string): QuorumError {
+  const message =
+    `the machines log in with access key ${name}, which belongs to the cluster secret; ` +
+    "first restart them with a new secret from `quorumfs secret --key NAME`";
+  return new QuorumError({ code: "precondition_failed", message });
+}

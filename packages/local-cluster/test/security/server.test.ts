@@ -89,3 +89,18 @@ test("a SuperNode that starts without any operator enables the key of its secret
   const admin = await cluster.client(await logIn(cluster.endpoint, pair));
   expect(await admin.keys.list()).toMatchObject([{ name: "admin", enabled: true }]);
 });
+
+test("the machines keep their key while no SuperNode is up", async () => {
+  await using cluster = await SecureCluster.create({ nodes: 1 });
+  await cluster.startSuperNode("--tls", "required", "--replicas", "1", "--secret-file", secretFile);
+  const login = await logIn(cluster.endpoint, ClusterSecret.read(secretFile).key);
+  const { keys } = await cluster.client(login);
+  await keys.create("ada", { allow: ["all,operate:*"] });
+  await cluster.startNode(1, "--join", cluster.joinToken);
+  await cluster.ready(login);
+  const admin = await cluster.client(login);
+  await admin.put("files/a", "the DataNode knows the keys");
+  await cluster.stop("supernode", "SIGKILL");
+  await expect(admin.keys.revoke("admin")).rejects.toThrow("the machines log in with access key admin");
+  expect(await admin.keys.revoke("ada")).toEqual({ unreached: [0] });
+}, 180_000);

@@ -4,7 +4,8 @@ import type { WatchAccessKeysResponse } from "@quorumfs/proto";
 const dayKeyBytes = 32;
 
 /** Decodes the cluster's access keys from the SuperNode's response. */
-export function accessKeySetOf({ clusterId, revision, keys, dayKeys }: WatchAccessKeysResponse): AccessKeySet {
+export function accessKeySetOf(response: WatchAccessKeysResponse): AccessKeySet {
+  const { clusterId, revision, keys, dayKeys, machinesAccessKey } = response;
   // `secrets` is empty for a DataNode, which gets day keys instead.
   const decodedKeys = keys.flatMap(({ key, secrets }) =>
     key ? [{ ...key, rules: parseKnownRules(key.rules), secrets }] : [],
@@ -28,6 +29,7 @@ export function accessKeySetOf({ clusterId, revision, keys, dayKeys }: WatchAcce
             keyCreatedAtMs,
             revokedAtMs,
             expiresAtMs: expiresAtMs === 0 ? undefined : expiresAtMs,
+            ...(accessKey === machinesAccessKey && { isOfClusterSecret: true }),
             ...(days && { dayKeys: keysByDay(days) }),
           };
         }),

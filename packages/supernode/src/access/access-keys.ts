@@ -90,6 +90,10 @@ export class AccessKeys {
     this.#revision = revision === 0 && keys.length > 0 ? options.clock.wallMs() : revision;
   }
 
+  get machinesAccessKey(): string | undefined {
+    return this.#options.machinesPair?.accessKey;
+  }
+
   /** Increases with every change; 0 if no key has ever been created. */
   get revision(): number {
     return this.#revision;

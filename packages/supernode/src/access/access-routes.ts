@@ -170,7 +170,13 @@ async function* watchKeys(options: {
         sentDay = dayOf(clock.wallMs());
         dueMs = clock.nowMs() + dayKeysEveryMs;
         const withoutSecrets = currentKeys.map(({ key }) => ({ key, secrets: new Map<string, string>() }));
-        yield { clusterId, revision: sentRevision, keys: withoutSecrets, dayKeys: dayKeysOf(currentKeys, clock) };
+        yield {
+          clusterId,
+          revision: sentRevision,
+          keys: withoutSecrets,
+          dayKeys: dayKeysOf(currentKeys, clock),
+          machinesAccessKey: keys.machinesAccessKey,
+        };
       } else {
         yield { clusterId, revision: sentRevision, keys: currentKeys, dayKeys: [] };
       }

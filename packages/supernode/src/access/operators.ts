@@ -5,8 +5,8 @@ import {
   everyBucket,
   isAllowed,
   type KeyPair,
+  machinesNeedKey,
   operableUntilMs,
-  QuorumError,
 } from "@quorumfs/core";
 import type { AccessKeySecrets } from "@quorumfs/proto";
 import { accessKeySetOf } from "@quorumfs/security";
@@ -34,10 +34,7 @@ export function checkOperatorsRemain(
     secretKey === machinesPair.secretKey &&
     isAllowed(rules, { right: "admin", bucket: everyBucket });
   if (operableUntilMs(after.filter(servesMachines)) < operableUntilMs(before.filter(servesMachines))) {
-    const message =
-      `the machines log in with access key ${name}, which belongs to the cluster secret; ` +
-      "first restart them with a new secret from `quorumfs secret --key NAME`";
-    throw new QuorumError({ code: "precondition_failed", message });
+    throw machinesNeedKey(name);
   }
   checkNoLockout(name, { before, after });
 }

@@ -8,6 +8,7 @@ import {
   checkNoLockout,
   type Clock,
   type Log,
+  machinesNeedKey,
   mayInCluster,
   notAllowed,
   QuorumError,
@@ -82,6 +83,7 @@ export class Revocations {
     checkKeyName(name);
     const before = this.#options.credentials();
     if (!before) return;
+    if (before.some((one) => one.name === name && one.isOfClusterSecret)) throw machinesNeedKey(name);
     const after = before.filter((credential) => credential.name !== name);
     checkNoLockout(name, { before, after });
     // A client of release 0.2.0 calls the SuperNode at the same time, which may have removed the secrets by now.

@@ -232,6 +232,8 @@ export interface WatchAccessKeysResponse {
   keys: AccessKeySecrets[];
   /** For DataNodes, which do not get the secrets: one entry for each valid pair. */
   dayKeys: DayKeys[];
+  /** For DataNodes: the id of the pair that belongs to the cluster secret, which they must not revoke on their own. */
+  machinesAccessKey?: string | undefined;
 }
 
 export interface ReportGatewayRequest {
@@ -2353,7 +2355,7 @@ export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
 };
 
 function createBaseWatchAccessKeysResponse(): WatchAccessKeysResponse {
-  return { clusterId: "", revision: 0, keys: [], dayKeys: [] };
+  return { clusterId: "", revision: 0, keys: [], dayKeys: [], machinesAccessKey: undefined };
 }
 
 export const WatchAccessKeysResponse: MessageFns<WatchAccessKeysResponse> = {
@@ -2369,6 +2371,9 @@ export const WatchAccessKeysResponse: MessageFns<WatchAccessKeysResponse> = {
     }
     for (const v of message.dayKeys) {
       DayKeys.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.machinesAccessKey !== undefined) {
+      writer.uint32(802).string(message.machinesAccessKey);
     }
     return writer;
   },
@@ -2418,6 +2423,14 @@ export const WatchAccessKeysResponse: MessageFns<WatchAccessKeysResponse> = {
             message.dayKeys.push(DayKeys.decode(reader, reader.uint32()));
             continue;
           }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.machinesAccessKey = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2439,6 +2452,7 @@ export const WatchAccessKeysResponse: MessageFns<WatchAccessKeysResponse> = {
     message.revision = object.revision ?? 0;
     message.keys = object.keys?.map((e) => AccessKeySecrets.fromPartial(e)) || [];
     message.dayKeys = object.dayKeys?.map((e) => DayKeys.fromPartial(e)) || [];
+    message.machinesAccessKey = object.machinesAccessKey ?? undefined;
     return message;
   },
 };
