@@ -15,38 +15,76 @@ export interface Inventory {
 
 /** Also computes the totals of the index. Nothing may be written meanwhile. */
 export async function takeInventory(index: ChunkIndex, files: ContentFiles): Promise<Inventory> {
-  const indexed: number[] = [];
-  const listed: number[] = [];
+  const [indexed, listed] = [new HashList(), new HashList()];
   const list = async () => {
-    for await (const place of files.list()) listed.push(hashOf(place));
+    for await (const place of files.list()) listed.add(place);
   };
-  await Promise.all([list(), index.computeTotals((place) => indexed.push(hashOf(place)))]);
-  const [inIndex, onDisk] = [Float64Array.from(indexed).sort(), Float64Array.from(listed).sort()];
+  await Promise.all([list(), index.computeTotals((place) => indexed.add(place))]);
+  const [inIndex, onDisk] = [indexed.sorted(), listed.sorted()];
   return { unindexed: new PlaceSet(difference(onDisk, inIndex)), lost: new PlaceSet(difference(inIndex, onDisk)) };
 }
 
-/** Holds hashes, because it may have to hold all the millions of places of a disk. */
-export class PlaceSet {
-  readonly #hashes: Set<number>;
+/** Lives outside the heap, whose limit must not decide how many chunks a node can start with. */
+class HashList {
+  #hashes = new Float64Array(1);
+  #length = 0;
 
-  constructor(hashes: Iterable<number> = []) {
-    this.#hashes = new Set(hashes);
+  add(place: string): void {
+    if (this.#length === this.#hashes.length) {
+      const grown = new Float64Array(2 * this.#length);
+      grown.set(this.#hashes);
+      this.#hashes = grown;
+    }
+    this.#hashes[this.#length++] = hashOf(place);
+  }
+
+  sorted(): Float64Array {
+    return this.#hashes.subarray(0, this.#length).sort();
+  }
+}
+
+/** May have to hold all places of a disk, so it takes nine bytes for each. A `Set` ends at 2^24 entries. */
+export class PlaceSet {
+  #hashes: Float64Array;
+  #isDeleted: Uint8Array;
+  #size: number;
+
+  constructor(sortedHashes: Float64Array = new Float64Array(0)) {
+    this.#hashes = sortedHashes;
+    this.#isDeleted = new Uint8Array(sortedHashes.length);
+    this.#size = sortedHashes.length;
   }
 
   get size(): number {
-    return this.#hashes.size;
+    return this.#size;
   }
 
   has(place: string): boolean {
-    return this.#hashes.has(hashOf(place));
+    return this.#find(place) !== undefined;
   }
 
   delete(place: string): void {
-    this.#hashes.delete(hashOf(place));
+    const at = this.#find(place);
+    if (at === undefined) return;
+    this.#isDeleted[at] = 1;
+    this.#size -= 1;
   }
 
   clear(): void {
-    this.#hashes.clear();
+    this.#hashes = new Float64Array(0);
+    this.#isDeleted = new Uint8Array(0);
+    this.#size = 0;
+  }
+
+  #find(place: string): number | undefined {
+    const hash = hashOf(place);
+    let [low, high] = [0, this.#hashes.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#hashes[middle] ?? Infinity) < hash) low = middle + 1;
+      else high = middle;
+    }
+    return this.#hashes[low] === hash && !this.#isDeleted[low] ? low : undefined;
   }
 }
 
@@ -57,9 +95,12 @@ function hashOf(place: string): number {
 
 /** Both must be sorted. */
 function difference(all: Float64Array, except: Float64Array): Float64Array {
-  let at = 0;
-  return all.filter((hash) => {
+  // `filter` would collect its result on the heap.
+  const rest = new Float64Array(all.length);
+  let [at, length] = [0, 0];
+  for (const hash of all) {
     while ((except[at] ?? Infinity) < hash) at += 1;
-    return except[at] !== hash;
-  });
+    if (except[at] !== hash) rest[length++] = hash;
+  }
+  return rest.slice(0, length);
 }
