@@ -246,7 +246,7 @@ function checkNotRolledBack(existing: Member, request: JoinRequest): void {
   if (evidence === undefined) return;
   throw refuse(
     "permission_denied",
-    `node ${existing.id} ${evidence}: it was restored from an older copy and may have lost votes; start the node with an empty data directory to join as a new one`,
+    `node ${existing.id} ${evidence}: it was restored from an older copy and may have lost votes; it has to join as a new node; leave chunks/ in place, which may hold last copies`,
     "rolled_back",
   );
 }
