@@ -1,14 +1,19 @@
+import type { Channel } from "@quorumfs/core";
 import { MaintenanceServiceService } from "@quorumfs/proto";
-import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
+import { askNodes } from "../cluster/ask-nodes.js";
 import { type Quarantine, toQuarantineInfo } from "../model/quarantine.js";
 
 // A DataNode checks every chunk against its file first.
 const emptyTimeoutMs = 24 * 3_600_000;
 
-export function quarantineOf(nodes: NodeChannels): Quarantine {
+export function quarantineOf(
+  nodes: () => ReadonlyMap<number, { readonly address: string; readonly channel: Channel }>,
+): Quarantine {
+  // A node that has joined anew leaves its old id behind, with a placeholder for an address.
+  const present = () => new Map([...nodes()].filter(([, { address }]) => !address.endsWith(".invalid:1")));
   return {
     async empty(options = {}) {
-      const answers = await askNodes(nodes, { timeoutMs: emptyTimeoutMs, ...options }, (channel, call) =>
+      const answers = await askNodes(present, { timeoutMs: emptyTimeoutMs, ...options }, (channel, call) =>
         channel.unary(MaintenanceServiceService.emptyQuarantine, {}, call),
       );
       return answers.map(({ node, answer, error }) =>

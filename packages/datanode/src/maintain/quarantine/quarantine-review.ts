@@ -3,7 +3,8 @@
  * "Setting aside"). A piece that a version names is adopted, whether or not it belongs on this node: the code that moves
  * copies and shards then takes it to its holder, and drops it only when that has confirmed it.
  */
-import { type Clock, isRecovering, type Log, QuorumError } from "@quorumfs/core";
+import { Buffer } from "node:buffer";
+import { type Clock, isRecovering, type Log, type NodeId, QuorumError } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { findChunksMax, type ReportedPiece } from "../../serve/coding/piece-peers.js";
 import { isReadable, matchesContent } from "../../serve/coding/piece-search.js";
@@ -42,7 +43,7 @@ export interface Disposal {
 /**
  * - `duplicate`: the index has an intact file with the same content.
  * - `unneeded`: no version names it; or it cannot be adopted, and its chunk is readable without it.
- * - `needed`: a version names it. It has been adopted, if that was possible.
+ * - `needed`: a version names it, and it has been adopted if possible; or its upload is still open.
  */
 type Verdict = "duplicate" | "unneeded" | "needed" | "unknown";
 
@@ -113,12 +114,16 @@ export class QuarantineReview {
   }
 
   async #reviewOwner(owner: FileOwner, pieces: readonly Piece[]): Promise<void> {
+    // Before the read, so that an upload which is completed meanwhile shows in one of the two.
+    const mayExpire = pieces.some((piece) => !piece.isLeftover && this.#mayDelete(piece, "unneeded"));
+    const openUploads = mayExpire ? await this.#openUploadsOf(owner) : new Set<string>();
     const namedChunks = await this.#chunksNamedBy(owner);
     const wanted: Piece[] = [];
     for (const piece of pieces) {
       if (this.#signal.aborted) return;
       if (await this.#isDuplicate(piece)) this.#decide(piece, "duplicate");
       else if (namedChunks?.has(piece.key.upload, piece.key.index)) wanted.push(piece);
+      else if (openUploads.has(idOf(piece.key.upload))) this.#decide(piece, "needed");
       else if (!this.#options.chunks.isPinned(owner)) this.#decide(piece, namedChunks ? "unneeded" : "unknown");
     }
     while (wanted.length > 0) {
@@ -141,18 +146,28 @@ export class QuarantineReview {
     return new ChunkSet(needed?.ranges ?? []);
   }
 
+  async #openUploadsOf(owner: FileOwner): Promise<ReadonlySet<string>> {
+    const { pieces } = this.#options.large;
+    const uploads = await Promise.all(this.#liveNodes.map((node) => pieces.openUploads(node, owner)));
+    return new Set(uploads.flat().map(idOf));
+  }
+
+  get #liveNodes(): readonly NodeId[] {
+    return [...this.#options.store.view.nodes.values()].filter(({ state }) => state !== "down").map(({ id }) => id);
+  }
+
   async #isDuplicate({ key, content }: Piece): Promise<boolean> {
     const { chunks } = this.#options;
     return (await chunks.verify(key)) === "intact" && chunks.pieces.readable(key)?.checksum === content.checksum;
   }
 
   async #findEverywhere(pieces: readonly Piece[]): Promise<readonly ReportedPiece[]> {
-    const { store, large } = this.#options;
+    const { large } = this.#options;
     const chunks = pieces.map(({ key }) => ({ ...key, shard: undefined }));
     const answers = await Promise.allSettled(
-      [...store.view.nodes.values()]
-        .filter(({ state }) => state !== "down")
-        .map(({ id }) => large.pieces.find(id, chunks, { withBlocks: true, signal: AbortSignal.any([this.#signal]) })),
+      this.#liveNodes.map((id) =>
+        large.pieces.find(id, chunks, { withBlocks: true, signal: AbortSignal.any([this.#signal]) }),
+      ),
     );
     return answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value.pieces : []));
   }
@@ -180,4 +195,8 @@ export class QuarantineReview {
     if (isLeftover) return true;
     return verdict === "unknown" ? this.#disposal.includesUnknown : sinceMs <= this.#disposal.arrivedByMs;
   }
+}
+
+function idOf(upload: Uint8Array): string {
+  return Buffer.from(upload).toString("latin1");
 }

@@ -11,6 +11,7 @@ import {
 import { type Load, MaintenanceServiceService, type NodeLoad, type QuarantineUsage, SyncState } from "@quorumfs/proto";
 import type { SetAsideStores } from "@quorumfs/storage";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
+import { groupsOf } from "../../cluster/witness/cover.js";
 import type { EventOutbox } from "../../observe/event-outbox.js";
 import { Worker } from "../rebalance/worker.js";
 import { type Disposal, QuarantineReview, type QuarantineReviewOptions } from "./quarantine-review.js";
@@ -98,8 +99,13 @@ export class Quarantine {
     const { store, clock } = this.#options;
     const { nodes, atMs } = this.#loads;
     if (clock.nowMs() - atMs > loadsValidMs || isRecovering(store.view.layout)) return false;
-    const isAllUp = [...store.view.nodes.values()].every(({ state }) => state === "up");
-    return isAllUp && nodes.every(({ load }) => load && lacksNothing(load));
+    const loads = new Map(nodes.map(({ node, load }) => [node, load]));
+    return [...store.view.nodes.values()].every(({ id, state }) => {
+      // A node that has been replaced stays in the view until the operator removes it.
+      if (state === "down") return groupsOf(store.view, id).length === 0;
+      const load = loads.get(id);
+      return state === "up" && load !== undefined && lacksNothing(load);
+    });
   }
 
   async #work(): Promise<boolean> {

@@ -13,7 +13,7 @@ import { ChunkServiceService, type FindPiecesResponse, type FoundPiece } from "@
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { Peer, Peers } from "../../cluster/peers.js";
 import type { ChunkContent, LocalPiece, StoredPiece } from "../../store/chunks/chunk.js";
-import type { ChunkKey } from "../../store/chunks/chunk-key.js";
+import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { pushChunk } from "../chunks/chunk-push.js";
 import { ProgressWatch } from "../chunks/progress-watch.js";
@@ -40,7 +40,7 @@ export interface FindOptions {
 
 export interface PiecePeersOptions {
   readonly peers: Pick<Peers, "find">;
-  readonly chunks: Pick<ChunkStore, "pieces" | "read" | "begin">;
+  readonly chunks: Pick<ChunkStore, "pieces" | "read" | "begin" | "listUploads">;
   readonly store: Pick<ClusterStore, "view">;
   readonly isLocal: (node: NodeId) => boolean;
   readonly clock: Clock;
@@ -86,6 +86,26 @@ export class PiecePeers {
       ),
       revision,
     };
+  }
+
+  /** The uploads to a file that a node holds under a lease. @throws QuorumError `unavailable` */
+  async openUploads(node: NodeId, owner: FileOwner): Promise<readonly Uint8Array[]> {
+    const { chunks, isLocal } = this.#options;
+    const ids: Uint8Array[] = [];
+    for (let after: Uint8Array = new Uint8Array(0); ;) {
+      const { uploads, nextAfter } = isLocal(node)
+        ? chunks.listUploads(owner, after)
+        : await this.#peer(node).bulk.unary(
+            ChunkServiceService.listUploads,
+            { owner, after },
+            { timeoutMs: findTimeoutMs },
+          );
+      // The path acts as a prefix, and the file itself comes first.
+      const own = uploads.filter(({ path }) => path === owner.path);
+      ids.push(...own.map(({ upload }) => upload));
+      if (nextAfter.length === 0 || own.length < uploads.length) return ids;
+      after = nextAfter;
+    }
   }
 
   /**

@@ -247,7 +247,17 @@ export class ChunkStore {
   ): Promise<readonly (ChunkContent | undefined)[]> {
     if (renew) this.#checkOpen();
     checkRanges(ranges, statChunksMax);
+    if (forVote && !this.quarantine.isEmpty) await this.#adoptParts(owner, ranges);
     return await this.#leases.stat(owner, ranges, { renew, forVote, reliedOn });
+  }
+
+  /** No version names the parts of an open upload, so they leave the quarantine when it is completed. */
+  async #adoptParts(owner: FileOwner, ranges: readonly ChunkRange[]): Promise<void> {
+    for (const { upload, first, count } of ranges) {
+      for (let index = first; index < first + count; index += 1) {
+        if (!this.has({ owner, upload, index })) await this.#writer.adopt({ owner, upload, index });
+      }
+    }
   }
 
   /**

@@ -95,6 +95,9 @@ export interface KeepOptions {
    * does not reference are then retired if their lease has expired.
    */
   readonly afterIdentityRound?: boolean;
-  /** Set if nothing shows that a version with chunks was removed. Kept chunks are then quarantined, not retired. */
+  /**
+   * Set if nothing shows that a version with chunks was removed. Chunks that a vote or a node has relied on are then
+   * quarantined, not retired.
+   */
   readonly quarantines?: boolean | undefined;
 }

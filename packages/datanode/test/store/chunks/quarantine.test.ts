@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from "@jest/globals";
+import { PlaceSet } from "../../../src/store/chunks/quarantine/inventory.js";
 import { bytesOf, contentOf, keyOf, owner, range, TestStore, uploadId } from "./fixture.js";
 
 const key = keyOf(1, 0);
@@ -6,7 +7,7 @@ const bytes = bytesOf(1, 100_000);
 
 let node: TestStore;
 
-afterEach(() => node.store.close());
+afterEach(() => node?.store.close());
 
 /** Opens a new store on the chunk files of another. */
 async function loseRecords(options = {}): Promise<string> {
@@ -38,6 +39,12 @@ test("a quarantined chunk counts as no copy, but a read finds it", async () => {
   expect((await node.bytes(key)).equals(bytes)).toBe(true);
 });
 
+test("a disk may have more files without a row than a Set can hold", () => {
+  const hashes = new Float64Array(2 ** 24 + 1);
+  for (let at = 0; at < hashes.length; at += 1) hashes[at] = at;
+  expect(new PlaceSet(hashes).size).toBe(hashes.length);
+});
+
 test("a file with other content is not adopted", async () => {
   await loseRecords();
   expect(await node.put(key, bytesOf(2, bytes.length))).toBe("stored");
@@ -65,6 +72,23 @@ test("a chunk whose file is missing counts for no vote, from the start on", asyn
   expect(await node.store.stat(owner, [range(1, 0, 1)], { forVote: true })).toEqual([undefined]);
   expect(await node.put(key, bytes)).toBe("stored");
   expect(node.store.has(key)).toBe(true);
+});
+
+test.each([
+  [true, 1],
+  [false, 0],
+])("with a vote = %s, the end of a lease on a file without a trace quarantines %i", async (forVote, files) => {
+  node = await TestStore.open({ leaseMs: 1000 });
+  const write = await node.store.begin(key, contentOf(bytes), new AbortController().signal, { fromClient: true });
+  await write.write(bytes);
+  await write.commit();
+  await node.store.stat(owner, [range(1, 0, 1)], { forVote });
+  await node.clock.pass(2000);
+  await node.store.keep(owner, { counter: 1, node: 1, incarnation: 1 }, [], {
+    afterIdentityRound: true,
+    quarantines: true,
+  });
+  expect([node.store.has(key), node.store.quarantine.usage.files]).toEqual([false, files]);
 });
 
 test.each([

@@ -74,6 +74,19 @@ function forgetChunks(volume): void {
   for (const table of volume.tables.keys()) if (table.startsWith("chunk")) volume.tables.delete(table);
 }
 
+async function swapChunks(disaster) {
+  for (const machine of [1, 2]) await disaster.node(machine).stop();
+  const [one, two] = [disaster.node(1).volume, disaster.node(2).volume];
+  [one.files, two.files] = [two.files, one.files];
+  await disaster.restart(1, 2);
+  return [one, two];
+}
+
+async function uploadPart({ fs }, name: string) {
+  const uploadId = "ab".repeat(16);
+  return { uploadId, parts: [await fs.uploads.part(name, { uploadId, number: 1, content: large("part") })] };
+}
+
 export const stories = {
   "a node without its records is rebuilt from its own chunk files": () =>
     play(three, async (disaster) => {
@@ -99,6 +112,9 @@ export const stories = {
       disaster.node(1).volume.refusesFiles = true;
       await accident(disaster, 1, (volume) => volume.restore(snapshots[0]));
       await disaster.untilLayoutSettled();
+      await disaster.world.sleep(3000);
+      await disaster.kill(2);
+      await assertAllReadable(disaster);
       await accident(disaster, 2, (volume) => volume.restore(snapshots[1]));
       disaster.node(1).volume.refusesFiles = false;
       assert.deepEqual(
@@ -141,10 +157,7 @@ export const stories = {
   "two nodes whose chunk directories were swapped lose nothing": () =>
     play(three, async (disaster) => {
       await fillCoded(disaster);
-      for (const machine of [1, 2]) await disaster.node(machine).stop();
-      const [one, two] = [disaster.node(1).volume, disaster.node(2).volume];
-      [one.files, two.files] = [two.files, one.files];
-      await disaster.restart(1, 2);
+      await swapChunks(disaster);
       await inSync(disaster);
       await disaster.kill(3);
       await assertAllReadable(disaster);
@@ -180,6 +193,18 @@ export const stories = {
       assert.equal(volume.files.size, 0);
     }),
 
+  "the id that a rebuilt node has left behind does not keep the quarantine from being emptied": () =>
+    play(three, async (disaster) => {
+      const { volume } = disaster.node(3);
+      volume.files.set("000001/abc", Buffer.from("under another key"));
+      await accident(disaster, 3, () => volume.loseRecords());
+      await disaster.untilLayoutSettled();
+      await disaster.world.sleep(10_000);
+      assert.equal((await disaster.fs.nodes()).length, 4);
+      for (const { error } of await disaster.fs.quarantine.empty()) assert.ifError(error);
+      assert.equal(volume.files.size, 0);
+    }),
+
   "a quarantine is listed in a recovery, and cannot be emptied before its end": () =>
     play(three, async (disaster) => {
       const { fs } = disaster;
@@ -197,6 +222,58 @@ export const stories = {
       await disaster.world.sleep(500);
       const [{ before, after }] = await fs.quarantine.empty({ nodes: [4] });
       assert.deepEqual([before.bytes, after.bytes, disaster.node(3).volume.files.size], [132_000, 0, 0]);
+    }),
+
+  "even what looks like a leftover stays until a recovery is finished": () =>
+    play(three, async (disaster) => {
+      const { volume } = disaster.node(3);
+      await disaster.fs.put("files/gone", large("gone"));
+      await disaster.world.sleep(500);
+      const { files } = volume.snapshot();
+      await disaster.fs.delete("files/gone");
+      await disaster.world.sleep(3000);
+      await disaster.kill(1, 2);
+      await disaster.recover(1, 2);
+      await disaster.untilLayoutSettled();
+      await accident(disaster, 3, () => (volume.files = new Map(files)));
+      await disaster.report();
+      assert.equal(volume.files.size, 1, "deleted");
+    }),
+
+  "emptying the quarantine leaves the parts of an open upload": () =>
+    play({ ...three, nodes: 2, replicas: 1 }, async (disaster) => {
+      await uploadPart(disaster, "files/open");
+      const [one, two] = await swapChunks(disaster);
+      await disaster.world.sleep(2000);
+      for (const { error } of await disaster.fs.quarantine.empty()) assert.ifError(error);
+      assert.equal(one.files.size + two.files.size, 1, "deleted");
+    }),
+
+  "an upload can be completed with parts that exist only in quarantine": () =>
+    play(three, async (disaster) => {
+      await disaster.kill(1);
+      const upload = await uploadPart(disaster, "files/open");
+      await disaster.kill(2, 3);
+      await disaster.restart(1);
+      for (const machine of [2, 3]) await accident(disaster, machine, (volume) => volume.loseRecords());
+      await disaster.recover(2, 3);
+      await disaster.untilLayoutSettled();
+      await disaster.fs.uploads.complete("files/open", upload);
+      assert.equal(await disaster.read("files/open"), large("part").toString());
+    }),
+
+  "the chunks of a file that has vanished without a delete are set aside, those of an abandoned upload are not": () =>
+    play({ ...three, dataNode: { ...dataNode, uploadLeaseMs: 4000 } }, async (disaster) => {
+      const { fs, world, cluster } = disaster;
+      await uploadPart(disaster, "files/abandoned");
+      await fs.put("files/lost", large("lost"));
+      await world.sleep(500);
+      for (const server of cluster.dataNodes) await server.stop();
+      for (const { volume } of cluster.dataNodes) volume.tables.delete("records");
+      await disaster.restart(1, 2, 3);
+      await world.sleep(15_000);
+      assert.equal(await quarantined(disaster), 3, "not in quarantine");
+      for (const { volume } of cluster.dataNodes) assert.equal(volume.files.size, 1);
     }),
 
   "shards that a file needs are never deleted, even if they cannot be adopted": () =>

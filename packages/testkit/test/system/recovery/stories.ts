@@ -226,6 +226,7 @@ export const stories = {
       assert.deepEqual(await disaster.report(), report, "the chunks were collected");
       await fs.recovery.finish();
       await collect();
+      await fs.quarantine.empty({ nodes: [2] });
       assert.equal(files.size, chunks - Object.values(report).filter((kind) => kind === "missing").length);
     }),
 };

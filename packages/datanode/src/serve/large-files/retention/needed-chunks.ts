@@ -19,8 +19,8 @@ export interface FileChunks {
   readonly value: Pick<Value, "version">;
   readonly ranges: readonly ChunkRange[];
   /**
-   * Set if the file is versioned, and its head records no removal of a version with chunks. If `ranges` then lacks a
-   * chunk that was kept, that shows only that its version is absent from a listing.
+   * Set if the head records no removal of a version with chunks. If `ranges` then lacks a chunk that was kept, that
+   * shows only that its version is absent.
    */
   readonly lacksRemoval?: boolean;
 }
@@ -70,7 +70,8 @@ export class NeededChunks {
   async #chunksOf(file: FileRequest, head: Value, signal: CancelSignal): Promise<FileChunks> {
     const { history, current, clock } = this.#options;
     const newestVersion = await current.open(file, head, signal);
-    if (!hasBlock(head)) return newestVersion;
+    // A delete leaves its mark in the ring. A tombstone without any only stands in for a record that was not found.
+    if (!hasBlock(head)) return { ...newestVersion, lacksRemoval: head.kind === "tombstone" && head.ring.length === 0 };
     const block = blockOf(head);
     const deadlineMs = (): number => clock.nowMs() + timeoutMs;
     const withNewDeadline = (): FileRequest => ({ ...file, deadlineMs: deadlineMs() });

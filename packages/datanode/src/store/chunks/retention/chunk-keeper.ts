@@ -14,6 +14,7 @@ import {
   type Clock,
   expiryTimeMs,
   fateOf,
+  isAbortable,
   isNews,
   isZeroBallot,
   KeyedQueue,
@@ -332,7 +333,7 @@ export class ChunkKeeper {
       const upload = change.upload(uploadPartOf(key));
       if (!upload || fateOf({ named: false, upload, afterIdentityRound, nowMs: expiryMs }) !== "retire") continue;
       if (!row) change.dropDamaged(key);
-      else if (quarantines && upload.kind === "kept") this.#options.quarantine.take(change, key, row, nowMs);
+      else if (quarantines && !isAbortable(upload)) this.#options.quarantine.take(change, key, row, nowMs);
       else change.retire(key, row, nowMs);
       if (hasStore) changed.push(chunk);
     }
