@@ -39,7 +39,7 @@ async function gathered(directory) {
       {
         name: "our-packages",
         resolveId(id) {
-          const [, name, topic] = /^@quorumfs\/([a-z-]+)(?:\/([a-z-]+))?$/.exec(id) ?? [];
+          const [, name, topic] = /^@quorumfs\/([\w-]+)(?:\/([\w-]+))?$/.exec(id) ?? [];
           return name === undefined ? undefined : declarationsOf(name, topic);
         },
       },

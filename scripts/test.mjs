@@ -56,7 +56,7 @@ const suites = {
     soak: { title: "minutes of load and of faults", workers: 1 },
     alone: { title: "all variants of tests that need the machine for themselves", varied: true, workers: 1 },
     faults: { title: "all variants of faults and of the browser", varied: true, workers: 1 },
-    install: { title: "the package from git, and on other versions of Node.js", workers: 1, concurrent: true },
+    install: { title: "upgrades, and the package on other versions of Node.js", workers: 1, concurrent: true },
     processes: { title: "all variants of tests of processes and other programs", varied: true, workers: 2 },
   },
 };

@@ -2,11 +2,15 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { QuorumFs } from "@quorumfs/client";
 
 // Generous, since the machine may be busy.
-const patienceMs = 60_000;
+const patienceMsDefault = 60_000;
 const lookEveryMs = 50;
 
 /** Resolves when the condition holds. A condition that throws counts as false. */
-export async function until(what: string, condition: () => Promise<boolean>): Promise<void> {
+export async function until(
+  what: string,
+  condition: () => Promise<boolean>,
+  patienceMs = patienceMsDefault,
+): Promise<void> {
   const endMs = performance.now() + patienceMs;
   let cause: unknown;
   while (performance.now() < endMs) {

@@ -1,28 +1,22 @@
 /**
- * Upgrades a cluster of the last release under load, as docs/UPGRADE.md describes it. The release is built from the
+ * Upgrades a cluster of release 1d06c879 under load, as docs/UPGRADE.md describes it. The release is built from the
  * git history, unless QUORUMFS_TEST_RELEASE names a built clone of it.
  */
 import { execFile } from "node:child_process";
-import { createCipheriv, hash } from "node:crypto";
-import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { request } from "node:https";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { buffer } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "@jest/globals";
 import * as newSdk from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import aws4 from "aws4";
 import { binaryScript, buildOnce, compatDirectory, ownEnvironment, patienceMs } from "./clone.js";
+import { contentOf, Load, sizes, throughGateway, throughSdk } from "./load.js";
 import { Server } from "./server.js";
 import { until, untilInSync } from "./until.js";
 
 const release = "1d06c879";
-/** Inline, one small chunk, and two chunks. */
-const sizes = [1_000, 200_000, 4 * 2 ** 20 + 1_000];
 const ids = [1, 2, 3];
 
 const run = promisify(execFile);
@@ -91,10 +85,7 @@ test(
       await load.stop();
     }
 
-    expect(load.failures).toEqual([]);
-    for (const [name, client] of load.clients) {
-      for (const file of load.files) await check(client, file).catch((error) => load.fail(name, error));
-    }
+    await load.checkAll();
     expect(load.failures).toEqual([]);
 
     // Old clients make versions without knowing of them, and cannot remove a locked one.
@@ -147,93 +138,4 @@ async function restart(root, name, args) {
   const places = ["--data-dir", join(directory, name), "--log-dir", join(directory, "logs"), "--log-format", "none"];
   servers.set(name, await Server.start(`quorumfs-${name.split("-")[0]}`, [...args.map(String), ...places], {}, root));
   return servers.get(name);
-}
-
-/** Each client writes new files of all sizes, and reads those of all clients. */
-class Load {
-  clients = new Map();
-  files = [];
-  failures = [];
-  readonly #rounds = new Map();
-  readonly #loops: Promise<void>[] = [];
-  #isStopped = false;
-
-  add(name, client) {
-    this.clients.set(name, client);
-    this.#rounds.set(name, 0);
-    this.#loops.push(this.#loop(name, client));
-  }
-
-  /** Resolves when each client has begun and completed another round of all sizes. */
-  async progress() {
-    const before = [...this.#rounds];
-    await until("every client has completed a round", async () => {
-      return before.every(([name, rounds]) => this.#rounds.get(name) >= rounds + 2);
-    });
-  }
-
-  fail(name, error) {
-    this.failures.push(`${name}: ${error.code ?? ""} ${error.message}`);
-  }
-
-  async stop() {
-    this.#isStopped = true;
-    await Promise.all(this.#loops);
-  }
-
-  async #loop(name, client) {
-    for (let round = 1; !this.#isStopped; round += 1) {
-      for (const size of sizes) {
-        const file = { path: `files/${name}/${round}-${size}`, size };
-        try {
-          await client.put(file.path, contentOf(file));
-          this.files.push(file);
-          await check(client, this.files[Math.floor(Math.random() * this.files.length)]);
-        } catch (error) {
-          this.fail(name, error);
-        }
-      }
-      this.#rounds.set(name, round);
-    }
-  }
-}
-
-/** Random bytes that depend only on the path. */
-function contentOf({ path, size }) {
-  return createCipheriv("aes-256-ctr", hash("sha256", path, "buffer"), Buffer.alloc(16)).update(Buffer.alloc(size));
-}
-
-async function check(client, file) {
-  if (!contentOf(file).equals(await client.get(file.path))) throw new Error(`${file.path} has the wrong content`);
-  if (client.isListed && !(await client.isListed(file.path))) throw new Error(`${file.path} is not listed`);
-}
-
-function throughSdk(client) {
-  return {
-    put: (path, content) => client.put(path, content),
-    get: async (path) => (await client.get(path)).content,
-    // New DataNodes fetch such a short page from each other with a request that old ones do not know.
-    async isListed(path) {
-      const prefix = path.slice("files/".length);
-      for await (const entry of client.list("files", { prefix, pageSize: 1 })) return entry.path === prefix;
-      return false;
-    },
-  };
-}
-
-/** Does not retry, so every error of the gateway counts. */
-function throughGateway(address, { key, authority }) {
-  const [hostname, port] = address.split(":");
-  const send = async (method, path, body) => {
-    const headers = { "Content-Type": "application/octet-stream" };
-    const signed = aws4.sign(
-      { service: "s3", region: "us-east-1", hostname, port, method, path: `/${path}`, headers, body },
-      { accessKeyId: key.accessKey, secretAccessKey: key.secretKey },
-    );
-    const [response] = await once(request({ ...signed, ca: authority, agent: false }).end(body), "response");
-    const content = await buffer(response);
-    if (response.statusCode !== 200) throw new Error(`${method} ${path}: ${response.statusCode} ${content.toString()}`);
-    return content;
-  };
-  return { put: (path, content) => send("PUT", path, content), get: (path) => send("GET", path, undefined) };
 }

@@ -15,6 +15,7 @@ import { describeServices } from "./manual/services.js";
 import { describeSuperNodes } from "./manual/supernodes.js";
 import { describePackage } from "./package.js";
 import { timeoutMs } from "./shell.js";
+import { describeUpgrade } from "./upgrade.js";
 
 describe("installed", () => {
   const installation = new Installation();
@@ -27,6 +28,7 @@ describe("installed", () => {
   describeServers(installation);
   (isSoak ? describe : describe.skip)("separate", () => describeServices(installation));
   describePackage(installation);
+  describeUpgrade(installation);
   describeContainers(installation);
 });
 

@@ -5,7 +5,7 @@ import { beforeAll, describe, expect, test } from "@jest/globals";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
 import type { Folder } from "./folder.js";
 import type { Installation } from "./installation.js";
-import { block, repository } from "./manual/blocks.js";
+import { repository } from "./manual/blocks.js";
 import { timeoutMs } from "./shell.js";
 
 /** What the package of the last release offered. */
@@ -127,13 +127,10 @@ export function describePackage(installation: Installation): void {
     }
   });
 
-  const gitBlock = block("README.md", "git+URL").fill({ URL: `file://${repository}` });
-  // npm builds the clone with the dependencies of the root package alone, which no other test does.
-  const fromGit = installation.further((folder) => folder.run("bash", ["-c", gitBlock.text]));
   test(
     "the last commit can be installed from a git URL, once npm is allowed to use git",
     async () => {
-      const folder = await fromGit();
+      const folder = await installation.fromGit();
       await putAndGet(folder, await folder.startCluster());
     },
     timeoutMs,

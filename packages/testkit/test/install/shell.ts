@@ -84,6 +84,12 @@ export class Job {
     await this.ended;
   }
 
+  /** Leaves it to the command to stop the processes that it has started. */
+  async stopLeader(): Promise<void> {
+    this.#child.kill();
+    await this.ended;
+  }
+
   #failure(what: string): Error {
     return new Error(`${this.#title}\n… ${what}:\n${this.#stdout.slice(-4000)}\n${this.#stderr.slice(-4000)}`);
   }
