@@ -28,3 +28,9 @@ describe.each(["quorumfs-datanode", "quorumfs-supernode", "quorumfs-s3"] as cons
     expect(run({ UV_THREADPOOL_SIZE: "16", MALLOC_ARENA_MAX: "4" }).slice(0, 2)).toEqual(["16", "4"]);
   });
 });
+
+(process.platform === "linux" ? test : test.skip)("a server can have many WebAssembly memories under ulimit -v", () => {
+  const program = "Array.from({ length: 100 }, () => new WebAssembly.Memory({ initial: 2, maximum: 2 })).length";
+  const command = ["-c", 'ulimit -v 4194304; exec "$0" "$@"', process.execPath, ...nodeOptions, "-p", program];
+  expect(execFileSync("/bin/sh", command, { env: environment, encoding: "utf8" }).trim()).toBe("100");
+});
