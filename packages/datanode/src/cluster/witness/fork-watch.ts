@@ -1,6 +1,7 @@
 /** Decides from the peers' statements whether one of them has voted with an old store, or may have, and reports it. */
-import type { NodeId } from "@quorumfs/core";
+import { type Disk, type NodeId, noop } from "@quorumfs/core";
 import type { WitnessStatement } from "@quorumfs/proto";
+import { SealedTable } from "@quorumfs/storage";
 import type { EventOutbox } from "../../observe/event-outbox.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import type { Conflicts } from "../../store/records/conflicts.js";
@@ -10,25 +11,40 @@ import { groupsOf } from "./cover.js";
 /** More would push other events out; `recover conflicts` lists all files. */
 const fileEventsMax = 20;
 
+const uncheckedKey = Buffer.from("unchecked-peers");
+
 export interface ForkWatchOptions {
   readonly local: Pick<LocalState, "self" | "store">;
   readonly conflicts: Conflicts;
   readonly events: Pick<EventOutbox, "notice">;
+  readonly disk: Disk;
 }
 
 export class ForkWatch {
   readonly #options: ForkWatchOptions;
   /** The peers whose stores were checked, and whose connection has not broken since. */
   readonly #sound = new Set<number>();
+  readonly #table: SealedTable;
+  /** The peers that were voting unchecked when this node last heard from them. Durable. */
+  readonly #unchecked: Set<number>;
+  /** The same, as each peer has reported it. */
+  readonly #uncheckedOf = new Map<NodeId, readonly number[]>();
   /** Includes lost nodes, because their forks are merged only when their partitions have moved. */
-  #voters: readonly number[] = [];
+  #voters: readonly NodeId[] = [];
   #fileEvents = 0;
 
   constructor(options: ForkWatchOptions) {
     this.#options = options;
+    this.#table = new SealedTable(options.disk.table("node"));
+    const stored = new TextDecoder().decode(this.#table.get(uncheckedKey));
+    this.#unchecked = new Set(stored.match(/\d+/g)?.map(Number));
     options.conflicts.onConflict((owner) => this.#report(owner));
     options.local.store.onInstalled(() => this.#followView());
     this.#followView();
+  }
+
+  get uncheckedPeers(): number[] {
+    return [...this.#unchecked];
   }
 
   /** @param statement undefined for a peer of an earlier release, about which nothing can be learned */
@@ -37,9 +53,10 @@ export class ForkWatch {
     if (statement?.wentBack && statement.unchecked && !conflicts.forkedNodes.includes(node)) {
       const message = `DataNode ${node} has voted with an old copy of its store; run quorumfs recover conflicts`;
       events.notice("node.forked", message, { forked_node: node });
-      this.#fileEvents = 0;
-      conflicts.beginFork(node);
+      this.#beginFork(node);
     }
+    this.#setUnchecked(node, statement?.unchecked ?? false);
+    this.#uncheckedOf.set(node, statement?.uncheckedPeers ?? []);
     if (!statement || (statement.position && !statement.unchecked)) this.#sound.add(node);
     else this.#sound.delete(node);
     this.#review();
@@ -49,6 +66,21 @@ export class ForkWatch {
   doubt(node: NodeId): void {
     this.#sound.delete(node);
     this.#review();
+  }
+
+  #setUnchecked(node: NodeId, isUnchecked: boolean): void {
+    if (isUnchecked === this.#unchecked.has(node)) return;
+    if (isUnchecked) this.#unchecked.add(node);
+    else this.#unchecked.delete(node);
+    const write = this.#table.write(uncheckedKey, Buffer.from(this.uncheckedPeers.join(" ")));
+    // A disk failure stops this node anyway.
+    this.#options.disk.commit([write]).catch(noop);
+  }
+
+  /** Whether a node has voted unchecked and was then declared lost, so that a fork can never be ruled out. */
+  #isLostUnchecked(node: NodeId): boolean {
+    if (!this.#options.local.store.view.nodes.get(node)?.isLost) return false;
+    return this.#unchecked.has(node) || this.#voters.some((peer) => this.#uncheckedOf.get(peer)?.includes(node));
   }
 
   #followView(): void {
@@ -61,8 +93,16 @@ export class ForkWatch {
   #review(): void {
     const { conflicts } = this.#options;
     const doubted = this.#voters.filter((node) => !this.#sound.has(node));
-    for (const node of conflicts.forkedNodes) if (!doubted.includes(node)) conflicts.endFork(node);
+    for (const node of conflicts.forkedNodes) if (!doubted.some((other) => other === node)) conflicts.endFork(node);
+    for (const node of doubted) {
+      if (this.#isLostUnchecked(node) && !conflicts.forkedNodes.includes(node)) this.#beginFork(node);
+    }
     conflicts.setForkPossible(doubted.length > 0);
+  }
+
+  #beginFork(node: NodeId): void {
+    this.#fileEvents = 0;
+    this.#options.conflicts.beginFork(node);
   }
 
   #report({ bucket, path }: FileOwner): void {

@@ -14,7 +14,7 @@ const answerWaitMs = 200;
 const neededAnswerWaitMs = 1000;
 
 export interface StoreCheckOptions extends Omit<WitnessesOptions, "standing" | "onEvidence" | "onAnswer"> {
-  /** After this time, the node votes without a witness. May be infinite. */
+  /** After this time, the node votes without a witness. If it is infinite, nobody can stand in for a peer. */
   readonly waitMs: number;
   /** Called once if the store turns out to be old after {@link StoreCheck.whenCleared}. */
   readonly onWentBack: (error: QuorumError) => void;
@@ -81,6 +81,7 @@ export class StoreCheck {
 
   /** Records that a SuperNode that has watched this node's last run accepts the store. */
   vouch(): void {
+    if (!this.#acceptsStandIns) return;
     this.#isExempt = true;
     this.#review();
   }
@@ -120,6 +121,11 @@ export class StoreCheck {
     this.witnesses.close();
   }
 
+  /** A stand-in cannot tell whether this node was down, or was cut off from it and went on voting with others. */
+  get #acceptsStandIns(): boolean {
+    return this.#options.waitMs !== Infinity;
+  }
+
   #review(): void {
     if (this.#phase === "waiting") {
       const missing = this.#missing();
@@ -140,7 +146,8 @@ export class StoreCheck {
     if (this.#isExempt) return [];
     const { store, self } = this.#options.local;
     const { witnesses } = this;
-    return missingWitnesses(store.view, self.id, (node) => witnesses.hasAnswered(node) || witnesses.isExcused(node));
+    const isExcused = (node: NodeId) => this.#acceptsStandIns && witnesses.isExcused(node);
+    return missingWitnesses(store.view, self.id, (node) => witnesses.hasAnswered(node) || isExcused(node));
   }
 
   #havePeersChecked(): boolean {

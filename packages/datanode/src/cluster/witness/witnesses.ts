@@ -5,6 +5,7 @@
  *
  * Positions do not ride on the votes, because two voters of a third coordinator exchange no votes.
  */
+import { setMaxListeners } from "node:events";
 import {
   type CallContext,
   type CancelTimer,
@@ -34,7 +35,7 @@ const callTimeoutMs = 3000;
 export interface WitnessesOptions {
   readonly local: Pick<LocalState, "identity" | "self" | "store">;
   readonly peers: Pick<Peers, "find">;
-  readonly forks: Pick<ForkWatch, "hear" | "doubt">;
+  readonly forks: Pick<ForkWatch, "hear" | "doubt" | "uncheckedPeers">;
   /** The operator accepts this store even if it is old. */
   readonly isForgiven: boolean;
   /** What this node says about itself. */
@@ -73,6 +74,8 @@ export class Witnesses {
 
   constructor(options: WitnessesOptions) {
     this.#options = options;
+    // Each peer's call listens.
+    setMaxListeners(0, this.#stop.signal);
     this.#sightings = new Sightings(options);
     this.#unsubscribe = options.local.store.onInstalled(() => this.#followView());
   }
@@ -222,6 +225,7 @@ export class Witnesses {
       unchecked: isUnchecked,
       seen: this.#sightings.of(node),
       seenUnreachable: this.#unreachableOf.get(node) ?? [],
+      uncheckedPeers: this.#options.forks.uncheckedPeers,
     };
   }
 

@@ -132,7 +132,8 @@ export class Conflicts {
 
   /** Whether retired chunks of this file must stay. Until a fork is merged, any file may yet get a conflict. */
   needsChunksOf(ownerKey: Buffer): boolean {
-    return this.forkedNodes.length > 0 || pageOf(this.#table, prefixRange(ownerKey), 1).length > 0;
+    const hasKept = pageOf(this.#table, prefixRange(ownerKey), 1).length > 0;
+    return this.forkedNodes.length > 0 || hasKept;
   }
 
   /** The conflicts of one file, or of all. */

@@ -152,6 +152,83 @@ export const stories = {
       await expectLosersKept(it);
     }),
 
+  "versions that lose are kept although the old store is replaced without ever meeting its witness": () =>
+    play(hasty, async (it) => {
+      await fork(it);
+      await it.kill(1, 3);
+      await it.restart(2, 3);
+      await it.cluster.superNode.start();
+      await it.add(1);
+      await it.world.sleep(20_000);
+      await it.fs.layout.remove(1, { lost: true });
+      await it.untilLayoutSettled();
+      await it.world.sleep(5000);
+      assert.equal((await conflictsOf(it))[log], "first,second,", "the kept versions are gone");
+    }),
+
+  "the loss of a node that was checked leaves no conflicts": () =>
+    play(three, async (it) => {
+      await it.fs.put(log, "first,");
+      await it.kill(2);
+      for (let count = 0; count < 20; count += 1) await it.fs.append(log, "more,");
+      await it.kill(1);
+      await it.restart(2);
+      await it.add(1);
+      await it.fs.append(log, "last,");
+      await it.fs.layout.remove(1, { lost: true });
+      await it.untilLayoutSettled();
+      assert.deepEqual(await conflictsOf(it), {});
+    }),
+
+  "no retired chunk is deleted until a fork is merged": () =>
+    play(hasty, async (it) => {
+      await fork(it);
+      await it.restart(2);
+      await it.fs.put("files/other", large("other"));
+      const { size } = it.node(2).volume.files;
+      await it.fs.put("files/other", "small");
+      await it.world.sleep(30_000);
+      assert.equal(it.node(2).volume.files.size, size, "a chunk was deleted");
+    }),
+
+  "an old store that already votes is recognized by a witness that cannot call it": () => {
+    const dataNode: { witnessWaitMs: number; port?: number } = { witnessWaitMs: 0 };
+    return play({ ...three, dataNode }, async (it) => {
+      await forgetAnAppend(it, { withSuperNode: true });
+      dataNode.port = 7999;
+      await it.restart(1);
+      delete dataNode.port;
+      await it.restart(2);
+      await it.world.sleep(5000);
+      assert(it.cluster.logs.counts.has("witness.store-went-back"), "the old store is still in use");
+    });
+  },
+
+  "a node that waits for ever trusts no stand-in, which may have been cut off from it": () =>
+    play(patient, async (it) => {
+      await it.fs.put(log, "first,");
+      // The last thing that node 3 hears from node 1 is that node 2 is down.
+      const healPeer = it.separate(it.node(1), it.node(2));
+      await it.fs.put("files/other", "other");
+      await it.world.sleep(10_000);
+      const heals = [it.cluster.superNode, it.node(3)].flatMap((other) =>
+        [1, 2].map((id) => it.separate(other, it.node(id))),
+      );
+      healPeer();
+      // Statements that are still under way would arrive when the links heal.
+      await it.world.sleep(60_000);
+      const snapshot = it.node(1).volume.snapshot();
+      await it.fs.append(log, "second,");
+      await it.world.sleep(1000);
+      await it.kill(1, 2);
+      it.node(1).volume.restore(snapshot);
+      for (const heal of heals) heal();
+      await it.restart(1);
+      await it.world.sleep(10_000);
+      assert.doesNotMatch(await it.read(log), /first/, "the old store has voted");
+      await expectAppendSurvives(it);
+    }),
+
   "a restored node waits for the peer that it has voted with": () =>
     play(patient, async (it) => {
       await forgetAnAppend(it);
@@ -220,7 +297,7 @@ export const stories = {
     }),
 
   "a running SuperNode vouches for nodes whose peer is down": () =>
-    play(patient, async (it) => {
+    play(three, async (it) => {
       await it.fs.put(log, "first,");
       await it.kill(1, 2, 3);
       await it.restart(1, 2);
@@ -228,7 +305,7 @@ export const stories = {
     }),
 
   "a running peer stands in for one that was down before": () =>
-    play(patient, async (it) => {
+    play(three, async (it) => {
       await it.fs.put(log, "first,");
       it.cluster.superNode.kill("power");
       await it.kill(3);

@@ -302,6 +302,8 @@ export interface WitnessStatement {
     | undefined;
   /** The receiver's last `unreachable`, if the sender has not restarted since. */
   seenUnreachable: number[];
+  /** The nodes whose last statement to the sender said `unchecked`. */
+  uncheckedPeers: number[];
 }
 
 function createBaseExchangeRequest(): ExchangeRequest {
@@ -2270,6 +2272,7 @@ function createBaseWitnessStatement(): WitnessStatement {
     unchecked: false,
     seen: undefined,
     seenUnreachable: [],
+    uncheckedPeers: [],
   };
 }
 
@@ -2300,6 +2303,13 @@ export const WitnessStatement: MessageFns<WitnessStatement> = {
     if (message.seenUnreachable.length !== 0) {
       writer.uint32(58).fork();
       for (const v of message.seenUnreachable) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.uncheckedPeers.length !== 0) {
+      writer.uint32(66).fork();
+      for (const v of message.uncheckedPeers) {
         writer.uint32(v);
       }
       writer.join();
@@ -2396,6 +2406,24 @@ export const WitnessStatement: MessageFns<WitnessStatement> = {
 
             break;
           }
+          case 8: {
+            if (tag === 64) {
+              message.uncheckedPeers.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 66) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.uncheckedPeers.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2424,6 +2452,7 @@ export const WitnessStatement: MessageFns<WitnessStatement> = {
       ? StorePosition.fromPartial(object.seen)
       : undefined;
     message.seenUnreachable = object.seenUnreachable?.map((e) => e) || [];
+    message.uncheckedPeers = object.uncheckedPeers?.map((e) => e) || [];
     return message;
   },
 };
