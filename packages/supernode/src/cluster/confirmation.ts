@@ -8,7 +8,8 @@ import { outdatedMessage } from "./identity.js";
 export function unconfirmedMessage({ isOutdated }: ClusterState): string {
   return isOutdated
     ? outdatedMessage
-    : "the SuperNode waits for the DataNodes of most machines to confirm that its store is up to date";
+    : "the SuperNode waits for the DataNodes of most machines to confirm that its store is up to date; " +
+        "start them or, if they are gone for good, use quorumfs node remove --lost";
 }
 
 /** @throws QuorumError `unavailable` */

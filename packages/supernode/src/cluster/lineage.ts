@@ -33,12 +33,17 @@ export function shortened({ epoch, ended }: Lineage): Lineage | undefined {
   return { epoch, ended: ended.slice(-endedEpochsKept), baseRevision: lastDropped.endRevision };
 }
 
-/** Whether `agrees` holds on most hosts, for most of the nodes of each. A restore takes a whole host back. */
+/**
+ * Whether `agrees` holds on most hosts. A restore takes a whole host back, so half of its nodes speak for it, and a dead
+ * disk of two can still be replaced. The only host of a cluster needs most of its nodes.
+ */
 export function mostMachines(members: readonly Member[], agrees: (member: Member) => boolean): boolean {
-  const most = <Item>(items: readonly Item[], holds: (item: Item) => boolean) =>
-    items.filter(holds).length * 2 > items.length;
+  const share = <Item>(items: readonly Item[], holds: (item: Item) => boolean) =>
+    items.filter(holds).length / items.length;
+  const hosts = hostsOf(members);
+  if (hosts.length === 1) return share(members, agrees) > 0.5;
   const nodesOn = (host: string) => members.filter((member) => hostOf(member) === host);
-  return most(hostsOf(members), (host) => most(nodesOn(host), agrees));
+  return share(hosts, (host) => share(nodesOn(host), agrees) >= 0.5) > 0.5;
 }
 
 /** A bucket id that another history of the same store is unlikely to have used. */
