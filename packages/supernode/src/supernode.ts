@@ -141,6 +141,7 @@ export async function startSuperNode(options: SuperNodeOptions): Promise<SuperNo
       lost,
       disk,
       version,
+      machinesPair: security?.operatorKey,
       hasTls: (await security?.openKnown(clock)) ?? false,
     }));
   const server = new Server({

@@ -33,6 +33,7 @@ interface MemoryRoutesOptions {
   readonly storeId: Identity["storeId"];
   readonly self: LocalNode;
   readonly store: ClusterStore;
+  readonly access: NodeAccess;
 }
 
 export interface ClusterOptions extends Pick<ForkWatchOptions, "conflicts" | "events"> {
@@ -143,7 +144,7 @@ export class Cluster {
     this.#peerViews = new PeerViews({ store, peers, refresh, clock, log });
     this.buckets = new Buckets({ store, refresh });
     this.routes = [
-      ...memoryRoutes({ storeId: identity.storeId, self, store }),
+      ...memoryRoutes({ storeId: identity.storeId, self, store, access: this.#access }),
       this.buckets.route,
       this.#check.witnesses.route,
     ];
@@ -256,15 +257,16 @@ export class Cluster {
  * Serves GetMemory, which returns this node's identity and its last cluster description. Peers use it to fetch a
  * newer view, and a SuperNode that has lost its store is rebuilt from these answers.
  */
-function memoryRoutes({ storeId, self, store }: MemoryRoutesOptions): readonly Route[] {
+function memoryRoutes({ storeId, self, store, access }: MemoryRoutesOptions): readonly Route[] {
   return [
-    unaryRoute(MaintenanceServiceService.getMemory, async () => {
+    unaryRoute(MaintenanceServiceService.getMemory, async ({ withKeys }) => {
       const { cluster } = store;
       if (!cluster || !self.member) {
         throw new QuorumError({ code: "unavailable", message: "this DataNode has never joined a cluster" });
       }
       const { clusterId, nodeId } = self.member;
-      return { clusterId, nodeId, storeId, incarnation: self.incarnation, cluster };
+      const keys = withKeys ? access.rememberedKeys : undefined;
+      return { clusterId, nodeId, storeId, incarnation: self.incarnation, cluster, keys };
     }),
   ];
 }

@@ -1,10 +1,11 @@
 import { execFileSync } from "node:child_process";
-import { mkdir, rename, rm } from "node:fs/promises";
+import { cp, mkdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, formatLogin, logIn } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { privateFile } from "@quorumfs/platform";
+import { privateFile, systemClock } from "@quorumfs/platform";
+import { waitUntil } from "../../src/index.js";
 import { buildOnce, buildTimeoutMs } from "../processes/built.js";
 import { VerifiedWorkload } from "../processes/workload.js";
 import { SecureCluster } from "./secure-cluster.js";
@@ -17,6 +18,41 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
     (error: unknown) => QuorumError.from(error).code,
   );
 }
+
+test("a reseed disables the keys that were withdrawn after the snapshot, but not the last operator's", async () => {
+  const until = (what, condition) => waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
+  await using cluster = await SecureCluster.start({ nodes: 1 });
+  const login = await cluster.login();
+  const store = join(cluster.directory, "supernode/control");
+  const admin = await cluster.client(login);
+  const deleted = await admin.keys.create("deleted", { allow: ["read:files"] });
+  for (const name of ["anonymous", "disabled", "kept", "limited", "rotated", "widened"]) {
+    await admin.keys.create(name, { allow: ["read:files"] });
+  }
+  await cluster.stop("supernode");
+  await cp(store, `${store}-copy`, { recursive: true });
+  await cluster.startSuperNode();
+  await cluster.ready();
+  const { keys } = await cluster.client(login);
+  const thief = await cluster.client({ ...login, key: deleted });
+  await keys.disable("disabled");
+  await keys.set("limited", { allow: ["read:files/public/"] });
+  await keys.set("widened", { allow: ["read,write:*"] });
+  for (const name of ["admin", "rotated"]) await keys.rotate(name, { graceMs: 3_600_000 });
+  for (const name of ["anonymous", "deleted"]) await keys.delete(name);
+  await until("the DataNode knows", async () => (await codeOf(thief.stat("files/a"))) === "permission_denied");
+
+  await cluster.stop("supernode");
+  await rm(store, { recursive: true });
+  await rename(`${store}-copy`, store);
+  await cluster.startSuperNode();
+  const operator = await cluster.client(login);
+  const warnings = (await operator.superNodes.reseed()).warnings.join("\n");
+  expect(warnings).toMatch(/key deleted .* is now disabled/);
+  expect(warnings).toMatch(/key admin .* WORKS AGAIN/);
+  const enabled = (await operator.keys.list()).filter((key) => key.enabled);
+  expect(enabled.map(({ name }) => name)).toEqual(["admin", "kept", "widened"]);
+}, 240_000);
 
 test("a running cluster moves to TLS, node by node, and no operation fails", async () => {
   await using cluster = await SecureCluster.create();

@@ -62,6 +62,11 @@ export class CachedAccessKeys {
     return this.#currentSet !== undefined;
   }
 
+  /** Undefined until the first set of keys is available. */
+  get revision(): number | undefined {
+    return this.#currentSet?.revision;
+  }
+
   /** The credential to check a signature with; undefined if the access key is unknown, disabled or expired. */
   find(accessKey: string): AccessCredential | undefined {
     return this.#keys.find(accessKey, this.#options.clock.wallMs());

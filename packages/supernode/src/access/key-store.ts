@@ -1,5 +1,5 @@
 /** Stores access keys in separate tables, which older SuperNodes ignore. */
-import { type Disk, type Log, QuorumError, type Table } from "@quorumfs/core";
+import { type Disk, type Log, QuorumError, type Table, type TableWrite } from "@quorumfs/core";
 import { AccessKeySecrets } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { StoredRow } from "../cluster/stored-row.js";
@@ -49,11 +49,15 @@ export class KeyStore {
   }
 
   /** Resolves when the change is durable. */
-  async commit({ name, key, revision }: KeyCommit): Promise<void> {
-    await this.#commit([
+  async commit(change: KeyCommit): Promise<void> {
+    await this.#commit(this.writesFor(change));
+  }
+
+  writesFor({ name, key, revision }: KeyCommit): readonly TableWrite[] {
+    return [
       this.#keys.write(Buffer.from(name), key && AccessKeySecrets.encode(key).finish()),
       this.#meta.write(revisionKey, Buffer.from(JSON.stringify({ revision }))),
-    ]);
+    ];
   }
 
   #rowOf(table: SealedTable, key: Buffer): Uint8Array | undefined {

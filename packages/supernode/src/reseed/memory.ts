@@ -1,5 +1,5 @@
 import { type Channel, type Network, QuorumError } from "@quorumfs/core";
-import { type Cluster, type GetMemoryResponse, MaintenanceServiceService } from "@quorumfs/proto";
+import { type Cluster, type GetMemoryResponse, MaintenanceServiceService, type RememberedKeys } from "@quorumfs/proto";
 
 /** What one DataNode remembers of its cluster. */
 export interface NodeMemory {
@@ -8,6 +8,7 @@ export interface NodeMemory {
   readonly storeId: Uint8Array;
   readonly incarnation: number;
   readonly cluster: Cluster;
+  readonly keys?: RememberedKeys | undefined;
 }
 
 /** A DataNode that is up answers well within this time. */
@@ -31,7 +32,10 @@ export async function fetchMemories(
 async function fetchMemory(channel: Channel): Promise<NodeMemory> {
   const { address } = channel;
   try {
-    return memoryOf(address, await channel.unary(MaintenanceServiceService.getMemory, {}, { timeoutMs }));
+    return memoryOf(
+      address,
+      await channel.unary(MaintenanceServiceService.getMemory, { withKeys: true }, { timeoutMs }),
+    );
   } catch (cause) {
     const { message } = QuorumError.from(cause);
     throw new QuorumError({
@@ -46,10 +50,10 @@ async function fetchMemory(channel: Channel): Promise<NodeMemory> {
 
 function memoryOf(
   address: string,
-  { clusterId, nodeId, storeId, incarnation, cluster }: GetMemoryResponse,
+  { clusterId, nodeId, storeId, incarnation, cluster, keys }: GetMemoryResponse,
 ): NodeMemory {
   if (!cluster || clusterId === "" || cluster.clusterId !== clusterId || nodeId === 0) {
     throw new QuorumError({ code: "corrupt", message: "it has never joined a cluster" });
   }
-  return { address, node: nodeId, storeId, incarnation, cluster };
+  return { address, node: nodeId, storeId, incarnation, cluster, keys };
 }

@@ -7,7 +7,6 @@ import { dataNodes } from "../layout/reason.js";
 import { fetchMemories, type NodeMemory } from "./memory.js";
 import { knowsAll } from "./merge.js";
 import { planSeed, type ReseedOptions, storeSeed } from "./reseed.js";
-import type { Seed } from "./seed.js";
 
 interface ReseedRouteOptions extends Omit<ReseedOptions, "addresses" | "generation" | "lost"> {
   readonly state: ClusterState;
@@ -84,26 +83,11 @@ async function rebuild(
   const seed = planSeed(memories, { ...options, lost, isNewGroup: false });
   if (!seed && lost.length > 0) throw refused("the store is up to date; use quorumfs node remove --lost instead");
   if (!seed) return undefined;
-  const warnings = warningsFor(seed, memories, state);
   // This keeps the running services from writing over the seed.
   await state.markOutdated();
-  await storeSeed(seed, { ...options, addresses });
-  return { rebuilt: true, warnings };
-}
-
-function warningsFor({ buckets }: Seed, memories: readonly NodeMemory[], state: ClusterState): string[] {
-  const remembered = memories.flatMap(({ cluster }) => cluster.buckets);
-  const warnings: string[] = [];
-  for (const { id, name, settingsRevision } of buckets) {
-    const renamed = remembered.find((bucket) => bucket.id === id && bucket.name !== name);
-    if (renamed) warnings.push(`two buckets were named ${renamed.name}; one of them is now ${name}`);
-    if (settingsRevision !== state.buckets.find((bucket) => bucket.id === id)?.settingsRevision) {
-      warnings.push(
-        `bucket ${name} has lost its policy and its lifecycle, CORS and notification rules; set them again`,
-      );
-    }
-  }
-  return [...warnings, "the access keys are those of the old copy; check quorumfs key list, and repeat later changes"];
+  const warnings = await storeSeed(seed, memories, options);
+  const advice = "the access keys are those of the old copy; check quorumfs key list, and repeat later changes";
+  return { rebuilt: true, warnings: [...warnings, advice] };
 }
 
 function refused(message: string): QuorumError {

@@ -3,6 +3,7 @@ import {
   destinations,
   type Clock,
   type Disk,
+  type KeyPair,
   type Log,
   type Network,
   type Random,
@@ -20,6 +21,7 @@ import { remainingIn } from "../layout/next-step.js";
 import { checkGeneration } from "./generation.js";
 import { fetchMemories, type NodeMemory } from "./memory.js";
 import { type Seed, seedFrom, seedFromStore } from "./seed.js";
+import { planWithdrawals } from "./withdrawn-keys.js";
 
 export interface ReseedOptions {
   /** host:port of DataNodes. */
@@ -32,6 +34,8 @@ export interface ReseedOptions {
   readonly network: Network;
   /** Whether to connect to the DataNodes over TLS, with the cluster's authority. */
   readonly hasTls: boolean;
+  /** The pair that is derived from the cluster secret. */
+  readonly machinesPair: KeyPair | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -68,7 +72,7 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
     const newGroup = groupOfOne({ clusterId: seed.identity.clusterId, generation, id, address: "" });
     groupWrites.push(voterWrite(disk, founderState(id, newGroup)));
   }
-  await storeSeed(seed, options, groupWrites);
+  await storeSeed(seed, memories, options, groupWrites);
   return true;
 }
 
@@ -93,14 +97,22 @@ export function planSeed(
   );
 }
 
-/** Replaces the content of the store in one commit. @param groupWrites found a new group of SuperNodes */
+/**
+ * Replaces the content of the store in one commit.
+ *
+ * @param groupWrites found a new group of SuperNodes
+ * @returns what the operator has to know, which is also logged
+ */
 export async function storeSeed(
   seed: Seed,
-  { addresses, disk, clock, random, log }: Pick<ReseedOptions, "addresses" | "disk" | "clock" | "random" | "log">,
+  memories: readonly NodeMemory[],
+  { machinesPair, disk, clock, random, log }: Pick<ReseedOptions, "machinesPair" | "disk" | "clock" | "random" | "log">,
   groupWrites: readonly TableWrite[] = [],
-): Promise<void> {
+): Promise<readonly string[]> {
   const before = ControlStore.peek(disk, ControlStore.identityOn(disk) ?? seed.identity);
   const stored = before.read();
+  const { storedView: view } = new ClusterState({ store: before, wallMs: clock.wallMs() });
+  const withdrawals = planWithdrawals(memories, { view, machinesPair, disk, log });
   const change = changeFor(seed, (stored.changes.at(-1)?.id ?? 0) + 1, clock.wallMs());
   const keptBucketIds = new Set(seed.buckets.map(({ id }) => id));
   await ControlStore.peek(disk, seed.identity).commit(
@@ -117,15 +129,33 @@ export async function storeSeed(
       lineage: withNewEpoch(undefined, seed.identity.changes * revisionsPerChange, random),
       isReplicated: groupWrites.length > 0,
     },
-    groupWrites,
+    [...groupWrites, ...withdrawals.writes],
   );
   log.warn("reseed.done", {
     cluster: seed.identity.clusterId,
     layout: seed.layout?.number,
     nodes: seed.members.length,
     buckets: seed.buckets.map(({ name }) => name),
-    asked: addresses,
+    asked: memories.map(({ address }) => address),
   });
+  const warnings = [...bucketWarnings(seed, memories, stored), ...withdrawals.warnings];
+  for (const reason of warnings) log.warn("reseed.warning", { reason });
+  return warnings;
+}
+
+function bucketWarnings({ buckets }: Seed, memories: readonly NodeMemory[], stored: StoredCluster): string[] {
+  const remembered = memories.flatMap(({ cluster }) => cluster.buckets);
+  const warnings: string[] = [];
+  for (const { id, name, settingsRevision } of buckets) {
+    const renamed = remembered.find((bucket) => bucket.id === id && bucket.name !== name);
+    if (renamed) warnings.push(`two buckets were named ${renamed.name}; one of them is now ${name}`);
+    if (settingsRevision !== stored.buckets.find((bucket) => bucket.id === id)?.settingsRevision) {
+      warnings.push(
+        `bucket ${name} has lost its policy and its lifecycle, CORS and notification rules; set them again`,
+      );
+    }
+  }
+  return warnings;
 }
 
 /** A reseed replaces the target layout, which ends the changes that were under way in the store. */

@@ -3,6 +3,7 @@ import {
   type CancelSignal,
   type ClusterClock,
   type Disk,
+  formatAccessRule,
   type Log,
   noop,
   QuorumError,
@@ -10,7 +11,7 @@ import {
   type Route,
 } from "@quorumfs/core";
 import type { PrivateFile } from "@quorumfs/platform";
-import { AccessServiceService } from "@quorumfs/proto";
+import { AccessServiceService, type RememberedKeys } from "@quorumfs/proto";
 import { accessKeySetOf, Callers, Guard, type OnRefused } from "@quorumfs/security";
 import { CachedAccessKeys } from "@quorumfs/service/access";
 import { SealedTable } from "@quorumfs/storage";
@@ -81,6 +82,16 @@ export class NodeAccess {
     });
     // Check open streams again: in the new view a node may have left, or TLS may be required.
     this.#unsubscribe = store.onInstalled(() => this.#guard.recheck());
+  }
+
+  /** Undefined if this node does not get the keys. */
+  get rememberedKeys(): RememberedKeys | undefined {
+    if (this.#keys?.revision === undefined) return undefined;
+    const { revision, unrevoked, anonymousRules } = this.#keys;
+    const pairs = unrevoked.flatMap(({ isEnabled, accessKey, createdAtMs, expiresAtMs = 0, rules }) =>
+      isEnabled ? { accessKey, createdAtMs, expiresAtMs, rules: rules.map(formatAccessRule) } : [],
+    );
+    return { revision, pairs, anonymousRules: anonymousRules.map(formatAccessRule) };
   }
 
   /** Puts the access check in front of all the node's routes. */

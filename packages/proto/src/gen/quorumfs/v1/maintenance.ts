@@ -113,6 +113,7 @@ export interface EmptyQuarantineResponse {
 }
 
 export interface GetMemoryRequest {
+  withKeys?: boolean | undefined;
 }
 
 export interface GetMemoryResponse {
@@ -122,7 +123,27 @@ export interface GetMemoryResponse {
   storeId: Uint8Array;
   incarnation: number;
   /** The view of the cluster that this node has stored. */
-  cluster: Cluster | undefined;
+  cluster:
+    | Cluster
+    | undefined;
+  /** Only with `with_keys`. Absent without TLS, and before 0.3.0. */
+  keys?: RememberedKeys | undefined;
+}
+
+/** The access keys that a DataNode accepts, without anything that could sign a request. */
+export interface RememberedKeys {
+  /** As in WatchAccessKeysResponse. */
+  revision: number;
+  pairs: RememberedPair[];
+  anonymousRules: string[];
+}
+
+/** An AccessKeyPair with the rules of its key. */
+export interface RememberedPair {
+  accessKey: string;
+  createdAtMs: number;
+  expiresAtMs: number;
+  rules: string[];
 }
 
 export interface DescribeProcessRequest {
@@ -783,11 +804,14 @@ export const EmptyQuarantineResponse: MessageFns<EmptyQuarantineResponse> = {
 };
 
 function createBaseGetMemoryRequest(): GetMemoryRequest {
-  return {};
+  return { withKeys: undefined };
 }
 
 export const GetMemoryRequest: MessageFns<GetMemoryRequest> = {
-  encode(_: GetMemoryRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+  encode(message: GetMemoryRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.withKeys !== undefined) {
+      writer.uint32(320).bool(message.withKeys);
+    }
     return writer;
   },
 
@@ -804,6 +828,14 @@ export const GetMemoryRequest: MessageFns<GetMemoryRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 40: {
+            if (tag !== 320) {
+              break;
+            }
+
+            message.withKeys = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -819,14 +851,15 @@ export const GetMemoryRequest: MessageFns<GetMemoryRequest> = {
   create<I extends Exact<DeepPartial<GetMemoryRequest>, I>>(base?: I): GetMemoryRequest {
     return GetMemoryRequest.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<GetMemoryRequest>, I>>(_: I): GetMemoryRequest {
+  fromPartial<I extends Exact<DeepPartial<GetMemoryRequest>, I>>(object: I): GetMemoryRequest {
     const message = createBaseGetMemoryRequest();
+    message.withKeys = object.withKeys ?? undefined;
     return message;
   },
 };
 
 function createBaseGetMemoryResponse(): GetMemoryResponse {
-  return { clusterId: "", nodeId: 0, storeId: noBytes, incarnation: 0, cluster: undefined };
+  return { clusterId: "", nodeId: 0, storeId: noBytes, incarnation: 0, cluster: undefined, keys: undefined };
 }
 
 export const GetMemoryResponse: MessageFns<GetMemoryResponse> = {
@@ -845,6 +878,9 @@ export const GetMemoryResponse: MessageFns<GetMemoryResponse> = {
     }
     if (message.cluster !== undefined) {
       Cluster.encode(message.cluster, writer.uint32(42).fork()).join();
+    }
+    if (message.keys !== undefined) {
+      RememberedKeys.encode(message.keys, writer.uint32(322).fork()).join();
     }
     return writer;
   },
@@ -902,6 +938,14 @@ export const GetMemoryResponse: MessageFns<GetMemoryResponse> = {
             message.cluster = Cluster.decode(reader, reader.uint32());
             continue;
           }
+          case 40: {
+            if (tag !== 322) {
+              break;
+            }
+
+            message.keys = RememberedKeys.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -926,6 +970,179 @@ export const GetMemoryResponse: MessageFns<GetMemoryResponse> = {
     message.cluster = (object.cluster !== undefined && object.cluster !== null)
       ? Cluster.fromPartial(object.cluster)
       : undefined;
+    message.keys = (object.keys !== undefined && object.keys !== null)
+      ? RememberedKeys.fromPartial(object.keys)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseRememberedKeys(): RememberedKeys {
+  return { revision: 0, pairs: [], anonymousRules: [] };
+}
+
+export const RememberedKeys: MessageFns<RememberedKeys> = {
+  encode(message: RememberedKeys, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.revision !== 0) {
+      writer.uint32(8).uint64(message.revision);
+    }
+    for (const v of message.pairs) {
+      RememberedPair.encode(v!, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.anonymousRules) {
+      writer.uint32(26).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RememberedKeys {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRememberedKeys();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.revision = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.pairs.push(RememberedPair.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.anonymousRules.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RememberedKeys>, I>>(base?: I): RememberedKeys {
+    return RememberedKeys.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RememberedKeys>, I>>(object: I): RememberedKeys {
+    const message = createBaseRememberedKeys();
+    message.revision = object.revision ?? 0;
+    message.pairs = object.pairs?.map((e) => RememberedPair.fromPartial(e)) || [];
+    message.anonymousRules = object.anonymousRules?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseRememberedPair(): RememberedPair {
+  return { accessKey: "", createdAtMs: 0, expiresAtMs: 0, rules: [] };
+}
+
+export const RememberedPair: MessageFns<RememberedPair> = {
+  encode(message: RememberedPair, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.accessKey !== "") {
+      writer.uint32(10).string(message.accessKey);
+    }
+    if (message.createdAtMs !== 0) {
+      writer.uint32(16).uint64(message.createdAtMs);
+    }
+    if (message.expiresAtMs !== 0) {
+      writer.uint32(24).uint64(message.expiresAtMs);
+    }
+    for (const v of message.rules) {
+      writer.uint32(34).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RememberedPair {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRememberedPair();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.accessKey = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.createdAtMs = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.expiresAtMs = reader.safeUint64();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.rules.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RememberedPair>, I>>(base?: I): RememberedPair {
+    return RememberedPair.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RememberedPair>, I>>(object: I): RememberedPair {
+    const message = createBaseRememberedPair();
+    message.accessKey = object.accessKey ?? "";
+    message.createdAtMs = object.createdAtMs ?? 0;
+    message.expiresAtMs = object.expiresAtMs ?? 0;
+    message.rules = object.rules?.map((e) => e) || [];
     return message;
   },
 };
