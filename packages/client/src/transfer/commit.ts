@@ -2,6 +2,7 @@
 import { assert, type Extent, firstPageIndex, type Manifest, manifestBytesMax } from "@quorumfs/core";
 import type { Mutation, VersionLock } from "@quorumfs/proto";
 import { encodeManifest } from "@quorumfs/rpc";
+import type { PutCall } from "../files/file-calls.js";
 import type { PutResult } from "../model/file.js";
 import type { OperationTracer } from "../tracing/operation-tracer.js";
 import { repairChunks } from "./chunk-repair.js";
@@ -36,7 +37,7 @@ export async function commit(context: TransferContext, upload: Upload, options: 
   const { extents, size, etag, hashState, attributes, lock, mutation, timeoutMs, signal, tracer } = options;
   const { firstPage = firstPageIndex, repair = (extentsToRepair) => repairChunks(context, upload, extentsToRepair) } =
     options;
-  const { name, upload: id } = upload.options;
+  const { name, upload: id, lifetime } = upload.options;
   let bytes = encodeManifest({ extents, hashState });
   // The extents that this upload has stored share its id object. Any others come from the file's current version.
   const ownExtents = extents.filter((extent) => extent.upload === id);
@@ -45,8 +46,7 @@ export async function commit(context: TransferContext, upload: Upload, options: 
     bytes = encodeManifest({ extents: [], pages, hashState });
     ownExtents.push(pages);
   }
-  upload.options.lifetime.check();
-  return context.calls.put(name, {
+  const call: PutCall = {
     body: { kind: "manifest", bytes, size, etag },
     attributes,
     lock,
@@ -56,7 +56,8 @@ export async function commit(context: TransferContext, upload: Upload, options: 
     signal,
     tracer,
     repair: () => repair(ownExtents),
-  });
+  };
+  return context.commitTurns.run({ lifetime, timeoutMs }, () => context.calls.put(name, call));
 }
 
 /** Uploads a manifest that is too large for a record as chunks. */

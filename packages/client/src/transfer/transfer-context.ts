@@ -4,6 +4,7 @@ import type { FileCalls } from "../files/file-calls.js";
 import type { DataNodes } from "../routing/data-nodes.js";
 import type { ChunkCache } from "./chunk-cache.js";
 import type { ChunkHedging } from "./chunk-hedging.js";
+import type { CommitTurns } from "./commit-turns.js";
 import type { ReadAhead } from "./read-ahead.js";
 import type { Staging } from "./staging.js";
 import type { UploadBuffers } from "./upload-buffers.js";
@@ -21,6 +22,7 @@ export interface TransferContext {
   readonly view: () => ClusterView;
   readonly staging: Staging;
   readonly buffers: UploadBuffers;
+  readonly commitTurns: CommitTurns;
   readonly readAhead: ReadAhead;
   readonly chunkCache?: ChunkCache | undefined;
   readonly hedging: ChunkHedging;

@@ -13,6 +13,7 @@ import { AppendTurns } from "./append-turns.js";
 import { type AttributeChange, changeAttributes } from "./change-attributes.js";
 import type { ChunkCache } from "./chunk-cache.js";
 import { ChunkHedging } from "./chunk-hedging.js";
+import { CommitTurns } from "./commit-turns.js";
 import { chunkCopiesMax, copyFile } from "./copy-file.js";
 import { appendContent, type CheckedAppendOptions } from "./file-append.js";
 import { openHandle } from "./file-handle.js";
@@ -79,6 +80,7 @@ export class Transfers {
       view,
       staging: new Staging({ clock, log, newSpillFile }),
       buffers,
+      commitTurns: new CommitTurns(clock),
       readAhead,
       chunkCache: options.chunkCache,
       hedging,
