@@ -1,5 +1,6 @@
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import type { PendingTask } from "./backlog.js";
+import type { StoredDowntimes } from "./downtimes.js";
 import type { Sides } from "./reconcile.js";
 import { hasFiles, type Proof } from "./target.js";
 
@@ -33,6 +34,8 @@ export interface Checkpoint {
   readonly seen?: string;
   /** Paths whose copies differ, and were left alone for lack of a proof. */
   readonly kept?: readonly string[];
+  /** Absent until the first run has begun, and in the state files of release 0.2.0. */
+  readonly downtimes?: StoredDowntimes;
   /** All changes before this time have been read from the feed. */
   readUntilMs: number;
   pass?: Pass | undefined;

@@ -2,6 +2,7 @@ import { isContentHash, QuorumError } from "@quorumfs/core";
 import { hashStream, consuming } from "@quorumfs/platform";
 import { unlessMissing } from "../unless-missing.js";
 import type { ClusterBucket } from "./cluster-bucket.js";
+import type { Downtimes } from "./downtimes.js";
 import type { SourceHistory } from "./source-history.js";
 import { hasFiles, type Target, type TargetFile, type Task } from "./target.js";
 
@@ -14,7 +15,7 @@ export interface Sides {
   readonly readsBack: boolean;
 }
 
-type CheckedSides = Sides & { readonly history: SourceHistory };
+type CheckedSides = Sides & { readonly history: SourceHistory; readonly downtimes: Downtimes };
 
 export interface Outcome {
   /** `kept`: the copy differs from the source, and nothing proves that it is outdated. */
@@ -32,13 +33,15 @@ export async function reconcile(sides: CheckedSides, task: Task): Promise<Outcom
   // Read the target first, so that what is read from the source is at least as new as the copy.
   const copy = await findCopy(sides, path);
   const file = await source.stat(path);
+  const mayBeNewer = copy !== undefined && sides.downtimes.cover(copy);
   if (file && (await defectOf(sides, path, { copy, file })) !== undefined) {
-    if (copy && !task.proof && !sides.readsBack) return { action: "kept", bytes: 0 };
+    if (mayBeNewer || (copy && !task.proof && !sides.readsBack)) return { action: "kept", bytes: 0 };
     return transfer(sides, task, copy);
   }
   if (file && !task.isListed) await requireListed(target, path);
   await abandonUpload(target, task);
   if (file || !copy || !sides.deletes) return { action: "unchanged", bytes: 0 };
+  if (mayBeNewer) return { action: "kept", bytes: 0 };
   // A file that was written and is gone has a delete further on in the feed.
   if (task.proof !== "deleted") return { action: task.proof === "written" ? "unchanged" : "kept", bytes: 0 };
   await sides.history.confirm();
@@ -74,6 +77,7 @@ async function transfer(sides: CheckedSides, task: Task, replacing: TargetFile |
     await target.put(task, sourceRead, replacing);
   });
   const copy = await target.stat(task.path);
+  if (copy) sides.downtimes.noteOwn(copy);
   const defect = await defectOf(sides, task.path, { copy, file });
   if (defect !== undefined)
     throw new QuorumError({ code: "corrupt", message: `the target accepted the file, but ${defect}` });

@@ -8,6 +8,7 @@ import type { Reporter } from "../reporter.js";
 import { Backlog, type BacklogEntry, backlogMax, type PendingTask } from "./backlog.js";
 import { type Checkpoint, completeUntilMs, type Pass, requireSameSource } from "./checkpoint.js";
 import { comparedPaths } from "./compared-paths.js";
+import { Downtimes } from "./downtimes.js";
 import { reconcile, type Sides } from "./reconcile.js";
 import { onceAttemptsMax, isOutage, type Retries } from "./retries.js";
 import { probePrefix } from "./s3-probe.js";
@@ -55,6 +56,7 @@ export class Replicator {
   readonly #position: Omit<Checkpoint, "pending">;
   readonly #backlog: Backlog;
   readonly #history: SourceHistory;
+  readonly #downtimes: Downtimes;
   readonly #kept: Set<string>;
   readonly #totals = { copied: 0, deleted: 0, unchanged: 0, bytes: 0 };
   /** The replication counts as caught up with the feed until this time. */
@@ -66,6 +68,7 @@ export class Replicator {
     this.#options = options;
     this.#position = position;
     this.#history = new SourceHistory(options, position.seen ?? position.cursor);
+    this.#downtimes = new Downtimes(options.clock, position.downtimes);
     this.#kept = new Set(position.kept);
     this.#backlog = new Backlog({ ...options, signal: options.stop.signal, attempt: (entry) => this.#attempt(entry) });
     // Reading back must cover every copy, so start a pass from the first path.
@@ -100,6 +103,7 @@ export class Replicator {
     return {
       ...this.#position,
       seen: this.#history.seen,
+      downtimes: this.#downtimes.stored,
       kept: [...this.#kept],
       pending: this.#backlog.entries.map(({ path, sinceMs, proof, upload }) => ({ path, sinceMs, proof, upload })),
     };
@@ -229,7 +233,10 @@ export class Replicator {
     const { source, once, reporter, retries, clock, stop } = this.#options;
     const name = source.nameOf(entry.path);
     try {
-      const { action, bytes } = await reconcile({ ...this.#options, history: this.#history }, entry);
+      const { action, bytes } = await reconcile(
+        { ...this.#options, history: this.#history, downtimes: this.#downtimes },
+        entry,
+      );
       this.#kept.delete(entry.path);
       if (action !== "kept") this.#totals[action] += 1;
       else if (this.#kept.size < keptMax) this.#kept.add(entry.path);

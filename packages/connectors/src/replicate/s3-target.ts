@@ -1,4 +1,5 @@
 import { invalidArgument, QuorumError, type Random, Semaphore } from "@quorumfs/core";
+import { dateOf } from "../backup/adapters/host.js";
 import type { Reporter } from "../reporter.js";
 import type { S3Client } from "../s3/s3-client.js";
 import type { BucketPrefix } from "./cluster-bucket.js";
@@ -44,7 +45,12 @@ export function s3Target(
           code: "precondition_failed",
           message: "the target treats this name as the name of a different file",
         });
-      return { ...emptyMetadata, size: head.size, etag: fingerprint };
+      return {
+        ...emptyMetadata,
+        size: head.size,
+        etag: fingerprint,
+        modifiedAt: dateOf(head.header("last-modified")),
+      };
     },
     isListed: async (path) => (await s3.find(prefix + path)) !== undefined,
     isCopyOf: (copy, source) => copy.size === source.size && copy.etag === fingerprintOf(source),

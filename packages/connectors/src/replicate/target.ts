@@ -31,7 +31,8 @@ export interface Task {
   readonly isListed?: boolean;
 }
 
-export type TargetFile = Pick<FileInfo, "size" | "etag" | "version" | "attributes">;
+export type TargetFile = Pick<FileInfo, "size" | "etag" | "version" | "attributes"> &
+  Partial<Pick<FileInfo, "modifiedAt">>;
 
 /** Where a bucket is replicated to. All paths are relative to its prefix, and all errors are QuorumErrors. */
 export interface Target {

@@ -63,6 +63,8 @@ function isCheckpoint(value: unknown): value is Checkpoint {
     }) &&
     value["format"] === 1 &&
     (value["kept"] === undefined || Array.isArray(value["kept"])) &&
+    (value["downtimes"] === undefined ||
+      (hasFields(value["downtimes"], { ranUntilMs: "number" }) && Array.isArray(value["downtimes"]["periods"]))) &&
     (value["pass"] === undefined || hasFields(value["pass"], { after: "string" })) &&
     Array.isArray(value["pending"]) &&
     value["pending"].every((task) => hasFields(task, { path: "string", sinceMs: "number" }))

@@ -32,6 +32,12 @@ const rules = {
     ["absence deletes nothing", reconcile, 'task.proof !== "deleted"', "false"],
     ["a difference overwrites nothing", reconcile, "copy && !task.proof", "false"],
   ],
+  "a restored state file has changes left to copy": [
+    ["a copy from a downtime is kept", reconcile, "sides.downtimes.cover(copy)", "false"],
+  ],
+  "the target's clock is wrong": [
+    ["its own copies lie in no downtime", reconcile, "sides.downtimes.noteOwn(copy)", "void 0"],
+  ],
   "the cursor has no stamps": [
     ["an unknown position shows a restore", reader, "page.unknownPosition", "false"],
     ["only a stamp shows that a cursor is merely old", reader, "isVouchedFor(cursor, pages)", "true"],

@@ -15,6 +15,7 @@ class Mirror {
   state;
   /** What a process would leave that is killed right after its last copy. */
   stateAtLastCopy;
+  targetAheadMs = 0;
   readonly #copies = new Map();
   readonly #disaster;
 
@@ -104,7 +105,10 @@ class Mirror {
       isListed: async () => true,
       isCopyOf: (copy, file) => copy.etag === file.etag,
       put: async ({ path }, { file }) => {
-        copies.set(path, file);
+        copies.set(path, {
+          ...file,
+          modifiedAt: this.#disaster.cluster.superNode.machine.wallMs() + this.targetAheadMs,
+        });
         this.stateAtLastCopy = this.state;
       },
       delete: async (path) => void copies.delete(path),
@@ -185,6 +189,26 @@ export const stories = {
     await restore();
     mirror.state = olderState;
     await mirror.expect("diverged", newer);
+  }),
+  "a restored state file has changes left to copy": story(async (mirror, { disaster: { world } }) => {
+    await mirror.write({ a: "not copied yet", b: null });
+    const [restore, state] = [mirror.snapshot(), mirror.state];
+    const latest = { a: "latest", b: "written again" };
+    await world.sleep(20_000);
+    await mirror.write(latest);
+    await mirror.expect("in sync", latest);
+    await world.sleep(20_000);
+    await restore();
+    mirror.state = state;
+    await mirror.expect("diverged", latest);
+  }),
+  "the target's clock is wrong": story(async (mirror, { disaster: { world } }) => {
+    for (const aheadMs of [20_000, -17_000, -20_000, 0]) {
+      mirror.targetAheadMs = aheadMs;
+      await mirror.write({ a: `${aheadMs}` });
+      await mirror.expect("in sync", { ...newer, a: `${aheadMs}` });
+      await world.sleep(40_000);
+    }
   }),
   "the cursor has no stamps": story(async (mirror, { restore }) => {
     await restore();
