@@ -128,5 +128,10 @@ async function makeKeys({ keys, security }: QuorumFs) {
   await keys.disable("disabled");
   await keys.revoke("revoked");
   const { certificate } = await security.createCertificate("reader");
-  return { reader: pair, certificate, refused, listed: await keys.list() };
+  return {
+    reader: pair,
+    certificate,
+    refused,
+    listed: (await keys.list()).map((key) => ({ ...key, lastUsedAt: undefined })),
+  };
 }
