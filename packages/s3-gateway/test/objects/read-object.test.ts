@@ -7,7 +7,14 @@ import type { Call } from "../../src/operations/call.js";
 function getSuffix(...contents: readonly string[]) {
   let version = 0;
   const content = () => Buffer.from(contents[version] ?? "");
-  const file = () => ({ version, size: content().length, etag: "", modifiedAt: new Date(0), attributes: {} });
+  const file = () => ({
+    path: "k",
+    version,
+    size: content().length,
+    etag: "",
+    modifiedAt: new Date(0),
+    attributes: {},
+  });
   const fs = {
     stat: async () => ({ file: file() }),
     read: async (_name: string, { offset, length }: { offset: number; length: number }) => {

@@ -133,7 +133,11 @@ export class SimulatedCluster {
           log: logs.of(process),
           runLifecycle: async ({ address }, bucket, pass) => {
             const client = await this.#connectFrom(process, [address]);
-            await client.lifecycle.run(bucket, pass).finally(() => client.close());
+            try {
+              await client.lifecycle.run(bucket, pass);
+            } finally {
+              await client.close();
+            }
           },
           version: "simulated",
           onFatal,
