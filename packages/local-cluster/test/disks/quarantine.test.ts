@@ -30,7 +30,10 @@ test("the operator sees what a restored node has set aside, and deletes only wha
     await until("status shows the quarantine", async () => line.test((await cli("status")).out));
     expect((await cli("doctor")).out).toMatch(line);
     expect((await cli("quarantine empty")).err).toContain("add --yes");
-    await until("node 4 has taken over", async () => /holds no files/.test((await cli("status")).out));
+    await until("node 4 has taken over", async () => {
+      const { shares, change } = await fs.layout.show();
+      return !change && shares.some(({ node, partitions }) => node === 4 && partitions > 0);
+    });
     await cluster.kill(1);
     await until("node 1 is down", async () => (await fs.nodes()).some(({ id, state }) => id === 1 && state === "down"));
     expect((await cli("quarantine empty --node 4 --yes")).out).toMatch(/195 KiB removed; kept .* \(1 old store\)/);
