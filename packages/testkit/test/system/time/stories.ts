@@ -170,7 +170,8 @@ const stories = {
       await bed.world.sleep(70_000);
       await bed.expect("paused");
       assert.equal(volume.rows("changes").size, feedRows, "the feed was trimmed");
-      assert.equal(volume.files.size, 1, "the upload has lapsed");
+      assert.equal(volume.files.size, 1, "the upload's chunk is gone");
+      assert.equal(volume.rows("chunk-quarantine").size, 0, "the upload has lapsed");
       const records = volume.rows("records").size;
       await fs.put("files/brief", large);
       await fs.delete("files/brief");
