@@ -27,6 +27,11 @@ export class Sightings {
     return !seen || Buffer.compare(seen.runId, runId) === 0;
   }
 
+  /** Whether this is the very position that was seen last. */
+  isLatest(node: NodeId, position: StorePosition | undefined): boolean {
+    return position !== undefined && this.isSameRun(node, position) && position.commits === this.of(node)?.commits;
+  }
+
   /** Stores the position, unless a later one is known. */
   note(node: NodeId, position: StorePosition): void {
     const seen = this.of(node);

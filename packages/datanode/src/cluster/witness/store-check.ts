@@ -8,10 +8,12 @@ import { Witnesses, type WitnessesOptions } from "./witnesses.js";
 /** Long enough for machines that were switched on together to boot. */
 export const witnessWaitMsDefault = 60_000;
 
-/** Live peers answer within milliseconds, and a silent one must hold up neither a start nor a stop. */
+/** Live peers answer within milliseconds, and a silent one must not hold up a start. */
 const answerWaitMs = 200;
 /** How long a start waits for the first answers if it cannot do without them. The rest of the wait is in the background. */
 const neededAnswerWaitMs = 1000;
+/** How long a stop waits for the peers to hear of its last votes. A busy peer drops a call that has timed out. */
+const stopWaitMs = 1000;
 
 export interface StoreCheckOptions extends Omit<WitnessesOptions, "standing" | "onEvidence" | "onAnswer"> {
   /** After this time, the node votes without a witness. If it is infinite, nobody can stand in for a peer. */
@@ -117,7 +119,7 @@ export class StoreCheck {
   async close(): Promise<void> {
     this.#stop.abort();
     this.#unsubscribe();
-    if (this.isVoting) await this.witnesses.flush(answerWaitMs);
+    if (this.isVoting) await this.witnesses.flush(stopWaitMs);
     this.witnesses.close();
   }
 

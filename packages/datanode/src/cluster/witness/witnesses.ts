@@ -58,8 +58,8 @@ export class Witnesses {
   readonly #stop = new AbortController();
   readonly #unsubscribe: () => void;
   #fellows: ReadonlySet<NodeId> = new Set();
-  /** The peers that have told this run what they have seen of this store. */
-  readonly #answered = new Set<NodeId>();
+  /** What peers have told this run that they have seen of this store. */
+  readonly #answered = new Map<NodeId, StorePosition | undefined>();
   /** The peers that this node could not reach at the end of its last run, as others report. */
   readonly #excused = new Set<number>();
   /** The peers whose last call failed. */
@@ -179,8 +179,10 @@ export class Witnesses {
     }
     if (this.#stop.signal.aborted) throw new QuorumError({ code: "unavailable", message: "the node is stopping" });
     this.#hear(node, statement);
-    if (!statement.position || this.#sightings.isSameRun(node, statement.position)) this.#believe(node, statement);
-    else {
+    const { position, checked } = statement;
+    if (!position || this.#sightings.isSameRun(node, position) || this.#sightings.isLatest(node, checked)) {
+      this.#believe(node, statement);
+    } else {
       // A new run must first check itself against the sighting that its position would replace.
       this.#options.forks.doubt(node);
       void this.#call(node, callTimeoutMs);
@@ -203,7 +205,7 @@ export class Witnesses {
     if (evidence && !isForgiven) onEvidence(`DataNode ${node} knows that node ${local.self.id} ${evidence}`);
     if (statement?.position) this.#unreachableOf.set(node, statement.unreachable);
     for (const excused of statement?.seenUnreachable ?? []) this.#excused.add(excused);
-    this.#answered.add(node);
+    this.#answered.set(node, statement?.seen);
     this.#setReachable(node, true);
     onAnswer();
   }
@@ -224,6 +226,7 @@ export class Witnesses {
       wentBack,
       unchecked: isUnchecked,
       seen: this.#sightings.of(node),
+      checked: this.#answered.get(node),
       seenUnreachable: this.#unreachableOf.get(node) ?? [],
       uncheckedPeers: this.#options.forks.uncheckedPeers,
     };

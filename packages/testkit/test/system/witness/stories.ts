@@ -285,6 +285,22 @@ export const stories = {
       await expectAppendSurvives(it);
     }),
 
+  "a witness learns of a short run although it cannot call the node back": () => {
+    const dataNode: { port?: number } = {};
+    return play({ ...three, dataNode }, async (it) => {
+      await it.fs.put(log, "first,");
+      it.cluster.superNode.kill("power");
+      await it.node(1).stop();
+      const snapshot = it.node(1).volume.snapshot();
+      dataNode.port = 7999;
+      await it.node(1).start();
+      delete dataNode.port;
+      await it.node(1).stop();
+      it.node(1).volume.restore(snapshot);
+      await expectReplacement(it);
+    });
+  },
+
   "with five replicas, three of the four peers are enough, and two are not": () =>
     play({ ...patient, nodes: 5, replicas: 5 }, async (it) => {
       await it.fs.put(log, "first,");

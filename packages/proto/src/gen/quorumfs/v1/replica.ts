@@ -304,6 +304,8 @@ export interface WitnessStatement {
   seenUnreachable: number[];
   /** The nodes whose last statement to the sender said `unchecked`. */
   uncheckedPeers: number[];
+  /** The receiver's last `seen`, against which this run of the sender has checked its store. */
+  checked: StorePosition | undefined;
 }
 
 function createBaseExchangeRequest(): ExchangeRequest {
@@ -2273,6 +2275,7 @@ function createBaseWitnessStatement(): WitnessStatement {
     seen: undefined,
     seenUnreachable: [],
     uncheckedPeers: [],
+    checked: undefined,
   };
 }
 
@@ -2313,6 +2316,9 @@ export const WitnessStatement: MessageFns<WitnessStatement> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.checked !== undefined) {
+      StorePosition.encode(message.checked, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -2424,6 +2430,14 @@ export const WitnessStatement: MessageFns<WitnessStatement> = {
 
             break;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.checked = StorePosition.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2453,6 +2467,9 @@ export const WitnessStatement: MessageFns<WitnessStatement> = {
       : undefined;
     message.seenUnreachable = object.seenUnreachable?.map((e) => e) || [];
     message.uncheckedPeers = object.uncheckedPeers?.map((e) => e) || [];
+    message.checked = (object.checked !== undefined && object.checked !== null)
+      ? StorePosition.fromPartial(object.checked)
+      : undefined;
     return message;
   },
 };
