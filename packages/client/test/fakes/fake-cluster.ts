@@ -71,6 +71,7 @@ export class FakeCluster {
       this.startNode(node.id);
     }
     this.network.servers.set(superNodeAddress, {
+      unary: async (path) => (path.endsWith("/ListBuckets") ? { buckets: this.cluster.buckets } : undefined),
       serverStream: (_path, _request, { signal }) => this.#watch(signal),
     });
   }

@@ -10,5 +10,6 @@ test("a stored cursor can still be read", () => {
     gaps: [3],
     layout: 4,
     formerNodes: 5,
+    stamps: new Map(),
   });
 });

@@ -28,7 +28,7 @@ test("a peer of an earlier release gets an ACCEPT in separate fields, and no pee
       const channel = cluster.network.connect(options);
       if (options.purpose !== "votes") return channel;
       const duplex = () => channel.duplex(exchangeWith(options.address), {});
-      return { duplex, close: () => channel.close() } as unknown as Channel;
+      return { duplex, unary: channel.unary.bind(channel), close: () => channel.close() } as unknown as Channel;
     },
   };
   try {
