@@ -29,7 +29,7 @@ describe("the XML of a request", () => {
     ["an open tag", "<Delete"],
     ["an open comment", "<Delete><!-- </Delete>"],
     ["custom entities", '<!DOCTYPE d [<!ENTITY a "aaaa">]><Delete>&a;</Delete>'],
-    ["elements nested too deeply", "<a>".repeat(1000)],
+    ["elements nested too deeply", `<Delete>${"<a>".repeat(20)}${"</a>".repeat(20)}</Delete>`],
     ["more elements than any request needs", `<Delete>${"<a/>".repeat(200_000)}</Delete>`],
   ])("rejects %s", (_, text) => {
     expect(() => parse(text)).toThrow(malformed);
