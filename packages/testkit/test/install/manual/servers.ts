@@ -199,12 +199,13 @@ export function describeServers(installation: Installation): void {
       step(
         "docs/OPERATIONS.md",
         "nft add table",
-        "the firewall lets only Prometheus reach the metrics",
+        "the firewall keeps a DataNode's metrics for Prometheus, and the console open",
         async (block) => {
           const health = "curl -fsS --connect-timeout 1 http://10.0.0.11:7101/healthz";
           await host(12).run(health);
           await admin(block);
           expect(await host(12).attempt(health)).toMatchObject({ code: 28 });
+          await host(12).run("curl -ksS https://10.0.0.11:7080/");
           await host(14).run(
             `ip address add 10.0.0.20/24 dev eth0; ${health} --interface 10.0.0.20; ${readyz(host(11))}`,
           );
