@@ -77,26 +77,28 @@ export class ForkWatch {
     this.#options.disk.commit([write]).catch(noop);
   }
 
-  /** Whether a node has voted unchecked and was then declared lost, so that a fork can never be ruled out. */
-  #isLostUnchecked(node: NodeId): boolean {
-    if (!this.#options.local.store.view.nodes.get(node)?.isLost) return false;
-    return this.#unchecked.has(node) || this.#voters.some((peer) => this.#uncheckedOf.get(peer)?.includes(node));
+  /** If a node that is gone has voted unchecked, a fork can never be ruled out. */
+  #giveUpOn(node: NodeId): void {
+    if (this.#sound.has(node) || this.#options.conflicts.forkedNodes.includes(node)) return;
+    const isReported = this.#voters.some((peer) => this.#uncheckedOf.get(peer)?.includes(node));
+    if (this.#unchecked.has(node) || isReported) this.#beginFork(node);
   }
 
   #followView(): void {
     const { self, store } = this.#options.local;
     if (!self.member) return;
-    this.#voters = [...new Set(groupsOf(store.view, self.id).flat())].filter((node) => node !== self.id);
+    const voters = [...new Set(groupsOf(store.view, self.id).flat())].filter((node) => node !== self.id);
+    for (const node of this.#voters) if (!voters.includes(node)) this.#giveUpOn(node);
+    this.#voters = voters;
     this.#review();
   }
 
   #review(): void {
-    const { conflicts } = this.#options;
+    const { conflicts, local } = this.#options;
+    const { view } = local.store;
     const doubted = this.#voters.filter((node) => !this.#sound.has(node));
     for (const node of conflicts.forkedNodes) if (!doubted.some((other) => other === node)) conflicts.endFork(node);
-    for (const node of doubted) {
-      if (this.#isLostUnchecked(node) && !conflicts.forkedNodes.includes(node)) this.#beginFork(node);
-    }
+    for (const node of doubted) if (view.nodes.get(node)?.isLost) this.#giveUpOn(node);
     conflicts.setForkPossible(doubted.length > 0);
   }
 

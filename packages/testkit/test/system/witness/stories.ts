@@ -166,6 +166,18 @@ export const stories = {
       assert.equal((await conflictsOf(it))[log], "first,second,", "the kept versions are gone");
     }),
 
+  "versions that lose are kept although the old store is wiped before its witness returns": () =>
+    play(hasty, async (it) => {
+      await fork(it);
+      await it.kill(1);
+      it.node(1).volume.lose();
+      await it.cluster.superNode.start();
+      await it.restart(1, 2);
+      await it.world.sleep(20_000);
+      await it.untilLayoutSettled();
+      assert.equal((await conflictsOf(it))[log], "first,second,", "the kept versions are gone");
+    }),
+
   "the loss of a node that was checked leaves no conflicts": () =>
     play(three, async (it) => {
       await it.fs.put(log, "first,");
@@ -340,6 +352,39 @@ export const stories = {
       await expectServed(it);
       await expectReplacement(it);
     }),
+
+  "a whole cluster that was restored from snapshots of different moments goes on once it is forgiven": () => {
+    const dataNode = { forgiveStore: false };
+    return play({ ...three, dataNode }, async (it) => {
+      const { superNode, dataNodes, flags } = it.cluster;
+      const snapshots = [];
+      for (const { volume } of dataNodes) {
+        await it.fs.append(log, "more,");
+        await it.world.sleep(2000);
+        snapshots.push(volume.snapshot());
+      }
+      superNode.kill("killed");
+      await it.kill(1, 2, 3);
+      for (const { volume } of dataNodes) volume.restore(snapshots.shift());
+      await it.restart(1, 2, 3);
+      assert.match(await it.read(log), /unavailable/);
+      await it.kill(1, 2, 3);
+      dataNode.forgiveStore = true;
+      await it.restart(1, 2, 3);
+      superNode.volume.lose();
+      flags.set(superNode.machine, { reseedFrom: dataNodes.map(({ running }) => running.address) });
+      await superNode.start();
+      await it.world.sleep(10_000);
+      await it.kill(1, 2, 3);
+      dataNode.forgiveStore = false;
+      await it.restart(1, 2, 3);
+      assert.deepEqual(
+        dataNodes.map(({ running }) => running?.nodeId),
+        [1, 2, 3],
+      );
+      assert.equal(await it.read(log), "more,more,more,");
+    });
+  },
 
   "an idle cluster stores no statements": () =>
     play(three, async (it) => {
