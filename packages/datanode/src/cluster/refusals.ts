@@ -24,6 +24,10 @@ import { stoppedError } from "./join-errors.js";
 import type { LocalNode } from "./local-node.js";
 import type { SuperNode } from "./super-node.js";
 
+const keptReason =
+  "the other DataNodes do not have all its files yet; start them or, if this is the only copy or all were restored, " +
+  "start this node once with --forgive-store";
+
 export interface RefusalsOptions {
   readonly superNode: Pick<SuperNode, "cluster">;
   readonly store: Pick<ClusterStore, "view" | "cluster">;
@@ -104,24 +108,29 @@ export class Refusals {
    * @returns the refusal, for the caller to throw
    */
   async awaitDispensable(refusal: QuorumError, signal: AbortSignal): Promise<QuorumError> {
-    const { superNode, self, store, clock, log, backOff } = this.#options;
+    const { superNode, self, store, clock, log, backOff, reportRollback } = this.#options;
     const { member } = self;
     if (!member) return refusal;
     log.error("membership.store-refused", { reason: refusal.message, fault: refusal.details.storeFault });
     let wasLogged = false;
-    let owesReport = refusal.details.storeFault === "rolled_back";
+    const wentBack = refusal.details.storeFault === "rolled_back";
+    let isReported = false;
     while (!signal.aborted) {
       try {
-        if (owesReport) await this.#options.reportRollback();
-        owesReport = false;
+        const wasReported = isReported;
+        if (wentBack && !wasReported) await reportRollback();
+        isReported = true;
         const cluster = await superNode.cluster(signal);
         const { revision, layoutNumber } = store.view;
         const isOurs = cluster.clusterId === member.clusterId;
         const isOlder = cluster.revision < revision || (cluster.layout?.number ?? 0) < layoutNumber;
         if (isOurs && wasGivenUp(cluster.layout, member.nodeId)) return givenUpError();
-        if (isOurs && !isOlder && isDispensable(cluster, member.nodeId)) return refusal;
-        if (!wasLogged)
-          log.error("membership.store-kept", { reason: "the other DataNodes do not have all its files yet" });
+        if (isOurs && !isOlder && isDispensable(cluster, member.nodeId)) {
+          // A peer may have missed the first report, and the SuperNode forgets it in a reseed.
+          if (wentBack && wasReported) await reportRollback();
+          return refusal;
+        }
+        if (!wasLogged) log.error("membership.store-kept", { reason: keptReason });
         wasLogged = true;
       } catch (thrown) {
         log.warn("membership.super-node-away", { reason: QuorumError.from(thrown).message });

@@ -115,6 +115,20 @@ describe.each(["rolled_back", "retired"] as const)("a store that is %s", (fault)
   });
 });
 
+it("an old store that had to wait is reported again, so that a reseeded SuperNode passes its certificate on", async () => {
+  const { superNode, clock } = cluster;
+  await stopNode(0);
+  setState(2, NodeState.NODE_STATE_SUSPECT);
+  superNode.refusal = refusal("rolled_back");
+  const refused = cluster.startNode(0, cluster.disks[0], { certificateId: "n1" }).catch(isStoreUseless);
+  await clock.pass(5000);
+  superNode.joins.length = 0;
+  setState(2, NodeState.NODE_STATE_UP);
+  await clock.pass(2000);
+  expect(await refused).toBe(true);
+  expect(superNode.joins).toMatchObject([{ nodeId: 1, wentBack: true }]);
+});
+
 it("a node that was asked to leave shuts down cleanly when its store is refused as retired", async () => {
   const { superNode } = cluster;
   const [first, ...others] = superNode.cluster.nodes;
