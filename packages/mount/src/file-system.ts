@@ -12,7 +12,7 @@ import { DirectoryTimes } from "./directory-times.js";
 import type { Scratch } from "./draft.js";
 import { ignore, SystemError } from "./errno.js";
 import { type Found, InodeTable } from "./inode-table.js";
-import { directoryPrefix, type Inode, type InodeContext } from "./inode.js";
+import { directoryPrefix, type Inode, type InodeContext, isWithin } from "./inode.js";
 import { type DirectoryEntry, isEmptyDirectory, Listing, nameBytesMax } from "./listing.js";
 import {
   decodeValue,
@@ -271,6 +271,8 @@ export class FileSystem {
     caller: Caller,
   ): Promise<void> {
     const [source, path] = [await this.#pathOf(from, caller), await this.#pathOf(to, caller)];
+    // The kernel misses this if a program is still in a directory that another machine has deleted and made again.
+    if (isWithin(path, source)) throw new SystemError("EINVAL");
     const inode = this.inodes.at(source) ?? (await this.#find(source, caller));
     if (!inode) throw new SystemError("ENOENT");
     if (from.parent !== to.parent) await this.#ensureMarker(from.parent, caller);

@@ -5,7 +5,7 @@
 import type { FileInfo } from "@quorumfs/client";
 import { Semaphore } from "@quorumfs/core";
 import { contentTypeAfterRename } from "./content-type.js";
-import { errnoOf, ignore, SystemError } from "./errno.js";
+import { type Errno, errnoOf, ignore, SystemError } from "./errno.js";
 import type { InodeTable } from "./inode-table.js";
 import { directoryPrefix, type Inode, type InodeContext, isWithin, splitPath } from "./inode.js";
 import { isEmptyDirectory } from "./listing.js";
@@ -17,6 +17,19 @@ interface Target {
   readonly ifAbsent: boolean;
 }
 
+/**
+ * A directory's rename that has failed halfway. GNU `mv in done` then finds that `done` is a directory, and would move
+ * the rest to `done/in` and report success. That second call gets the error of the first.
+ */
+interface Failure {
+  readonly errno: Errno;
+  readonly pid: number;
+  readonly nestedPath: string;
+  readonly untilMs: number;
+}
+
+// The second call comes at once, so this only has to cover a stalled machine.
+const failureMs = 60_000;
 // How many files of a directory move at once. Only these can have both names after an interruption.
 const movesMax = 16;
 
@@ -26,6 +39,7 @@ export class Renames {
   readonly #files: OpenFiles;
   /** The directories that are being renamed, each with a lock that its rename holds. */
   readonly #moving = new Map<Inode, Semaphore>();
+  readonly #failures = new WeakMap<Inode, Failure>();
 
   constructor(context: InodeContext, inodes: InodeTable, files: OpenFiles) {
     this.#context = context;
@@ -69,13 +83,16 @@ export class Renames {
 
   /** @throws SystemError `ENOTEMPTY`, `EEXIST` and `ENAMETOOLONG` before anything has moved; any other error later */
   async renameDirectory(directory: Inode, target: Target, caller: Caller): Promise<void> {
+    const failure = this.#failures.get(directory);
+    const isSecondCall = failure?.pid === caller.pid && failure.nestedPath === target.path;
+    if (isSecondCall && this.#context.clock.nowMs() < failure.untilMs) throw new SystemError(failure.errno);
     const lock = new Semaphore({ unitsMax: 1 });
     this.#moving.set(directory, lock);
     await lock.run(() => this.#moveTree(directory, target, caller).finally(() => this.#moving.delete(directory)));
   }
 
   async #moveTree(directory: Inode, target: Target, caller: Caller): Promise<void> {
-    const { remote, dirty } = this.#context;
+    const { remote, dirty, clock } = this.#context;
     const source = directory.path;
     const prefix = directoryPrefix(source);
     const renamed = (path: string): string => target.path + path.slice(source.length);
@@ -109,6 +126,10 @@ export class Renames {
     } catch (thrown) {
       // The kernel still has the moved files under their old names.
       for (const { inode, path } of known) this.#inodes.expire(inode, path);
+      const nestedPath = directoryPrefix(target.path) + splitPath(source).name;
+      // For EEXIST, mv would blame a file at the nested path.
+      const errno = errnoOf(thrown) === "EEXIST" ? "ENOTEMPTY" : errnoOf(thrown);
+      this.#failures.set(directory, { errno, pid: caller.pid, nestedPath, untilMs: clock.nowMs() + failureMs });
       throw thrown;
     }
 

@@ -344,13 +344,30 @@ describe("renaming a directory", () => {
 
   test("loses nothing if it fails halfway, and replaces no file that has appeared in the target", async () => {
     const copy = async (from, to, options) => {
-      if (from.endsWith("/g")) await client.put(to, "other");
+      if (to.endsWith("done/g")) await client.put(to, "other");
       return client.copy(from, to, options);
     };
     const { a, folder } = share({ cluster: intercepting("copy", copy) });
     for (const name of "fg") await client.put(`${folder}in/${name}`, name);
     expect(await outcome(a.rename("in", "done"))).toBe("EEXIST");
+    // GNU mv does this next, because the target is now a directory.
+    expect(await outcome(a.rename("in", "done/in"))).toBe("ENOTEMPTY");
     expect([await a.text("done/f"), await a.text("in/g"), await a.text("done/g")]).toEqual(["f", "g", "other"]);
+    await a.fs.rename(await a.place("in"), await a.place("done/in"), { ifAbsent: true }, { ...caller, pid: 2 });
+  });
+
+  test("moves nothing into itself through a working directory that was deleted and made again", async () => {
+    const { a, b } = share();
+    await b.mkdir("in");
+    const parent = await a.inode("in");
+    await b.rmdir("in");
+    expect(await outcome(a.inode("in"))).toBe("ENOENT");
+    await b.mkdir("in");
+    await b.writeFile("in/f", "text");
+    const rename = async (from, name) =>
+      a.fs.rename(await a.place(from), { parent, name }, { ifAbsent: false }, caller);
+    expect(await outcome(rename("in", "sub"))).toBe("EINVAL");
+    expect([await outcome(rename("in/f", "f")), await b.readdir("in")]).toEqual(["EINVAL", ["f"]]);
   });
 
   test("moves nothing if the target has entries, or if a path would be too long", async () => {
