@@ -202,6 +202,16 @@ test("a bucket that the key anonymous has opened is closed by --public none, app
   }
 });
 
+test("a bucket that was closed while the key anonymous was disabled stays closed when that is enabled", async () => {
+  await admin.keys.set("anonymous", { allow: ["read:site", "read:wiki"] });
+  await admin.keys.disable("anonymous");
+  await quorumfs("bucket", "set", "site", "--public", "none");
+  await admin.keys.enable("anonymous");
+  await untilStatus("wiki/a", 200);
+  expect((await fetch(`${url}/site/a`, { method: "HEAD" })).status).toBe(403);
+  await admin.keys.delete("anonymous");
+});
+
 test("the last operator cannot be locked out, even if another one remains for a while", async () => {
   const { keys } = admin;
   const expiresAt = new Date(Date.now() + 3_600_000);

@@ -357,7 +357,8 @@ export class AccessKeys {
   removeAnonymousRules({ bucket, dryRun }: RemoveAnonymousRulesRequest, by: string): Promise<string[]> {
     return this.#options.changes.run(async () => {
       const stored = this.#keys.get(anonymousName);
-      if (!stored?.key.enabled) return [];
+      // A disabled key opens nothing, but it loses the rules too, or enabling it would open the bucket again.
+      if (!stored || (dryRun && !stored.key.enabled)) return [];
       const removed = stored.key.rules.filter((rule) => parseAccessRule(rule).bucket === bucket);
       if (dryRun || removed.length === 0) return removed;
       const rules = stored.key.rules.filter((rule) => !removed.includes(rule));
