@@ -97,7 +97,7 @@ async function versionsOf(prefix) {
         winners=$(for m in a b; do (set -C; : > $m/lock$i && echo won) 2>/dev/null & done | wc -l)
         [ $winners = 1 ] || wrong=$((wrong + 1))
       done
-      for m in a b; do for i in $(seq ${rounds}); do echo $m$i >> $m/log; done & done; wait
+      for m in a b; do for i in $(seq ${rounds}); do echo $m$i >> $m/log; done 2>&1 & done; wait
       echo $stale $wrong $(wc -l < a/log) $(sort -u b/log | wc -l)`).finally(() => (isDone = true));
       expect((await Promise.all([races, killing]))[0]).toBe(`0 0 ${2 * rounds} ${2 * rounds}`);
     },
