@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { type Log, QuorumError } from "@quorumfs/core";
 import { isMissing, systemCodeOf } from "../content/system-error.js";
 import { dataKeyBytes, DataKeys, nonceBytes } from "../encryption/data-keys.js";
-import { type StoredKeys, unwrapKeys, wrapKeys } from "../encryption/wrapped-keys.js";
+import { newestKeyNumber, type StoredKeys, unwrapKeys, wrapKeys } from "../encryption/wrapped-keys.js";
 import { lockDirectory } from "./directory-lock.js";
 import { isEncrypted } from "./open-tables.js";
 import { setAsidePrefix } from "./set-aside.js";
@@ -118,9 +118,9 @@ function keysFrom(
   texts: readonly (string | undefined)[],
   { dataDirectory, isEncrypted, key, oldKey, log }: KeyRingOptions,
 ): StoredKeys & { readonly isNew: boolean } {
-  const stored = unwrapFirstIntact(texts, key);
+  const stored = unwrapNewestIntact(texts, key);
   if (typeof stored === "object") return { ...stored, isNew: false };
-  const previousKeys = oldKey && unwrapFirstIntact(texts, oldKey);
+  const previousKeys = oldKey && unwrapNewestIntact(texts, oldKey);
   if (typeof previousKeys === "object") {
     const next = nextKey(previousKeys);
     log.info("encryption.key-rotated", { dataKey: next.number });
@@ -137,12 +137,15 @@ export function hasDataKeys(dataDirectory: string): boolean {
   return fileNames.some((name) => readIfExists(join(dataDirectory, name)) !== undefined);
 }
 
-/** Uses the first intact file. */
-function unwrapFirstIntact(
+/** Both files are rewritten from the result, so one that was restored from before a rotation must not win. */
+function unwrapNewestIntact(
   texts: readonly (string | undefined)[],
   key: Uint8Array,
 ): StoredKeys | "another key" | undefined {
-  const results = texts.map((text) => (text === undefined ? undefined : unwrapKeys(text, key)));
+  const results = texts
+    .filter((text) => text !== undefined)
+    .sort((a, b) => newestKeyNumber(b) - newestKeyNumber(a))
+    .map((text) => unwrapKeys(text, key));
   // An unknown format in only one of the files is damage.
   const stored = results.filter((result) => result !== "another format").find((result) => result !== undefined);
   if (stored || !results.includes("another format")) return stored;

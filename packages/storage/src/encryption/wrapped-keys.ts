@@ -61,6 +61,12 @@ export function unwrapKeys(text: string, key: Uint8Array): StoredKeys | "another
   }
 }
 
+/** The number of the newest data key in a file, which takes no key to read; 0 if the text does not say. */
+export function newestKeyNumber(text: string): number {
+  const file = parse(text);
+  return file?.format === format ? Number(file.dataKeys.at(-1)?.number) || 0 : 0;
+}
+
 function unwrap(wrapped: string, number: number, key: Uint8Array): Buffer {
   const bytes = Buffer.from(wrapped, "base64");
   const decipher = createDecipheriv(algorithm, wrappingKey(key), bytes.subarray(0, nonceBytes))

@@ -96,6 +96,18 @@ describe("key ring", () => {
     }
   });
 
+  test.each(files)("an old backup of %s does not replace the newer keys in the other file", async (name) => {
+    ringWith(firstKey);
+    const path = join(directory.path, name);
+    const backup = await readFile(path);
+    const rotated = ringWith(secondKey, { oldKey: firstKey });
+    await writeFile(path, backup);
+    expect(() => ringWith(firstKey)).toThrow("another key");
+    expect(ringWith(secondKey, { oldKey: firstKey })).toEqual(rotated);
+    await writeFile(path, backup);
+    expect(ringWith(secondKey)).toEqual(rotated);
+  });
+
   test("a rotation keeps the data key of a store that was set aside", async () => {
     const options = { dataDirectory: directory.path, isEncrypted: false, log: silent };
     const first = KeyRing.open({ ...options, key: firstKey });
