@@ -195,7 +195,7 @@ async function startRun(
     });
     onStarted(node);
     page.requiresTls = () => node.tlsMode === "required";
-    reencryption?.start();
+    reencryption?.start(node);
     let closing: Promise<void> | undefined;
     return { address: node.address, ended, close: () => (closing ??= node.close().then(closeStores)) };
   } catch (error) {

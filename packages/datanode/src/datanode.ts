@@ -33,6 +33,8 @@ export interface DataNode extends AsyncDisposable {
   readonly tlsMode: "off" | "optional" | "required";
   /** host:port of the SuperNodes that it knows. */
   readonly superNodes: readonly string[];
+  /** Chunk files that were missing at the start, and are still needed. */
+  readonly lostChunks: number;
   /** Lets running calls finish for a moment, then ends them. Idempotent. */
   close(): Promise<void>;
 }
@@ -274,6 +276,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     address,
     get superNodes() {
       return cluster.superNodes;
+    },
+    get lostChunks() {
+      return store.chunks.lostChunks;
     },
     get tlsMode() {
       return local.store.view.tlsMode;

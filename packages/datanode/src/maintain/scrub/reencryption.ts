@@ -38,11 +38,12 @@ export class Reencryption {
     this.#reportedAtMs = options.clock.nowMs();
   }
 
-  start(): void {
+  /** @param node knows which chunk files are missing. They need their old key if their volume returns. */
+  start(node: { readonly lostChunks: number }): void {
     const { keyRing, meter } = this.#options;
     // These are the fractions of each store that are done, not counts.
     meter.encrypted = keyRing.isComplete ? { records: 1, chunks: 1 } : { records: 0, chunks: 0 };
-    if (!keyRing.isComplete) this.#running = this.#run();
+    if (!keyRing.isComplete) this.#running = this.#run(node);
   }
 
   /** Waits for the current step to end. Idempotent. */
@@ -51,12 +52,16 @@ export class Reencryption {
     await this.#running;
   }
 
-  async #run(): Promise<void> {
+  async #run(node: { readonly lostChunks: number }): Promise<void> {
     const { clock, keyRing, log } = this.#options;
     const startedAtMs = clock.nowMs();
     while (!this.#closing.signal.aborted) {
       try {
         if (!(await this.#encrypt("records")) || !(await this.#encrypt("chunks"))) return;
+        if (node.lostChunks > 0) {
+          const message = `chunk files are missing: ${node.lostChunks}; waiting until they are repaired, or their files are deleted`;
+          throw new QuorumError({ code: "unavailable", message });
+        }
         keyRing.complete();
         log.info("encryption.completed", { bytes: this.#bytes, elapsedMs: clock.nowMs() - startedAtMs });
         const directories = keyRing.plainStores();

@@ -34,7 +34,7 @@ test("encrypts older records, then chunks, at 32 MiB a second, and retries after
   const clock = new StepClock();
   const [records, chunks, ring, meter] = [storeOf(4), storeOf(8, 4), keyRing(), new StoreMeter()];
   const reencryption = new Reencryption({ records, chunks, keyRing: ring, meter, clock, log: silentLog });
-  reencryption.start();
+  reencryption.start({ lostChunks: 0 });
   await clock.pass(900);
   expect([records.done, chunks.done]).toEqual([4, 0]);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 0 });
@@ -59,11 +59,25 @@ test("a node closed during re-encryption keeps the keys that it still needs", as
     clock,
     log: silentLog,
   });
-  reencryption.start();
+  reencryption.start({ lostChunks: 0 });
   await settle();
   await reencryption.close();
   expect(records.done).toBeLessThan(4);
   expect(ring.completed).toBe(0);
+});
+
+test("the old keys stay while chunk files are missing, since their volume may return", async () => {
+  const clock = new StepClock();
+  const [store, ring, node] = [storeOf(0), keyRing(), { lostChunks: 2 }];
+  const stores = { records: store, chunks: store };
+  const reencryption = new Reencryption({ ...stores, keyRing: ring, meter: new StoreMeter(), clock, log: silentLog });
+  reencryption.start(node);
+  await clock.pass(61_000);
+  expect(ring.completed).toBe(0);
+  node.lostChunks = 0;
+  await clock.pass(61_000);
+  expect(ring.completed).toBe(1);
+  await reencryption.close();
 });
 
 test("scans nothing if all data is already encrypted", async () => {
@@ -77,7 +91,7 @@ test("scans nothing if all data is already encrypted", async () => {
     clock,
     log: silentLog,
   });
-  reencryption.start();
+  reencryption.start({ lostChunks: 0 });
   await clock.pass(10_000);
   expect(records.done).toBe(0);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 1 });
