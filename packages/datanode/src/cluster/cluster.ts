@@ -246,6 +246,11 @@ export class Cluster {
     await this.#membership?.close();
   }
 
+  /** Resolves when each peer of the last run has answered or failed once. */
+  whenWitnessesAsked(): Promise<void> {
+    return this.#check.whenAsked();
+  }
+
   /** Idempotent. */
   async close(): Promise<void> {
     await this.#check.close();

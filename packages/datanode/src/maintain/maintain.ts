@@ -4,6 +4,7 @@ import type { Cluster } from "../cluster/cluster.js";
 import type { LocalState } from "../cluster/local-state.js";
 import type { Observability } from "../observe/observe.js";
 import type { Serving } from "../serve/serve.js";
+import type { Conflicts } from "../store/records/conflicts.js";
 import type { Store } from "../store/store.js";
 import { RecordRepair } from "../vote/coordinator/record-repair.js";
 import type { Voting } from "../vote/vote.js";
@@ -21,7 +22,7 @@ import { Resync } from "./resync/resync.js";
 import { ChunkRepair } from "./scrub/chunk-repair.js";
 import { DataIntegrity } from "./scrub/data-integrity.js";
 
-export interface MaintenanceOptions extends Pick<ConflictRoutesOptions, "conflicts" | "fileAudit"> {
+export interface MaintenanceOptions extends Pick<ConflictRoutesOptions, "fileAudit"> {
   readonly disk: Disk;
   readonly local: LocalState;
   readonly store: Store;
@@ -31,6 +32,7 @@ export interface MaintenanceOptions extends Pick<ConflictRoutesOptions, "conflic
   readonly observe: Observability;
   /** Kept up to date by the replica. */
   readonly digests: Digests;
+  readonly conflicts: Conflicts;
   readonly setAsideStores: SetAsideStores | undefined;
   readonly quarantineMs: number;
   readonly scrubPeriodMs: number;
@@ -103,6 +105,10 @@ export class Maintenance {
       log,
       isBusy,
       refresh,
+      disk,
+      conflicts: options.conflicts,
+      history: options.serve.history,
+      whenWitnessesAsked: () => cluster.whenWitnessesAsked(),
       hasPiecesToHandOver: () => coding.hasPiecesToHandOver,
       onSynced: () => {
         // Report the progress in a heartbeat now, and check that the fetched chunks are still needed by their files.
@@ -155,7 +161,7 @@ export class Maintenance {
       periodMs: options.quarantineMs,
     }));
     const recovery = recoveryRoutes({ store, context, chunks, large, lister, history, quarantine, clock });
-    const conflicts = conflictRoutes({ ...options, store, large });
+    const conflicts = conflictRoutes({ ...options, self, store, large });
     this.routes = [
       ...integrity.routes,
       ...resync.routes,

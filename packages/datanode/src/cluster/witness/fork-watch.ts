@@ -14,7 +14,7 @@ const fileEventsMax = 20;
 const uncheckedKey = Buffer.from("unchecked-peers");
 
 export interface ForkWatchOptions {
-  readonly local: Pick<LocalState, "self" | "store">;
+  readonly local: Pick<LocalState, "self" | "store" | "localPartitions">;
   readonly conflicts: Conflicts;
   readonly events: Pick<EventOutbox, "notice">;
   readonly disk: Disk;
@@ -40,6 +40,7 @@ export class ForkWatch {
     this.#unchecked = new Set(stored.match(/\d+/g)?.map(Number));
     options.conflicts.onConflict((owner) => this.#report(owner));
     options.local.store.onInstalled(() => this.#followView());
+    options.local.localPartitions.onChange(() => this.#review());
     this.#followView();
   }
 
@@ -97,7 +98,9 @@ export class ForkWatch {
     const { conflicts, local } = this.#options;
     const { view } = local.store;
     const doubted = this.#voters.filter((node) => !this.#sound.has(node));
-    for (const node of conflicts.forkedNodes) if (!doubted.some((other) => other === node)) conflicts.endFork(node);
+    // The records of partitions that have moved away are checked for conflicts before they are dropped.
+    const forkedNodes = local.localPartitions.dropping.length > 0 ? [] : conflicts.forkedNodes;
+    for (const node of forkedNodes) if (!doubted.some((other) => other === node)) conflicts.endFork(node);
     for (const node of doubted) if (view.nodes.get(node)?.isLost) this.#giveUpOn(node);
     conflicts.setForkPossible(doubted.length > 0);
   }

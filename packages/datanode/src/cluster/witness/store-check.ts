@@ -35,6 +35,7 @@ export class StoreCheck {
   #wentBack: boolean;
   #refusal: QuorumError | undefined;
   #firstAnswers: Promise<unknown> = Promise.resolve();
+  #allAnswers: Promise<void> = Promise.resolve();
   #onCleared: () => void = noop;
   #cancelWait: CancelTimer | undefined;
   #awaited: string | undefined;
@@ -72,7 +73,13 @@ export class StoreCheck {
         await pause(clock, neededAnswerWaitMs - answerWaitMs, signal);
       }
     });
-    this.#firstAnswers = Promise.race([this.witnesses.start(), patience]);
+    this.#allAnswers = this.witnesses.start();
+    this.#firstAnswers = Promise.race([this.#allAnswers, patience]);
+  }
+
+  /** Resolves when each peer of the last run has answered or failed once. */
+  whenAsked(): Promise<void> {
+    return this.#allAnswers;
   }
 
   /** Waits briefly for the peers. @returns the refusal, if one has proved that the store went back */

@@ -18,6 +18,7 @@ import type { ChunkContent, ChunkEntry } from "../../store/chunks/chunk.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ChunkPeers } from "../../serve/large-files/chunk-peers.js";
+import type { Conflicts } from "../../store/records/conflicts.js";
 import type { Peers } from "../../cluster/peers.js";
 import { BackgroundThrottle } from "../background-throttle.js";
 import type { MovePace } from "./move-pace.js";
@@ -33,6 +34,7 @@ export interface ChunkDepartureOptions {
   readonly store: Pick<ClusterStore, "view">;
   readonly chunks: Pick<ChunkStore, "entries" | "read" | "dropForeign">;
   readonly chunkPeers: Pick<ChunkPeers, "stat">;
+  readonly conflicts: Pick<Conflicts, "has">;
   readonly peers: Pick<Peers, "find">;
   readonly clock: Clock;
   /** Whether the node is currently busy with clients. */
@@ -104,7 +106,8 @@ export class ChunkDeparture {
       if (signal.aborted) break;
       try {
         await this.#handOver(chunk, holders, signal);
-        droppableKeys.push(chunk.key);
+        // The new replicas know of no conflict, and delete what only that names.
+        if (!this.#options.conflicts.has(chunk.key.owner)) droppableKeys.push(chunk.key);
       } catch (thrown) {
         blocked.set(chunk.partition, QuorumError.from(thrown).message);
       }

@@ -17,6 +17,8 @@ export interface PartitionCleanupOptions {
   readonly localPartitions: LocalPartitions;
   readonly replica: Pick<LocalReplica, "partitions">;
   readonly chunks: Pick<ChunkDeparture, "run">;
+  /** Saves what must outlast the records of these partitions. */
+  readonly keepConflicts: (partitions: ReadonlySet<PartitionId>, signal: AbortSignal) => Promise<void>;
   readonly clock: Clock;
   readonly log: Log;
   /** Whether the node is currently busy with clients. */
@@ -111,6 +113,7 @@ export class PartitionCleanup {
     const { replica, clock, isBusy } = this.#options;
     const uncleared = new Set(dropping.filter((partition) => !this.#clearedOfRecords.has(partition)));
     if (uncleared.size === 0) return;
+    await this.#options.keepConflicts(uncleared, signal);
     const throttle = new BackgroundThrottle({ clock, isBusy });
     await replica.partitions.drop(uncleared, { signal, pause: () => throttle.yieldToClients(signal) });
     if (!signal.aborted) for (const partition of uncleared) this.#clearedOfRecords.add(partition);

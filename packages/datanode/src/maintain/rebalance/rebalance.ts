@@ -4,6 +4,7 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { LocalNode } from "../../cluster/local-node.js";
 import type { ChunkFetch } from "../../serve/large-files/fetch/chunk-fetch.js";
 import type { ChunkPeers } from "../../serve/large-files/chunk-peers.js";
+import type { Conflicts } from "../../store/records/conflicts.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { Peers } from "../../cluster/peers.js";
 import type { VoteLinks } from "../../vote/coordinator/vote-links.js";
@@ -15,6 +16,7 @@ import { FileTakeover } from "./file-takeover.js";
 import type { LocalPartitions, PartitionVersion } from "../../cluster/local-partitions.js";
 import { PartitionCleanup } from "./leaving.js";
 import { MovePace } from "./move-pace.js";
+import { keepMovedConflicts, type MovedConflictsOptions } from "./moved-conflicts.js";
 import { RecordTakeover } from "./record-takeover.js";
 import { RecordWindows } from "./record-windows.js";
 import { Takeover } from "./takeover.js";
@@ -34,7 +36,8 @@ export interface RebalanceStatus {
   readonly obstacle: string;
 }
 
-export interface RebalanceOptions {
+export interface RebalanceOptions extends Pick<MovedConflictsOptions, "whenWitnessesAsked" | "history" | "disk"> {
+  readonly conflicts: Conflicts;
   readonly self: LocalNode;
   readonly store: ClusterStore;
   readonly localPartitions: LocalPartitions;
@@ -98,7 +101,11 @@ export class Rebalance {
       },
     });
     const departure = new ChunkDeparture({ ...options, pace });
-    this.#cleanup = new PartitionCleanup({ ...options, chunks: departure, clock, isBusy });
+    this.#cleanup = new PartitionCleanup({
+      ...options,
+      chunks: departure,
+      keepConflicts: (partitions, signal) => keepMovedConflicts(options, partitions, signal),
+    });
     options.chunks.onForeign(({ upload, index }) => {
       this.#cleanup.onForeignData(chunkPartition(options.store.view.layout, upload, index));
     });

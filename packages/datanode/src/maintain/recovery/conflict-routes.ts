@@ -11,6 +11,7 @@ import {
 import { GetRequest, GetResponse, type KeptVersion, RecoveryServiceService } from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { LocalNode } from "../../cluster/local-node.js";
 import { AuditedCaller, type FileAudit } from "../../serve/audit/file-audit.js";
 import type { LargeContent } from "../../serve/large-files/large-content.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
@@ -21,6 +22,7 @@ import { noRequestId } from "../../vote/coordinator/operations.js";
 const pieceBytes = 1024 * 1024;
 
 export interface ConflictRoutesOptions {
+  readonly self: Pick<LocalNode, "id">;
   readonly conflicts: Pick<Conflicts, "list">;
   readonly store: Pick<ClusterStore, "view">;
   readonly large: Pick<LargeContent, "pages" | "fetch">;
@@ -28,7 +30,7 @@ export interface ConflictRoutesOptions {
 }
 
 /** The routes of RecoveryService for the versions that this node has kept after a fork. */
-export function conflictRoutes({ conflicts, store, large, fileAudit }: ConflictRoutesOptions): readonly Route[] {
+export function conflictRoutes({ self, conflicts, store, large, fileAudit }: ConflictRoutesOptions): readonly Route[] {
   function find({ bucket, path, id }: { bucket: string; path: string; id: string }): readonly StoredConflict[] {
     const bucketId = store.view.bucketNamed(bucket)?.id;
     if (bucketId === undefined) return [];
@@ -60,7 +62,8 @@ export function conflictRoutes({ conflicts, store, large, fileAudit }: ConflictR
       commit: async () => undefined,
       discard: async () => void pieces.splice(0),
     });
-    await large.fetch.copy({ owner, upload, index }, { into, expected: { size, checksum }, signal });
+    // This node may have the only copy, also if it is no replica any more.
+    await large.fetch.restore({ owner, upload, index }, { into, expected: { size, checksum }, from: self.id, signal });
     return Buffer.concat(pieces);
   }
 

@@ -136,6 +136,10 @@ export class Conflicts {
     return this.forkedNodes.length > 0 || hasKept;
   }
 
+  has(file: FileOwner): boolean {
+    return !this.list(file).next().done;
+  }
+
   /** The conflicts of one file, or of all. */
   *list(file?: FileOwner): Generator<StoredConflict> {
     for (const key of this.#keys(file ? prefixRange(ownerKeyBytes(file)) : wholeTable)) {

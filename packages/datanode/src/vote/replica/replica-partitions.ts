@@ -1,6 +1,16 @@
-import { assert, bucketId, partitionCountOf } from "@quorumfs/core";
+import { assert, type BucketId, bucketId, partitionCountOf, type Value, withContent } from "@quorumfs/core";
+import { type KeyRange, pageOf, rangeAfter, wholeTable } from "../../store/chunks/row-range.js";
 import { dropRows } from "../../store/records/partition-drop.js";
+import { bucketOfKey, pathOfKey } from "../../store/records/record-key.js";
 import type { ReplicaState, ReplicaStateOptions } from "./replica-state.js";
+
+/** Rows scanned per event loop turn: a millisecond or two. */
+const rowsPerTurn = 512;
+
+interface StoredValue {
+  readonly file: { readonly bucket: BucketId; readonly path: string };
+  readonly value: Value;
+}
 
 /** Changes whole partitions of a replica when they move to or from this node. */
 export class ReplicaPartitions {
@@ -10,6 +20,23 @@ export class ReplicaPartitions {
   constructor(state: ReplicaState, options: ReplicaStateOptions) {
     this.#state = state;
     this.#options = options;
+  }
+
+  /** The intact values of partitions that take no votes here any more, with their content. */
+  async *values(partitions: ReadonlySet<number>): AsyncGenerator<StoredValue> {
+    const state = this.#state;
+    await state.batches.settled();
+    for (let range: KeyRange | undefined = wholeTable; range;) {
+      const page = pageOf(state.files.records, range, rowsPerTurn);
+      for (const { key } of page) {
+        const [bucket, path] = [bucketOfKey(key), pathOfKey(key)];
+        const file = partitions.has(state.partitionOf(bucket, path)) ? state.fileOf(bucket, path) : undefined;
+        const content = file?.record && state.files.contentOf(file);
+        if (file?.record && content) yield { file, value: withContent(file.record.decode().value, content) };
+      }
+      range = rangeAfter(range, page, rowsPerTurn);
+      await new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
+    }
   }
 
   /**

@@ -117,6 +117,27 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     replace: "false",
     failure: oldStoreCounts,
   },
+  ...[
+    [
+      "checks its records before it drops them",
+      "maintain/rebalance/moved-conflicts.ts",
+      "conflicts.forkedNodes.length === 0",
+      "true",
+    ],
+    [
+      "remembers a fork until then",
+      "cluster/witness/fork-watch.ts",
+      "local.localPartitions.dropping.length > 0",
+      "false",
+    ],
+  ].map(([rule, file, find, replace]) => ({
+    rule: `a node that was replaced ${rule}`,
+    story: "a witness that was replaced while it was away keeps the versions that lose",
+    file: `datanode/src/${file}`,
+    find,
+    replace,
+    failure: /the kept versions are gone/,
+  })),
   {
     rule: "a node that waits for ever accepts no stand-in",
     story: "a node that waits for ever trusts no stand-in, which may have been cut off from it",

@@ -4,9 +4,12 @@ import { SimulatedCluster } from "../../../src/system/cluster/simulated-cluster.
 import { World } from "../../../src/system/world/world.js";
 
 /** Runs a scenario in virtual time. The scenario fails by throwing. */
-export function play({ seed = 1, nodes, replicas, partitions = 8, dataNode = {} }, story): Promise<void> {
+export function play(
+  { seed = 1, nodes, replicas, partitions = 8, dataNode = {}, superNode: more = {} },
+  story,
+): Promise<void> {
   const world = new World({ seed });
-  const superNode = { replicas, partitions, initialNodes: nodes };
+  const superNode = { replicas, partitions, initialNodes: nodes, ...more };
   const disaster = new Disaster(new SimulatedCluster({ world, nodes: 0, superNode, dataNode }));
   return world.run(disaster.start(nodes).then(() => story(disaster)));
 }

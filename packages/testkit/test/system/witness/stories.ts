@@ -178,6 +178,25 @@ export const stories = {
       assert.equal((await conflictsOf(it))[log], "first,second,", "the kept versions are gone");
     }),
 
+  "a witness that was replaced while it was away keeps the versions that lose": () =>
+    play(
+      { ...three, dataNode: { ...hasty.dataNode, uploadLeaseMs: 12_000 }, superNode: { deadAfterMs: 20_000 } },
+      async (it) => {
+        await fork(it);
+        await it.cluster.superNode.start();
+        await it.add(1);
+        await it.world.sleep(30_000);
+        await it.untilLayoutSettled();
+        const { shares } = await it.fs.layout.show();
+        assert.equal(shares.find(({ node }) => node === 2).partitions, 0);
+        void it.node(2).start();
+        await it.world.sleep(60_000);
+        const losers = { [log]: "first,second,", "files/large": large("before").toString() };
+        const kept = await conflictsOf(it).catch(() => ({}));
+        assert.deepEqual({ ...kept, ...losers }, kept, "the kept versions are gone");
+      },
+    ),
+
   "the loss of a node that was checked leaves no conflicts": () =>
     play(three, async (it) => {
       await it.fs.put(log, "first,");
