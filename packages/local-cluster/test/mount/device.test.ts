@@ -97,9 +97,18 @@ async function versionsOf(prefix) {
         winners=$(for m in a b; do (set -C; : > $m/lock$i && echo won) 2>/dev/null & done | wc -l)
         [ $winners = 1 ] || wrong=$((wrong + 1))
       done
-      for m in a b; do for i in $(seq ${rounds}); do echo $m$i >> $m/log; done 2>&1 & done; wait
-      echo $stale $wrong $(wc -l < a/log) $(sort -u b/log | wc -l)`).finally(() => (isDone = true));
-      expect((await Promise.all([races, killing]))[0]).toBe(`0 0 ${2 * rounds} ${2 * rounds}`);
+      # An append may fail with EIO: its outcome is unknown if its coordinator dies and eight others overtake it.
+      for m in a b; do
+        for i in $(seq ${rounds}); do
+          if echo $m$i 2>> refused >> $m/log; then echo $m$i >> acknowledged; fi
+        done &
+      done; wait
+      lost=$(sort acknowledged | comm -23 - <(sort a/log) | wc -l)
+      echo $stale $wrong $lost $(sort b/log | uniq -d | wc -l) $(grep -v 'Input/output error' refused)
+      wc -l < acknowledged`).finally(() => (isDone = true));
+      const [faults, acknowledged] = (await Promise.all([races, killing]))[0].split("\n");
+      expect(faults).toBe("0 0 0 0");
+      expect(Number(acknowledged)).toBeGreaterThan(rounds);
     },
     timeoutMs,
   );
