@@ -64,6 +64,8 @@ interface Cursor {
   readonly entries: readonly RangeEntry[];
   readonly floor: number;
   next: number;
+  /** The path of the entry at `next`. */
+  nextPath: string;
   /** The entry at the path that is being decided, if the page has one. */
   entry: RangeEntry | undefined;
   /** The common prefix whose remaining paths this page skipped, once the cursor has reached it. */
@@ -85,14 +87,7 @@ export function mergeRange(options: {
 }): MergedRange {
   const { votersOf, commonPrefixOf = () => undefined, withMarkers = false } = options;
   const upTo = commonEndOf(options.pages.values());
-  const cursors = [...options.pages].map(([node, { entries, floor }]): Cursor => ({
-    node,
-    entries,
-    floor,
-    next: 0,
-    entry: undefined,
-    skipped: undefined,
-  }));
+  const cursors = new Cursors(options.pages);
   const isDecisive = decisiveAmong(options.pages);
   const merged: MergedEntry[] = [];
   /** The latest common prefix that any replica skipped, and the earliest path at which a replica began to skip it. */
@@ -100,10 +95,10 @@ export function mergeRange(options: {
   /** The common prefix of the last live file. It is listed, so what was skipped under it is not needed. */
   let settledPrefix: string | undefined;
   for (;;) {
-    const path = advance(cursors);
+    const path = cursors.advance();
     const isPastEnd = path === undefined || (upTo !== undefined && comparePaths(path, upTo) > 0);
     if (skipped && (isPastEnd || !path.startsWith(skipped.prefix))) {
-      if (skipped.prefix !== settledPrefix) merged.push({ kind: "skipped", path: skipped.path });
+      if (skipped.prefix !== settledPrefix) endAtSkip(merged, skipped.path);
       skipped = undefined;
     }
     if (isPastEnd) return { entries: merged, upTo };
@@ -113,12 +108,18 @@ export function mergeRange(options: {
     const entry = decided?.kind === "record" ? toListedEntry(decided, withMarkers) : decided;
     if (entry) merged.push(entry);
     if (entry?.kind === "live") settledPrefix = commonPrefixOf(path);
-    for (const cursor of cursors) {
+    for (const cursor of cursors.current) {
       if (cursor.entry?.kind !== "record" || cursor.entry.isRestSkipped !== true) continue;
       cursor.skipped = commonPrefixOf(path);
       if (cursor.skipped !== undefined) skipped ??= { prefix: cursor.skipped, path };
     }
   }
+}
+
+/** Drops the undecided paths after the skip: asking for them again takes one round, and reading them one each. */
+function endAtSkip(merged: MergedEntry[], path: string): void {
+  while (comparePaths(merged.at(-1)?.path ?? path, path) > 0) merged.pop();
+  merged.push({ kind: "skipped", path });
 }
 
 function commonEndOf(pages: Iterable<RangePage>): string | undefined {
@@ -129,28 +130,62 @@ function commonEndOf(pages: Iterable<RangePage>): string | undefined {
   return end;
 }
 
-/** Moves to the lowest path that any page still has, and points every cursor at its entry for that path. */
-function advance(cursors: readonly Cursor[]): string | undefined {
-  let lowest: string | undefined;
-  for (const cursor of cursors) {
-    const head = cursor.entries[cursor.next]?.path;
-    if (head !== undefined && (lowest === undefined || comparePaths(head, lowest) < 0)) lowest = head;
+/** Walks through all pages at once. A step touches only the few pages that have its path, however many there are. */
+class Cursors {
+  readonly byNode = new Map<NodeId, Cursor>();
+  /** The cursors that have an entry at the path that is being decided. */
+  readonly current: Cursor[] = [];
+  /** The others that have entries left, with the lowest next path last. */
+  readonly #waiting: Cursor[] = [];
+
+  constructor(pages: ReadonlyMap<NodeId, RangePage>) {
+    for (const [node, { entries, floor }] of pages) {
+      const cursor: Cursor = { node, entries, floor, next: 0, nextPath: "", entry: undefined, skipped: undefined };
+      this.byNode.set(node, cursor);
+      this.#enqueue(cursor);
+    }
   }
-  for (const cursor of cursors) {
-    const head = cursor.entries[cursor.next];
-    cursor.entry = head?.path === lowest ? head : undefined;
-    if (cursor.entry) cursor.next += 1;
+
+  /** Moves to the lowest path that any page still has. */
+  advance(): string | undefined {
+    for (let cursor = this.current.pop(); cursor; cursor = this.current.pop()) this.#enqueue(cursor);
+    const waiting = this.#waiting;
+    const path = waiting.at(-1)?.nextPath;
+    for (let cursor = waiting.at(-1); cursor && cursor.nextPath === path; cursor = waiting.at(-1)) {
+      waiting.pop();
+      cursor.entry = cursor.entries[cursor.next];
+      cursor.next += 1;
+      this.current.push(cursor);
+    }
+    return path;
   }
-  return lowest;
+
+  #enqueue(cursor: Cursor): void {
+    cursor.entry = undefined;
+    const path = cursor.entries[cursor.next]?.path;
+    if (path === undefined) return;
+    cursor.nextPath = path;
+    const waiting = this.#waiting;
+    let low = 0;
+    for (let high = waiting.length; low < high;) {
+      const middle = (low + high) >>> 1;
+      if (comparePaths(waiting[middle]?.nextPath ?? path, path) < 0) high = middle;
+      else low = middle + 1;
+    }
+    if (low === waiting.length) waiting.push(cursor);
+    else waiting.splice(low, 0, cursor);
+  }
 }
 
 /** The newest record if it is known to be chosen, `unknown` if the pages leave doubt, or undefined if there is none. */
-function decide(path: string, cursors: readonly Cursor[], voters: Electorate): RecordEntry | MergedEntry | undefined {
+function decide(path: string, cursors: Cursors, voters: Electorate): RecordEntry | MergedEntry | undefined {
   const newest = newestOf(cursors, voters);
   // If no voter has a record, there is no older value that an erasure could expose, so floors do not matter.
   const counter = newest?.accepted.counter ?? Infinity;
-  const confirms = (node: NodeId) =>
-    cursors.some((cursor) => cursor.node === node && confirmsNewest(cursor, path, counter));
+  const confirms = (node: NodeId) => {
+    const cursor = cursors.byNode.get(node);
+    return cursor !== undefined && confirmsNewest(cursor, path, counter);
+  };
   if (!hasQuorum(voters, "read", confirms)) return { kind: "unknown", path };
   if (!newest) return undefined;
   if (!isKnownChosen(newest.accepted, cursors, voters)) return { kind: "unknown", path };
@@ -162,10 +197,10 @@ function toListedEntry({ path, value }: RecordEntry, withMarkers: boolean): Merg
 }
 
 /** The usual case: every page has a record for the path, and all have the same ballot. */
-function agreedEntry(cursors: readonly Cursor[]): RecordEntry | undefined {
-  const first = cursors[0]?.entry;
-  if (first?.kind !== "record") return undefined;
-  for (const { entry } of cursors) {
+function agreedEntry({ byNode, current }: Cursors): RecordEntry | undefined {
+  const first = current[0]?.entry;
+  if (first?.kind !== "record" || current.length < byNode.size) return undefined;
+  for (const { entry } of current) {
     if (entry === first) continue;
     if (entry?.kind !== "record" || !sameBallot(entry.accepted, first.accepted)) return undefined;
   }
@@ -198,9 +233,9 @@ function confirmsNewest({ entry, floor, skipped }: Cursor, path: string, counter
 type RecordEntry = Extract<RangeEntry, { kind: "record" }>;
 
 /** The entry with the highest ballot. Ignores leftovers on nodes that no longer vote on the file. */
-function newestOf(cursors: readonly Cursor[], voters: Electorate): RecordEntry | undefined {
+function newestOf(cursors: Cursors, voters: Electorate): RecordEntry | undefined {
   let newest: RecordEntry | undefined;
-  for (const { node, entry } of cursors) {
+  for (const { node, entry } of cursors.current) {
     if (entry?.kind !== "record" || !voters.members.includes(node)) continue;
     if (!newest || compareBallots(entry.accepted, newest.accepted) > 0) newest = entry;
   }
@@ -208,9 +243,9 @@ function newestOf(cursors: readonly Cursor[], voters: Electorate): RecordEntry |
 }
 
 /** As for a read of one file: the ballot has W votes, or a voter has a commit hint for it. */
-function isKnownChosen(accepted: Ballot, cursors: readonly Cursor[], voters: Electorate): boolean {
+function isKnownChosen(accepted: Ballot, cursors: Cursors, voters: Electorate): boolean {
   const entryOf = (node: NodeId) => {
-    const entry = cursors.find((cursor) => cursor.node === node)?.entry;
+    const entry = cursors.byNode.get(node)?.entry;
     return entry?.kind === "record" ? entry : undefined;
   };
   const isVote = (node: NodeId) => sameBallot(entryOf(node)?.accepted ?? zeroBallot, accepted);

@@ -34,7 +34,6 @@ describe("range merge of pages that skip the rest of a common prefix (N=3 R=2 W=
     const reported = record("a/2", 1, { ...skipping, committed: 1 });
     expect(merge([record("a/1", 1, skipping)], [record("a/1", 2, deleted), reported])).toEqual([
       "a/1:unknown",
-      "a/2:unknown",
       "a/1:skipped",
     ]);
   });
