@@ -37,7 +37,7 @@ interface Page {
 /**
  * @param pages.heads includes delete markers. They must have been read before the entries: a version that was replaced
  *   after that read is then among the heads, and one that was replaced before it is among the entries.
- * @param pages.entries from `after` on, rolled up like the heads
+ * @param pages.entries those of the files among the heads, from `after` on, rolled up like the heads
  */
 export function mergeVersions(
   { heads, entries }: { readonly heads: Page; readonly entries: Page },

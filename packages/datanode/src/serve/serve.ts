@@ -81,7 +81,7 @@ export class Serving {
     const { context, replica, links, coordinator, isLocal } = vote;
     const { operations, lanes, meter, hotFiles, chunkTraffic: traffic } = observe;
 
-    const ranges = new RangeQuorum({ replica, context, isLocal, peers, clock, log });
+    const ranges = new RangeQuorum({ scans: replica.scans, context, isLocal, peers, clock });
     const lister = (this.lister = new Lister({ store, ranges, coordinator, clock, refresh: follow }));
     const history = (this.history = new VersionHistory({ coordinator, lister }));
     const admission = new Admission(limits, clock);

@@ -13,6 +13,7 @@ import {
   QuorumError,
   assert,
   commonPrefixOf,
+  comparePaths,
   hasBlock,
   mergeRange,
 } from "@quorumfs/core";
@@ -20,9 +21,9 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CancelOperation, Done } from "../../vote/coordinator/operations.js";
-import { rangeLimitMax } from "../../store/records/messages.js";
 import { attributesBytesOf } from "./packed-files.js";
-import type { RangeQuorum } from "./range-quorum.js";
+import type { RangeQuery, RangeQuorum } from "./range-quorum.js";
+import { keysToSpan, type RangeYield } from "./range-size.js";
 
 export interface ListPage {
   readonly files: readonly ListedFile[];
@@ -36,21 +37,42 @@ export interface ListRequest {
   readonly query: ListQuery;
   /** Also lists tombstones with a version block, such as delete markers. */
   readonly withMarkers?: boolean;
+  /** The listing ends with this path. */
+  readonly until?: string;
   /** The deadline, on the monotonic clock. */
   readonly deadlineMs: number;
 }
 
 export interface ListerOptions {
-  readonly store: ClusterStore;
+  readonly store: Pick<ClusterStore, "view">;
   readonly ranges: RangeQuorum;
-  readonly coordinator: Coordinator;
+  readonly coordinator: Pick<Coordinator, "read">;
   readonly clock: Clock;
   /** Fetches a newer layout from the SuperNode or a peer. */
   readonly refresh: () => Promise<void>;
 }
 
-// About half a second on a busy node. If deleted files keep a page from filling by then, it is returned short.
-const rangesMax = 50;
+/** A page in progress. */
+interface PageDraft {
+  readonly request: ListRequest;
+  readonly assembly: ListAssembly;
+  /** From this time on, the page ends as soon as it has made progress. */
+  readonly endAtMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** How far a range has taken a page. */
+type Progress =
+  | { readonly kind: "end" }
+  /** `skipped`: a replica left out the paths that follow, because of a file that has turned out to be deleted. */
+  | { readonly kind: "more" | "skipped"; readonly upTo: string };
+
+// About half a second of work. A page that has read this many keys without filling up is returned short.
+const keysReadMax = 50_000;
+// A full page reads on only to learn whether it is the last. These ranges pass over a hundred deleted files or more.
+const rangesAheadMax = 4;
+// The clock is checked between batches of reads.
+const readsPerBatchMax = 256;
 // Concurrent reads of undecided files: enough to hide the round trips without flooding the replicas.
 const readsAtOnceMax = 32;
 // Pause between attempts. A new layout reaches all nodes within milliseconds, but another one may follow it.
@@ -73,64 +95,93 @@ export class Lister {
   }
 
   async #page(request: ListRequest, signal: AbortSignal): Promise<ListPage> {
+    const { clock } = this.#options;
     const assembly = new ListAssembly(request.query);
-    for (let ranges = 1; !assembly.done; ranges += 1) {
-      const upTo = await this.#addRange(assembly, request, signal);
-      if (ranges >= rangesMax && upTo !== undefined) assembly.stopHere(upTo);
+    // Leave half of the time for the range that is under way by then.
+    const draft = { request, assembly, signal, endAtMs: (clock.nowMs() + request.deadlineMs) / 2 };
+    let { delimiter } = request.query;
+    let before: RangeYield | undefined;
+    for (let keysRead = 0, rangesAhead = 0; !assembly.done;) {
+      const { room, cursor: after } = assembly;
+      // Ask for one extra entry to find out whether this is the last page.
+      const range = await this.#range(draft, { after, delimiter, keys: keysToSpan(room + 1, before) });
+      const progress = await this.#add(draft, request.until === undefined ? range : cutAt(range, request.until));
+      assembly.reached(progress.kind === "end" ? undefined : progress.upTo);
+      if (progress.kind === "end") break;
+      // A replica that has missed many deletes would otherwise skip again at each of these files.
+      delimiter = progress.kind === "skipped" ? "" : request.query.delimiter;
+      // A range that ended at a skip says nothing about the paths that were left out.
+      if (progress.kind === "more") before = { keysRead: range.keysRead, listed: room - assembly.room };
+      keysRead += range.keysRead;
+      if (room === 0) rangesAhead += 1;
+      const isSpent = keysRead >= keysReadMax || rangesAhead >= rangesAheadMax || clock.nowMs() >= draft.endAtMs;
+      if (isSpent) assembly.stopHere(progress.upTo);
     }
     const { files, commonPrefixes, nextAfter } = assembly;
     return { files, commonPrefixes, nextAfter };
   }
 
-  /** @returns the path up to which the listing has been read; undefined if it has reached its end */
-  async #addRange(assembly: ListAssembly, request: ListRequest, signal: AbortSignal): Promise<string | undefined> {
-    const { query } = request;
-    // Ask for one extra entry to find out whether this is the last page.
-    const limit = Math.min(rangeLimitMax, assembly.room + 1);
-    const { entries, upTo } = await this.#range({ request, after: assembly.cursor, limit, signal });
-    const filesByPath = await this.#readUnknown(unknownPaths(entries, query), request, signal);
+  /** Adds a range to the page. It may reach far beyond the page, so undecided files are read only as they come up. */
+  async #add(draft: PageDraft, { entries, upTo }: MergedRange): Promise<Progress> {
+    const { assembly, request } = draft;
+    const unknown = unknownPaths(entries, request.query);
+    const filesByPath = new Map<string, ListedFile | undefined>();
+    let nextUnknown = 0;
+    let lastPath = assembly.cursor;
     for (const entry of entries) {
+      const { path } = entry;
+      if (assembly.done) break;
       // A replica left out the rest of this path's common prefix, which matters only if the page lacks that prefix.
-      if (entry.kind === "skipped") {
-        if (assembly.covers(entry.path)) continue;
-        // The files reported under this common prefix are deleted; the next range covers the rest of it.
-        assembly.reached(entry.path);
-        return entry.path;
+      if (entry.kind === "skipped" && !assembly.covers(path)) return { kind: "skipped", upTo: path };
+      if (path === unknown[nextUnknown]) {
+        if (!filesByPath.has(path) && !assembly.covers(path)) {
+          const isLate = filesByPath.size > 0 && this.#options.clock.nowMs() >= draft.endAtMs;
+          if (isLate) return { kind: "more", upTo: lastPath };
+          const count = Math.min(readsPerBatchMax, assembly.room + 1 + filesByPath.size);
+          await this.#readInto(filesByPath, unknown.slice(nextUnknown, nextUnknown + count), draft);
+        }
+        nextUnknown += 1;
       }
-      const value = entry.kind === "live" ? entry.value : filesByPath.get(entry.path)?.value;
-      if (value) assembly.add({ path: entry.path, value, attributesBytes: attributesBytesOf(value) });
+      const value = entry.kind === "live" ? entry.value : filesByPath.get(path)?.value;
+      if (value) assembly.add({ path, value, attributesBytes: attributesBytesOf(value) });
+      if (entry.kind === "live" || filesByPath.has(path)) lastPath = path;
     }
-    assembly.reached(upTo);
-    return upTo;
+    return upTo === undefined ? { kind: "end" } : { kind: "more", upTo };
   }
 
   /** All nodes must answer under the same layout. If it changes meanwhile, the range is requested again. */
-  async #range(options: {
-    readonly request: ListRequest;
-    readonly after: string;
-    readonly limit: number;
-    readonly signal: AbortSignal;
-  }): Promise<MergedRange> {
-    const { request, ...range } = options;
-    const { bucket, query, deadlineMs } = request;
+  async #range(
+    { request, signal }: PageDraft,
+    range: Pick<RangeQuery, "after" | "delimiter" | "keys">,
+  ): Promise<MergedRange & Pick<RangeYield, "keysRead">> {
+    const { bucket, query, deadlineMs, withMarkers = false } = request;
     const { store, ranges, clock } = this.#options;
     for (let pauseMs: number = layoutPauseMs.first; ; pauseMs = Math.min(2 * pauseMs, layoutPauseMs.longest)) {
       const { view } = store;
       if (!view.layout)
         throw new QuorumError({ code: "unavailable", message: view.forming ?? "this DataNode has no layout yet" });
       try {
-        const { prefix, delimiter } = query;
-        const pages = await ranges.ask({ ...range, view, bucket, prefix, delimiter, deadlineMs });
-        return mergeRange({
+        const { prefix } = query;
+        const { pages, keysRead } = await ranges.ask({
+          ...range,
+          view,
+          bucket,
+          prefix,
+          withMarkers,
+          deadlineMs,
+          signal,
+        });
+        const { entries, upTo } = mergeRange({
           pages,
           votersOf: (path) => votersOf(view, bucket, path),
           commonPrefixOf: (path) => commonPrefixOf(path, query),
-          withMarkers: request.withMarkers,
+          withMarkers,
         });
+        return { entries, upTo, keysRead };
       } catch (thrown) {
         const error = QuorumError.from(thrown);
         if (error.code !== "precondition_failed") throw error;
-        if (clock.nowMs() + pauseMs >= deadlineMs || options.signal.aborted) throw layoutChanged(error);
+        if (clock.nowMs() + pauseMs >= deadlineMs || signal.aborted) throw layoutChanged(error);
         await this.#waitForNewerView(view, pauseMs);
       }
     }
@@ -143,22 +194,20 @@ export class Lister {
     if (store.view === view) await refresh().catch(noop);
   }
 
-  async #readUnknown(
+  /** Sets a deleted file to undefined. */
+  async #readInto(
+    filesByPath: Map<string, ListedFile | undefined>,
     paths: readonly string[],
-    request: ListRequest,
-    signal: AbortSignal,
-  ): Promise<ReadonlyMap<string, ListedFile>> {
-    const filesByPath = new Map<string, ListedFile>();
+    { request, signal }: PageDraft,
+  ): Promise<void> {
     let next = 0;
     const worker = async (): Promise<void> => {
       for (let path = paths[next++]; path !== undefined; path = paths[next++]) {
         if (signal.aborted) throw new QuorumError({ code: "cancelled", message: "cancelled by the caller" });
-        const file = await this.#read(path, request);
-        if (file) filesByPath.set(path, file);
+        filesByPath.set(path, await this.#read(path, request));
       }
     };
     await Promise.all(Array.from({ length: Math.min(readsAtOnceMax, paths.length) }, worker));
-    return filesByPath;
   }
 
   #read(path: string, { bucket, deadlineMs, withMarkers = false }: ListRequest): Promise<ListedFile | undefined> {
@@ -172,6 +221,12 @@ export class Lister {
       });
     });
   }
+}
+
+/** The range as if the bucket ended with `until`. */
+function cutAt(range: MergedRange, until: string): MergedRange {
+  if (range.upTo !== undefined && comparePaths(range.upTo, until) < 0) return range;
+  return { entries: range.entries.filter(({ path }) => comparePaths(path, until) <= 0), upTo: undefined };
 }
 
 function layoutChanged(cause: QuorumError): QuorumError {

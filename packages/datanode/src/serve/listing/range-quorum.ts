@@ -6,12 +6,13 @@
  * that this node reads from its own store.
  */
 import {
+  assert,
   assignmentsOf,
+  type Channel,
   type Clock,
   type Electorate,
   hasQuorum,
   LatencyEstimate,
-  type Log,
   type NodeFailure,
   type NodeId,
   noop,
@@ -23,13 +24,13 @@ import {
 import { type RangeReadRequest, type RangeReadResponse, ReplicaServiceService } from "@quorumfs/proto";
 import { errorFromDetail } from "@quorumfs/rpc";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
-import type { Peer, Peers } from "../../cluster/peers.js";
+import type { Peer } from "../../cluster/peers.js";
 import type { RangeRows } from "../../store/records/range-rows.js";
-import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import { checkRangeLayout } from "../../vote/replica/range-layout.js";
-import type { ReplicaContext } from "../../vote/replica/replica-context.js";
+import { checkRangeLayout, type RangeContext } from "../../vote/replica/range-layout.js";
+import type { ReplicaScans } from "../../vote/replica/replica-scans.js";
 import { laneRangeLimitMax, rangePageFromWire } from "../../vote/replica/range-wire.js";
 import { malformed } from "../../vote/replica/wire-check.js";
+import { rowsToRequest } from "./range-size.js";
 
 export interface RangeQuery {
   readonly view: ClusterView;
@@ -38,21 +39,34 @@ export interface RangeQuery {
   readonly after: string;
   /** See `RangeRequest.delimiter`; empty for none. */
   readonly delimiter: string;
-  /** Maximum number of records per node. */
-  readonly limit: number;
+  /** See `RangeRequest.withMarkers`. */
+  readonly withMarkers: boolean;
+  /** How many stored paths the range should span. Each node is asked for its share of them. */
+  readonly keys: number;
   /** The deadline, on the monotonic clock. */
   readonly deadlineMs: number;
   /** Cancels the request. */
   readonly signal: AbortSignal;
 }
 
+export interface RangePages {
+  /** Those of at least a read quorum of every partition. */
+  readonly pages: ReadonlyMap<NodeId, RangePage>;
+  /** See `RangeYield.keysRead`. */
+  readonly keysRead: number;
+}
+
+interface RangePeer extends Pick<Peer, "takesRanges"> {
+  readonly votes: Pick<Peer["votes"], "up" | "call">;
+  readonly bulk: Pick<Channel, "unary">;
+}
+
 export interface RangeQuorumOptions {
-  readonly replica: LocalReplica;
-  readonly context: ReplicaContext;
+  readonly scans: Pick<ReplicaScans, "rangeRead">;
+  readonly context: RangeContext;
   readonly isLocal: (node: NodeId) => boolean;
-  readonly peers: Peers;
+  readonly peers: { find(node: NodeId): RangePeer | undefined };
   readonly clock: Clock;
-  readonly log: Log;
 }
 
 // A page of a thousand entries takes a node about 10 ms; a node that needs ten times that is busy, paused or gone.
@@ -75,7 +89,7 @@ export class RangeQuorum {
    * @throws QuorumError `precondition_failed`: too few replicas use the request's layout, and some have a newer one;
    * `quorum_unavailable`: too few replicas of some partition responded; `cancelled`
    */
-  ask(query: RangeQuery): Promise<ReadonlyMap<NodeId, RangePage>> {
+  ask(query: RangeQuery): Promise<RangePages> {
     return new Promise((resolve, reject) => {
       const round = new RangeRound({ ...this.#options, latency: this.#latency }, query, (error, pages) => {
         if (pages) resolve(pages);
@@ -95,8 +109,8 @@ interface RoundOptions extends RangeQuorumOptions {
 class RangeRound {
   readonly #options: RoundOptions;
   readonly #query: RangeQuery;
-  readonly #onEnd: (error: QuorumError | undefined, pages: ReadonlyMap<NodeId, RangePage> | undefined) => void;
-  readonly #electorates: readonly Electorate[];
+  readonly #onEnd: (error: QuorumError | undefined, pages: RangePages | undefined) => void;
+  readonly #voters: BucketVoters;
   readonly #pages = new Map<NodeId, RangePage>();
   readonly #failures: NodeFailure[] = [];
   readonly #askedNodes = new Set<NodeId>();
@@ -116,22 +130,22 @@ class RangeRound {
   constructor(
     options: RoundOptions,
     query: RangeQuery,
-    onEnd: (error: QuorumError | undefined, pages: ReadonlyMap<NodeId, RangePage> | undefined) => void,
+    onEnd: (error: QuorumError | undefined, pages: RangePages | undefined) => void,
   ) {
     this.#options = options;
     this.#query = query;
     this.#onEnd = onEnd;
     this.#localRows = new Promise((resolve) => (this.#resolveLocalRows = resolve));
-    this.#electorates = electoratesOf(query.view, query.bucket);
+    this.#voters = bucketVotersOf(query.view, query.bucket);
   }
 
   start(): void {
-    const { signal, limit } = this.#query;
+    const { signal, keys } = this.#query;
     if (signal.aborted) return this.#onAbort();
     signal.addEventListener("abort", this.#onAbort, { once: true });
     const { clock, latency, isLocal } = this.#options;
     const busyMs = Math.min(hedgeMaxMs, hedgeFactor * latency.expectedMs(clock.nowMs()));
-    this.#cancelHedge = clock.after(Math.max(busyMs, hedgeBaseMs + limit * hedgePerEntryMs), () => {
+    this.#cancelHedge = clock.after(Math.max(busyMs, hedgeBaseMs + keys * hedgePerEntryMs), () => {
       this.#hasHedged = true;
       this.#resolveLocalRows(undefined);
       this.#askRest();
@@ -149,21 +163,16 @@ class RangeRound {
     const lacksQuorum = (voters: Electorate) =>
       !hasQuorum(voters, "read", isChosen) || !hasQuorum(voters, "write", isChosen);
     const isChosen = (node: NodeId) => chosen.has(node);
-    let uncoveredVoters = this.#electorates.filter(lacksQuorum);
     for (const node of this.#nodesNearestFirst()) {
-      if (uncoveredVoters.length === 0) break;
-      if (!uncoveredVoters.some((voters) => voters.members.includes(node))) continue;
-      chosen.add(node);
-      uncoveredVoters = uncoveredVoters.filter(lacksQuorum);
+      if (this.#voters.byNode.get(node)?.electorates.some(lacksQuorum)) chosen.add(node);
     }
     return [...chosen];
   }
 
   #nodesNearestFirst(): readonly NodeId[] {
     const { nodes } = this.#query.view;
-    const voters = new Set(this.#electorates.flatMap(({ members }) => members));
     const rank = (node: NodeId) => (this.#options.isLocal(node) ? 0 : nodes.get(node)?.state === "up" ? 1 : 2);
-    return [...voters].sort((a, b) => rank(a) - rank(b));
+    return [...this.#voters.byNode.keys()].sort((a, b) => rank(a) - rank(b));
   }
 
   #askRest(): void {
@@ -189,11 +198,13 @@ class RangeRound {
   }
 
   async #pageOf(node: NodeId, takesSharedVotes: boolean): Promise<RangePage> {
-    const { bucket, prefix, after, delimiter, limit, view, deadlineMs } = this.#query;
-    const { replica, context, isLocal, peers, latency, clock } = this.#options;
+    const { bucket, prefix, after, delimiter, withMarkers, view, deadlineMs } = this.#query;
+    const limit = rowsToRequest(this.#shareOf(node), this.#query);
+    const range = { bucket: bucket.id, prefix, after, delimiter, withMarkers, limit };
+    const { scans, context, isLocal, peers, latency, clock } = this.#options;
     if (isLocal(node)) {
       await checkRangeLayout(context, view.layoutNumber);
-      const page = await replica.scans.rangeRead({ bucket: bucket.id, prefix, after, delimiter, limit });
+      const page = await scans.rangeRead(range);
       // Check again, because the layout may have changed during the read.
       await checkRangeLayout(context, view.layoutNumber);
       this.#resolveLocalRows(page.rows);
@@ -203,7 +214,7 @@ class RangeRound {
     if (!peer) throw new QuorumError({ code: "unavailable", message: "its address is unknown" });
     const sinceMs = clock.nowMs();
     const timeoutMs = Math.max(1, Math.ceil(deadlineMs - sinceMs));
-    const request = { bucket: bucket.id, prefix, after, delimiter, limit, layout: view.layoutNumber, takesSharedVotes };
+    const request = { ...range, layout: view.layoutNumber, takesSharedVotes };
     const response = await this.#call(peer, request, timeoutMs);
     latency.measured(clock.nowMs() - sinceMs, clock.nowMs());
     if (!takesSharedVotes) return rangePageFromWire(response);
@@ -212,7 +223,7 @@ class RangeRound {
   }
 
   /** A short range goes over the vote lane, since a call of its own costs several times as much as reading it. */
-  #call(peer: Peer, request: RangeReadRequest, timeoutMs: number): Promise<RangeReadResponse> {
+  #call(peer: RangePeer, request: RangeReadRequest, timeoutMs: number): Promise<RangeReadResponse> {
     if (request.limit > laneRangeLimitMax || !peer.takesRanges || !peer.votes.up) {
       const { signal } = (this.#abort ??= new AbortController());
       return peer.bulk.unary(ReplicaServiceService.rangeRead, request, { timeoutMs, signal });
@@ -235,9 +246,25 @@ class RangeRound {
     // Until the hedge timer fires, wait for more than a read quorum: W equal votes save a read of the entry.
     if (!allAnswered && !this.#hasHedged) return;
     const hasPage = (node: NodeId) => this.#pages.has(node);
-    const votersWithoutQuorum = this.#electorates.find((voters) => !hasQuorum(voters, "read", hasPage));
-    if (!votersWithoutQuorum) this.#finish(undefined, this.#pages);
+    const votersWithoutQuorum = this.#voters.electorates.find((voters) => !hasQuorum(voters, "read", hasPage));
+    if (!votersWithoutQuorum) this.#finish(undefined, { pages: this.#pages, keysRead: this.#keysRead() });
     else if (allAnswered) this.#finish(this.#shortfallError(votersWithoutQuorum), undefined);
+  }
+
+  #keysRead(): number {
+    let rows = 0;
+    let shares = 0;
+    for (const [node, { entries }] of this.#pages) {
+      rows += entries.length;
+      shares += this.#shareOf(node);
+    }
+    return rows / shares;
+  }
+
+  #shareOf(node: NodeId): number {
+    const voter = this.#voters.byNode.get(node);
+    assert(voter !== undefined, "only voters are asked");
+    return voter.partitions / this.#voters.partitions;
   }
 
   #shortfallError(voters: Electorate): QuorumError {
@@ -251,7 +278,7 @@ class RangeRound {
     });
   }
 
-  #finish(error: QuorumError | undefined, pages: ReadonlyMap<NodeId, RangePage> | undefined): void {
+  #finish(error: QuorumError | undefined, pages: RangePages | undefined): void {
     if (this.#ended) return;
     this.#ended = true;
     this.#cancelHedge?.();
@@ -261,24 +288,41 @@ class RangeRound {
   }
 }
 
-const electorateCache = new WeakMap<ClusterView, Map<BucketView, readonly Electorate[]>>();
+/** Who votes on the partitions of a bucket. */
+interface BucketVoters {
+  readonly partitions: number;
+  /** The distinct sets of voters. */
+  readonly electorates: readonly Electorate[];
+  /** The sets that a node is in, and the number of partitions on which it votes. */
+  readonly byNode: ReadonlyMap<NodeId, { readonly electorates: readonly Electorate[]; readonly partitions: number }>;
+}
 
-/** The distinct sets of voters of a bucket's partitions. Cached per view, since there may be a thousand. */
-function electoratesOf(view: ClusterView, bucket: BucketView): readonly Electorate[] {
-  const byBucket = electorateCache.get(view) ?? new Map<BucketView, readonly Electorate[]>();
-  electorateCache.set(view, byBucket);
+const votersCache = new WeakMap<ClusterView, Map<BucketView, BucketVoters>>();
+
+/** Cached per view, since there may be a thousand sets of voters. */
+function bucketVotersOf(view: ClusterView, bucket: BucketView): BucketVoters {
+  const byBucket = votersCache.get(view) ?? new Map<BucketView, BucketVoters>();
+  votersCache.set(view, byBucket);
   const cached = byBucket.get(bucket);
   if (cached) return cached;
+  const assignments = assignmentsOf(view.layout);
   const distinct = new Map<string, Electorate>();
-  for (const partition of assignmentsOf(view.layout).keys()) {
-    const place = view.placeOf(bucket, partition as PartitionId);
-    if (!place) continue;
-    const groups = place.voters.groups.map(
-      ({ members, read }) => `${read} of ${members.toSorted((a, b) => a - b).join()}`,
-    );
-    distinct.set(groups.join(";"), place.voters);
+  const byNode = new Map<NodeId, { electorates: Electorate[]; partitions: number }>();
+  for (const partition of assignments.keys()) {
+    const voters = view.placeOf(bucket, partition as PartitionId)?.voters;
+    if (!voters) continue;
+    const key = voters.groups
+      .map(({ members, read }) => `${read} of ${members.toSorted((a, b) => a - b).join()}`)
+      .join(";");
+    for (const node of voters.members) {
+      const voter = byNode.get(node) ?? { electorates: [], partitions: 0 };
+      byNode.set(node, voter);
+      voter.partitions += 1;
+      if (!distinct.has(key)) voter.electorates.push(voters);
+    }
+    distinct.set(key, voters);
   }
-  const electorates = [...distinct.values()];
-  byBucket.set(bucket, electorates);
-  return electorates;
+  const bucketVoters = { partitions: assignments.length, electorates: [...distinct.values()], byNode };
+  byBucket.set(bucket, bucketVoters);
+  return bucketVoters;
 }

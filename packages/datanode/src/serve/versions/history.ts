@@ -163,12 +163,16 @@ export class VersionHistory {
     const resumedHeads: ListedFile[] = head ? [{ path, value: head }] : [];
     // If `afterVersion` stands for no version (0), the highest id is used, so that all versions of the file follow.
     const id = isWithinFile ? versionIdOf(afterVersion, blockOf(head)) || Number.MAX_SAFE_INTEGER : 0;
-    // No entry has the id 0, so its path comes after all of a file's entries.
-    const after = path === "" || commonPrefixOf(path, query) === path ? path : entryPath(path, id);
-    const entries = bucket.versioning
-      ? await this.#page({ bucket: twinOf(bucket), query: { ...query, after }, deadlineMs }, signal)
-      : noPage;
     const heads = { ...laterFiles, files: [...resumedHeads, ...laterFiles.files] };
+    const [first, last] = [heads.files[0], heads.files.at(-1)];
+    let entries = noPage;
+    // Only the entries of these heads count, and the twin may hold many deleted ones before and after them.
+    if (bucket.versioning && first && last) {
+      const after = entryPath(first.path, head ? id : Number.MAX_SAFE_INTEGER);
+      // No entry has the id 0, so its path comes after all of a file's entries.
+      const until = entryPath(last.path, 0);
+      entries = await this.#page({ bucket: twinOf(bucket), query: { ...query, after }, until, deadlineMs }, signal);
+    }
     for (const file of heads.files) checkVersioningIsKnown(bucket, file.path, file.value);
     const unfinished = heads.files.filter(({ value }) => blockOf(value).pending).map((file) => file.path);
     return { ...mergeVersions({ heads, entries }, { after: { path, id }, limit }), unfinished };

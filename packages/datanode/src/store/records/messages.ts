@@ -19,6 +19,8 @@ export interface RangeRequest {
   readonly after: string;
   /** If set, the paths under each common prefix are returned only up to the first live file. */
   readonly delimiter?: string;
+  /** The caller lists tombstones with a version block too, so they end a common prefix as a live file does. */
+  readonly withMarkers?: boolean | undefined;
   /** Maximum number of records, 1 to {@link rangeLimitMax}. */
   readonly limit: number;
 }

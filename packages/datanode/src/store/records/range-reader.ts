@@ -72,6 +72,7 @@ interface Row {
 interface PageDraft {
   readonly bucket: BucketId;
   readonly rollUp: Pick<ListQuery, "prefix" | "delimiter">;
+  readonly withMarkers: boolean;
   readonly limit: number;
   readonly rows: RangeRows;
   /** Approximate size of the rows in a message. */
@@ -87,12 +88,12 @@ export class RangeReader {
 
   /** @throws QuorumError `invalid_argument`: a limit out of bounds */
   async page(request: RangeRequest): Promise<StoredPage> {
-    const { bucket, prefix, after, delimiter = "", limit } = request;
+    const { bucket, prefix, after, delimiter = "", withMarkers = false, limit } = request;
     if (!Number.isInteger(limit) || limit < 1 || limit > rangeLimitMax) {
       throw invalidArgument(`limit must be from 1 to ${rangeLimitMax}, got ${limit}`);
     }
     const rows = new RangeRows({ bucket, limit, committedOf: (path) => this.#committedOf(bucket, path) });
-    const draft: PageDraft = { bucket, rollUp: { prefix, delimiter }, limit, rows, bytes: 0 };
+    const draft: PageDraft = { bucket, rollUp: { prefix, delimiter }, withMarkers, limit, rows, bytes: 0 };
     let range: KeyRange | undefined = prefixRange(bucket, prefix);
     if (after !== "") range = rangeAfterPath(range, bucket, after);
     for (;;) {
@@ -150,13 +151,13 @@ export class RangeReader {
   }
 
   /**
-   * Adds rows with one cursor, until there are `stopAtCount` of them. After the first live file of a common prefix, all
+   * Adds rows with one cursor, until there are `stopAtCount` of them. After the first listed file of a common prefix, all
    * others that share it are skipped.
    *
    * @returns what is left of the range; undefined at its end
    */
   #readStep(range: KeyRange, draft: PageDraft, stopAtCount: number): KeyRange | undefined {
-    const { bucket, rollUp, rows } = draft;
+    const { bucket, rollUp, withMarkers, rows } = draft;
     let rangeAfterSkip: KeyRange | undefined;
     let skippedRows = 0;
     for (const row of this.#options.records.range({ ...range, reuseBuffer: true })) {
@@ -167,7 +168,8 @@ export class RangeReader {
         continue;
       }
       const record = this.#open(key, asBuffer(row.value));
-      const mayRollUp = rollUp.delimiter !== "" && record?.isTombstone === false;
+      const mayRollUp =
+        rollUp.delimiter !== "" && record && (!record.isTombstone || (withMarkers && record.isVersioned));
       const commonPrefix = mayRollUp ? commonPrefixOf(pathOfKey(key), rollUp) : undefined;
       rangeAfterSkip = commonPrefix === undefined ? undefined : rangeAfterPrefix(range, bucket, commonPrefix);
       skippedRows = 0;

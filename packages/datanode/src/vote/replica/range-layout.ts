@@ -1,6 +1,8 @@
 import { QuorumError } from "@quorumfs/core";
 import type { ReplicaContext } from "./replica-context.js";
 
+export type RangeContext = Pick<ReplicaContext, "layout" | "newerLayout" | "holdsAll">;
+
 /**
  * The layout check for a range read, which returns one page of a listing. Resolves when this node has the caller's
  * layout. The whole layout must match, not just one partition's entry: a page has files of many partitions, and the
@@ -9,7 +11,7 @@ import type { ReplicaContext } from "./replica-context.js";
  * @throws QuorumError `precondition_failed`: this node has a newer layout; `unavailable`: it does not know the
  * caller's, or does not yet hold a partition on which it must vote
  */
-export async function checkRangeLayout(context: ReplicaContext, callerLayout: number): Promise<void> {
+export async function checkRangeLayout(context: RangeContext, callerLayout: number): Promise<void> {
   const currentLayout = () => context.layout()?.number ?? 0;
   if (currentLayout() < callerLayout) await context.newerLayout(() => currentLayout() >= callerLayout);
   const localLayout = currentLayout();

@@ -77,7 +77,7 @@ export function rangePageFromWire(message: RangeReadResponse, localRows?: RangeR
 
 /** @throws QuorumError `invalid_argument` */
 export function rangeRequestFromWire(message: RangeReadRequest): RangeRequest {
-  const { bucket, prefix, after, delimiter, limit } = message;
+  const { bucket, prefix, after, delimiter, withMarkers, limit } = message;
   // In a twin bucket, the paths of a file's older versions start with the file's path and a NUL.
   checkPrefix(isTwinBucketId(bucket) && prefix.endsWith("\0") ? prefix.slice(0, -1) : prefix);
   return {
@@ -85,6 +85,7 @@ export function rangeRequestFromWire(message: RangeReadRequest): RangeRequest {
     prefix,
     after: checkAfter(after),
     delimiter: checkPrefix(delimiter),
+    withMarkers,
     limit,
   };
 }

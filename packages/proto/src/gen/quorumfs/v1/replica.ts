@@ -200,7 +200,14 @@ export interface RangeReadRequest {
    * The sender also reads this range from its own store, so records of partitions that it holds may be sent as
    * shared_votes.
    */
-  takesSharedVotes?: boolean | undefined;
+  takesSharedVotes?:
+    | boolean
+    | undefined;
+  /**
+   * The sender lists delete markers too, so a group may end at one as it does at a live file. A node that ignores this
+   * only returns more records.
+   */
+  withMarkers?: boolean | undefined;
 }
 
 export interface RangeReadResponse {
@@ -1550,7 +1557,16 @@ export const StaleLayout: MessageFns<StaleLayout> = {
 };
 
 function createBaseRangeReadRequest(): RangeReadRequest {
-  return { bucket: 0, prefix: "", after: "", limit: 0, layout: 0, delimiter: "", takesSharedVotes: undefined };
+  return {
+    bucket: 0,
+    prefix: "",
+    after: "",
+    limit: 0,
+    layout: 0,
+    delimiter: "",
+    takesSharedVotes: undefined,
+    withMarkers: undefined,
+  };
 }
 
 export const RangeReadRequest: MessageFns<RangeReadRequest> = {
@@ -1575,6 +1591,9 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
     }
     if (message.takesSharedVotes !== undefined) {
       writer.uint32(64).bool(message.takesSharedVotes);
+    }
+    if (message.withMarkers !== undefined) {
+      writer.uint32(72).bool(message.withMarkers);
     }
     return writer;
   },
@@ -1648,6 +1667,14 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
             message.takesSharedVotes = reader.bool();
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.withMarkers = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1672,6 +1699,7 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
     message.layout = object.layout ?? 0;
     message.delimiter = object.delimiter ?? "";
     message.takesSharedVotes = object.takesSharedVotes ?? undefined;
+    message.withMarkers = object.withMarkers ?? undefined;
     return message;
   },
 };
