@@ -121,6 +121,9 @@ importers:
       '@quorumfs/platform':
         specifier: workspace:*
         version: link:../packages/platform
+      '@quorumfs/testkit':
+        specifier: workspace:*
+        version: link:../packages/testkit
       '@quorumfs/workload-generator':
         specifier: workspace:*
         version: link:../packages/workload-generator

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- small|peers|large|cores|s3|slow|overload|state|catalog|observe|tls|versions|mount|coding`: measures
- * the performance and resource use of the smallest real cluster. See docs/BENCHMARKS.md.
+ * `npm run bench -- small|peers|large|cores|s3|slow|overload|state|catalog|observe|tls|versions|mount|coding|scale`:
+ * measures the performance and resource use of a cluster. See docs/BENCHMARKS.md.
  */
 import { benchCores } from "./cores/cores.js";
 import { benchCatalog } from "./catalog.js";
@@ -12,6 +12,7 @@ import { benchOverload } from "./overload/overload.js";
 import { benchPeers } from "./peers/peers.js";
 import { benchS3 } from "./s3/s3.js";
 import { benchSlow } from "./s3/slow.js";
+import { benchScale } from "./scale.js";
 import { benchSmall } from "./small.js";
 import { benchState } from "./state.js";
 import { benchTls } from "./tls/tls.js";
@@ -61,10 +62,13 @@ switch (what) {
   case "coding":
     await benchCoding(args);
     break;
+  case "scale":
+    await benchScale(args);
+    break;
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|peers|large|cores|s3|slow|overload|state|catalog|observe|tls|versions|mount|coding [options]; --help after one of them tells them\n",
+      "npm run bench -- small|peers|large|cores|s3|slow|overload|state|catalog|observe|tls|versions|mount|coding|scale [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }

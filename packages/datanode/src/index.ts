@@ -8,3 +8,12 @@ export type { AuditFiles } from "./observe/audit/audit-files.js";
 export { requestFromWire } from "./vote/replica/wire.js";
 export { voteRowChecks } from "./store/records/row-checks.js";
 export { isStoreUseless } from "./cluster/identity.js";
+// The parts of a listing, which the test kit runs on more nodes than it can start.
+export { ClusterView } from "./cluster/cluster-view.js";
+export { Lister, type ListPage } from "./serve/listing/lister.js";
+export { RangeQuorum } from "./serve/listing/range-quorum.js";
+export { VersionHistory } from "./serve/versions/history.js";
+export { RangeReader } from "./store/records/range-reader.js";
+export { recordKey } from "./store/records/record-key.js";
+export { encodeRecord } from "./store/records/record.js";
+export { rangePageToWire, rangeRequestFromWire } from "./vote/replica/range-wire.js";

@@ -1,3 +1,5 @@
+export type { Cost } from "./scale/cost.js";
+export { listingCosts } from "./scale/listing-costs.js";
 export { Coverage } from "./simulation/coverage.js";
 export { layoutRules } from "./simulation/followed-layout.js";
 export { bytesOf, formatReply, formatRequest, formatValue } from "./simulation/format.js";
