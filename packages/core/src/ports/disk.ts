@@ -49,8 +49,11 @@ export interface Disk {
    * never decreases, even across crashes, so a store that reports a lower number than before is an old copy.
    */
   readonly commits: number;
-  /** Free and total bytes of the volume that holds the store. */
-  space(): { readonly freeBytes: number; readonly totalBytes: number };
+  /**
+   * Free and total bytes of the volume that holds the store. `reusableBytes` (default 0) are free inside the store: the
+   * volume counts them as used, and only commits can use them.
+   */
+  space(): { readonly freeBytes: number; readonly totalBytes: number; readonly reusableBytes?: number };
   /** Waits for running commits, then releases the store. Idempotent. */
   close(): Promise<void>;
 }

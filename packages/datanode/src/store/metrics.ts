@@ -59,6 +59,11 @@ export function storeMetrics(metrics: Metrics, sources: () => StoreSources | und
     read: one(({ disk }) => disk.space().totalBytes),
   });
   metrics.gauge({
+    name: "quorumfs_datanode_store_reusable_bytes",
+    help: "Bytes that are free inside the store. Until it has shrunk, only records and small files can use them.",
+    read: one(({ disk }) => disk.space().reusableBytes ?? 0),
+  });
+  metrics.gauge({
     name: "quorumfs_datanode_full",
     help: "1 while this node has too little free space to accept new content.",
     read: one(({ chunks }) => (chunks.isFull ? 1 : 0)),

@@ -66,6 +66,10 @@ export class EncryptedTables implements Tables {
     this.#tree = new OrderedTree({ read: (id) => this.#read(id) }, root?.treeState ?? emptyTree);
   }
 
+  get reusableBytes(): number {
+    return this.#lmdb.reusableBytes;
+  }
+
   table(name: string): Table {
     let table = this.#tables.get(name);
     if (!table) {

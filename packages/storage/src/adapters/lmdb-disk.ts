@@ -189,8 +189,8 @@ class JournaledDisk implements Disk, Rewritable {
     return this.#lastFrameNumber;
   }
 
-  space(): { readonly freeBytes: number; readonly totalBytes: number } {
-    return volumeSpace(this.#directory);
+  space(): ReturnType<Disk["space"]> {
+    return { ...volumeSpace(this.#directory), reusableBytes: this.#tables.reusableBytes };
   }
 
   async rewriteSome(): Promise<RewriteStep | undefined> {

@@ -6,15 +6,16 @@
  * pages, calls fdatasync, and writes the meta page through an O_DSYNC descriptor before a batch's promise resolves, and
  * any error rejects it.
  */
-import { closeSync, openSync } from "node:fs";
+import { close, closeSync, openSync, renameSync } from "node:fs";
 import { join } from "node:path";
-import { assert, type Log, QuorumError, type Table } from "@quorumfs/core";
+import { assert, type Log, noop, QuorumError, type Table } from "@quorumfs/core";
 import { type Database, open, type RootDatabase } from "lmdb";
 import type { RewriteStep } from "../encryption/rewrite-step.js";
 import { StoreReader } from "../lmdb/store-reader.js";
 import type { RowCheck } from "../lmdb/tree-reader.js";
 import { checkLmdbHeader } from "./lmdb-header.js";
 import { checkLmdbTrees, markDamaged, pageFile } from "./lmdb-page-file.js";
+import { syncDirectory } from "./sync-directory.js";
 
 /** Tables per store: each open one costs a slot in every transaction. */
 const tablesMax = 32;
@@ -51,6 +52,8 @@ export interface LmdbWrite {
 
 /** The on-disk tables, which lag behind the journal. */
 export interface Tables {
+  /** Bytes of the file that hold nothing, and that later writes can use. */
+  readonly reusableBytes: number;
   table(name: string): Table;
   /** Applies the writes atomically, and resolves when they are durable. The caller may then reuse their memory. */
   apply(writes: readonly LmdbWrite[]): Promise<void>;
@@ -63,27 +66,22 @@ export interface Tables {
 
 /** Calls to `apply` must not overlap. */
 export class LmdbTables implements Tables {
-  readonly #root: RootDatabase<Uint8Array, Uint8Array>;
+  readonly #directory: string;
+  #root: RootDatabase<Uint8Array, Uint8Array>;
   readonly #databases = new Map<string, Database<Uint8Array, Uint8Array>>();
   readonly #reader: StoreReader;
   #descriptor: number | undefined;
   #damage: QuorumError | undefined;
+  /** Set while it is not certain which file a crash would leave. */
+  #failure: QuorumError | undefined;
 
   /** Opens or creates the store in a directory. */
   constructor(directory: string, { log, rowChecks = {}, onDamage }: DamageOptions = {}) {
     const path = join(directory, "data.mdb");
     checkLmdbHeader(path);
     checkLmdbTrees(path, log);
-    this.#root = open<Uint8Array, Uint8Array>({
-      path: directory,
-      noSubdir: false,
-      maxDbs: tablesMax,
-      encoding: "binary",
-      keyEncoding: "binary",
-      overlappingSync: false,
-      eventTurnBatching: false,
-      mapSize: mapBytesMin,
-    });
+    this.#directory = directory;
+    this.#root = openRoot(directory);
     try {
       this.#descriptor = openSync(path, "r");
       this.#reader = new StoreReader({
@@ -104,6 +102,15 @@ export class LmdbTables implements Tables {
 
   table(name: string): Table {
     return this.#reader.table(name);
+  }
+
+  /** Bytes of the file that hold tables. */
+  get usedBytes(): number {
+    return this.#reader.space.usedBytes;
+  }
+
+  get reusableBytes(): number {
+    return this.#reader.space.reusableBytes;
   }
 
   /** The names of all tables that were ever written to. */
@@ -127,6 +134,32 @@ export class LmdbTables implements Tables {
     this.#reader.refresh();
   }
 
+  /**
+   * Durably replaces the file with that of a closed store that has the same rows, on the same volume. Reads and scans
+   * go on meanwhile; writes must wait. If the rename fails, the old file stays in use. After any other error, all
+   * writes fail.
+   */
+  async replaceWith(directory: string): Promise<void> {
+    if (this.#damage) throw this.#damage;
+    const [path, newPath] = [join(this.#directory, "data.mdb"), join(directory, "data.mdb")];
+    checkLmdbHeader(newPath);
+    this.#failure = new QuorumError({ code: "unavailable", message: `${path} could not be replaced by its copy` });
+    await this.#root.close();
+    this.#databases.clear();
+    try {
+      renameSync(newPath, path);
+    } finally {
+      syncDirectory(this.#directory);
+      this.#root = openRoot(this.#directory);
+      const oldDescriptor = this.#openDescriptor();
+      this.#descriptor = openSync(path, "r");
+      // Closing the last descriptor frees the old file's blocks, which can take seconds.
+      close(oldDescriptor, noop);
+      this.#reader.reset();
+      this.#failure = undefined;
+    }
+  }
+
   async close(): Promise<void> {
     if (this.#descriptor !== undefined) closeSync(this.#descriptor);
     this.#descriptor = undefined;
@@ -144,6 +177,7 @@ export class LmdbTables implements Tables {
    */
   #prepare(writes: readonly LmdbWrite[]): readonly LmdbWrite[] {
     if (this.#damage) throw this.#damage;
+    if (this.#failure) throw this.#failure;
     this.#reader.refresh();
     const removals = writes.flatMap(({ table, key, value }) => {
       const misplaced = this.#reader.checkForWrite(table, key, { isRemoval: !value });
@@ -166,6 +200,19 @@ export class LmdbTables implements Tables {
       void (value ? database.put(key, value) : database.remove(key));
     }
   }
+}
+
+function openRoot(directory: string): RootDatabase<Uint8Array, Uint8Array> {
+  return open<Uint8Array, Uint8Array>({
+    path: directory,
+    noSubdir: false,
+    maxDbs: tablesMax,
+    encoding: "binary",
+    keyEncoding: "binary",
+    overlappingSync: false,
+    eventTurnBatching: false,
+    mapSize: mapBytesMin,
+  });
 }
 
 // From lmdb.h: page missing or of the wrong kind, invalid meta page, version mismatch, incompatible table, and

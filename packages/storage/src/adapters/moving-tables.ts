@@ -54,6 +54,11 @@ export class MovingTables implements Tables {
     this.#onMoved = options.onMoved;
   }
 
+  get reusableBytes(): number {
+    // Until then, a write needs room in both files.
+    return this.#isMoved ? this.#encrypted.reusableBytes : 0;
+  }
+
   table(name: string): Table {
     const [plain, encrypted] = [this.#plain.table(name), this.#encrypted.table(name)];
     return new MovingTable(name, () => (this.#isMoved ? encrypted : plain));

@@ -13,6 +13,7 @@ import type { DataKeys } from "../encryption/data-keys.js";
 import { EncryptedTables } from "./encrypted-tables.js";
 import { type DamageOptions, LmdbTables, type Tables } from "./lmdb-tables.js";
 import { isMoveComplete, MovingTables } from "./moving-tables.js";
+import { removeUnfinishedCopy, ShrinkingTables } from "./shrinking-tables.js";
 import { syncDirectory } from "./sync-directory.js";
 
 /** An encrypted store is a third larger; the rest is headroom for writes during the migration. */
@@ -33,13 +34,15 @@ export function openTables(
   const { directory, keys } = options;
   if (!keys) {
     if (isEncrypted(directory)) throw keyNeededError(directory);
-    return new LmdbTables(directory, options);
+    return new ShrinkingTables(directory, options).start();
   }
+  // A copy from before the store was encrypted holds plaintext.
+  removeUnfinishedCopy(directory);
   const plainDirectory = join(directory, "plain");
   if (!isEncrypted(directory)) setPlainAside(directory, plainDirectory);
   const encryptedDirectory = join(directory, "encrypted");
   mkdirSync(encryptedDirectory, { recursive: true });
-  const encrypted = encryptedTables(new LmdbTables(encryptedDirectory, options), keys);
+  const encrypted = encryptedTables(new ShrinkingTables(encryptedDirectory, options).start(), keys);
   const dropPlain = (): void => rmSync(plainDirectory, { recursive: true, force: true });
   try {
     if (!existsSync(plainDirectory) || isMoveComplete(encrypted)) {
@@ -69,7 +72,7 @@ export function keyNeededError(directory: string): QuorumError {
   return new QuorumError({ code: "permission_denied", message });
 }
 
-function encryptedTables(lmdb: LmdbTables, keys: DataKeys): EncryptedTables {
+function encryptedTables(lmdb: Tables, keys: DataKeys): EncryptedTables {
   try {
     return new EncryptedTables({ lmdb, keys });
   } catch (error) {

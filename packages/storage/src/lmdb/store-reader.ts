@@ -2,14 +2,14 @@
 import { Buffer } from "node:buffer";
 import type { QuorumError, Table, TableRange } from "@quorumfs/core";
 import { differByOneBit } from "../journal/flipped-bit.js";
-import { damageFrom, freePagesOf, newestCommit, type PageFile, tablesOf } from "./tree-check.js";
+import { damageFrom, freePagesOf, metaPages, newestCommit, type PageFile, tablesOf } from "./tree-check.js";
 import { type Tree, TreeDamage } from "./tree-page.js";
 import { type RowCheck, type Snapshot, TreeReader } from "./tree-reader.js";
 
 /** A long free list is reread only every few commits, so that the cost averages about this many entries per commit. */
 const freePagesPerCommit = 4096;
 
-const emptyTree: Tree = { depth: 0, entries: 0, root: 0 };
+const emptyTree: Tree = { depth: 0, pages: 0, entries: 0, root: 0 };
 const lowestByte = Buffer.of(0);
 
 export interface StoreReaderOptions {
@@ -47,6 +47,20 @@ export class StoreReader {
 
   get names(): readonly string[] {
     return [...this.#commitView.trees.keys()];
+  }
+
+  /** The file's bytes that hold tables, and the rest, which later writes can use. */
+  get space(): { readonly usedBytes: number; readonly reusableBytes: number } {
+    const { snapshot, trees } = this.#commitView;
+    const { file, commit } = snapshot;
+    const treePages = [commit.main, commit.free, ...trees.values()].reduce((sum, { pages }) => sum + pages, 0);
+    const usedPages = Math.min(file.pages, metaPages + treePages);
+    return { usedBytes: usedPages * file.pageBytes, reusableBytes: (file.pages - usedPages) * file.pageBytes };
+  }
+
+  /** Like {@link refresh}, after the file was replaced by another one with the same rows. */
+  reset(): void {
+    this.#commitView = this.#readNewestCommit(undefined);
   }
 
   /**

@@ -35,7 +35,7 @@ export interface PageFile {
   read(page: number, count: number): Buffer;
 }
 
-const metaPages = 2;
+export const metaPages = 2;
 // Offsets in a meta page, after the page header.
 const metaOffsets = { freeTree: 24, mainTree: 72, lastPage: 120, txn: 128 } as const;
 

@@ -66,9 +66,11 @@ function compareParts(a: Buffer, aStart: number, aLength: number, b: Buffer, bSt
   return aLength - bLength;
 }
 
-/** A tree's header, without its page counts, which nothing depends on. */
+/** A tree's header. */
 export interface Tree {
   readonly depth: number;
+  /** The number of its pages. It is not checked, so only estimates may depend on it. */
+  readonly pages: number;
   readonly entries: number;
   readonly root: number;
 }
@@ -91,6 +93,7 @@ export function treeAt(bytes: Buffer, offset: number, flags: number = treeFlags.
   if ((depth === 0) !== (entries === 0)) throw new TreeDamage(`a tree of depth ${depth} with ${entries} entries`);
   return {
     depth,
+    pages: bytes.readUInt32LE(offset + 8) + bytes.readUInt32LE(offset + 16) + bytes.readUInt32LE(offset + 24),
     entries,
     // An empty tree has no root.
     root: depth === 0 ? 0 : numberAt(bytes, offset + 40),

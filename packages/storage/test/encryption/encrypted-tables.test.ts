@@ -9,6 +9,7 @@ test("encrypted tables include the rows of a failed write in the next write", as
   const lmdb = new LmdbTables(directory.path);
   let isFull = false;
   const sometimesFull: Tables = {
+    reusableBytes: 0,
     table: (name) => lmdb.table(name),
     apply: async (writes) => {
       if (isFull) throw new Error("the disk is full");

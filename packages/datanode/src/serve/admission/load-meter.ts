@@ -65,7 +65,7 @@ export class LoadMeter {
     this.#eventLoopDelayMs = eventLoopDelayMs;
     if (this.#samples % recordsEverySamples === 0) this.#records = replica.recordCount;
     this.#samples += 1;
-    const { freeBytes, totalBytes } = disk.space();
+    const { freeBytes, totalBytes, reusableBytes = 0 } = disk.space();
     const nowMs = clock.nowMs();
     const elapsedS = Math.max(0.001, (nowMs - this.#sampledAtMs) / 1000);
     const operationsPerSecond = (admission.finished - this.#finishedAtLastSample) / elapsedS;
@@ -76,8 +76,8 @@ export class LoadMeter {
       eventLoopDelayMs,
       inFlight: admission.inFlight,
       cpuFraction,
-      diskUsedBytes: totalBytes - freeBytes,
-      diskFreeBytes: freeBytes,
+      diskUsedBytes: totalBytes - freeBytes - reusableBytes,
+      diskFreeBytes: freeBytes + reusableBytes,
       residentBytes,
       records: this.#records,
       operationsPerSecond,

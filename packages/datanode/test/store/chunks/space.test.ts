@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import type { ChunkWrite } from "../../../src/store/chunks/chunk.js";
 import { MemoryContentFiles } from "../../support/memory-content-files.js";
+import { MemoryDisk } from "../../support/memory-disk.js";
 import { settle } from "../../support/step-clock.js";
 import { bytesOf, contentOf, keyOf, never, owner, range, TestStore } from "./fixture.js";
 
@@ -74,6 +75,21 @@ describe("a nearly full disk", () => {
     await stranger.discard();
     await node.clock.pass(200);
     expect(node.store.isFull).toBe(false);
+  });
+
+  test.each([
+    ["count as room, but not for chunks", { freeMib: 4, reusableMib: 30, totalMib: 100 }, false],
+    ["do not count if they are few", { freeMib: 8.5, reusableMib: 1, totalMib: 100 }, true],
+    ["do not count if the file could not grow any more", { freeMib: 2, reusableMib: 30, totalMib: 100 }, true],
+    ["do not count if they are on another volume", { freeMib: 4, reusableMib: 30, totalMib: 50 }, true],
+  ])("free pages of the store %s", async (_what, { freeMib, reusableMib, totalMib }, isFull) => {
+    const [disk, files] = [new MemoryDisk(), new MemoryContentFiles()];
+    const freeBytes = freeMib * mib;
+    disk.space = () => ({ freeBytes, totalBytes: totalMib * mib, reusableBytes: reusableMib * mib });
+    files.space = () => ({ freeBytes, totalBytes: 100 * mib });
+    const node = await start({ disk, files });
+    expect(node.store.isFull).toBe(isFull);
+    await expect(begin(node, 0, mib)).rejects.toMatchObject({ code: "resource_exhausted" });
   });
 
   test("ENOSPC in the middle of a chunk fails the write and leaves nothing behind, and the node keeps running", async () => {

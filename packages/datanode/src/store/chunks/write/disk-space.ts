@@ -6,6 +6,12 @@ const sampleMs = 100;
 /** With more free space than this, the bytes written since the last sample are subtracted instead of sampling again. */
 const exactBelowBytes = 1024 ** 3;
 
+/**
+ * A hundredth of the volume, up to this much, of the store's free pages is not counted as room. Its commits need some,
+ * and a node that large files have filled must not look as if it had room because of these.
+ */
+const workingBytesMax = 256 * 1024 ** 2;
+
 const retryAfterMs = 1000;
 
 /** Upper bound on the size of a chunk's file: the footer is smaller than a block. */
@@ -23,6 +29,9 @@ export interface DiskSpaceOptions {
 /**
  * Tracks whether there is disk space for new content, including space reserved for writes in progress. A node is full
  * once the largest chunk would not fit, and then refuses content of any size, so its behavior matches what it reports.
+ *
+ * The free pages of the store count as room too. Only inline content can use them, so until the store has shrunk, a
+ * node that is not full may still refuse chunks.
  */
 export class DiskSpace {
   readonly #options: DiskSpaceOptions;
@@ -34,6 +43,8 @@ export class DiskSpace {
   #spareBytes = Infinity;
   #totalBytes = 0;
   #isRecordVolumeFull = false;
+  /** Room in the store, if that shares the volume of the chunks. */
+  #reusableBytes = 0;
 
   constructor(options: DiskSpaceOptions) {
     this.#options = options;
@@ -41,7 +52,7 @@ export class DiskSpace {
 
   get isFull(): boolean {
     this.#sample();
-    return this.#isRecordVolumeFull || this.#spareBytes - this.#reservedBytes < chunkFileBytesMax;
+    return this.#isRecordVolumeFull || !this.#fitsChunk(this.#reusableBytes);
   }
 
   /** Less than a tenth of the volume is left for new content. */
@@ -55,14 +66,15 @@ export class DiskSpace {
 
   /**
    * @param isShard shards may use half of the reserve; otherwise a full cluster could never free space by coding
-   * @throws QuorumError `resource_exhausted` if the node is full
+   * @throws QuorumError `resource_exhausted` if a chunk has no room
    */
   check(isShard = false): void {
-    if (!this.isFull) return;
+    const { isFull } = this;
+    if (!isFull && this.#fitsChunk(0)) return;
     const halfReserveBytes = (this.#totalBytes * this.#options.fullBelow) / 2;
-    if (isShard && this.#spareBytes + halfReserveBytes - this.#reservedBytes >= chunkFileBytesMax) return;
+    if (isShard && this.#fitsChunk(halfReserveBytes)) return;
     this.#refusals += 1;
-    throw diskFullError();
+    throw diskFullError(isFull);
   }
 
   /** Call after deleting files, so that free space is sampled again. */
@@ -89,6 +101,10 @@ export class DiskSpace {
     };
   }
 
+  #fitsChunk(extraBytes: number): boolean {
+    return this.#spareBytes + extraBytes - this.#reservedBytes >= chunkFileBytesMax;
+  }
+
   #sample(): void {
     const { files, disk, clock } = this.#options;
     const nowMs = clock.nowMs();
@@ -97,7 +113,17 @@ export class DiskSpace {
     const space = files.space();
     this.#totalBytes = space.totalBytes;
     this.#spareBytes = this.#spareBytesOf(space);
-    this.#isRecordVolumeFull = this.#spareBytesOf(disk.space()) <= 0;
+    const recordSpace = disk.space();
+    const reusableBytes = this.#reusableBytesOf(recordSpace);
+    this.#isRecordVolumeFull = this.#spareBytesOf(recordSpace) + reusableBytes <= 0;
+    // Mistaking two volumes of one size for the same does no harm: chunks are never counted into the store.
+    this.#reusableBytes = recordSpace.totalBytes === space.totalBytes ? reusableBytes : 0;
+  }
+
+  #reusableBytesOf({ freeBytes, totalBytes, reusableBytes = 0 }: ReturnType<Disk["space"]>): number {
+    // Content needs adjacent pages, so the file may grow although it has free ones. That must not fill the volume.
+    if (freeBytes < (totalBytes * this.#options.fullBelow + chunkFileBytesMax) / 4) return 0;
+    return Math.max(0, reusableBytes - Math.min(workingBytesMax, totalBytes / 100));
   }
 
   #spareBytesOf({ freeBytes, totalBytes }: ReturnType<Disk["space"]>): number {
@@ -106,10 +132,12 @@ export class DiskSpace {
   }
 }
 
-function diskFullError(): QuorumError {
+function diskFullError(isFull: boolean): QuorumError {
   return new QuorumError({
     code: "resource_exhausted",
-    message: "this DataNode's disk is nearly full and accepts no new content; delete files or add DataNodes",
+    message: isFull
+      ? "this DataNode's disk is nearly full and accepts no new content; delete files or add DataNodes"
+      : "this DataNode has room only for small files until its store has shrunk; wait, delete files or add DataNodes",
     details: { retryAfterMs, mayHaveRun: false },
   });
 }

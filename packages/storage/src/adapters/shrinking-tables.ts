@@ -1,0 +1,233 @@
+/**
+ * Gives the space of deleted rows back to the file system. LMDB reuses the pages of its file, but never returns them.
+ *
+ * So once much of the file is free, its rows are copied to a new one, a step at a time between other writes. A write to
+ * a row that has been copied goes to both files. The original stays complete and serves all reads, until one rename
+ * replaces it with a copy that is durable and has the same rows. After a crash or an error, the copy is deleted.
+ *
+ * Moving pages within the file would need no room for a copy, but one mistake would damage the only store. LMDB's own
+ * copy does not check the pages that it reads, and misses the writes that are made meanwhile.
+ */
+import { Buffer } from "node:buffer";
+import { mkdirSync, rmSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { assert, type Log, noop, QuorumError, type Table } from "@quorumfs/core";
+import { volumeSpace } from "@quorumfs/platform";
+import { type DamageOptions, LmdbTables, type LmdbWrite, type Tables } from "./lmdb-tables.js";
+
+// A step takes a few milliseconds of the event loop, and two waits for the disk.
+const rowsPerStep = 1024;
+const bytesPerStep = 1024 * 1024;
+
+const checkEveryMs = 1000;
+/** The wait after a failed copy doubles up to this, so that a lasting error does not keep the disk busy. */
+const retryMsMax = 6 * 3_600_000;
+
+// A copy must gain a hundredth of the volume, within these limits. A busy store always has some free pages.
+const gainBytesMin = 2 ** 20;
+const gainBytesMax = 64 * 2 ** 20;
+
+/** A copy leaves a hundredth of the volume free for the journal and other writers, or this much if that is less. */
+const marginBytesMax = 2 ** 30;
+
+const zeroByte = Buffer.of(0);
+
+interface Copy {
+  readonly tables: LmdbTables;
+  /** The key from which each table that has been begun continues. */
+  readonly positions: Map<string, Buffer | "end">;
+}
+
+/** Deletes the copy that a crash left in a store's directory. */
+export function removeUnfinishedCopy(directory: string): void {
+  rmSync(copyDirectoryOf(directory), { recursive: true, force: true });
+}
+
+export class ShrinkingTables implements Tables {
+  readonly #directory: string;
+  readonly #original: LmdbTables;
+  readonly #log: Log | undefined;
+  #copy: Copy | undefined;
+  #lacksRoom = false;
+  #retryMs = checkEveryMs;
+  #timer: NodeJS.Timeout | undefined;
+  #isClosing = false;
+  /** Serializes writes and steps. */
+  #queue: Promise<unknown> = Promise.resolve();
+  #pendingCount = 0;
+
+  /** Opens or creates the store in a directory. It shrinks by itself after {@link start}. */
+  constructor(directory: string, options: DamageOptions = {}) {
+    removeUnfinishedCopy(directory);
+    this.#directory = directory;
+    this.#original = new LmdbTables(directory, options);
+    this.#log = options.log;
+  }
+
+  start(): this {
+    this.#schedule(checkEveryMs);
+    return this;
+  }
+
+  get reusableBytes(): number {
+    return this.#original.reusableBytes;
+  }
+
+  table(name: string): Table {
+    return this.#original.table(name);
+  }
+
+  apply(writes: readonly LmdbWrite[]): Promise<void> {
+    return this.#serialize(async () => {
+      try {
+        await this.#original.apply(writes);
+      } catch (error) {
+        if (this.#copy) await this.#giveUp(error);
+        throw error;
+      }
+      const copy = this.#copy;
+      if (!copy) return;
+      const copied = writes.filter((write) => isCopied(copy, write));
+      if (copied.length > 0) await this.#writeTo(copy, copied).catch((error: unknown) => this.#giveUp(error));
+    });
+  }
+
+  applySync(writes: readonly LmdbWrite[]): void {
+    assert(this.#copy === undefined, "synchronous writes end before a copy begins");
+    this.#original.applySync(writes);
+  }
+
+  /** Takes the next step, if shrinking is worthwhile and has room. Never rejects. @returns whether steps remain */
+  shrinkSome(): Promise<boolean> {
+    return this.#serialize(async () => {
+      if (this.#isClosing) return false;
+      try {
+        if (this.#copy) await this.#continue(this.#copy);
+        else this.#beginIfDue();
+      } catch (error) {
+        await this.#giveUp(error);
+      }
+      return this.#copy !== undefined;
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    clearTimeout(this.#timer);
+    // With nothing pending, this closes immediately, which a store that failed to open relies on.
+    if (this.#pendingCount > 0 || this.#copy) await this.#serialize(() => this.#discardCopy());
+    await this.#original.close();
+  }
+
+  #schedule(delayMs: number): void {
+    if (this.#isClosing) return;
+    this.#timer = setTimeout(() => {
+      const sinceMs = performance.now();
+      // Rest for as long as a step took, so that clients keep at least half of the disk's time.
+      void this.shrinkSome().then((hasMore) => this.#schedule(hasMore ? performance.now() - sinceMs : this.#retryMs));
+    }, delayMs).unref();
+  }
+
+  #beginIfDue(): void {
+    const { usedBytes, reusableBytes } = this.#original;
+    if (reusableBytes < gainBytesMin) return;
+    const { freeBytes, totalBytes } = volumeSpace(this.#directory);
+    // Copy at most one byte for each that is gained, or four if space is short.
+    const copiedPerGainedMax = freeBytes < totalBytes / 10 ? 4 : 1;
+    if (reusableBytes < Math.max(usedBytes / copiedPerGainedMax, Math.min(gainBytesMax, totalBytes / 100))) return;
+    const missingBytes = this.#missingBytesFor(usedBytes);
+    const fields = { directory: this.#directory, usedBytes, reusableBytes };
+    if (missingBytes > 0 && !this.#lacksRoom) this.#log?.warn("store.shrink-postponed", { ...fields, missingBytes });
+    this.#lacksRoom = missingBytes > 0;
+    if (this.#lacksRoom) return;
+    const directory = copyDirectoryOf(this.#directory);
+    mkdirSync(directory);
+    this.#copy = { tables: new LmdbTables(directory), positions: new Map() };
+    this.#log?.info("store.shrinking", fields);
+  }
+
+  /** How much more must be free on the volume before `bytes` may be written. */
+  #missingBytesFor(bytes: number): number {
+    const { freeBytes, totalBytes } = volumeSpace(this.#directory);
+    return totalBytes === 0 ? 0 : Math.ceil(bytes + Math.min(marginBytesMax, totalBytes / 100) - freeBytes);
+  }
+
+  async #continue(copy: Copy): Promise<void> {
+    const writes = this.#nextRows(copy);
+    await (writes.length === 0 ? this.#finish(copy) : this.#writeTo(copy, writes));
+  }
+
+  async #writeTo(copy: Copy, writes: readonly LmdbWrite[]): Promise<void> {
+    const bytes = writes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+    // A row can take twice its size, in whole pages.
+    if (this.#missingBytesFor(2 * bytes) > 0) {
+      throw new QuorumError({ code: "resource_exhausted", message: "the volume no longer has room for the copy" });
+    }
+    await copy.tables.apply(writes);
+  }
+
+  /** Reads the rows of one step, and moves the positions past them. */
+  #nextRows({ positions }: Copy): readonly LmdbWrite[] {
+    const writes: LmdbWrite[] = [];
+    let bytes = 0;
+    for (const table of this.#original.names()) {
+      const start = positions.get(table) ?? zeroByte;
+      if (start === "end") continue;
+      for (const { key, value } of this.#original.table(table).range({ start })) {
+        writes.push({ table, key, value });
+        bytes += value.length;
+        if (writes.length < rowsPerStep && bytes < bytesPerStep) continue;
+        positions.set(table, Buffer.concat([key, zeroByte]));
+        return writes;
+      }
+      positions.set(table, "end");
+    }
+    return writes;
+  }
+
+  async #finish({ tables }: Copy): Promise<void> {
+    const original = this.#original;
+    const differing = original.names().find((name) => original.table(name).count() !== tables.table(name).count());
+    if (differing !== undefined) {
+      throw new QuorumError({ code: "internal", message: `the copy of table ${differing} has other rows` });
+    }
+    const bytesBefore = original.usedBytes + original.reusableBytes;
+    await tables.close();
+    await original.replaceWith(copyDirectoryOf(this.#directory));
+    await this.#discardCopy();
+    this.#retryMs = checkEveryMs;
+    const bytes = original.usedBytes + original.reusableBytes;
+    this.#log?.info("store.shrunk", { directory: this.#directory, bytesBefore, bytes });
+  }
+
+  async #giveUp(error: unknown): Promise<void> {
+    this.#retryMs = Math.min(retryMsMax, this.#retryMs * 2);
+    this.#log?.warn("store.shrink-failed", { directory: this.#directory, reason: QuorumError.from(error).message });
+    await this.#discardCopy();
+  }
+
+  /** Never rejects: whatever stays makes the next attempt fail, which tries again. */
+  async #discardCopy(): Promise<void> {
+    const copy = this.#copy;
+    this.#copy = undefined;
+    await copy?.tables.close().catch(noop);
+    await rm(copyDirectoryOf(this.#directory), { recursive: true, force: true }).catch(noop);
+  }
+
+  #serialize<T>(action: () => Promise<T>): Promise<T> {
+    this.#pendingCount += 1;
+    const done = this.#queue.then(action).finally(() => (this.#pendingCount -= 1));
+    this.#queue = done.catch(noop);
+    return done;
+  }
+}
+
+function isCopied({ positions }: Copy, { table, key }: LmdbWrite): boolean {
+  const position = positions.get(table);
+  return position === "end" || (position !== undefined && Buffer.compare(key, position) < 0);
+}
+
+function copyDirectoryOf(directory: string): string {
+  return join(directory, "shrinking");
+}

@@ -1,0 +1,193 @@
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import { afterEach, beforeEach, expect, test } from "@jest/globals";
+import { type Log, silentLog, type Table } from "@quorumfs/core";
+import { volumeSpace } from "@quorumfs/platform";
+import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
+import type { LmdbWrite } from "../../src/adapters/lmdb-tables.js";
+import { ShrinkingTables } from "../../src/adapters/shrinking-tables.js";
+import { type SmallVolume, smallVolume } from "../content/small-volume.js";
+import { testKeys } from "../encryption/test-keys.js";
+import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
+
+const mib = 2 ** 20;
+const rows = 3000;
+
+let temporary: TemporaryDirectory;
+let volume: SmallVolume | undefined;
+let directory: string;
+let tables: ShrinkingTables | undefined;
+/** What the tables should hold, by table and key. */
+let expected: Map<string, string>;
+let events: string[];
+
+const note = (event: string) => void events.push(event);
+const log: Log = { ...silentLog, info: note, warn: note };
+
+// How much a copy must gain depends on the size of the volume.
+const probe = smallVolume({ bytes: mib });
+probe?.remove();
+if (!probe) console.warn("SKIPPED: shrinking a store. This needs the right to mount a tmpfs.");
+const testOnVolume = probe ? test : test.skip;
+
+beforeEach(async () => {
+  temporary = await temporaryDirectory();
+  volume = smallVolume({ bytes: 64 * mib });
+  directory = join(volume?.path ?? temporary.path, "store");
+  mkdirSync(directory);
+  expected = new Map();
+  events = [];
+});
+
+afterEach(async () => {
+  await tables?.close();
+  tables = undefined;
+  // The file that was replaced is closed in the background.
+  await until(() => {
+    try {
+      volume?.remove();
+      return true;
+    } catch {
+      return false;
+    }
+  });
+  await temporary.remove();
+});
+
+async function until(isDone: () => boolean): Promise<void> {
+  while (!isDone()) await setTimeout(20);
+}
+
+const keyOf = (index: number) => String(index).padStart(5, "0");
+const fileBytes = (...path: string[]) => statSync(join(directory, ...path, "data.mdb")).size;
+const indexes = (count: number) => Array.from({ length: count }, (_, index) => index);
+
+function write(table: string, index: number, text: string | undefined): LmdbWrite {
+  const value = text?.padEnd(3000, ".");
+  if (value === undefined) expected.delete(`${table}/${keyOf(index)}`);
+  else expected.set(`${table}/${keyOf(index)}`, value);
+  return { table, key: Buffer.from(keyOf(index)), value: value === undefined ? undefined : Buffer.from(value) };
+}
+
+function contentOf(store: { table(name: string): Table }): Map<string, string> {
+  const rowsOf = (name: string) => [...store.table(name).range({ start: Buffer.of(0) })].map((row) => ({ name, row }));
+  const text = (bytes: Uint8Array) => Buffer.from(bytes).toString();
+  return new Map(["a", "b", "c"].flatMap(rowsOf).map(({ name, row }) => [`${name}/${text(row.key)}`, text(row.value)]));
+}
+
+/** Opens a store of 24 MiB, and deletes all rows except every `keepEvery`-th. */
+async function thinnedStore(keepEvery = 4): Promise<ShrinkingTables> {
+  tables = new ShrinkingTables(directory, { log });
+  for (const name of ["b", "c"]) await tables.apply(indexes(rows).map((index) => write(name, index, `row ${index}`)));
+  const deleted = indexes(rows).filter((index) => index % keepEvery !== 0);
+  for (const name of ["b", "c"]) await tables.apply(deleted.map((index) => write(name, index, undefined)));
+  return tables;
+}
+
+function fillVolume(freeBytes: number): () => void {
+  const path = join(directory, "..", "stranger");
+  writeFileSync(path, Buffer.alloc(volumeSpace(directory).freeBytes - freeBytes));
+  return () => rmSync(path);
+}
+
+testOnVolume("a store shrinks while it is written, and a crash after any step loses nothing", async () => {
+  const store = await thinnedStore();
+  expect(store.reusableBytes).toBeGreaterThan(17 * mib);
+  let step = 0;
+  for (let hasMore = true; hasMore; step += 1) {
+    hasMore = await store.shrinkSome();
+    // Before and behind the copy's position, and in a table that is new.
+    const writes = indexes(12).flatMap((part) => [
+      write("b", part * 250 + step, `step ${step}`),
+      write("c", part * 250 + step, step % 2 === 0 ? undefined : "back"),
+    ]);
+    await store.apply(step === 3 ? [...writes, write("a", 1, "new")] : writes);
+    const crashed = join(temporary.path, String(step));
+    cpSync(directory, crashed, { recursive: true });
+    const restarted = new ShrinkingTables(crashed);
+    expect(contentOf(restarted)).toEqual(expected);
+    expect(existsSync(join(crashed, "shrinking"))).toBe(false);
+    await restarted.close();
+    rmSync(crashed, { recursive: true });
+  }
+  expect(step).toBeGreaterThan(5);
+  expect(events).toEqual(["store.shrinking", "store.shrunk"]);
+  expect(fileBytes()).toBeLessThan(8 * mib);
+  expect(contentOf(store)).toEqual(expected);
+});
+
+testOnVolume("a scan continues in the file that has replaced its own", async () => {
+  const store = await thinnedStore();
+  const keys: string[] = [];
+  for (const { key } of store.table("b").range({ start: Buffer.of(0) })) {
+    if (keys.push(Buffer.from(key).toString()) === 10) while (await store.shrinkSome());
+  }
+  expect(events).toContain("store.shrunk");
+  expect(keys).toEqual(indexes(rows / 4).map((index) => keyOf(index * 4)));
+});
+
+testOnVolume("a store that is mostly in use is left alone", async () => {
+  const store = await thinnedStore(1);
+  await store.apply(indexes(rows / 2).map((index) => write("b", index, undefined)));
+  expect(await store.shrinkSome()).toBe(false);
+  expect(events).toEqual([]);
+});
+
+testOnVolume("a copy waits for room, and gives way if the volume fills up", async () => {
+  const store = await thinnedStore();
+  let makeRoom = fillVolume(4 * mib);
+  expect([await store.shrinkSome(), await store.shrinkSome()]).toEqual([false, false]);
+  makeRoom();
+  expect([await store.shrinkSome(), await store.shrinkSome()]).toEqual([true, true]);
+  makeRoom = fillVolume(mib);
+  expect(await store.shrinkSome()).toBe(false);
+  expect(existsSync(join(directory, "shrinking"))).toBe(false);
+  makeRoom();
+  while (await store.shrinkSome());
+  expect(events.map((event) => event.slice("store.".length))).toEqual([
+    "shrink-postponed",
+    "shrinking",
+    "shrink-failed",
+    "shrinking",
+    "shrunk",
+  ]);
+  expect(contentOf(store)).toEqual(expected);
+});
+
+testOnVolume("a write succeeds although the copy has no room for it", async () => {
+  const store = await thinnedStore();
+  for (let step = 0; step < 3; step += 1) await store.shrinkSome();
+  fillVolume(0);
+  await store.apply(indexes(400).map((index) => write("b", index, "again")));
+  expect(events).toEqual(["store.shrinking", "store.shrink-failed"]);
+  expect(contentOf(store)).toEqual(expected);
+});
+
+testOnVolume(
+  "an encrypted store shrinks by itself, and stays encrypted",
+  async () => {
+    const options = { directory, keys: testKeys(), settleMs: 10, log };
+    const disk = openLmdbDisk(options);
+    const commit = (writes: readonly LmdbWrite[]) =>
+      disk.commit(writes.map((row) => ({ ...row, table: disk.table(row.table) })));
+    await commit(indexes(1500).map((index) => write("b", index, "a secret")));
+    await until(() => fileBytes("encrypted") > 4 * mib);
+    await commit(indexes(1490).map((index) => write("b", index, undefined)));
+    await until(() => fileBytes("encrypted") < mib);
+    await commit([write("a", 1, "afterwards")]);
+    await disk.close();
+    expect(readFileSync(join(directory, "encrypted", "data.mdb")).includes("a secret")).toBe(false);
+    const reopened = openLmdbDisk(options);
+    expect(contentOf(reopened)).toEqual(expected);
+    await reopened.close();
+  },
+  60_000,
+);
+
+test("encrypting a store deletes the plaintext copy that a crash has left", async () => {
+  await openLmdbDisk({ directory }).close();
+  mkdirSync(join(directory, "shrinking"));
+  await openLmdbDisk({ directory, keys: testKeys() }).close();
+  expect(existsSync(join(directory, "shrinking"))).toBe(false);
+});
