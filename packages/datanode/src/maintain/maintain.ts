@@ -9,6 +9,7 @@ import type { Store } from "../store/store.js";
 import { RecordRepair } from "../vote/coordinator/record-repair.js";
 import type { Voting } from "../vote/vote.js";
 import { CodingLoop } from "./coding/coding-loop.js";
+import { DeletedBuckets } from "./gc/deleted-buckets.js";
 import { TombstoneCollector } from "./gc/tombstone-collector.js";
 import type { MaintenanceSources } from "./metrics.js";
 import { Quarantine } from "./quarantine/quarantine.js";
@@ -55,6 +56,7 @@ export class Maintenance {
   readonly resync: Resync;
   readonly quarantine: Quarantine;
   readonly tombstones: TombstoneCollector;
+  readonly #deletedBuckets: DeletedBuckets;
 
   constructor(options: MaintenanceOptions) {
     const { disk, digests, observe, scrubPeriodMs, compareEveryMs, rates, clock, random, log } = options;
@@ -149,6 +151,7 @@ export class Maintenance {
       isBusy,
       graceMs: options.tombstoneGraceMs,
     }));
+    this.#deletedBuckets = new DeletedBuckets({ buckets: replica.buckets, store, clock, log, isBusy });
     const quarantine = (this.quarantine = new Quarantine({
       store,
       chunks,
@@ -177,6 +180,7 @@ export class Maintenance {
     this.integrity.start();
     this.resync.start();
     this.tombstones.start();
+    this.#deletedBuckets.start();
     this.rebalance.start();
     this.coding.start();
     this.quarantine.start();
@@ -185,6 +189,6 @@ export class Maintenance {
   /** Idempotent. */
   async close(): Promise<void> {
     const parts = [this.integrity, this.resync, this.tombstones, this.rebalance, this.coding, this.quarantine];
-    await Promise.all(parts.map((part) => part.close()));
+    await Promise.all([...parts, this.#deletedBuckets].map((part) => part.close()));
   }
 }

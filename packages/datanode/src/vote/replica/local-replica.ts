@@ -38,6 +38,7 @@ import type { Floors } from "../../store/records/floors.js";
 import type { InspectedCopy, ReplicaTarget } from "../../store/records/messages.js";
 import { EarlyVotes } from "./early-votes.js";
 import { RecentMarks } from "./recent-marks.js";
+import { ReplicaBuckets } from "./replica-buckets.js";
 import { ReplicaPartitions } from "./replica-partitions.js";
 import { ReplicaRepair } from "./replica-repair.js";
 import { ReplicaScans, type ReplicaScansOptions } from "./replica-scans.js";
@@ -57,6 +58,7 @@ export class LocalReplica {
   readonly scans: ReplicaScans;
   readonly repair: ReplicaRepair;
   readonly partitions: ReplicaPartitions;
+  readonly buckets: ReplicaBuckets;
   readonly #options: LocalReplicaOptions;
   readonly #state: ReplicaState;
   readonly #recentMarks = new RecentMarks();
@@ -72,6 +74,7 @@ export class LocalReplica {
     this.scans = new ReplicaScans(this.#state, options);
     this.repair = new ReplicaRepair(this.#state, options.log);
     this.partitions = new ReplicaPartitions(this.#state, options);
+    this.buckets = new ReplicaBuckets(this.#state);
   }
 
   /** How often a damaged record or content was encountered since the start. */
