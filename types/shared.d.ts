@@ -2097,6 +2097,11 @@ interface NodeLoadInfo {
   readonly coding?: CodingInfo;
   /** Absent while nothing is set aside. */
   readonly quarantine?: QuarantineInfo;
+  /** The whole volume of the node's `--metadata-dir`, which other nodes may share. Absent if it has none. */
+  readonly metadata?: {
+    readonly usedBytes: number;
+    readonly freeBytes: number;
+  };
 }
 /** How far a DataNode is behind its fellow replicas, and its progress with moving partitions. */
 interface SyncInfo {

@@ -317,6 +317,19 @@ tests:
         exp_samples:
           - value: 1
 
+  - name: a metadata disk that fills up raises DiskFilling too
+    interval: 1m
+    input_series:
+      - series: quorumfs_datanode_metadata_volume_size_bytes{node="1"}
+        values: 1000x20
+      - series: quorumfs_datanode_metadata_volume_free_bytes{node="1"}
+        values: 100x20
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="QuorumFSDiskFilling", alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - value: 1
+
   - name: NodeFull fires for a disk that was full only between two scrapes
     interval: 15s
     input_series:

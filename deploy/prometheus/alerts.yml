@@ -146,7 +146,7 @@ groups:
           description: The free space on its volume is down to full-below, or an upload has just brought it there.
           runbook_url: docs/ALERTS.md#quorumfsnodefull
       - alert: QuorumFSDiskFilling
-        expr: quorumfs_datanode_volume_free_bytes / quorumfs_datanode_volume_size_bytes < 0.15
+        expr: quorumfs_datanode_volume_free_bytes / quorumfs_datanode_volume_size_bytes < 0.15 or quorumfs_datanode_metadata_volume_free_bytes / quorumfs_datanode_metadata_volume_size_bytes < 0.15
         for: 10m
         labels:
           severity: warning

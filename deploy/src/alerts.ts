@@ -198,12 +198,13 @@ export const alerts: readonly Alert[] = [
   {
     name: "DiskFilling",
     severity: "warning",
-    expr: "quorumfs_datanode_volume_free_bytes / quorumfs_datanode_volume_size_bytes < 0.15",
+    expr: "quorumfs_datanode_volume_free_bytes / quorumfs_datanode_volume_size_bytes < 0.15 or quorumfs_datanode_metadata_volume_free_bytes / quorumfs_datanode_metadata_volume_size_bytes < 0.15",
     forAtLeast: "10m",
     summary: "The disk of DataNode {{ $labels.node }} is nearly full",
     description:
       "{{ $value | humanizePercentage }} of its volume is free; below full-below (5 %), it accepts no new content.",
-    meaning: "The node soon has no space left to take over files from a node that is lost.",
+    meaning:
+      "The node soon has no space left to take over files from a node that is lost. With `metadata-dir`, either volume raises this.",
     todo: "[Add a node](NODES.md). If one node has much less space than the others, set its `capacity` and run `quorumfs layout apply`. Space that the dashboard shows as *Reclaimable* is freed automatically.",
   },
   {

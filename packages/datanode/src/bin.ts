@@ -19,6 +19,7 @@ import { type CertificateKeeper, certificateFiles, certificateHosts, nodeCertifi
 import { type BinaryConfig, binaryConfigOf, configFor, flags } from "./config.js";
 import { type DataNode, startDataNode } from "./datanode.js";
 import { store } from "./machine/adapters/machine-directory.js";
+import { locateStore } from "./machine/adapters/metadata-directory.js";
 import type { Slot } from "./machine/adapters/node-process.js";
 import { startMachine } from "./machine/adapters/start-machine.js";
 import { Reencryption } from "./maintain/scrub/reencryption.js";
@@ -66,13 +67,16 @@ function openLog({ logDirectory, logLevel, logFormat }: BinaryConfig, id: string
   return createLog({ component: "datanode", id, directory: logDirectory, level: logLevel, console: logFormat });
 }
 
-async function startNode(config: BinaryConfig, { number }: Slot): Promise<Running> {
+async function startNode(config: BinaryConfig, { number, disk }: Slot): Promise<Running> {
   const { port } = config.node;
   // The log is named after the port. Processes that pick any free port are told apart by their number.
   const log = openLog(config, port === 0 && number > 1 ? `0-${number}` : port);
   const tracing = await openTracing({ environment: process.env, serviceName: "quorumfs-datanode", version, log });
   const { tracer } = tracing;
-  const keyRing = await openEncryption(config.encryption, { dataDirectory: config.dataDirectory, store, log });
+  const { dataDirectory, metadataDirectory } = config;
+  // With `--disks`, the main process has already refused a disk that may only be unmounted.
+  const storesDirectory = await locateStore({ dataDirectory, metadataDirectory, mayBeNew: disk !== undefined, log });
+  const keyRing = await openEncryption(config.encryption, { dataDirectory, storesDirectory, store, log });
   // Where the certificate is renewed: at the configured SuperNodes, and once the node runs, at those that it knows.
   let superNodes = (): readonly string[] => [config.node.supernode];
   const certificate = config.insecure ? undefined : await certificateFor(config, () => superNodes(), log);
@@ -80,8 +84,8 @@ async function startNode(config: BinaryConfig, { number }: Slot): Promise<Runnin
   const onStarted = (startedNode: DataNode) => (superNodes = () => startedNode.superNodes);
   const node = await superviseNode({
     begin: (earlierRuns, signal) =>
-      startRun(config, earlierRuns, { tracer, log, signal, page, keyRing, certificate, onStarted }),
-    setAside: () => setStoreAside({ dataDirectory: config.dataDirectory, store }).directory,
+      startRun(config, earlierRuns, { storesDirectory, tracer, log, signal, page, keyRing, certificate, onStarted }),
+    setAside: () => setStoreAside({ dataDirectory: storesDirectory, store }).directory,
     log,
   });
   page.status = "serving";
@@ -123,6 +127,8 @@ function certificateFor(
 
 /** What a run of the node gets from its process. A new run begins whenever `superviseNode` sets the store aside. */
 interface RunContext {
+  /** Holds the store, and those that are set aside from now on. */
+  readonly storesDirectory: string;
   readonly tracer: Tracer;
   readonly log: Log;
   readonly signal: AbortSignal;
@@ -136,7 +142,7 @@ interface RunContext {
 async function startRun(
   baseConfig: BinaryConfig,
   { address, events }: EarlierRuns,
-  { tracer, log, signal, page, keyRing, certificate, onStarted }: RunContext,
+  { storesDirectory, tracer, log, signal, page, keyRing, certificate, onStarted }: RunContext,
 ): Promise<NodeRun> {
   const config = address === undefined ? baseConfig : onPortOf(address, baseConfig);
   const storeMeter = new StoreMeter();
@@ -145,7 +151,7 @@ async function startRun(
   const disk = openLmdbDisk({
     mayBlock: config.blockingJournal,
     directIo: config.directIo,
-    directory: join(config.dataDirectory, store),
+    directory: join(storesDirectory, store),
     log,
     rowChecks: voteRowChecks,
     onDamage: (error) => endRun({ kind: "failed", error }),
@@ -175,13 +181,14 @@ async function startRun(
       encrypts: keyRing !== undefined,
       disk,
       content,
-      setAsideStores: setAsideStoresIn(config.dataDirectory),
+      setAsideStores: setAsideStoresIn(config.dataDirectory, storesDirectory),
+      hasMetadataDirectory: config.metadataDirectory !== undefined,
       auditFiles: openAuditFiles({ directory: join(config.dataDirectory, "audit"), keys: keyRing?.keys, log }),
       clock: systemClock(),
       random: systemRandom(),
       probe,
       tracer,
-      checkup: { processFacts, diskProbe: openDiskProbe(config.dataDirectory) },
+      checkup: { processFacts, diskProbe: openDiskProbe(storesDirectory) },
       log,
       version,
       metrics: (page.run = new Metrics({ log })),

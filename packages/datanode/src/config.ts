@@ -331,12 +331,19 @@ export const flags = {
     default: "data/datanode",
     describe: "Directory of this node's store, or with --disks of the list of disks; services cannot share one",
   },
+  "metadata-dir": {
+    type: "string",
+    default: "",
+    defaultDescription: "beside the chunks",
+    describe:
+      "Existing directory, on an SSD, for the records, indexes and small files of all processes and disks; they move there at the next start",
+  },
   "encrypt-with": {
     type: "string",
     default: "",
     defaultDescription: "no encryption",
     describe:
-      "Encrypt everything in --data-dir or on --disks with the key in this file, or with the one that a command prints: " +
+      "Encrypt everything in --data-dir, in --metadata-dir or on --disks with the key in this file, or with the one that a command prints: " +
       "a value with a space, or after !, is a command. Existing data is encrypted in the background",
   },
   "old-key": {
@@ -363,6 +370,8 @@ export interface BinaryConfig extends LogConfig {
   readonly blockingJournal: boolean;
   readonly encryption: EncryptionSettings;
   readonly dataDirectory: string;
+  /** Undefined if the store is in the data directory. */
+  readonly metadataDirectory?: string | undefined;
 }
 
 /** @throws QuorumError `invalid_argument` */
@@ -407,6 +416,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
     blockingJournal: values["blocking-journal"],
     encryption: { encryptWith: values["encrypt-with"], oldKey: values["old-key"] },
     dataDirectory: resolve(values["data-dir"]),
+    metadataDirectory: values["metadata-dir"] ? resolve(values["metadata-dir"]) : undefined,
     ...logConfigOf(values),
   };
 }

@@ -32,6 +32,8 @@ export interface DataNodeOptions {
   readonly disk: Disk;
   /** Chunk files, on any volume. The caller closes them, like `disk`. */
   readonly content: ContentFiles;
+  /** If set, capacity and free space are those of `content`, and `disk` is reported apart. Default: false. */
+  readonly hasMetadataDirectory?: boolean;
   /** The stores that earlier runs have set aside. Without it, they do not count as part of the quarantine. */
   readonly setAsideStores?: SetAsideStores;
   /** Audit log files. Without them the node refuses operations that a bucket requires to be audited. */

@@ -13,6 +13,7 @@ import { dataNodeMetrics, type DataNodeSources } from "./metrics.js";
 import { AuditHeads } from "./observe/audit/audit-heads.js";
 import { AuditLog } from "./observe/audit/audit-log.js";
 import { Observability } from "./observe/observe.js";
+import { withMetadataApart } from "./serve/admission/load-meter.js";
 import { FileAudit, noteAuditChanges } from "./serve/audit/file-audit.js";
 import { holdsChunk } from "./serve/chunks/chunk-routes.js";
 import { Feed } from "./serve/feed/feed.js";
@@ -66,6 +67,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const hasCaughtUp = () => maintain.resync.hasCaughtUp;
   const shareOfVolume = (volumeBytes: number) =>
     Math.floor(volumeBytes / (config.processesOnVolume ?? config.processes));
+  const dataVolume = options.hasMetadataDirectory ? options.content : options.disk;
   const fetchNewerLayout = async () => cluster.follow();
 
   const isBucket = (name: string) => local.store.view.bucketNamed(name) !== undefined;
@@ -107,6 +109,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     disk,
     onDiskFailure,
     files: options.content,
+    dataVolume,
     opened: { storeId: local.identity.storeId, commits: commitsAtStart },
     storeMeter: options.storeMeter,
     belongsHere: (upload, index) => holdsChunk(context, upload, index),
@@ -229,11 +232,12 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
         processes: config.processes,
         diskPath: config.diskPath,
       }),
-      capacityBytes: shareOfVolume(config.capacityBytes === 0 ? disk.space().totalBytes : config.capacityBytes),
+      capacityBytes: shareOfVolume(config.capacityBytes === 0 ? dataVolume.space().totalBytes : config.capacityBytes),
       encrypts: options.encrypts,
       disk,
       load: () => {
-        const load = serve.loadMeter.sample();
+        const sample = serve.loadMeter.sample();
+        const load = options.hasMetadataDirectory ? withMetadataApart(sample, options.content) : sample;
         return {
           ...load,
           diskUsedBytes: shareOfVolume(load.diskUsedBytes),

@@ -6,6 +6,7 @@ export { nodeFileSystem } from "./adapters/node-file-system.js";
 export { openDiskProbe } from "./adapters/open-disk-probe.js";
 export { isEncrypted, requireRoomToEncrypt } from "./adapters/open-tables.js";
 export { type SetAside, type SetAsideStores, setAsideStoresIn, setStoreAside } from "./adapters/set-aside.js";
+export { syncDirectory } from "./adapters/sync-directory.js";
 export type { DiskProbe } from "./content/disk-probe.js";
 export type { FileSystem, OpenDirectory, OpenFile } from "./content/file-system.js";
 export type { Rewritable } from "./encryption/rewrite-step.js";

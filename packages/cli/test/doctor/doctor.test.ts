@@ -364,6 +364,13 @@ describe("doctor: checks", () => {
       /90 % full/,
     ],
     [
+      "a metadata disk that is nearly full",
+      { nodes: [loaded(1, { metadata: { usedBytes: 9, freeBytes: 1 } }), ...others] },
+      "space",
+      "warning",
+      /metadata disk of .* 90 % full/,
+    ],
+    [
       "disks that are filled unevenly",
       { nodes: [loaded(1, { diskUsedBytes: 1, diskFreeBytes: 9 }), loaded(2, { diskUsedBytes: 7, diskFreeBytes: 3 })] },
       "space",

@@ -31,6 +31,8 @@ export interface NodeLoadInfo {
   readonly coding?: CodingInfo;
   /** Absent while nothing is set aside. */
   readonly quarantine?: QuarantineInfo;
+  /** The whole volume of the node's `--metadata-dir`, which other nodes may share. Absent if it has none. */
+  readonly metadata?: { readonly usedBytes: number; readonly freeBytes: number };
 }
 
 /** How far a DataNode is behind its fellow replicas, and its progress with moving partitions. */
@@ -126,6 +128,7 @@ export function toLoadInfo(load: Load): NodeLoadInfo {
     sync: load.sync && toSyncInfo(load.sync),
     ...(load.coding && { coding: toCodingInfo([load.coding]) }),
     ...(load.quarantine && { quarantine: toQuarantineInfo(load.quarantine) }),
+    ...(load.metadata && { metadata: { usedBytes: load.metadata.usedBytes, freeBytes: load.metadata.freeBytes } }),
   };
 }
 

@@ -74,7 +74,7 @@ export function parseDisks(text: string, offDiskDirectories: Readonly<Record<str
   return paths;
 }
 
-function contains(outer: string, inner: string): boolean {
+export function contains(outer: string, inner: string): boolean {
   const relativePath = relative(outer, inner);
   return !isAbsolute(relativePath) && !/^\.\.($|[\\/])/.test(relativePath);
 }

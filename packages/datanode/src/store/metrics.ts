@@ -8,6 +8,8 @@ export interface StoreSources {
   readonly replica: { readonly recordCount: number };
   readonly chunks: ChunkStore;
   readonly disk: Disk;
+  /** The volume of the data directory. */
+  readonly dataVolume: Pick<Disk, "space">;
   /** Undefined if this store is not metered. */
   readonly storeMeter: StoreMeter | undefined;
 }
@@ -50,11 +52,21 @@ export function storeMetrics(metrics: Metrics, sources: () => StoreSources | und
   });
   metrics.gauge({
     name: "quorumfs_datanode_volume_free_bytes",
-    help: "Bytes free on the volume that holds the store.",
-    read: one(({ disk }) => disk.space().freeBytes),
+    help: "Bytes free on the volume of the data directory.",
+    read: one(({ dataVolume }) => dataVolume.space().freeBytes),
   });
   metrics.gauge({
     name: "quorumfs_datanode_volume_size_bytes",
+    help: "Size of the volume of the data directory.",
+    read: one(({ dataVolume }) => dataVolume.space().totalBytes),
+  });
+  metrics.gauge({
+    name: "quorumfs_datanode_metadata_volume_free_bytes",
+    help: "Bytes free on the volume that holds the store: that of --metadata-dir, or else of the data directory.",
+    read: one(({ disk }) => disk.space().freeBytes),
+  });
+  metrics.gauge({
+    name: "quorumfs_datanode_metadata_volume_size_bytes",
     help: "Size of the volume that holds the store.",
     read: one(({ disk }) => disk.space().totalBytes),
   });

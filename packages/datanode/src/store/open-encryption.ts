@@ -14,16 +14,22 @@ export interface EncryptionSettings {
  * The keys of a node's data.
  *
  * @param options.store name of the directory of records
+ * @param options.storesDirectory where that directory is; default: in the data directory
  * @returns undefined if the node does not encrypt
  * @throws QuorumError `permission_denied`: the data is encrypted, and the key is missing or wrong; `invalid_argument`,
  *   `unavailable`, `corrupt`; `resource_exhausted`: there is no room to begin, and nothing was changed
  */
 export async function openEncryption(
   { encryptWith, oldKey }: EncryptionSettings,
-  options: { readonly dataDirectory: string; readonly store: string; readonly log: Log },
+  options: {
+    readonly dataDirectory: string;
+    readonly storesDirectory?: string;
+    readonly store: string;
+    readonly log: Log;
+  },
 ): Promise<KeyRing | undefined> {
-  const { dataDirectory, store, log } = options;
-  const isStoreEncrypted = isEncrypted(join(dataDirectory, store));
+  const { dataDirectory, storesDirectory = dataDirectory, store, log } = options;
+  const isStoreEncrypted = isEncrypted(join(storesDirectory, store));
   const isPlain = !isStoreEncrypted && !hasDataKeys(dataDirectory);
   if (encryptWith === "") {
     if (isPlain) return undefined;
@@ -31,9 +37,10 @@ export async function openEncryption(
     throw new QuorumError({ code: "permission_denied", message });
   }
   // Once there are keys, the node no longer starts without them.
-  if (isPlain) requireRoomToEncrypt(join(dataDirectory, store));
+  if (isPlain) requireRoomToEncrypt(join(storesDirectory, store));
   return KeyRing.open({
     dataDirectory,
+    storesDirectory,
     isEncrypted: isStoreEncrypted,
     key: await readKey(encryptWith),
     oldKey: oldKey === "" ? undefined : await readKey(oldKey),

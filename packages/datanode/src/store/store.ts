@@ -2,7 +2,7 @@ import type { StoreMeter } from "../observe/store-meter.js";
 import { ChunkStore, type ChunkStoreOptions } from "./chunks/chunk-store.js";
 import type { StoreSources } from "./metrics.js";
 
-export interface StoreOptions extends ChunkStoreOptions {
+export interface StoreOptions extends ChunkStoreOptions, Pick<StoreSources, "dataVolume"> {
   /** Receives the disk's commit statistics; undefined if it is not metered. */
   readonly storeMeter: StoreMeter | undefined;
 }
@@ -12,9 +12,9 @@ export class Store {
   readonly chunks: ChunkStore;
   readonly metrics: Omit<StoreSources, "replica">;
 
-  private constructor(chunks: ChunkStore, { disk, storeMeter }: StoreOptions) {
+  private constructor(chunks: ChunkStore, { disk, dataVolume, storeMeter }: StoreOptions) {
     this.chunks = chunks;
-    this.metrics = { chunks, disk, storeMeter };
+    this.metrics = { chunks, disk, dataVolume, storeMeter };
   }
 
   static async open(options: StoreOptions): Promise<Store> {

@@ -157,12 +157,13 @@ export function checkSpace(facts: Facts): readonly CheckResult[] {
   const disks = status.nodes.flatMap((node) => {
     const { id, state, load } = node;
     if (!load || state === "down") return [];
-    const total = load.diskUsedBytes + load.diskFreeBytes;
-    const used = total === 0 ? 0 : load.diskUsedBytes / total;
-    return [{ id, name: shortName(node), full: load.full, freeBytes: load.diskFreeBytes, used }];
+    const disk = volumeOf("disk", { usedBytes: load.diskUsedBytes, freeBytes: load.diskFreeBytes });
+    const metadata = load.metadata && volumeOf("metadata disk", load.metadata);
+    const fullest = metadata && metadata.used > disk.used ? metadata : disk;
+    return [{ id, name: shortName(node), full: load.full, used: disk.used, fullest }];
   });
-  const faults = disks.flatMap(({ id, name, full, used, freeBytes }): readonly CheckResult[] => {
-    const space = `the disk of ${name} is ${percent(used)} full, with ${formatBytes(freeBytes)} free`;
+  const faults = disks.flatMap(({ id, name, full, fullest: { what, used, freeBytes } }): readonly CheckResult[] => {
+    const space = `the ${what} of ${name} is ${percent(used)} full, with ${formatBytes(freeBytes)} free`;
     const advice = "free some space, enlarge the disk, or add DataNodes and run quorumfs layout apply";
     if (full) return [error(`${space}: the node accepts no new content`, advice, id)];
     return used >= usedFractionWarn ? [warning(space, advice, id)] : [];
@@ -195,8 +196,12 @@ export function checkSpace(facts: Facts): readonly CheckResult[] {
   }
   return faultsOrOk(
     [...rebuildFaults(facts), ...faults],
-    `the fullest disk is ${percent(Math.max(0, ...usedFractions))} full`,
+    `the fullest disk is ${percent(Math.max(0, ...disks.map(({ fullest }) => fullest.used)))} full`,
   );
+}
+
+function volumeOf(what: string, { usedBytes, freeBytes }: { readonly usedBytes: number; readonly freeBytes: number }) {
+  return { what, freeBytes, used: usedBytes === 0 ? 0 : usedBytes / (usedBytes + freeBytes) };
 }
 
 /**

@@ -2,7 +2,7 @@
  * `quorumfs-datanode --disks` with real processes, TLS and encryption. Each test continues where the last one ended.
  */
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
@@ -123,4 +123,23 @@ test("one command swaps the disk: the new node gets a share, and the old one lea
   expect(readdirSync(pathOf("a"))).toContain("data-keys.json");
   expect(readdirSync(pathOf("a"))).not.toContain("join");
   for (const { name, content } of files) expect(content.equals((await client.get(name)).content)).toBe(true);
+});
+
+test("the records of both disks move to a metadata directory, and the service then needs it", async () => {
+  const nodes = async () => [...(await nodesOn("a")), ...(await nodesOn("b"))];
+  const ids = (await nodes()).map(({ id }) => id);
+  await service[Symbol.asyncDispose]();
+  mkdirSync(pathOf("ssd"));
+  service = launch(...disks("a", "b"), "--metadata-dir", pathOf("ssd"));
+  while (!(await nodes()).every(({ state, load }) => state === "up" && load?.metadata)) await setTimeout(200);
+
+  expect((await nodes()).map(({ id }) => id)).toEqual(ids);
+  expect(readdirSync(pathOf("ssd"))).toHaveLength(2);
+  expect(statSync(pathOf("a", "records")).isFile()).toBe(true);
+  for (const { name, content } of files) expect(content.equals((await client.get(name)).content)).toBe(true);
+
+  await service[Symbol.asyncDispose]();
+  const without = launch(...disks("a", "b"));
+  expect(await without.ended).toMatchObject({ code: 2 });
+  expect(without.stderr).toContain(`start with --metadata-dir ${pathOf("ssd")}`);
 });

@@ -14,9 +14,11 @@ import { syncDirectory } from "./sync-directory.js";
 const fileNames = ["data-keys.json", "data-keys.copy.json"] as const;
 
 export interface KeyRingOptions {
-  /** The directory that contains all of the node's stores. */
+  /** The directory of the keys, and of the node's stores. */
   readonly dataDirectory: string;
-  /** Whether any store in it is encrypted. If so, the data keys must exist. */
+  /** A further directory with stores of the node. */
+  readonly storesDirectory?: string | undefined;
+  /** Whether any store is encrypted. If so, the data keys must exist. */
   readonly isEncrypted: boolean;
   /** The operator's key, 32 bytes. */
   readonly key: Uint8Array;
@@ -89,9 +91,12 @@ export class KeyRing {
   }
 
   #setAsideStores(): readonly string[] {
-    const { dataDirectory } = this.#options;
-    const names = readdirSync(dataDirectory).filter((name) => name.startsWith(setAsidePrefix));
-    return names.map((name) => join(dataDirectory, name));
+    const { dataDirectory, storesDirectory = dataDirectory } = this.#options;
+    return [...new Set([dataDirectory, storesDirectory])].flatMap((directory) =>
+      readdirSync(directory)
+        .filter((name) => name.startsWith(setAsidePrefix))
+        .map((name) => join(directory, name)),
+    );
   }
 
   /** Idempotent. */

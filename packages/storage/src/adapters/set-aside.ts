@@ -23,9 +23,10 @@ export interface SetAsideStores {
   remove(): Promise<void>;
 }
 
-export function setAsideStoresIn(dataDirectory: string): SetAsideStores {
-  const list = async () =>
-    (await readdir(dataDirectory)).filter((name) => namePattern.test(name)).map((name) => join(dataDirectory, name));
+export function setAsideStoresIn(...directories: readonly string[]): SetAsideStores {
+  const listIn = async (directory: string) =>
+    (await readdir(directory)).filter((name) => namePattern.test(name)).map((name) => join(directory, name));
+  const list = async () => (await Promise.all([...new Set(directories)].map(listIn))).flat();
   return {
     async usage() {
       const stores = await list();

@@ -108,10 +108,11 @@ describe("key ring", () => {
     expect(ringWith(secondKey)).toEqual(rotated);
   });
 
-  test("a rotation keeps the data key of a store that was set aside", async () => {
-    const options = { dataDirectory: directory.path, isEncrypted: false, log: silent };
+  test.each([".", "metadata"])("a rotation keeps the data key of a store that was set aside in %s", async (name) => {
+    const storesDirectory = join(directory.path, name);
+    const options = { dataDirectory: directory.path, storesDirectory, isEncrypted: false, log: silent };
     const first = KeyRing.open({ ...options, key: firstKey });
-    await openLmdbDisk({ directory: join(directory.path, "set-aside-1"), keys: first.keys }).close();
+    await openLmdbDisk({ directory: join(storesDirectory, "set-aside-1"), keys: first.keys }).close();
     first.close();
     const second = KeyRing.open({ ...options, key: secondKey, oldKey: firstKey });
     second.complete();

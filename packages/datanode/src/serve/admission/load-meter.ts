@@ -1,4 +1,4 @@
-import type { Clock, Disk } from "@quorumfs/core";
+import type { Clock, ContentFiles, Disk } from "@quorumfs/core";
 import type { CodingStatus, DamageCounts, Load, QuarantineUsage, SyncStatus } from "@quorumfs/proto";
 import type { Admission } from "./admission.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
@@ -38,6 +38,13 @@ const recordsEverySamples = 10;
 // Background work yields when operations queue up or the event loop lags. Neither happens on an idle node.
 const busyOperations = 32;
 const busyDelayMs = 20;
+
+/** For a node with a metadata directory: reports the store's volume as that, and the chunks' volume as its disk. */
+export function withMetadataApart(load: Load, content: Pick<ContentFiles, "space">): Load {
+  const { freeBytes, totalBytes } = content.space();
+  const metadata = { usedBytes: load.diskUsedBytes, freeBytes: load.diskFreeBytes };
+  return { ...load, metadata, diskUsedBytes: totalBytes - freeBytes, diskFreeBytes: freeBytes };
+}
 
 /** Measures this node's load, which clients and the SuperNode use to choose nodes. */
 export class LoadMeter {

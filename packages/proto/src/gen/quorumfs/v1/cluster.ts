@@ -241,7 +241,18 @@ export interface Load {
     | CodingStatus
     | undefined;
   /** Absent means that nothing is set aside. */
-  quarantine?: QuarantineUsage | undefined;
+  quarantine?:
+    | QuarantineUsage
+    | undefined;
+  /** Absent means that the node has no metadata directory, so the disk figures above cover its records too. */
+  metadata?: MetadataSpace | undefined;
+}
+
+/** The whole volume of a DataNode's metadata directory, which other DataNodes may share. */
+export interface MetadataSpace {
+  usedBytes: number;
+  /** Includes the free pages of this node's store. */
+  freeBytes: number;
 }
 
 /** What a DataNode cannot account for, and keeps in case it is needed. It is not part of Load.chunks. */
@@ -1113,6 +1124,7 @@ function createBaseLoad(): Load {
     sync: undefined,
     coding: undefined,
     quarantine: undefined,
+    metadata: undefined,
   };
 }
 
@@ -1168,6 +1180,9 @@ export const Load: MessageFns<Load> = {
     }
     if (message.quarantine !== undefined) {
       QuarantineUsage.encode(message.quarantine, writer.uint32(482).fork()).join();
+    }
+    if (message.metadata !== undefined) {
+      MetadataSpace.encode(message.metadata, writer.uint32(562).fork()).join();
     }
     return writer;
   },
@@ -1321,6 +1336,14 @@ export const Load: MessageFns<Load> = {
             message.quarantine = QuarantineUsage.decode(reader, reader.uint32());
             continue;
           }
+          case 70: {
+            if (tag !== 562) {
+              break;
+            }
+
+            message.metadata = MetadataSpace.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1363,6 +1386,76 @@ export const Load: MessageFns<Load> = {
     message.quarantine = (object.quarantine !== undefined && object.quarantine !== null)
       ? QuarantineUsage.fromPartial(object.quarantine)
       : undefined;
+    message.metadata = (object.metadata !== undefined && object.metadata !== null)
+      ? MetadataSpace.fromPartial(object.metadata)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseMetadataSpace(): MetadataSpace {
+  return { usedBytes: 0, freeBytes: 0 };
+}
+
+export const MetadataSpace: MessageFns<MetadataSpace> = {
+  encode(message: MetadataSpace, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.usedBytes !== 0) {
+      writer.uint32(8).uint64(message.usedBytes);
+    }
+    if (message.freeBytes !== 0) {
+      writer.uint32(16).uint64(message.freeBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MetadataSpace {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMetadataSpace();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.usedBytes = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.freeBytes = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<MetadataSpace>, I>>(base?: I): MetadataSpace {
+    return MetadataSpace.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<MetadataSpace>, I>>(object: I): MetadataSpace {
+    const message = createBaseMetadataSpace();
+    message.usedBytes = object.usedBytes ?? 0;
+    message.freeBytes = object.freeBytes ?? 0;
     return message;
   },
 };
