@@ -108,20 +108,23 @@ export const stories = {
       await assertStopsWithItsStore(disaster, 1);
     }),
 
-  "a lost node that was only cut off does not delete its files when it hears of the recovery": () =>
-    play({ nodes: 2, replicas: 2 }, async (disaster) => {
-      const { cluster, fs } = disaster;
-      await fs.buckets.create("box");
-      await fs.put("box/file", "text");
-      disaster.separate(disaster.node(1), disaster.node(2));
-      const heal = disaster.separate(disaster.node(1), cluster.superNode);
-      await disaster.world.sleep(3000);
-      assert.deepEqual((await disaster.recover(1)).buckets[0], { name: "box", partitions: 0 });
-      heal();
-      await disaster.world.sleep(5000);
-      assert.equal(disaster.node(1).volume.rows("records").size, 1, "the node has deleted its record");
-      assert.deepEqual(await disaster.report(), {});
-    }),
+  "a lost node that was only cut off does not delete its files when it hears of the recovery": async () => {
+    // The seed decides whether the new layout reaches the node before the refusal of its heartbeats does.
+    for (let seed = 1; seed <= 6; seed += 1)
+      await play({ seed, nodes: 2, replicas: 2 }, async (disaster) => {
+        const { cluster, fs } = disaster;
+        await fs.buckets.create("box");
+        await fs.put("box/file", "text");
+        disaster.separate(disaster.node(1), disaster.node(2));
+        const heal = disaster.separate(disaster.node(1), cluster.superNode);
+        await disaster.world.sleep(3000);
+        assert.deepEqual((await disaster.recover(1)).buckets[0], { name: "box", partitions: 0 });
+        heal();
+        await disaster.world.sleep(5000);
+        assert.equal(disaster.node(1).volume.rows("records").size, 1, "the node has deleted its record");
+        assert.deepEqual(await disaster.report(), {});
+      });
+  },
 
   "a write survives even if only one survivor has it": () =>
     play({ nodes: 5, replicas: 5, partitions: 2 }, async (disaster) => {
