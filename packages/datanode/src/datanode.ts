@@ -248,9 +248,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       events,
       metricsAddress: options.metricsAddress ?? "",
       synced: () => maintain.rebalance.synced(),
-      onLoads: (loads) => {
-        vote.links.full.noteLoads(loads);
-        maintain.quarantine.noteLoads(loads);
+      onLoads: ({ nodes, inSync }) => {
+        vote.links.full.noteLoads(nodes);
+        maintain.quarantine.noteInSync(inSync?.ranges ?? []);
       },
       onRefused: onFatal,
       onLeft: () => {

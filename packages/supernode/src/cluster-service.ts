@@ -27,6 +27,7 @@ import { checkCallersCluster } from "./caller.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
 import { requireConfirmed, requireFollowable } from "./cluster/confirmation.js";
 import { requireLayout } from "./cluster/forming.js";
+import { LoadReports } from "./load-reports.js";
 import type { Heartbeats } from "./membership/heartbeats.js";
 import type { Joins } from "./membership/joins.js";
 import type { StateQueries } from "./state/state-queries.js";
@@ -61,9 +62,11 @@ export function clusterRoutes(options: ClusterServiceOptions): readonly Route[] 
 
 class ClusterService {
   readonly #options: ClusterServiceOptions;
+  readonly #loads: LoadReports;
 
   constructor(options: ClusterServiceOptions) {
     this.#options = options;
+    this.#loads = new LoadReports(options);
   }
 
   join(request: JoinRequest, call: CallContext): Promise<JoinResponse> {
@@ -80,6 +83,7 @@ class ClusterService {
     if (state.isOutdated && !request.position && request.revision > 0) requireConfirmed(state);
     return watchCluster({
       state,
+      loads: () => this.#loads.current(request.loads),
       loadsEveryMs,
       principal: () => call.principal,
       clock,

@@ -1,5 +1,5 @@
-import type { CancelSignal, Clock, Principal } from "@quorumfs/core";
-import type { WatchLayoutResponse } from "@quorumfs/proto";
+import type { CancelSignal, Clock, Method, Principal } from "@quorumfs/core";
+import { ClusterServiceService, type Loads, type WatchLayoutRequest, type WatchLayoutResponse } from "@quorumfs/proto";
 import { visibleCluster } from "./access/visible.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
 
@@ -9,6 +9,7 @@ export interface WatchOptions {
   readonly state: ClusterState;
   /** The revision that the watcher already has. */
   readonly revision: number;
+  readonly loads: () => Loads;
   readonly loadsEveryMs: number;
   /** The watcher's current identity. */
   readonly principal: () => Principal | undefined;
@@ -17,12 +18,25 @@ export interface WatchOptions {
   readonly signals: readonly CancelSignal[];
 }
 
+const encodings = new WeakMap<object, Uint8Array>();
+
+/** WatchLayout, except that a view or report which goes to many watchers is encoded once. It must not change. */
+export const sharedWatchLayout: Method<WatchLayoutRequest, WatchLayoutResponse> = {
+  ...ClusterServiceService.watchLayout,
+  responseSerialize: (message) => {
+    const key = message.update?.value ?? message;
+    const bytes = encodings.get(key) ?? ClusterServiceService.watchLayout.responseSerialize(message);
+    encodings.set(key, bytes);
+    return bytes;
+  },
+};
+
 /**
  * Streams the cluster view whenever its revision changes, and the nodes' load figures in between. Nothing is queued:
  * each message is built when the watcher is ready for it, so a slow reader skips to the newest revision.
  */
 export async function* watchCluster(options: WatchOptions): AsyncGenerator<WatchLayoutResponse> {
-  const { state, loadsEveryMs, principal, clock, signals } = options;
+  const { state, loads, loadsEveryMs, principal, clock, signals } = options;
   const isOver = (): boolean => signals.some((signal) => signal.aborted);
   let revision = options.revision;
   let loadsDueMs = clock.nowMs();
@@ -32,8 +46,7 @@ export async function* watchCluster(options: WatchOptions): AsyncGenerator<Watch
       yield { update: { $case: "cluster", value: visibleCluster(state.cluster, principal()) } };
     } else if (clock.nowMs() >= loadsDueMs) {
       loadsDueMs = clock.nowMs() + loadsEveryMs;
-      const nodes = state.nodes.map(({ id, load }) => ({ node: id, load }));
-      yield { update: { $case: "loads", value: { nodes } } };
+      yield { update: { $case: "loads", value: loads() } };
     } else {
       await sleepUntilChange(options, loadsDueMs);
     }

@@ -1,5 +1,5 @@
 import { type CancelTimer, type Clock, type Log, positionOf, QuorumError, type Random } from "@quorumfs/core";
-import { type Cluster, ClusterServiceService, type Loads, type WatchLayoutResponse } from "@quorumfs/proto";
+import { type Cluster, ClusterServiceService, LoadDetail, type Loads, type WatchLayoutResponse } from "@quorumfs/proto";
 import { backoffMs } from "../retry/backoff.js";
 import type { ClusterCache } from "./cluster-cache.js";
 import { ClusterView } from "./cluster-view.js";
@@ -104,7 +104,11 @@ export class ClusterWatch {
       // Revision 0 means that we have none. A cached view counts as none until a SuperNode has confirmed it.
       const updates = control.channel.serverStream(
         ClusterServiceService.watchLayout,
-        { revision: this.#isViewFromCache ? 0 : (this.#view?.revision ?? 0), position },
+        {
+          revision: this.#isViewFromCache ? 0 : (this.#view?.revision ?? 0),
+          position,
+          loads: LoadDetail.LOAD_DETAIL_ROUTING,
+        },
         { signal: attempt.signal },
       );
       for await (const { update } of updates) {

@@ -1,5 +1,5 @@
 import { BackOff, type Clock, type Log, noop, pause, QuorumError, type Random } from "@quorumfs/core";
-import type { NodeLoad } from "@quorumfs/proto";
+import type { Loads } from "@quorumfs/proto";
 import type { ClusterStore } from "./cluster-store.js";
 import { type SuperNode, superNodeRetry } from "./super-node.js";
 
@@ -9,8 +9,8 @@ export interface ClusterWatchOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** Called about once a second with the load of the cluster's nodes. */
-  readonly onLoads: (loads: readonly NodeLoad[]) => void;
+  /** Called about once a second with the nodes that are full, and those that are in sync. */
+  readonly onLoads: (loads: Loads) => void;
 }
 
 /** Keeps the cluster view current: watches the SuperNode for changes, and fetches the latest view on demand. */
@@ -31,7 +31,7 @@ export class ClusterWatch {
       try {
         for await (const update of superNode.watch(store.view.revision, signal)) {
           if (update.$case === "cluster") await store.install(update.value);
-          else onLoads(update.value.nodes);
+          else onLoads(update.value);
           backOff.reset();
         }
       } catch (thrown) {

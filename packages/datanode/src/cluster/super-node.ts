@@ -8,6 +8,7 @@ import {
   type HeartbeatRequest,
   type HeartbeatResponse,
   type JoinRequest,
+  LoadDetail,
   type RecordAuditHeadRequest,
   type RevokeAccessKeyRequest,
   type WatchAccessKeysResponse,
@@ -86,11 +87,11 @@ export class SuperNode {
     return this.#leaderChannel().duplex(ClusterServiceService.heartbeat, { signal });
   }
 
-  /** Yields every cluster description newer than `revision`, interleaved with node loads. */
+  /** Yields every cluster description newer than `revision`, interleaved with who is full and who is in sync. */
   async *watch(revision: number, signal: AbortSignal): AsyncGenerator<WatchUpdate> {
     for await (const { update } of this.#leaderChannel().serverStream(
       ClusterServiceService.watchLayout,
-      { revision, position: this.#options.store.view.position },
+      { revision, position: this.#options.store.view.position, loads: LoadDetail.LOAD_DETAIL_CONDITION },
       { signal },
     )) {
       if (update) yield update;

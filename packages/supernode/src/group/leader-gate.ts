@@ -10,6 +10,7 @@ import {
   SuperNodeServiceService,
   TrustServiceService,
 } from "@quorumfs/proto";
+import { sharedWatchLayout } from "../watch.js";
 import { notLeader, type Term } from "./term.js";
 
 /**
@@ -19,7 +20,7 @@ import { notLeader, type Term } from "./term.js";
 const leaderMethods: readonly Method<unknown, unknown>[] = [
   ...Object.values(AccessServiceService).filter((method) => method !== AccessServiceService.listRevocations),
   ...Object.values(AdminServiceService),
-  ...Object.values(ClusterServiceService),
+  ...Object.values({ ...ClusterServiceService, watchLayout: sharedWatchLayout }),
   ...Object.values(SuperNodeServiceService),
   ...Object.values(TrustServiceService),
   AuditServiceService.recordAuditHead,

@@ -1,5 +1,14 @@
-import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
-import { AdminServiceService, ClusterServiceService, type WatchLayoutResponse } from "@quorumfs/proto";
+import { afterEach, beforeEach, describe, expect, jest, test } from "@jest/globals";
+import {
+  AdminServiceService,
+  Cluster,
+  ClusterServiceService,
+  Load,
+  LoadDetail,
+  Loads,
+  SyncState,
+  type WatchLayoutResponse,
+} from "@quorumfs/proto";
 import { settle } from "../support/virtual-clock.js";
 import { Fixture } from "./fixture.js";
 
@@ -191,8 +200,9 @@ describe("restart of the SuperNode", () => {
 });
 
 describe("watch", () => {
-  function watch(revision = 0): AsyncIterator<WatchLayoutResponse> {
-    return fixture.channel.serverStream(ClusterServiceService.watchLayout, { revision }, {})[Symbol.asyncIterator]();
+  function watch(revision = 0, loads?: LoadDetail): AsyncIterator<WatchLayoutResponse> {
+    const updates = fixture.channel.serverStream(ClusterServiceService.watchLayout, { revision, loads }, {});
+    return updates[Symbol.asyncIterator]();
   }
 
   async function next(watcher: AsyncIterator<WatchLayoutResponse>): Promise<WatchLayoutResponse["update"]> {
@@ -230,6 +240,61 @@ describe("watch", () => {
     await watcher.return?.();
     const { cluster } = await fixture.channel.unary(AdminServiceService.getStatus, {}, { timeoutMs: 1000 });
     expect(cluster?.nodes[1]?.load).toMatchObject(load);
+  });
+
+  async function loadsFor(detail: LoadDetail) {
+    await fixture.clock.advance(1000);
+    const watcher = watch((await fixture.cluster()).revision, detail);
+    const update = await next(watcher);
+    await watcher.return?.();
+    return update?.value;
+  }
+
+  test("a client gets only what it routes by, and a watcher of a later release everything", async () => {
+    await fixture.startNodes(3);
+    const routing = { inFlight: 7, eventLoopDelayMs: 1.5 };
+    fixture.node(1).load = { ...routing, records: 9 };
+    expect((await loadsFor(LoadDetail.LOAD_DETAIL_ROUTING)).nodes[0]).toEqual({ node: 1, load: Load.create(routing) });
+    expect((await loadsFor(99)).nodes[0].load).toMatchObject({ ...routing, records: 9 });
+  });
+
+  test("a DataNode learns only who is full, and who is known to lack nothing", async () => {
+    await fixture.startNodes(9);
+    const sync = { state: SyncState.SYNC_STATE_IN_SYNC };
+    const loads = [
+      { sync },
+      { sync, full: true },
+      { sync: { state: SyncState.SYNC_STATE_CATCHING_UP } },
+      { sync: { ...sync, joiningPartitions: 1 } },
+      { sync, coding: { scanning: true } },
+      { sync, coding: { degraded: [{ chunks: 1 }] } },
+      { sync, coding: {} },
+      { sync: undefined },
+      { sync },
+    ];
+    for (const [index, load] of loads.entries()) fixture.node(index + 1).load = load;
+    await fixture.clock.advance(1000);
+    await fixture.node(9).kill();
+    await fixture.clock.advance(2000);
+    expect(await loadsFor(LoadDetail.LOAD_DETAIL_CONDITION)).toEqual({
+      nodes: [{ node: 2, load: Load.create({ full: true }) }],
+      inSync: {
+        ranges: [
+          { first: 1, last: 2 },
+          { first: 7, last: 7 },
+        ],
+      },
+    });
+  });
+
+  test("a view and a report of the loads are encoded once for all watchers", async () => {
+    await fixture.startNodes(3);
+    const encoders = [jest.spyOn(Cluster, "encode"), jest.spyOn(Loads, "encode")];
+    await fixture.createBucket("more");
+    await fixture.clock.advance(1000);
+    expect(fixture.nodes.map(({ cluster }) => cluster?.buckets.length)).toEqual([2, 2, 2]);
+    expect(encoders.map(({ mock }) => mock.calls.length)).toEqual([1, 1]);
+    for (const encoder of encoders) encoder.mockRestore();
   });
 
   test("a watcher that has the newest revision is not sent it again", async () => {

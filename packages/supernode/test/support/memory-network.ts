@@ -92,7 +92,7 @@ export class MemoryNetwork implements Network {
       for (;;) {
         const next = await Promise.race([messages.next(), gone]);
         if (next.done) return;
-        yield response(method, next.value);
+        yield method.responseDeserialize(Buffer.from(route.method.responseSerialize(next.value)));
       }
     } finally {
       end();

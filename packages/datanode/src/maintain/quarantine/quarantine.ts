@@ -8,7 +8,7 @@ import {
   Semaphore,
   unaryRoute,
 } from "@quorumfs/core";
-import { type Load, MaintenanceServiceService, type NodeLoad, type QuarantineUsage, SyncState } from "@quorumfs/proto";
+import { type IdRange, MaintenanceServiceService, type QuarantineUsage } from "@quorumfs/proto";
 import type { SetAsideStores } from "@quorumfs/storage";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { groupsOf } from "../../cluster/witness/cover.js";
@@ -24,8 +24,8 @@ const tickMsMin = 1000;
 /** A review reads the footers of all files, so one that keeps failing must not run all the time. */
 const retryLongestMs = 600_000;
 
-/** The SuperNode sends the loads every second. */
-const loadsValidMs = 5000;
+/** The SuperNode says every second which nodes are in sync. */
+const inSyncValidMs = 5000;
 
 export interface QuarantineOptions extends QuarantineReviewOptions {
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
@@ -42,7 +42,7 @@ export class Quarantine {
   readonly #reviews = new Semaphore({ unitsMax: 1 });
   readonly #stop = new AbortController();
   readonly #unsubscribe: () => void;
-  #loads: { readonly nodes: readonly NodeLoad[]; readonly atMs: number } = { nodes: [], atMs: -Infinity };
+  #inSync: { readonly nodes: readonly IdRange[]; readonly atMs: number } = { nodes: [], atMs: -Infinity };
   #stores = { stores: 0, bytes: 0 };
   #reportedFiles = 0;
   #isReviewOwed = true;
@@ -72,8 +72,8 @@ export class Quarantine {
     return files + stores > 0 ? { chunks: files, stores, bytes: bytes + storeBytes } : undefined;
   }
 
-  noteLoads(nodes: readonly NodeLoad[]): void {
-    this.#loads = { nodes, atMs: this.#options.clock.nowMs() };
+  noteInSync(nodes: readonly IdRange[]): void {
+    this.#inSync = { nodes, atMs: this.#options.clock.nowMs() };
   }
 
   start(): void {
@@ -97,14 +97,12 @@ export class Quarantine {
 
   get #isClusterInSync(): boolean {
     const { store, clock } = this.#options;
-    const { nodes, atMs } = this.#loads;
-    if (clock.nowMs() - atMs > loadsValidMs || isRecovering(store.view.layout)) return false;
-    const loads = new Map(nodes.map(({ node, load }) => [node, load]));
+    const { nodes, atMs } = this.#inSync;
+    if (clock.nowMs() - atMs > inSyncValidMs || isRecovering(store.view.layout)) return false;
     return [...store.view.nodes.values()].every(({ id, state }) => {
       // A node that has been replaced stays in the view until the operator removes it.
       if (state === "down") return groupsOf(store.view, id).length === 0;
-      const load = loads.get(id);
-      return state === "up" && load !== undefined && lacksNothing(load);
+      return state === "up" && nodes.some(({ first, last }) => first <= id && id <= last);
     });
   }
 
@@ -168,9 +166,4 @@ export class Quarantine {
     const fields = { left_bytes: this.usage?.bytes ?? 0, ...(by !== undefined && { by }) };
     events.notice("quarantine.emptied", `the quarantine was emptied; ${fields.left_bytes} bytes are left`, fields);
   }
-}
-
-function lacksNothing({ sync, coding }: Load): boolean {
-  if (sync?.state !== SyncState.SYNC_STATE_IN_SYNC || sync.joiningPartitions > 0) return false;
-  return !coding || (!coding.scanning && coding.degraded.length === 0);
 }

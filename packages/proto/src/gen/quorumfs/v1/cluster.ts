@@ -107,6 +107,26 @@ export namespace TlsMode {
   export type UNRECOGNIZED = typeof TlsMode.UNRECOGNIZED;
 }
 
+/** How much of the nodes' loads a watcher needs. */
+export const LoadDetail = {
+  /** LOAD_DETAIL_UNSPECIFIED - The whole load of every node. */
+  LOAD_DETAIL_UNSPECIFIED: 0,
+  /** LOAD_DETAIL_ROUTING - For clients: Load.event_loop_delay_ms and Load.in_flight of every node. */
+  LOAD_DETAIL_ROUTING: 1,
+  /** LOAD_DETAIL_CONDITION - For DataNodes: Load.full of the nodes that are full, and Loads.in_sync. */
+  LOAD_DETAIL_CONDITION: 2,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type LoadDetail = typeof LoadDetail[keyof typeof LoadDetail];
+
+export namespace LoadDetail {
+  export type LOAD_DETAIL_UNSPECIFIED = typeof LoadDetail.LOAD_DETAIL_UNSPECIFIED;
+  export type LOAD_DETAIL_ROUTING = typeof LoadDetail.LOAD_DETAIL_ROUTING;
+  export type LOAD_DETAIL_CONDITION = typeof LoadDetail.LOAD_DETAIL_CONDITION;
+  export type UNRECOGNIZED = typeof LoadDetail.UNRECOGNIZED;
+}
+
 export const FileHealth = {
   FILE_HEALTH_UNSPECIFIED: 0,
   /** FILE_HEALTH_COMPLETE - On all nodes that should have it. */
@@ -549,7 +569,11 @@ export interface WatchLayoutRequest {
   /** Revision that the caller has; 0 means none. */
   revision: number;
   /** A SuperNode whose store may be an old copy answers UNAVAILABLE if it does not continue this view. */
-  position?: ViewPosition | undefined;
+  position?:
+    | ViewPosition
+    | undefined;
+  /** Releases before 0.3.0 ignore this, and send the whole loads. */
+  loads?: LoadDetail | undefined;
 }
 
 export interface WatchLayoutResponse {
@@ -558,6 +582,12 @@ export interface WatchLayoutResponse {
 
 export interface Loads {
   nodes: NodeLoad[];
+  /** The nodes that report that they lack no record, chunk or shard. Only with LOAD_DETAIL_CONDITION. */
+  inSync?: NodeRanges | undefined;
+}
+
+export interface NodeRanges {
+  ranges: IdRange[];
 }
 
 export interface NodeLoad {
@@ -3935,7 +3965,7 @@ export const SuperNodeAddresses: MessageFns<SuperNodeAddresses> = {
 };
 
 function createBaseWatchLayoutRequest(): WatchLayoutRequest {
-  return { revision: 0, position: undefined };
+  return { revision: 0, position: undefined, loads: undefined };
 }
 
 export const WatchLayoutRequest: MessageFns<WatchLayoutRequest> = {
@@ -3945,6 +3975,9 @@ export const WatchLayoutRequest: MessageFns<WatchLayoutRequest> = {
     }
     if (message.position !== undefined) {
       ViewPosition.encode(message.position, writer.uint32(322).fork()).join();
+    }
+    if (message.loads !== undefined) {
+      writer.uint32(328).int32(message.loads);
     }
     return writer;
   },
@@ -3978,6 +4011,14 @@ export const WatchLayoutRequest: MessageFns<WatchLayoutRequest> = {
             message.position = ViewPosition.decode(reader, reader.uint32());
             continue;
           }
+          case 41: {
+            if (tag !== 328) {
+              break;
+            }
+
+            message.loads = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3999,6 +4040,7 @@ export const WatchLayoutRequest: MessageFns<WatchLayoutRequest> = {
     message.position = (object.position !== undefined && object.position !== null)
       ? ViewPosition.fromPartial(object.position)
       : undefined;
+    message.loads = object.loads ?? undefined;
     return message;
   },
 };
@@ -4085,13 +4127,16 @@ export const WatchLayoutResponse: MessageFns<WatchLayoutResponse> = {
 };
 
 function createBaseLoads(): Loads {
-  return { nodes: [] };
+  return { nodes: [], inSync: undefined };
 }
 
 export const Loads: MessageFns<Loads> = {
   encode(message: Loads, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     for (const v of message.nodes) {
       NodeLoad.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.inSync !== undefined) {
+      NodeRanges.encode(message.inSync, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -4117,6 +4162,14 @@ export const Loads: MessageFns<Loads> = {
             message.nodes.push(NodeLoad.decode(reader, reader.uint32()));
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.inSync = NodeRanges.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4135,6 +4188,64 @@ export const Loads: MessageFns<Loads> = {
   fromPartial<I extends Exact<DeepPartial<Loads>, I>>(object: I): Loads {
     const message = createBaseLoads();
     message.nodes = object.nodes?.map((e) => NodeLoad.fromPartial(e)) || [];
+    message.inSync = (object.inSync !== undefined && object.inSync !== null)
+      ? NodeRanges.fromPartial(object.inSync)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseNodeRanges(): NodeRanges {
+  return { ranges: [] };
+}
+
+export const NodeRanges: MessageFns<NodeRanges> = {
+  encode(message: NodeRanges, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.ranges) {
+      IdRange.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeRanges {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeRanges();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.ranges.push(IdRange.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<NodeRanges>, I>>(base?: I): NodeRanges {
+    return NodeRanges.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<NodeRanges>, I>>(object: I): NodeRanges {
+    const message = createBaseNodeRanges();
+    message.ranges = object.ranges?.map((e) => IdRange.fromPartial(e)) || [];
     return message;
   },
 };
