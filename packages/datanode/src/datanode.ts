@@ -20,6 +20,7 @@ import { Feed } from "./serve/feed/feed.js";
 import { Serving } from "./serve/serve.js";
 import { stopOnDiskFailure } from "./store/disk-failure.js";
 import { ChangeLog } from "./store/feed/change-log.js";
+import { ChangedBuckets } from "./store/records/changed-buckets.js";
 import { Conflicts } from "./store/records/conflicts.js";
 import { Store } from "./store/store.js";
 import { replicaContext } from "./vote/replica/cluster-context.js";
@@ -91,6 +92,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const onTombstone = (modifiedAtMs: number) => maintain.tombstones.onTombstone(modifiedAtMs);
   const changeLog = new ChangeLog({ disk, clock, feedOf: (bucket) => local.store.view.feedOf(bucket) });
   const conflicts = new Conflicts({ disk, log });
+  const changedBuckets = new ChangedBuckets({ next: digests, runId: local.identity.runId });
   const replica = new LocalReplica({
     conflicts,
     changeLog,
@@ -99,8 +101,10 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     onDiskFailure,
     onDamage: (file) => maintain.integrity.onRecordDamage(file),
     onVotesDurable: () => cluster.announceVotes(),
-    changes: new TombstoneWatch({ next: digests, onTombstone }),
+    changes: new TombstoneWatch({ next: changedBuckets, onTombstone }),
     talliesOf: (request) => digests.talliesOf(request),
+    countsOf: (buckets, weights) => digests.countsOf(buckets, weights),
+    changedBuckets,
     isFull,
     manifestAgeMaxMs: config.uploadLeaseMs / 2,
     ...ports,

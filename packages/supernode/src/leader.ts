@@ -275,7 +275,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       }
       roster.start();
       driver.start();
-      void watchQuotas(quotas);
+      void watchQuotas({ ...quotas, dataNodes });
       void usage.record();
       schedule?.start();
       const { text: condition } = conditionOf(state, initialNodes);

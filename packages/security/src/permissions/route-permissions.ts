@@ -230,8 +230,10 @@ export const routePermissions = {
   "/quorumfs.v1.RecoveryService/ReinstateVersions": operate,
   "/quorumfs.v1.RecoveryService/StartRecovery": operate,
 
+  "/quorumfs.v1.ReplicaService/CountBuckets": nodes,
   "/quorumfs.v1.ReplicaService/Exchange": dataNodes,
   "/quorumfs.v1.ReplicaService/Inspect": dataNodes,
+  "/quorumfs.v1.ReplicaService/ListChangedBuckets": nodes,
   "/quorumfs.v1.ReplicaService/RangeRead": dataNodes,
   "/quorumfs.v1.ReplicaService/ScanWindow": nodes,
   "/quorumfs.v1.ReplicaService/Witness": dataNodes,

@@ -1,12 +1,15 @@
 /**
  * Measures the buckets that have a quota, and publishes whether they are full. Quotas are soft: an exact one would make
- * all writes to a bucket share one counter.
+ * all writes to a bucket share one counter. Only buckets that have changed are measured again, so an idle cluster pays
+ * one call to each DataNode, however many quotas it has.
  */
 import { type Clock, formatBytes, type Log, pause, QuorumError, type Semaphore } from "@quorumfs/core";
 import type { Bucket } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { Notice } from "../events/event-log.js";
-import type { StateQueries } from "../state/state-queries.js";
+import { BucketChanges } from "../state/bucket-changes.js";
+import type { DataNodes } from "../state/data-nodes.js";
+import type { BucketTotals, StateQueries } from "../state/state-queries.js";
 
 const measureEveryMs = 10_000;
 
@@ -21,21 +24,49 @@ export interface QuotasOptions {
   readonly log: Log;
 }
 
-export async function watchQuotas(options: QuotasOptions): Promise<void> {
-  const { state, clock, stopping } = options;
+export async function watchQuotas(options: QuotasOptions & { readonly dataNodes: DataNodes }): Promise<void> {
+  const { state, queries, clock, stopping } = options;
+  const bucketChanges = new BucketChanges(options);
+  /** The ids of the buckets to measure, those that have waited longest first. */
+  const owed = new Set<number>();
+  let buckets = new Map<number, Bucket>();
   for (;;) {
     await pause(clock, measureEveryMs, stopping);
     if (stopping.aborted) return;
-    for (const bucket of state.buckets) if (bucket.quotaBytes !== undefined) await applyQuota(bucket, options);
+    const before = buckets;
+    buckets = new Map(
+      state.buckets.flatMap((bucket) => (bucket.quotaBytes === undefined ? [] : [[bucket.id, bucket]])),
+    );
+    for (const id of owed) if (!buckets.has(id)) owed.delete(id);
+    if (buckets.size === 0) continue;
+    const changed = await bucketChanges.next(stopping);
+    // A bucket is another object after each change of its settings or of `full`.
+    for (const [id, bucket] of buckets) if (changed.has(id) || before.get(id) !== bucket) owed.add(id);
+    const due = [...owed].flatMap((id) => buckets.get(id) ?? []);
+    const totalsOf = await queries.totalsOfMany(due, stopping);
+    // Buckets that need calls of their own must not keep the others from being counted again.
+    const untilMs = clock.nowMs() + measureEveryMs;
+    for (const bucket of due) {
+      if (clock.nowMs() > untilMs) break;
+      const totals = await applyQuota(bucket, options, totalsOf);
+      owed.delete(bucket.id);
+      if (!totals || totals.unreachable.some((node) => changed.nodes.has(node))) owed.add(bucket.id);
+    }
   }
 }
 
-/** Never throws: after a failure, the bucket stays as it is until the next measurement. */
-export async function applyQuota(measuredBucket: Bucket, options: QuotasOptions): Promise<void> {
-  const { state, changes, queries, stopping, notice, log } = options;
+/** Never throws. @returns undefined after a failure; the bucket then stays as it is until the next measurement */
+export async function applyQuota(
+  measuredBucket: Bucket,
+  options: QuotasOptions,
+  totalsOf = (bucket: Bucket): Promise<BucketTotals> => options.queries.totals(bucket, options.stopping),
+): Promise<BucketTotals | undefined> {
+  const { state, changes, stopping, notice, log } = options;
+  if (stopping.aborted) return undefined;
   const { name } = measuredBucket;
   try {
-    const { bytes, olderBytes = 0, unreachable } = await queries.totals(measuredBucket, stopping);
+    const totals = await totalsOf(measuredBucket);
+    const { bytes, olderBytes = 0, unreachable } = totals;
     const usedBytes = bytes + olderBytes;
     await changes.run(async () => {
       const bucket = state.bucket(name);
@@ -52,7 +83,9 @@ export async function applyQuota(measuredBucket: Bucket, options: QuotasOptions)
         fields: { bucket: name, used_bytes: usedBytes, quota_bytes: quotaBytes },
       });
     });
+    return totals;
   } catch (thrown) {
     if (!stopping.aborted) log.warn("bucket.not-measured", { bucket: name, reason: QuorumError.from(thrown).message });
+    return undefined;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The size of each bucket over time. Each measurement is a state query over the whole bucket. To bound that cost, the
- * pause between two measurements is a multiple of the time that the last one took.
+ * The size of each bucket over time. A measurement may take a state query over the whole bucket. To bound that cost,
+ * the pause between two measurements is a multiple of the time that the last one took.
  */
 import {
   type Clock,
@@ -19,12 +19,12 @@ import { AdminServiceService, type Bucket, GetBucketUsageResponse, type UsageSam
 import { SealedTable } from "@quorumfs/storage";
 import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
-import type { StateQueries } from "../state/state-queries.js";
+import type { BucketTotals, StateQueries } from "../state/state-queries.js";
 import { requireMayReadSettings } from "./settings.js";
 
 export interface BucketUsageOptions {
   readonly state: ClusterState;
-  readonly queries: Pick<StateQueries, "totals">;
+  readonly queries: Pick<StateQueries, "totals" | "totalsOfMany">;
   readonly disk: Disk;
   readonly stopping: AbortSignal;
   readonly clock: Clock;
@@ -35,6 +35,8 @@ const tableName = "bucket-usage";
 const hourMs = 3_600_000;
 /** These limit measuring to 5 % of the time if it is requested, and to 1 % if it is scheduled. */
 const pauseFactors = { requested: 20, scheduled: 100 } as const;
+/** About 200 kB, to keep each entry of the SuperNodes' log small. */
+const rowsPerCommit = 64;
 /** A request waits this long for a new measurement, and otherwise gets the earlier samples. */
 const waitMs = 2_000;
 /** One sample per hour for two days, and one per day for 90: about 3 kB for each bucket. */
@@ -60,14 +62,15 @@ export class BucketUsage {
   }
 
   get routes(): readonly Route[] {
-    const { state, clock } = this.#options;
+    const { state, queries, stopping, clock } = this.#options;
+    const totalsOf = (bucket: Bucket) => queries.totals(bucket, stopping);
     return [
       unaryRoute(AdminServiceService.getBucketUsage, async ({ name }, call) => {
         checkCallersCluster(call, state.clusterId);
         if (!mayInCluster(call.principal, "observe")) requireMayReadSettings(call.principal, name);
         const bucket = state.requireBucket(name);
         const measurementDone = new AbortController();
-        void this.#measure(bucket, pauseFactors.requested).then(() => measurementDone.abort());
+        void this.#measure(bucket, pauseFactors.requested, totalsOf).then(() => measurementDone.abort());
         await pause(clock, waitMs, measurementDone.signal);
         return { samples: this.#samplesOf(bucket) };
       }),
@@ -76,26 +79,30 @@ export class BucketUsage {
 
   /** Stores a sample of every bucket once an hour, until the leader stops. Never throws. */
   async record(): Promise<void> {
-    const { state, clock, stopping, log } = this.#options;
+    const { state, queries, clock, stopping, log } = this.#options;
     for (;;) {
       await pause(clock, hourMs, stopping);
-      for (const bucket of state.buckets) {
-        if (!stopping.aborted && !isInternalBucket(bucket.name)) await this.#measure(bucket, pauseFactors.scheduled);
-      }
+      const buckets = stopping.aborted ? [] : state.buckets.filter(({ name }) => !isInternalBucket(name));
+      const totalsOf = await queries.totalsOfMany(buckets, stopping);
+      for (const bucket of buckets)
+        if (!stopping.aborted) await this.#measure(bucket, pauseFactors.scheduled, totalsOf);
       if (stopping.aborted) return;
       await this.#store().catch((error: unknown) => log.warn("bucket.usage-not-stored", { error }));
     }
   }
 
   /** Never rejects: after a failure, the earlier samples remain. */
-  async #measure(bucket: Bucket, pauseFactor: number): Promise<void> {
-    const { state, queries, stopping, clock, log } = this.#options;
+  async #measure(
+    bucket: Bucket,
+    pauseFactor: number,
+    totalsOf: (bucket: Bucket) => Promise<BucketTotals>,
+  ): Promise<void> {
+    const { state, stopping, clock, log } = this.#options;
     const measurement = this.#measurements.get(bucket.id) ?? { endedAtMs: -Infinity, elapsedMs: 0 };
     this.#measurements.set(bucket.id, measurement);
     const beganMs = clock.nowMs();
     if (beganMs - measurement.endedAtMs < measurement.elapsedMs * pauseFactor) return;
-    measurement.running ??= queries
-      .totals(bucket, stopping)
+    measurement.running ??= totalsOf(bucket)
       .then(({ files, bytes, olderVersions = 0, olderBytes = 0, unreachable }) => {
         // With N nodes unreachable, some files may not have been counted.
         if (unreachable.length >= state.replicas) return;
@@ -137,12 +144,13 @@ export class BucketUsage {
     const keys = Array.from(disk.table(tableName).range({ start: new Uint8Array(1) }), ({ key }) => Buffer.from(key));
     const staleKeys = keys.filter((key) => !ids.has(Number(key.toString())));
     if (staleKeys.length > 0) await disk.commit(staleKeys.map((key) => this.#table.write(key, undefined)));
-    // One commit per bucket, to keep each entry of the SuperNodes' log small.
-    for (const bucket of state.buckets.filter(({ id }) => this.#measurements.has(id))) {
-      const row = GetBucketUsageResponse.encode({
-        samples: thinned(this.#samplesOf(bucket), expiryTimeMs(clock)),
-      }).finish();
-      await disk.commit([this.#table.write(Buffer.from(String(bucket.id)), row)]);
+    const buckets = state.buckets.filter(({ id }) => this.#measurements.has(id));
+    for (let start = 0; start < buckets.length; start += rowsPerCommit) {
+      const writes = buckets.slice(start, start + rowsPerCommit).map((bucket) => {
+        const samples = thinned(this.#samplesOf(bucket), expiryTimeMs(clock));
+        return this.#table.write(Buffer.from(String(bucket.id)), GetBucketUsageResponse.encode({ samples }).finish());
+      });
+      await disk.commit(writes);
     }
   }
 }

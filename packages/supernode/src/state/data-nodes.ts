@@ -1,8 +1,10 @@
 import {
+  assignmentsOf,
   type CallOptions,
   type CancelSignal,
   type Channel,
   type Clock,
+  type Method,
   type Network,
   type NodeId,
   QuorumError,
@@ -49,6 +51,16 @@ export class DataNodes {
 
   /** Scans a window of a bucket on one node; undefined if the node does not answer. Never rejects. */
   window(node: NodeId, request: ScanWindowRequest, signal: CancelSignal): Promise<ScanWindowResponse | undefined> {
+    return this.ask(node, ReplicaServiceService.scanWindow, request, signal);
+  }
+
+  /** Undefined if the node does not answer in time, or with an error. Never rejects. */
+  ask<Request, Response>(
+    node: NodeId,
+    method: Method<Request, Response>,
+    request: Request,
+    signal: CancelSignal,
+  ): Promise<Response | undefined> {
     return new Promise((resolve) => {
       const cancellation = new AbortController();
       const giveUp = (): void => {
@@ -57,16 +69,25 @@ export class DataNodes {
       };
       const cancelTimer = this.#clock.after(answerTimeoutMs, giveUp);
       signal.addEventListener("abort", giveUp, { once: true });
-      const end = (answer: ScanWindowResponse | undefined): void => {
+      const end = (answer: Response | undefined): void => {
         cancelTimer();
         signal.removeEventListener("abort", giveUp);
         resolve(answer);
       };
       if (signal.aborted) giveUp();
       this.#channelTo(node)
-        .unary(ReplicaServiceService.scanWindow, request, { signal: cancellation.signal })
+        .unary(method, request, { signal: cancellation.signal })
         .then(end, () => end(undefined));
     });
+  }
+
+  /** The nodes that vote on files, and are neither down nor lost. */
+  get voters(): readonly NodeId[] {
+    const state = this.#state;
+    const voters = new Set(assignmentsOf(state.layout).flatMap(({ nodes }) => nodes));
+    return state.members
+      .filter(({ id, role }) => voters.has(id) && role !== "lost" && state.healthOf(id) !== "down")
+      .map(({ id }) => id);
   }
 
   /** Passes audit entries to a node that is up. Each call tries the next one. */

@@ -23,6 +23,7 @@ import type { Bucket, FilePage, FileState, GetFileSystemStateResponse, StateSumm
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireLayout } from "../cluster/forming.js";
 import type { SuperNodeInstruments } from "../metrics.js";
+import { type BucketSize, countBuckets } from "./bucket-counts.js";
 import type { DataNodes } from "./data-nodes.js";
 import { rowsOf } from "./file-rows.js";
 import { QuerySlot } from "./query-slot.js";
@@ -51,6 +52,8 @@ export interface StateQueriesOptions {
   readonly instruments: Pick<SuperNodeInstruments, "querySeconds" | "queryFiles">;
   readonly clock: Clock;
 }
+
+export type BucketTotals = BucketSize & Pick<StateSummary, "unreachable">;
 
 /** The state of a running query. */
 interface QueryRun {
@@ -132,6 +135,26 @@ export class StateQueries {
   }
 
   /**
+   * Counts all these buckets with one call to each DataNode, and returns a function that gives the totals of one of
+   * them. If its replicas differed, that function falls back on {@link totals}.
+   */
+  async totalsOfMany(
+    buckets: readonly Bucket[],
+    signal: CancelSignal,
+  ): Promise<(bucket: Bucket) => Promise<BucketTotals>> {
+    const { state, dataNodes } = this.#options;
+    const { layout } = state;
+    const unreachable = this.#downNodes();
+    const sizes = layout && (await countBuckets(buckets, { layout, dataNodes, signal }));
+    // A node leaves out the partitions that have moved away meanwhile.
+    const isSameLayout = state.layout === layout;
+    return async (bucket) => {
+      const size = isSameLayout ? sizes?.get(bucket.id) : undefined;
+      return size ? { ...size, unreachable } : await this.totals(bucket, signal);
+    };
+  }
+
+  /**
    * Finds a file in the bucket, if there is one, and the nodes that did not answer. Delete markers count as files.
    * Every file with older versions has a current version or a marker, so the twin bucket need not be scanned.
    */
@@ -150,18 +173,21 @@ export class StateQueries {
     return { example: undefined, unreachable: [...run.unreachable] };
   }
 
-  #begin(query: StateQuery, signal: CancelSignal): QueryRun {
+  /** Asking a node that is known to be down would only delay a query. A lost node is not expected to answer. */
+  #downNodes(): NodeId[] {
     const { state } = this.#options;
+    return state.members.filter(({ id, role }) => role !== "lost" && state.healthOf(id) === "down").map(({ id }) => id);
+  }
+
+  #begin(query: StateQuery, signal: CancelSignal): QueryRun {
     this.#queries += 1;
-    // Asking a node that is known to be down would only delay the query. A lost node is not expected to answer.
-    const down = state.members.filter(({ id, role }) => role !== "lost" && state.healthOf(id) === "down");
     return {
       query,
       signal,
       totals: new Totals(),
       olderTotals: undefined,
       size: new WindowSize(query),
-      unreachable: new Set(down.map(({ id }) => id)),
+      unreachable: new Set(this.#downNodes()),
       turn: this.#queries,
       isAtEnd: false,
       isTruncated: false,

@@ -20,7 +20,8 @@ function start({ disk = new MemoryDisk(), clock = new VirtualClock(), takesMs = 
     return { files: ++files, bytes: files * 10, unreachable };
   };
   const state = { replicas: 2, buckets: [bucket], requireBucket: () => bucket };
-  const usage = new BucketUsage({ state, queries: { totals }, disk, clock, stopping: stop.signal, log: silentLog });
+  const queries = { totals, totalsOfMany: async () => totals };
+  const usage = new BucketUsage({ state, queries, disk, clock, stopping: stop.signal, log: silentLog });
   void usage.record();
   const ask = async (principal = { kind: "trusted" }) =>
     (await usage.routes[0].handle({ name: "files" }, { identity: new Map(), principal })).samples;

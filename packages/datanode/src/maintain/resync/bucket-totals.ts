@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { type BucketId, type FileHash, recordHashHigh, recordHashLow } from "@quorumfs/core";
-import { ScanPart } from "@quorumfs/proto";
+import { type BucketCount, ScanPart } from "@quorumfs/proto";
 import type { StoredRecord } from "../../store/records/record.js";
 import type { WindowRequest } from "../../store/records/window.js";
 
@@ -92,6 +92,25 @@ export class BucketTotals {
       tallies.push(tally);
     }
     return Buffer.concat(tallies);
+  }
+
+  /** See `CountBucketsRequest`. */
+  countsOf(buckets: readonly BucketId[], weights: readonly number[]): BucketCount[] {
+    return buckets.flatMap((bucket) => {
+      const totals = this.#buckets.get(bucket);
+      if (!totals) return [];
+      const count = { bucket, files: 0, bytes: 0, balanceLow: 0, balanceHigh: 0 };
+      for (let partition = 0; partition < weights.length; partition += 1) {
+        const weight = weights[partition] ?? 0;
+        const factor = weight > 0 ? weight - 1 : weight;
+        count.balanceLow = (count.balanceLow + Math.imul(factor, totals.low[partition] ?? 0)) | 0;
+        count.balanceHigh = (count.balanceHigh + Math.imul(factor, totals.high[partition] ?? 0)) | 0;
+        if (weight <= 0) continue;
+        count.files += totals.files[partition] ?? 0;
+        count.bytes += totals.bytes[partition] ?? 0;
+      }
+      return count.files === 0 && count.balanceLow === 0 && count.balanceHigh === 0 ? [] : [count];
+    });
   }
 
   #totalsOf(bucket: BucketId): Totals {

@@ -32,6 +32,7 @@ import {
   subRangeOf,
   type Table,
 } from "@quorumfs/core";
+import type { BucketCount } from "@quorumfs/proto";
 import { asBuffer } from "../../store/records/as-buffer.js";
 import type { FileState } from "../../store/records/file-state.js";
 import type { RecordChanges } from "../../store/records/record-changes.js";
@@ -137,6 +138,11 @@ export class Digests implements RecordChanges {
   /** Tallies for a state query on a whole bucket. @returns undefined if a scan is needed */
   talliesOf(request: WindowRequest): Buffer | undefined {
     return this.#needsRebuild ? undefined : this.#totals?.talliesOf(request);
+  }
+
+  /** See `CountBucketsRequest`. @returns undefined if a scan is needed */
+  countsOf(buckets: readonly BucketId[], weights: readonly number[]): BucketCount[] | undefined {
+    return this.#needsRebuild ? undefined : this.#totals?.countsOf(buckets, weights);
   }
 
   /**

@@ -1,4 +1,6 @@
-import type { Clock } from "@quorumfs/core";
+import { type BucketId, type Clock, QuorumError } from "@quorumfs/core";
+import type { BucketCount, ListChangedBucketsResponse } from "@quorumfs/proto";
+import type { ChangedBuckets } from "../../store/records/changed-buckets.js";
 import { nameOf } from "../../store/records/file-name.js";
 import type {
   RangeRequest,
@@ -22,7 +24,13 @@ export interface ReplicaScansOptions {
    * known without reading the bucket.
    */
   readonly talliesOf?: (request: WindowRequest) => Buffer | undefined;
+  /** See `CountBucketsRequest`; undefined if the totals are not known. */
+  readonly countsOf?: (buckets: readonly BucketId[], weights: readonly number[]) => BucketCount[] | undefined;
+  readonly changedBuckets?: Pick<ChangedBuckets, "since">;
 }
+
+/** Buckets counted before yielding to the event loop: about a millisecond of work if each has many files. */
+const stepBucketsMax = 256;
 
 const noRows = new WindowRows().columns();
 
@@ -90,6 +98,33 @@ export class ReplicaScans {
     // The request asks only for totals, and those of the whole bucket are known, so no record is read.
     await this.#state.batches.settled();
     return { lastPath: undefined, tallies, rows: noRows, copies: [] };
+  }
+
+  /** The buckets that have changed since the answer that gave this cursor. */
+  async changedBuckets(cursor: string): Promise<ListChangedBucketsResponse> {
+    const changes = this.#options.changedBuckets?.since(cursor) ?? { cursor: "", buckets: [], all: true };
+    // A change is reported only once, so a scan that follows must find it on the disk.
+    await this.#state.batches.settled();
+    return changes;
+  }
+
+  /**
+   * The totals of whole buckets, without leftovers of partitions that have moved away; see `CountBucketsRequest`.
+   *
+   * @throws QuorumError `unavailable`: the totals are not known, or the disk failed
+   */
+  async counts(buckets: readonly BucketId[], weights: readonly number[]): Promise<BucketCount[]> {
+    const { context, clock, countsOf } = this.#options;
+    const heldWeights = weights.map((weight, partition) => (context.holds(partition) ? weight : 0));
+    const counts: BucketCount[] = [];
+    for (let start = 0; start < buckets.length; start += stepBucketsMax) {
+      const step = countsOf?.(buckets.slice(start, start + stepBucketsMax), heldWeights);
+      if (!step) throw new QuorumError({ code: "unavailable", message: "this DataNode has not counted its files yet" });
+      counts.push(...step);
+      await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+    }
+    await this.#state.batches.settled();
+    return counts;
   }
 
   /**

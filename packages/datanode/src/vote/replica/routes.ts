@@ -34,7 +34,7 @@ import type { LocalReplica } from "./local-replica.js";
 import { checkRangeLayout } from "./range-layout.js";
 import type { ReplicaContext } from "./replica-context.js";
 import { laneRangeLimitMax, rangePageToWire, rangeRequestFromWire, sharedPageToWire } from "./range-wire.js";
-import { windowRequestFromWire, windowToWire } from "./window-wire.js";
+import { countedBucketsFromWire, windowRequestFromWire, windowToWire } from "./window-wire.js";
 
 // Approximate size of a reply in a frame: its id and tags, and a value's numbers, etag and full ring.
 const voteBytes = 32;
@@ -58,14 +58,23 @@ export interface ReplicaRoutes {
   drain(): Promise<void>;
 }
 
-/** ReplicaService: Exchange, RangeRead, ScanWindow. */
+/** ReplicaService: Exchange, RangeRead, ScanWindow, ListChangedBuckets, CountBuckets. */
 export function replicaRoutes(options: ReplicaRoutesOptions): ReplicaRoutes {
   const service = new ReplicaService(options);
+  const { replica, context } = options;
   return {
     routes: [
       duplexRoute(ReplicaServiceService.exchange, (stream, call) => service.exchange(stream, call)),
       unaryRoute(ReplicaServiceService.rangeRead, (request, call) => service.rangeRead(request, call)),
       unaryRoute(ReplicaServiceService.scanWindow, (request, call) => service.scanWindow(request, call)),
+      unaryRoute(ReplicaServiceService.listChangedBuckets, async ({ cursor }, call) => {
+        callerOf(call, context);
+        return await replica.scans.changedBuckets(cursor);
+      }),
+      unaryRoute(ReplicaServiceService.countBuckets, async (request, call) => {
+        callerOf(call, context);
+        return { counts: await replica.scans.counts(countedBucketsFromWire(request), request.weights) };
+      }),
     ],
     onPeerConnected: (listener) => service.onPeerConnected(listener),
     drain: () => service.drain(),

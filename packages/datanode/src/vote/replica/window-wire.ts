@@ -1,5 +1,5 @@
-import { checkPrefix } from "@quorumfs/core";
-import { ScanPart, type ScanWindowRequest, type ScanWindowResponse } from "@quorumfs/proto";
+import { type BucketId, checkPrefix } from "@quorumfs/core";
+import { type CountBucketsRequest, ScanPart, type ScanWindowRequest, type ScanWindowResponse } from "@quorumfs/proto";
 import type { Window, WindowRequest } from "../../store/records/window.js";
 import { checkAfter, checkBucketId, malformed } from "./wire-check.js";
 import { rangeEntryToWire } from "./range-wire.js";
@@ -29,6 +29,19 @@ export function windowRequestFromWire(message: ScanWindowRequest): WindowRequest
     sizeMin,
     sizeMax,
   };
+}
+
+/** More than a cluster has, with their twins. Their counts take at most 1.2 MiB. */
+const countedBucketsMax = 32_768;
+
+/** @throws QuorumError `invalid_argument`, if the message breaks any limit */
+export function countedBucketsFromWire({ buckets, weights }: CountBucketsRequest): BucketId[] {
+  if (buckets.length > countedBucketsMax)
+    throw malformed(`at most ${countedBucketsMax} buckets can be counted at once, got ${buckets.length}`);
+  if (weights.length < 1 || weights.length > partitionsMax)
+    throw malformed(`a count must have 1 to ${partitionsMax} partitions, got ${weights.length}`);
+  if (weights.some((weight) => weight < -1)) throw malformed("a weight must be at least -1");
+  return buckets.map((bucket) => checkBucketId(bucket));
 }
 
 export function windowToWire({ lastPath, tallies, rows, copies }: Window): ScanWindowResponse {

@@ -198,6 +198,11 @@ describe("callers", () => {
     return channel.unary(ReplicaServiceService.scanWindow, { ...windowRequest, ...given }, { timeoutMs: 5000 });
   }
 
+  function countBuckets(channel: Channel, given = {}) {
+    const request = { buckets: [1], weights: [1], ...given };
+    return channel.unary(ReplicaServiceService.countBuckets, request, { timeoutMs: 5000 });
+  }
+
   async function endOf(channel: Channel): Promise<Error | undefined> {
     const stream = channel.duplex(ReplicaServiceService.exchange, {});
     stream.onMessage(() => undefined);
@@ -213,6 +218,17 @@ describe("callers", () => {
       code,
     });
     await expect(scanWindow(channel)).rejects.toMatchObject({ code });
+    await expect(countBuckets(channel)).rejects.toMatchObject({ code });
+    const changes = channel.unary(ReplicaServiceService.listChangedBuckets, { cursor: "" }, { timeoutMs: 5000 });
+    await expect(changes).rejects.toMatchObject({ code });
+  });
+
+  test("a count that breaks a limit is refused, and so is any while the totals are not known", async () => {
+    const channel = connect(await serve(), superNode);
+    for (const given of [{ buckets: [0] }, { buckets: Array(32_769).fill(1) }, { weights: [] }, { weights: [-2] }]) {
+      await expect(countBuckets(channel, given)).rejects.toMatchObject({ code: "invalid_argument" });
+    }
+    await expect(countBuckets(channel)).rejects.toMatchObject({ code: "unavailable" });
   });
 
   test("all callers are refused before this node has joined", async () => {

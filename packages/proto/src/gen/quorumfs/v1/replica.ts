@@ -281,6 +281,44 @@ export interface ScanWindowResponse {
   copies: RangeEntry[];
 }
 
+export interface ListChangedBucketsRequest {
+  /** From the previous answer; empty if there is none. */
+  cursor: string;
+}
+
+/** The changes that it reports are durable. */
+export interface ListChangedBucketsResponse {
+  cursor: string;
+  buckets: number[];
+  /** Any bucket may have changed, for example because the node has restarted. */
+  all: boolean;
+}
+
+export interface CountBucketsRequest {
+  /** At most 32768 ids. */
+  buckets: number[];
+  /**
+   * One for each partition of the layout. 0: leave it out. -1: subtract its digest from the balance. From 1: count its
+   * files, and add its digest to the balance one time less than that. If one replica gets the number of replicas as
+   * its weight, and the others -1, the balances of equal replicas add up to 0.
+   */
+  weights: number[];
+}
+
+export interface CountBucketsResponse {
+  /** Leaves out the buckets that have no files in these partitions. */
+  counts: BucketCount[];
+}
+
+export interface BucketCount {
+  bucket: number;
+  files: number;
+  bytes: number;
+  /** Of the two halves of the digests in ScanWindowResponse.tallies, each modulo 2^32. */
+  balanceLow: number;
+  balanceHigh: number;
+}
+
 export interface WitnessRequest {
   statement: WitnessStatement | undefined;
 }
@@ -2179,6 +2217,407 @@ export const ScanWindowResponse: MessageFns<ScanWindowResponse> = {
   },
 };
 
+function createBaseListChangedBucketsRequest(): ListChangedBucketsRequest {
+  return { cursor: "" };
+}
+
+export const ListChangedBucketsRequest: MessageFns<ListChangedBucketsRequest> = {
+  encode(message: ListChangedBucketsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.cursor !== "") {
+      writer.uint32(10).string(message.cursor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListChangedBucketsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListChangedBucketsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.cursor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListChangedBucketsRequest>, I>>(base?: I): ListChangedBucketsRequest {
+    return ListChangedBucketsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListChangedBucketsRequest>, I>>(object: I): ListChangedBucketsRequest {
+    const message = createBaseListChangedBucketsRequest();
+    message.cursor = object.cursor ?? "";
+    return message;
+  },
+};
+
+function createBaseListChangedBucketsResponse(): ListChangedBucketsResponse {
+  return { cursor: "", buckets: [], all: false };
+}
+
+export const ListChangedBucketsResponse: MessageFns<ListChangedBucketsResponse> = {
+  encode(message: ListChangedBucketsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.cursor !== "") {
+      writer.uint32(10).string(message.cursor);
+    }
+    if (message.buckets.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.buckets) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.all !== false) {
+      writer.uint32(24).bool(message.all);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListChangedBucketsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListChangedBucketsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.cursor = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.buckets.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.buckets.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.all = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListChangedBucketsResponse>, I>>(base?: I): ListChangedBucketsResponse {
+    return ListChangedBucketsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListChangedBucketsResponse>, I>>(object: I): ListChangedBucketsResponse {
+    const message = createBaseListChangedBucketsResponse();
+    message.cursor = object.cursor ?? "";
+    message.buckets = object.buckets?.map((e) => e) || [];
+    message.all = object.all ?? false;
+    return message;
+  },
+};
+
+function createBaseCountBucketsRequest(): CountBucketsRequest {
+  return { buckets: [], weights: [] };
+}
+
+export const CountBucketsRequest: MessageFns<CountBucketsRequest> = {
+  encode(message: CountBucketsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.buckets.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.buckets) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.weights.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.weights) {
+        writer.sint32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CountBucketsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCountBucketsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.buckets.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.buckets.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.weights.push(reader.sint32());
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.weights.push(reader.sint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CountBucketsRequest>, I>>(base?: I): CountBucketsRequest {
+    return CountBucketsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CountBucketsRequest>, I>>(object: I): CountBucketsRequest {
+    const message = createBaseCountBucketsRequest();
+    message.buckets = object.buckets?.map((e) => e) || [];
+    message.weights = object.weights?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseCountBucketsResponse(): CountBucketsResponse {
+  return { counts: [] };
+}
+
+export const CountBucketsResponse: MessageFns<CountBucketsResponse> = {
+  encode(message: CountBucketsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.counts) {
+      BucketCount.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CountBucketsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCountBucketsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.counts.push(BucketCount.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CountBucketsResponse>, I>>(base?: I): CountBucketsResponse {
+    return CountBucketsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CountBucketsResponse>, I>>(object: I): CountBucketsResponse {
+    const message = createBaseCountBucketsResponse();
+    message.counts = object.counts?.map((e) => BucketCount.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseBucketCount(): BucketCount {
+  return { bucket: 0, files: 0, bytes: 0, balanceLow: 0, balanceHigh: 0 };
+}
+
+export const BucketCount: MessageFns<BucketCount> = {
+  encode(message: BucketCount, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== 0) {
+      writer.uint32(8).uint32(message.bucket);
+    }
+    if (message.files !== 0) {
+      writer.uint32(16).uint64(message.files);
+    }
+    if (message.bytes !== 0) {
+      writer.uint32(24).uint64(message.bytes);
+    }
+    if (message.balanceLow !== 0) {
+      writer.uint32(37).sfixed32(message.balanceLow);
+    }
+    if (message.balanceHigh !== 0) {
+      writer.uint32(45).sfixed32(message.balanceHigh);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BucketCount {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBucketCount();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.bucket = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.files = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.bytes = reader.safeUint64();
+            continue;
+          }
+          case 4: {
+            if (tag !== 37) {
+              break;
+            }
+
+            message.balanceLow = reader.sfixed32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 45) {
+              break;
+            }
+
+            message.balanceHigh = reader.sfixed32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<BucketCount>, I>>(base?: I): BucketCount {
+    return BucketCount.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BucketCount>, I>>(object: I): BucketCount {
+    const message = createBaseBucketCount();
+    message.bucket = object.bucket ?? 0;
+    message.files = object.files ?? 0;
+    message.bytes = object.bytes ?? 0;
+    message.balanceLow = object.balanceLow ?? 0;
+    message.balanceHigh = object.balanceHigh ?? 0;
+    return message;
+  },
+};
+
 function createBaseWitnessRequest(): WitnessRequest {
   return { statement: undefined };
 }
@@ -2535,6 +2974,29 @@ export const ReplicaServiceService = {
     responseSerialize: (value: ScanWindowResponse): Buffer => asBuffer(ScanWindowResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ScanWindowResponse => ScanWindowResponse.decode(value),
   },
+  /** The buckets whose records have changed on this node since an earlier call. */
+  listChangedBuckets: {
+    path: "/quorumfs.v1.ReplicaService/ListChangedBuckets" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListChangedBucketsRequest): Buffer =>
+      asBuffer(ListChangedBucketsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListChangedBucketsRequest => ListChangedBucketsRequest.decode(value),
+    responseSerialize: (value: ListChangedBucketsResponse): Buffer =>
+      asBuffer(ListChangedBucketsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListChangedBucketsResponse => ListChangedBucketsResponse.decode(value),
+  },
+  /** The totals of many buckets, from this node's counters. Fails with UNAVAILABLE while it has none. */
+  countBuckets: {
+    path: "/quorumfs.v1.ReplicaService/CountBuckets" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CountBucketsRequest): Buffer => asBuffer(CountBucketsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CountBucketsRequest => CountBucketsRequest.decode(value),
+    responseSerialize: (value: CountBucketsResponse): Buffer =>
+      asBuffer(CountBucketsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CountBucketsResponse => CountBucketsResponse.decode(value),
+  },
   /** This node's state for a file, for diagnostics. */
   inspect: {
     path: "/quorumfs.v1.ReplicaService/Inspect" as const,
@@ -2564,6 +3026,10 @@ export interface ReplicaServiceServer extends UntypedServiceImplementation {
   rangeRead: handleUnaryCall<RangeReadRequest, RangeReadResponse>;
   /** Scans part of a bucket for a state query. Returns digests of what this node holds, and rows where requested. */
   scanWindow: handleUnaryCall<ScanWindowRequest, ScanWindowResponse>;
+  /** The buckets whose records have changed on this node since an earlier call. */
+  listChangedBuckets: handleUnaryCall<ListChangedBucketsRequest, ListChangedBucketsResponse>;
+  /** The totals of many buckets, from this node's counters. Fails with UNAVAILABLE while it has none. */
+  countBuckets: handleUnaryCall<CountBucketsRequest, CountBucketsResponse>;
   /** This node's state for a file, for diagnostics. */
   inspect: handleUnaryCall<InspectRequest, InspectResponse>;
   /** Two DataNodes tell each other what they know of their stores. Answered even by a node that does not vote yet. */
@@ -2606,6 +3072,38 @@ export interface ReplicaServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ScanWindowResponse) => void,
+  ): ClientUnaryCall;
+  /** The buckets whose records have changed on this node since an earlier call. */
+  listChangedBuckets(
+    request: ListChangedBucketsRequest,
+    callback: (error: ServiceError | null, response: ListChangedBucketsResponse) => void,
+  ): ClientUnaryCall;
+  listChangedBuckets(
+    request: ListChangedBucketsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListChangedBucketsResponse) => void,
+  ): ClientUnaryCall;
+  listChangedBuckets(
+    request: ListChangedBucketsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListChangedBucketsResponse) => void,
+  ): ClientUnaryCall;
+  /** The totals of many buckets, from this node's counters. Fails with UNAVAILABLE while it has none. */
+  countBuckets(
+    request: CountBucketsRequest,
+    callback: (error: ServiceError | null, response: CountBucketsResponse) => void,
+  ): ClientUnaryCall;
+  countBuckets(
+    request: CountBucketsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CountBucketsResponse) => void,
+  ): ClientUnaryCall;
+  countBuckets(
+    request: CountBucketsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CountBucketsResponse) => void,
   ): ClientUnaryCall;
   /** This node's state for a file, for diagnostics. */
   inspect(

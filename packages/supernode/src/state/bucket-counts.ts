@@ -1,0 +1,62 @@
+/**
+ * Fetches the totals of many buckets with one call to each DataNode. One replica of each partition counts its files.
+ * Instead of a digest for each partition, a node sends one balance for each bucket, weighted so that the balances of
+ * all nodes cancel out if the replicas are equal. Only then are the counts used.
+ */
+import { assignmentsOf, type CancelSignal, type Layout, type NodeId, twinBucketId } from "@quorumfs/core";
+import { type Bucket, type BucketCount, ReplicaServiceService, type StateSummary } from "@quorumfs/proto";
+import type { DataNodes } from "./data-nodes.js";
+
+export type BucketSize = Pick<StateSummary, "files" | "bytes" | "olderVersions" | "olderBytes">;
+
+const noFiles = { files: 0, bytes: 0, balanceLow: 0, balanceHigh: 0 };
+
+/**
+ * @returns the sizes by bucket id, without the buckets whose replicas differ. Empty if a partition has no voter up, or
+ *   a node gives no counts: it is silent, has just started, or runs a release before 0.3.0.
+ */
+export async function countBuckets(
+  buckets: readonly Bucket[],
+  options: { readonly layout: Layout; readonly dataNodes: DataNodes; readonly signal: CancelSignal },
+): Promise<ReadonlyMap<number, BucketSize>> {
+  const { layout, dataNodes, signal } = options;
+  const sizes = new Map<number, BucketSize>();
+  const plan = buckets.length > 0 && weightsOf(layout, dataNodes.voters);
+  if (!plan) return sizes;
+  const ids = buckets.flatMap(({ id, versioning }) => (versioning ? [id, twinBucketId(id)] : [id]));
+  const sums = new Map<number, Omit<BucketCount, "bucket">>();
+  const answered = await Promise.all(
+    [...plan].map(async ([node, weights]) => {
+      const answer = await dataNodes.ask(node, ReplicaServiceService.countBuckets, { buckets: ids, weights }, signal);
+      for (const count of answer?.counts ?? []) {
+        const sum = sums.get(count.bucket) ?? noFiles;
+        sums.set(count.bucket, {
+          files: sum.files + count.files,
+          bytes: sum.bytes + count.bytes,
+          balanceLow: (sum.balanceLow + count.balanceLow) | 0,
+          balanceHigh: (sum.balanceHigh + count.balanceHigh) | 0,
+        });
+      }
+      return answer !== undefined;
+    }),
+  );
+  if (answered.includes(false)) return sizes;
+  for (const { id } of buckets) {
+    const [current, older] = [sums.get(id) ?? noFiles, sums.get(twinBucketId(id)) ?? noFiles];
+    if ([current, older].some(({ balanceLow, balanceHigh }) => balanceLow !== 0 || balanceHigh !== 0)) continue;
+    sizes.set(id, { files: current.files, bytes: current.bytes, olderVersions: older.files, olderBytes: older.bytes });
+  }
+  return sizes;
+}
+
+/** Each node's `CountBucketsRequest.weights`. Nodes that are taking a partition over are left out: they lack files. */
+function weightsOf(layout: Layout, voters: readonly NodeId[]): ReadonlyMap<NodeId, number[]> | undefined {
+  const assignments = assignmentsOf(layout);
+  const plan = new Map(voters.map((node) => [node, assignments.map(() => 0)]));
+  for (const [partition, { nodes }] of assignments.entries()) {
+    const replicas = nodes.map((node) => plan.get(node)).filter((weights) => weights !== undefined);
+    if (replicas.length === 0) return undefined;
+    for (const [index, weights] of replicas.entries()) weights[partition] = index === 0 ? replicas.length : -1;
+  }
+  return plan;
+}
