@@ -10,15 +10,91 @@ import type { WindowRequest } from "../../store/records/window.js";
  */
 const tallyBytes = 28;
 
-/** One bucket's totals by partition; they take 20 KiB. */
-interface Totals {
-  /** The sum of `files`. A bucket without any is forgotten, since deleted buckets would otherwise add up. */
-  fileCount: number;
-  readonly files: Uint32Array;
-  readonly bytes: Float64Array;
+/** The layout of a row of {@link Totals}, in 32-bit words. Words 4 and 5 hold the bytes, as one f64. */
+const column = { partition: 0, files: 1, low: 2, high: 3 } as const;
+const rowWords = 6;
+
+interface Tally {
+  readonly files: number;
+  readonly bytes: number;
   /** The two halves of the 64-bit digest. */
-  readonly low: Uint32Array;
-  readonly high: Uint32Array;
+  readonly low: number;
+  readonly high: number;
+}
+
+/**
+ * One bucket's totals: a row of 24 bytes for each partition that has had files, in order. Rows for all partitions would
+ * take 240 MB for 10,000 buckets, however small they are and however few partitions the node holds.
+ */
+class Totals {
+  /** The sum of all rows' files. */
+  fileCount = 0;
+  rows = 0;
+  #words = new Int32Array(2 * rowWords);
+  #doubles = new Float64Array(this.#words.buffer);
+
+  partitionAt(row: number): number {
+    return this.#word(row, column.partition);
+  }
+
+  tallyAt(row: number): Tally {
+    const bytes = this.#doubles[(row * rowWords + 4) / 2] ?? 0;
+    return {
+      files: this.#word(row, column.files),
+      bytes,
+      low: this.#word(row, column.low),
+      high: this.#word(row, column.high),
+    };
+  }
+
+  add(partition: number, change: Tally): void {
+    const row = this.#rowFrom(partition);
+    if (row === this.rows || this.partitionAt(row) !== partition) this.#insert(row, partition);
+    const { files, bytes, low, high } = this.tallyAt(row);
+    const start = row * rowWords;
+    this.#words[start + column.files] = files + change.files;
+    this.#words[start + column.low] = low ^ change.low;
+    this.#words[start + column.high] = high ^ change.high;
+    this.#doubles[(start + 4) / 2] = bytes + change.bytes;
+    this.fileCount += change.files;
+  }
+
+  remove(partition: number): void {
+    const row = this.#rowFrom(partition);
+    if (row === this.rows || this.partitionAt(row) !== partition) return;
+    this.fileCount -= this.tallyAt(row).files;
+    this.#words.copyWithin(row * rowWords, (row + 1) * rowWords, this.rows * rowWords);
+    this.rows -= 1;
+  }
+
+  #word(row: number, offset: number): number {
+    return this.#words[row * rowWords + offset] ?? 0;
+  }
+
+  /** The first row of this partition or a later one. */
+  #rowFrom(partition: number): number {
+    let first = 0;
+    let end = this.rows;
+    while (first < end) {
+      const middle = (first + end) >> 1;
+      if (this.partitionAt(middle) < partition) first = middle + 1;
+      else end = middle;
+    }
+    return first;
+  }
+
+  #insert(row: number, partition: number): void {
+    if (this.rows * rowWords === this.#words.length) {
+      const words = new Int32Array(2 * this.#words.length);
+      words.set(this.#words);
+      this.#words = words;
+      this.#doubles = new Float64Array(words.buffer);
+    }
+    const start = row * rowWords;
+    this.#words.copyWithin(start + rowWords, start, this.rows * rowWords).fill(0, start, start + rowWords);
+    this.#words[start + column.partition] = partition;
+    this.rows += 1;
+  }
 }
 
 /**
@@ -26,12 +102,8 @@ interface Totals {
  * that state queries on whole buckets need not read all records.
  */
 export class BucketTotals {
-  readonly #partitions: number;
+  /** A bucket without files is forgotten, since deleted buckets would otherwise add up. */
   readonly #buckets = new Map<BucketId, Totals>();
-
-  constructor(partitions: number) {
-    this.#partitions = partitions;
-  }
 
   /** The number of buckets that have files. */
   get size(): number {
@@ -45,25 +117,24 @@ export class BucketTotals {
     change: 1 | -1,
   ): void {
     if (!record || record.isTombstone) return;
-    const { partition, hash } = file;
-    const totals = this.#totalsOf(file.bucket);
-    totals.fileCount += change;
-    if (totals.fileCount === 0) this.#buckets.delete(file.bucket);
-    const { files, bytes, low, high } = totals;
-    const { version } = record;
-    files[partition] = (files[partition] ?? 0) + change;
-    bytes[partition] = (bytes[partition] ?? 0) + change * record.size;
-    low[partition] = (low[partition] ?? 0) ^ recordHashLow(hash, version);
-    high[partition] = (high[partition] ?? 0) ^ recordHashHigh(hash, version);
+    const { bucket, partition, hash } = file;
+    const { size, version } = record;
+    let totals = this.#buckets.get(bucket);
+    if (!totals) this.#buckets.set(bucket, (totals = new Totals()));
+    totals.add(partition, {
+      files: change,
+      bytes: change * size,
+      low: recordHashLow(hash, version),
+      high: recordHashHigh(hash, version),
+    });
+    if (totals.fileCount === 0) this.#buckets.delete(bucket);
   }
 
   /** Resets the totals of a partition. */
   clear(partition: number): void {
     for (const [bucket, totals] of this.#buckets) {
-      const { files, bytes, low, high } = totals;
-      totals.fileCount -= files[partition] ?? 0;
+      totals.remove(partition);
       if (totals.fileCount === 0) this.#buckets.delete(bucket);
-      for (const column of [files, bytes, low, high]) column[partition] = 0;
     }
   }
 
@@ -79,16 +150,18 @@ export class BucketTotals {
     if (parts.some((part) => part > ScanPart.SCAN_PART_COUNT)) return undefined;
     const totals = this.#buckets.get(bucket);
     const tallies: Buffer[] = [];
-    for (const [partition, part] of parts.entries()) {
-      const files = totals?.files[partition] ?? 0;
-      if (!totals || files === 0 || part === ScanPart.SCAN_PART_UNSPECIFIED) continue;
+    for (let row = 0; totals && row < totals.rows; row += 1) {
+      const partition = totals.partitionAt(row);
+      const { files, bytes, low, high } = totals.tallyAt(row);
+      const part = parts[partition] ?? ScanPart.SCAN_PART_UNSPECIFIED;
+      if (files === 0 || part === ScanPart.SCAN_PART_UNSPECIFIED) continue;
       const isCounted = part === ScanPart.SCAN_PART_COUNT;
       const tally = Buffer.alloc(tallyBytes);
       tally.writeUInt32LE(partition, 0);
       tally.writeUInt32LE(isCounted ? files : 0, 4);
-      tally.writeUInt32LE(totals.low[partition] ?? 0, 12);
-      tally.writeUInt32LE(totals.high[partition] ?? 0, 16);
-      tally.writeDoubleLE(isCounted ? (totals.bytes[partition] ?? 0) : 0, 20);
+      tally.writeInt32LE(low, 12);
+      tally.writeInt32LE(high, 16);
+      tally.writeDoubleLE(isCounted ? bytes : 0, 20);
       tallies.push(tally);
     }
     return Buffer.concat(tallies);
@@ -100,30 +173,17 @@ export class BucketTotals {
       const totals = this.#buckets.get(bucket);
       if (!totals) return [];
       const count = { bucket, files: 0, bytes: 0, balanceLow: 0, balanceHigh: 0 };
-      for (let partition = 0; partition < weights.length; partition += 1) {
-        const weight = weights[partition] ?? 0;
+      for (let row = 0; row < totals.rows; row += 1) {
+        const { files, bytes, low, high } = totals.tallyAt(row);
+        const weight = weights[totals.partitionAt(row)] ?? 0;
         const factor = weight > 0 ? weight - 1 : weight;
-        count.balanceLow = (count.balanceLow + Math.imul(factor, totals.low[partition] ?? 0)) | 0;
-        count.balanceHigh = (count.balanceHigh + Math.imul(factor, totals.high[partition] ?? 0)) | 0;
+        count.balanceLow = (count.balanceLow + Math.imul(factor, low)) | 0;
+        count.balanceHigh = (count.balanceHigh + Math.imul(factor, high)) | 0;
         if (weight <= 0) continue;
-        count.files += totals.files[partition] ?? 0;
-        count.bytes += totals.bytes[partition] ?? 0;
+        count.files += files;
+        count.bytes += bytes;
       }
       return count.files === 0 && count.balanceLow === 0 && count.balanceHigh === 0 ? [] : [count];
     });
-  }
-
-  #totalsOf(bucket: BucketId): Totals {
-    const existing = this.#buckets.get(bucket);
-    if (existing) return existing;
-    const totals = {
-      fileCount: 0,
-      files: new Uint32Array(this.#partitions),
-      bytes: new Float64Array(this.#partitions),
-      low: new Uint32Array(this.#partitions),
-      high: new Uint32Array(this.#partitions),
-    };
-    this.#buckets.set(bucket, totals);
-    return totals;
   }
 }

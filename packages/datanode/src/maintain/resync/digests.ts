@@ -239,7 +239,7 @@ export class Digests implements RecordChanges {
     this.#needsRebuild = false;
     const rebuild: Rebuild = {
       digests: new DigestTable(partitionCount),
-      totals: new BucketTotals(partitionCount),
+      totals: new BucketTotals(),
       position: undefined,
     };
     this.#rebuild = rebuild;
