@@ -82,3 +82,8 @@ function requireWholeNumber(options: { name: string; value: number; max: number 
   if (Number.isInteger(value) && value >= 1 && value <= max) return;
   throw invalidArgument(`${name} must be a whole number from 1 to ${max}, got ${value}`);
 }
+
+/** Drops repeats: thousands of buckets share a few settings. */
+export function distinctQuorums(all: readonly QuorumSettings[]): readonly QuorumSettings[] {
+  return [...new Map(all.map((one) => [`${one.replicas} ${one.read} ${one.write}`, one])).values()];
+}

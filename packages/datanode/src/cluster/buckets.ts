@@ -9,9 +9,9 @@ export class Buckets {
   readonly #refresh: () => Promise<void>;
   /** Lets a gateway that is cut off from the SuperNode find out whether a bucket or its settings have changed. */
   readonly route: Route = unaryRoute(AdminServiceService.getBucket, async ({ name }) => {
-    const { cluster } = this.#store;
-    const bucket = cluster?.buckets.find((candidate) => candidate.name === name);
-    if (cluster && bucket && !cluster.overruled) return { bucket, replicas: cluster.replicas };
+    const { view } = this.#store;
+    const bucket = view.bucketMessage(name);
+    if (bucket && !view.isOverruled) return { bucket, replicas: view.replicas };
     throw new QuorumError({ code: "not_found", message: `this DataNode knows no bucket ${JSON.stringify(name)}` });
   });
 

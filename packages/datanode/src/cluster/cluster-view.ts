@@ -5,6 +5,7 @@ import {
   type BucketStore,
   type BucketVersioning,
   checkQuorum,
+  distinctQuorums,
   type Electorate,
   filePartition,
   firstQuorumsOf,
@@ -90,6 +91,9 @@ const tlsModes: Readonly<Record<TlsMode, ClusterView["tlsMode"]>> = {
   [TlsMode.UNRECOGNIZED]: "required",
 };
 
+/** The places of a bucket take up to 60 KB, so they are not cached for all of 10,000 buckets. */
+const placedBucketsMax = 1000;
+
 /** The partition of a file and its voters. */
 export interface FilePlace {
   readonly partition: PartitionId;
@@ -129,6 +133,8 @@ export class ClusterView {
   readonly #formerNodeIds: ReadonlySet<number>;
   readonly #tombstones: Cluster["tombstones"];
   readonly #bucketsByName: ReadonlyMap<string, BucketView>;
+  readonly #bucketMessages: ReadonlyMap<string, Bucket>;
+  readonly #firstQuorums: readonly QuorumSettings[];
   /** A cache of places, by bucket and then by partition. It is filled on demand. */
   readonly #places = new Map<BucketId, (FilePlace | undefined)[]>();
   /** Shared by places with the same voters, like the assignments in {@link layoutFrom}. */
@@ -163,7 +169,9 @@ export class ClusterView {
     const twins = namedBuckets.filter(({ versioning }) => versioning).map(twinOf);
     this.buckets = new Map([...namedBuckets, ...twins].map((bucket) => [bucket.id, bucket]));
     this.#bucketsByName = new Map(namedBuckets.map((bucket) => [bucket.name, bucket]));
-    if (this.replicas > 0) for (const { quorums } of namedBuckets) checkQuorum(quorums);
+    this.#bucketMessages = new Map(cluster.buckets.map((bucket) => [bucket.name, bucket]));
+    this.#firstQuorums = distinctQuorums(namedBuckets.map(({ quorums }) => quorums));
+    if (this.replicas > 0) for (const quorums of this.#firstQuorums) checkQuorum(quorums);
   }
 
   /** @throws QuorumError `internal` when the message contradicts itself */
@@ -195,6 +203,11 @@ export class ClusterView {
 
   bucketNamed(name: string): BucketView | undefined {
     return this.#bucketsByName.get(name);
+  }
+
+  /** The bucket as the SuperNode has described it. */
+  bucketMessage(name: string): Bucket | undefined {
+    return this.#bucketMessages.get(name);
   }
 
   /** Whether the view proves that the bucket was deleted. Its absence from `buckets` does not. */
@@ -236,7 +249,10 @@ export class ClusterView {
 
   placeOf(bucket: BucketView, partition: PartitionId): FilePlace | undefined {
     let places = this.#places.get(bucket.id);
-    if (!places) this.#places.set(bucket.id, (places = []));
+    if (!places) {
+      if (this.#places.size >= placedBucketsMax) this.#places.clear();
+      this.#places.set(bucket.id, (places = []));
+    }
     const cached = places[partition];
     if (cached) return cached;
     const assignment = bucketAssignmentAt(this.layout, bucket.id, partition);
@@ -270,9 +286,9 @@ export class ClusterView {
     return partitions;
   }
 
-  /** The quorums of all buckets in a group of this size. */
+  /** The quorums that occur among the buckets, in a group of this size. */
   quorumsAt(replicas: number): readonly QuorumSettings[] {
-    return [...this.buckets.values()].map(({ quorums }) => quorumsFor(quorums, replicas));
+    return this.#firstQuorums.map((quorums) => quorumsFor(quorums, replicas));
   }
 
   /** Explains to the user why files cannot be served yet; undefined once they can. */

@@ -8,6 +8,7 @@
  */
 import {
   assignmentsOf,
+  distinctQuorums,
   firstQuorumsOf,
   holdersOf,
   isMoving,
@@ -100,6 +101,7 @@ export class ClusterState {
   #replicas: number;
   #revision: number;
   #cluster: Cluster | undefined;
+  #sortedBuckets: readonly Bucket[] | undefined;
 
   constructor(options: { readonly store: ControlStore; readonly wallMs: number; readonly tlsMode?: TlsSetting }) {
     const { store, wallMs, tlsMode = "off" } = options;
@@ -182,7 +184,12 @@ export class ClusterState {
 
   /** The buckets, sorted by name. */
   get buckets(): readonly Bucket[] {
-    return [...this.#buckets.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    return (this.#sortedBuckets ??= [...this.#buckets.values()].sort((a, b) => (a.name < b.name ? -1 : 1)));
+  }
+
+  /** The quorums that buckets were created with, each once. */
+  get firstQuorums(): readonly QuorumSettings[] {
+    return distinctQuorums(this.buckets.map((bucket) => firstQuorumsOf(bucket, this.#replicas)));
   }
 
   /** A DataNode that does not follow this epoch yet may know buckets under the next ids, so those are skipped. */
@@ -300,6 +307,7 @@ export class ClusterState {
     if (change.droppedChange !== undefined) this.#layoutChanges.delete(change.droppedChange);
     for (const bucket of change.buckets ?? []) this.#buckets.set(bucket.name, bucket);
     for (const { name } of change.removedBuckets ?? []) this.#buckets.delete(name);
+    if (change.buckets || change.removedBuckets) this.#sortedBuckets = undefined;
     if (change.layout) {
       this.#layoutMessage = change.layout;
       this.#layout = layoutFromWire(change.layout);

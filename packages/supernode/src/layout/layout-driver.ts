@@ -6,7 +6,6 @@
 import {
   assignmentsOf,
   byMachine,
-  firstQuorumsOf,
   type CancelTimer,
   type Clock,
   isMoving,
@@ -272,7 +271,7 @@ export class LayoutDriver {
       hasLearned: (id, number) => state.hasLearned(id, number),
       freeBytes: (id) => state.loadOf(id)?.diskFreeBytes,
       partitionBytes: bytesPerPartition({ layout, loadOf: (id) => state.loadOf(id) }),
-      quorums: state.buckets.map((bucket) => firstQuorumsOf(bucket, state.replicas)),
+      quorums: state.firstQuorums,
       sincePublishedMs: clock.nowMs() - this.#publishedAtMs,
     });
   }

@@ -60,7 +60,7 @@ export interface StepView {
   readonly freeBytes: (id: NodeId) => number | undefined;
   /** The estimated size of one replica of one partition. */
   readonly partitionBytes: number;
-  /** The quorums that each bucket was created with. */
+  /** The quorums that the buckets were created with. */
   readonly quorums: readonly QuorumSettings[];
   /** The time since the last layout was published. */
   readonly sincePublishedMs: number;

@@ -30,7 +30,7 @@ import { dataNodes } from "../layout/reason.js";
 const counterStride = 10 ** 12;
 
 export interface RecoveryView extends PlanView {
-  /** The quorums that each bucket was created with. */
+  /** The quorums that the buckets were created with. */
   readonly quorums: readonly QuorumSettings[];
   readonly hasLearned: (id: NodeId, layout: number) => boolean;
 }

@@ -120,7 +120,7 @@ class RecoveryService {
     return planRecovery(
       {
         ...layoutChanges.view(),
-        quorums: state.buckets.map((bucket) => firstQuorumsOf(bucket, state.replicas)),
+        quorums: state.firstQuorums,
         hasLearned: (id, layout) => state.hasLearned(id, layout),
       },
       lostNodes.map(nodeId),
