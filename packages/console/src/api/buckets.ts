@@ -4,7 +4,7 @@
  * | request | body | answer |
  * |---|---|---|
  * | `GET /api/buckets` | | {@link BucketList} |
- * | `GET /api/buckets/summaries` | | a list of {@link BucketSummary} |
+ * | `GET /api/buckets/summaries?buckets` | | a list of {@link BucketSummary}, for these names (`a,b`) or else all |
  * | `POST /api/buckets` | {@link CreateBucketRequest} | 201 {@link BucketView} |
  * | `DELETE /api/buckets?bucket` | | 204 |
  */

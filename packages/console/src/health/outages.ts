@@ -54,7 +54,10 @@ function shortfall(partitions: readonly PartitionInfo[], available: readonly Nod
   const counts = partitions.map(({ nodes, joining }) =>
     Math.min(count(nodes), joining.length > 0 ? count(joining) : Infinity),
   );
-  return (quorum) => counts.filter((present) => present < quorum).length / Math.max(1, counts.length);
+  // Thousands of buckets share a few quorums.
+  const shares: number[] = [];
+  return (quorum) =>
+    (shares[quorum] ??= counts.filter((present) => present < quorum).length / Math.max(1, counts.length));
 }
 
 function outageText(unreadable: number, unwritable: number): string {

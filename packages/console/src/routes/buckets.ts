@@ -49,7 +49,8 @@ export const bucketRoutes: Routes = {
 };
 
 async function bucketSummaries(context: RequestContext): Promise<readonly BucketSummary[]> {
-  const { signal } = context;
+  const { signal, query } = context;
+  const names = new Set(query.list("buckets"));
   const cluster = await context.client();
   const [buckets, keys] = await Promise.all([
     cluster.buckets.list({ signal }),
@@ -66,5 +67,6 @@ async function bucketSummaries(context: RequestContext): Promise<readonly Bucket
     };
   };
   const slots = new Semaphore({ unitsMax: summariesAtOnce });
-  return Promise.all(buckets.map(({ name }) => slots.run(() => summaryOf(name))));
+  const wanted = buckets.filter(({ name }) => names.size === 0 || names.has(name));
+  return Promise.all(wanted.map(({ name }) => slots.run(() => summaryOf(name))));
 }

@@ -538,6 +538,21 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await see(/^until .* in governance mode$/);
   });
 
+  soakTest("shows 100 of many buckets, and finds the others by name", async () => {
+    await using plain = await startCluster({ nodes: 1, console: {} });
+    const client = await plain.client();
+    await Promise.all(Array.from({ length: 100 }, (_, index) => client.buckets.create(`box-${index}`)));
+    await client.put("files/a", "12345");
+    await open("buckets", plain.consoleUrl);
+    await see("100 of 101 buckets");
+    expect(await page.locator("tbody tr").count()).toBe(100);
+    await look("buckets-many");
+    await field("Filter by name").fill("fil");
+    await see("1 of 101 buckets");
+    await see("5 B", row("files"));
+    await page.goto("about:blank");
+  });
+
   // It needs a second cluster. In CI, test/server/services.test.ts covers the same without a browser.
   soakTest("previews and sets erasure coding, and names a SuperNode that is down in the headline", async () => {
     await using plain = await startCluster({ nodes: 3, superNodes: 3, zones: ["a", "b", "c"], console: {} });

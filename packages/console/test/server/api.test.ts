@@ -92,6 +92,7 @@ describe("api: buckets", () => {
     expect(replicas).toBe(3);
     expect(buckets.map(({ name }) => name)).toEqual(["files", "strict"]);
     expect(choices.filter(({ isDefault }) => isDefault)).toHaveLength(1);
+    expect((await ask(url, "/api/buckets/summaries?buckets=strict,gone")).json).toMatchObject([{ name: "strict" }]);
     expect((await ask(url, "/api/buckets?bucket=strict", { method: "DELETE" })).status).toBe(204);
   });
 

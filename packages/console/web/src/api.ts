@@ -99,7 +99,8 @@ export const api = {
   buckets: (signal?: AbortSignal) => get<BucketList>("buckets", {}, signal),
   createBucket: (request: CreateBucketRequest) => send<BucketView>("POST", "buckets", {}, request),
   deleteBucket: (bucket: string) => send<undefined>("DELETE", "buckets", { bucket }),
-  bucketSummaries: (signal: AbortSignal) => get<readonly BucketSummary[]>("buckets/summaries", {}, signal),
+  bucketSummaries: (buckets: readonly string[], signal: AbortSignal) =>
+    get<readonly BucketSummary[]>("buckets/summaries", { buckets: buckets.join(",") }, signal),
   bucket: (bucket: string, signal?: AbortSignal) => get<BucketDetails>("bucket", { bucket }, signal),
   bucketUsage: (bucket: string, signal: AbortSignal) => get<readonly UsageView[]>("bucket/usage", { bucket }, signal),
   folderSizes: (bucket: string, prefix: string, signal: AbortSignal) =>

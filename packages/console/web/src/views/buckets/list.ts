@@ -1,6 +1,5 @@
 /** All buckets: their size, and how their files are protected. */
 import type { BucketSummary, BucketView } from "../../../../src/api/index.js";
-import { api } from "../../api.js";
 import { homeFolder, may, mayCreateBuckets } from "../../rights.js";
 import { linkTo } from "../../router.js";
 import { button } from "../../ui/button.js";
@@ -9,25 +8,20 @@ import { errorNote } from "../../ui/failure.js";
 import { formatBytes, formatCount, noValue, plural } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
-import { loadable } from "../../ui/loadable.js";
 import { panel } from "../../ui/panel.js";
 import { cardTable, type Column } from "../../ui/table.js";
 import { createBucket } from "./create.js";
 import { outageNote } from "./outage.js";
+import { shownBuckets } from "./shown.js";
 
 export function bucketList(): HTMLElement {
-  const list = loadable((abort) => api.buckets(abort));
-  const summaries = loadable((abort) => api.bucketSummaries(abort));
-  const load = (): void => {
-    list.load();
-    summaries.load();
-  };
-  load();
+  const shown = shownBuckets();
+  const { list } = shown;
   const create = async (): Promise<void> => {
     const current = list.value();
-    if (current && (await createBucket(current))) load();
+    if (current && (await createBucket(current))) list.load();
   };
-  const summaryOf = ({ name }: BucketView) => summaries.value()?.find((summary) => summary.name === name);
+  const summaryOf = ({ name }: BucketView) => shown.summaryOf(name);
   return panel(
     {
       title: "All buckets",
@@ -37,10 +31,11 @@ export function bucketList(): HTMLElement {
         disabled: () => !list.value(),
       }),
     },
-    errorNote(() => list.errorText() || summaries.errorText()),
+    errorNote(shown.errorText),
+    shown.filter,
     slot(() => {
-      const buckets = list.value()?.buckets;
-      if (buckets?.length === 0) return h("p", { class: "empty" }, "There are no buckets yet.");
+      const buckets = shown.buckets();
+      if (list.value()?.buckets.length === 0) return h("p", { class: "empty" }, "There are no buckets yet.");
       return buckets && cardTable("Buckets", columns(summaryOf), buckets);
     }),
   );

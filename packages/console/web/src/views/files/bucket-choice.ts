@@ -1,5 +1,4 @@
 /** The buckets as folders. */
-import { api } from "../../api.js";
 import { homeFolder } from "../../rights.js";
 import { linkTo } from "../../router.js";
 import { slot } from "../../ui/dynamic.js";
@@ -7,17 +6,15 @@ import { errorNote } from "../../ui/failure.js";
 import { formatBytes, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
-import { loadable } from "../../ui/loadable.js";
 import { panel } from "../../ui/panel.js";
 import { outageNote } from "../buckets/outage.js";
+import { shownBuckets } from "../buckets/shown.js";
 
 export function bucketChoice(): HTMLElement {
-  const list = loadable((abort) => api.buckets(abort));
-  const summaries = loadable((abort) => api.bucketSummaries(abort));
-  list.load();
-  summaries.load();
+  const shown = shownBuckets();
+  const { list } = shown;
   const sizeOf = (bucket: string): string => {
-    const usage = summaries.value()?.find(({ name }) => name === bucket)?.usage;
+    const usage = shown.summaryOf(bucket)?.usage;
     if (usage?.files === 0) return "empty";
     return usage ? `${plural(usage.files, "file")} · ${formatBytes(usage.bytes)}` : "";
   };
@@ -32,9 +29,10 @@ export function bucketChoice(): HTMLElement {
   return panel(
     { title: "Choose a bucket" },
     errorNote(list.errorText),
+    shown.filter,
     slot(() => {
-      const buckets = list.value()?.buckets;
-      if (buckets?.length !== 0) return buckets && h("ul", { class: "folders" }, buckets.map(item));
+      const buckets = shown.buckets();
+      if (list.value()?.buckets.length !== 0) return buckets && h("ul", { class: "folders" }, buckets.map(item));
       return h("p", { class: "empty" }, "There are no buckets yet.", h("a", { href: linkTo("buckets") }, "Create one"));
     }),
   );
