@@ -78,7 +78,7 @@ export function publicAccessBlock(isOn: boolean): PublicAccessBlock {
 }
 
 /**
- * The settings must stay small: the SuperNodes replicate them for up to 1,000 buckets, and gateways keep them in
+ * The settings must stay small: the SuperNodes replicate them for up to 10,000 buckets, and gateways keep them in
  * memory.
  */
 const settingsLengthMax = 64 * 1024;

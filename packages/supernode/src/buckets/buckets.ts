@@ -45,12 +45,10 @@ import { outdatedNodeIds } from "../cluster/member.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import type { Notice } from "../events/event-log.js";
 import { auditModeText, checkAuditMode } from "./audit-mode.js";
+import { requireRoomForBucket } from "./limits.js";
 import { withSettings } from "./published-settings.js";
 import { defaultStore, planStore, previewStore, storeText } from "./store.js";
 import { prepareUpgradeCheck, type UpgradeGateOptions } from "./upgrade-gate.js";
-
-/** The number of buckets is limited because every watcher and every DataNode receives all buckets. */
-const bucketsMax = 1000;
 
 /** The names that DataNodes of release 0.1.0 accept: no dots. */
 const legacyNamePattern = /^[a-z0-9-]+$/;
@@ -195,12 +193,7 @@ export class Buckets {
     if (state.bucket(name)) {
       throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} already exists` });
     }
-    if (state.buckets.length >= bucketsMax) {
-      throw new QuorumError({
-        code: "resource_exhausted",
-        message: `a cluster can have at most ${bucketsMax} buckets`,
-      });
-    }
+    requireRoomForBucket(state);
     const storePlan = request.store && planStore(state, layout, { name, change: request.store });
     const bucket: Bucket = {
       id: state.nextBucketId,

@@ -22,6 +22,7 @@ import type { BucketStore, BucketStoreChange, PlanBucketStoreResponse, SchemeUse
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { protectionOf } from "../layout/protection.js";
 import { currentTableOptions, planTable, type TableOptions, targetsOf, withTables } from "../layout/shard-tables.js";
+import { requireRoomForClasses } from "./limits.js";
 
 /** No scheme, so N copies. Once one is set, coding waits an hour, since many files are replaced or deleted by then. */
 export const defaultStore: BucketStore = { afterMs: 3_600_000, classes: [] };
@@ -60,6 +61,7 @@ export function planStore(state: ClusterState, layout: Layout, { name, change }:
   if (schemesOf([...others, store]).length > schemesInUseMax) {
     throw refused(`a cluster can use at most ${schemesInUseMax} schemes at a time`);
   }
+  if (store.classes.length > (before?.classes.length ?? 0)) requireRoomForClasses([...others, store]);
   const tableOptions = currentTableOptions(state, layout);
   const addedSchemes = schemesOf([store]).filter(
     (scheme) => !schemesOf([before]).some((oldScheme) => sameScheme(oldScheme, scheme)),

@@ -6,8 +6,8 @@ import type { Member } from "./member.js";
 /** A process that has slept through more leaders than this is checked only by its buckets and its layout. */
 const endedEpochsKept = 32;
 const endedEpochsMax = 4 * endedEpochsKept;
-/** Only live buckets, of which there are at most 1,000, and skipped ids separate two ranges. */
-const rangesMax = 2000;
+/** Only live buckets, of which there are at most 10,000, and skipped ids separate two ranges. */
+const rangesMax = 20_000;
 
 /** Skipped ids leave room for the buckets of a history that this store does not know. */
 const skippedIdsMin = 1000;

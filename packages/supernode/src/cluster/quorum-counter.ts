@@ -9,7 +9,7 @@ interface Group {
 
 /**
  * Returns a function that counts the partitions in which a group has fewer nodes present than it needs. That function
- * is cheap enough to call for each of a thousand buckets, because partitions in the same situation are counted
+ * is cheap enough to call for each of 10,000 buckets, because partitions in the same situation are counted
  * together.
  */
 export function quorumCounter(

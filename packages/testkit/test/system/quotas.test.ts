@@ -1,5 +1,8 @@
 import { expect, test } from "@jest/globals";
-import { ReplicaServiceService } from "@quorumfs/proto";
+import { Bucket, ReplicaServiceService } from "@quorumfs/proto";
+import { ControlStore } from "../../../supernode/src/cluster/control-store.js";
+import { SimulatedDisk } from "../../src/system/storage/simulated-disk.js";
+import { SimulatedProcess } from "../../src/system/world/simulated-process.js";
 import { play } from "./recovery/disaster.js";
 
 const { listChangedBuckets, countBuckets, scanWindow } = ReplicaServiceService;
@@ -67,4 +70,24 @@ test("a write counts although all DataNodes restart before they are asked", () =
     await bed.restart(1, 2, 3);
     await bed.world.sleep(20_000);
     expect(await fullBuckets(bed)).toEqual(["box-0"]);
+  }));
+
+test("10,000 buckets hold files and keep their quotas, with the same calls as a few", () =>
+  play({ ...fiveNodes, nodes: 3 }, async (bed) => {
+    const { world, cluster } = bed;
+    const { machine, volume } = cluster.superNode;
+    await cluster.superNode.stop();
+    // Creating them one by one would publish 10,000 views.
+    const disk = new SimulatedDisk({ volume, process: new SimulatedProcess({ name: "filler", machine, world }) });
+    const buckets = Array.from({ length: 9999 }, (_, index) =>
+      Bucket.create({ id: index + 2, name: `box-${index}`, readQuorum: 2, writeQuorum: 2, quotaBytes: 100 }),
+    );
+    await ControlStore.peek(disk, ControlStore.identityOn(disk)).commit({ buckets });
+    await disk.close();
+    await cluster.superNode.start();
+    await world.sleep(15_000);
+    expect(await callsOfRound(bed)).toEqual({ changes: 3, counts: 0, scans: 0 });
+    await bed.fs.put("box-9998/a", Buffer.alloc(100));
+    expect(await callsOfRound(bed)).toEqual({ changes: 3, counts: 3, scans: 0 });
+    expect(await fullBuckets(bed)).toEqual(["box-9998"]);
   }));

@@ -1,0 +1,33 @@
+/**
+ * How many buckets a cluster may have. The cluster view lists them all, and must fit into a message of 4 MiB, as must
+ * the status, which names a bucket again for each of its schemes. A bucket takes at most 220 bytes there, and each of
+ * its storage classes 110.
+ */
+import { QuorumError } from "@quorumfs/core";
+import type { BucketStore } from "@quorumfs/proto";
+import type { ClusterState } from "../cluster/cluster-state.js";
+
+const bucketsMax = 10_000;
+const classesMax = 8000;
+
+/** DataNodes below this feature level keep 20 KiB for each bucket, and need calls for each quota. */
+const manyBuckets = { from: 1000, fileRules: 4 } as const;
+
+/** @throws QuorumError `resource_exhausted` */
+export function requireRoomForBucket({ buckets, members }: ClusterState): void {
+  if (buckets.length >= bucketsMax) {
+    throw new QuorumError({ code: "resource_exhausted", message: `a cluster can have at most ${bucketsMax} buckets` });
+  }
+  const outdated = members.filter(({ fileRules, role }) => fileRules < manyBuckets.fileRules && role !== "lost");
+  if (buckets.length < manyBuckets.from || outdated.length === 0) return;
+  const ids = outdated.map(({ id }) => id).join(", ");
+  const message = `a cluster can have at most ${manyBuckets.from} buckets while DataNodes ${ids} run an earlier release; upgrade them first`;
+  throw new QuorumError({ code: "resource_exhausted", message });
+}
+
+/** @param stores of all buckets. @throws QuorumError `precondition_failed` */
+export function requireRoomForClasses(stores: readonly (BucketStore | undefined)[]): void {
+  if (stores.reduce((sum, store) => sum + (store?.classes.length ?? 0), 0) <= classesMax) return;
+  const message = `the buckets of a cluster can have at most ${classesMax} storage classes between them`;
+  throw new QuorumError({ code: "precondition_failed", message });
+}
