@@ -2,6 +2,7 @@
  * The DataNodes' loads, as watchers get them. Every DataNode watches, so sending each the whole load of all would cost
  * the square of their number. A watcher therefore names what it needs, and those that need the same share a report.
  */
+import { isDeepStrictEqual } from "node:util";
 import type { Clock } from "@quorumfs/core";
 import { Load, LoadDetail, type Loads, type NodeLoad, SyncState } from "@quorumfs/proto";
 import type { ClusterState } from "./cluster/cluster-state.js";
@@ -37,10 +38,16 @@ export class LoadReports {
     const nowMs = this.#clock.nowMs();
     const latest = this.#latest.get(report);
     if (latest?.revision === revision && nowMs - latest.atMs < sharedForMs) return latest.loads;
-    const loads = report(state.members.map(({ id }) => ({ node: id, load: state.loadOf(id) })));
+    const fresh = report(state.members.map(({ id }) => ({ node: id, load: state.loadOf(id) })));
+    const loads = latest && isCalm(fresh) && isDeepStrictEqual(fresh, latest.loads) ? latest.loads : fresh;
     this.#latest.set(report, { loads, revision, atMs: nowMs });
     return loads;
   }
+}
+
+/** Whether this is a DataNode's report in which nobody is full. It stays the same object until it changes. */
+export function isCalm({ nodes, inSync }: Loads): boolean {
+  return inSync !== undefined && nodes.length === 0;
 }
 
 function wholeOf(nodes: NodeLoad[]): Loads {

@@ -2,8 +2,12 @@ import type { CancelSignal, Clock, Method, Principal } from "@quorumfs/core";
 import { ClusterServiceService, type Loads, type WatchLayoutRequest, type WatchLayoutResponse } from "@quorumfs/proto";
 import { visibleCluster } from "./access/visible.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
+import { isCalm } from "./load-reports.js";
 
 /** Serves WatchLayout, the stream through which clients and DataNodes follow the cluster view. */
+
+/** A DataNode believes for five seconds who is in sync. */
+const repeatCalmMs = 3000;
 
 export interface WatchOptions {
   readonly state: ClusterState;
@@ -40,13 +44,17 @@ export async function* watchCluster(options: WatchOptions): AsyncGenerator<Watch
   const isOver = (): boolean => signals.some((signal) => signal.aborted);
   let revision = options.revision;
   let loadsDueMs = clock.nowMs();
+  let sent: { readonly loads: Loads; readonly atMs: number } | undefined;
   while (!isOver()) {
     if (state.revision !== revision) {
       revision = state.revision;
       yield { update: { $case: "cluster", value: visibleCluster(state.cluster, principal()) } };
     } else if (clock.nowMs() >= loadsDueMs) {
       loadsDueMs = clock.nowMs() + loadsEveryMs;
-      yield { update: { $case: "loads", value: loads() } };
+      const report = loads();
+      if (report === sent?.loads && isCalm(report) && clock.nowMs() - sent.atMs < repeatCalmMs) continue;
+      sent = { loads: report, atMs: clock.nowMs() };
+      yield { update: { $case: "loads", value: report } };
     } else {
       await sleepUntilChange(options, loadsDueMs);
     }

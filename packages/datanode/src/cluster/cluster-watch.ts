@@ -9,7 +9,7 @@ export interface ClusterWatchOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** Called about once a second with the nodes that are full, and those that are in sync. */
+  /** Called every one to three seconds with the nodes that are full, and those that are in sync. */
   readonly onLoads: (loads: Loads) => void;
 }
 

@@ -16,7 +16,7 @@ export interface HeartbeatsOptions {
   readonly clock: Clock;
   readonly load: () => Load;
   readonly activity: Pick<ActivityReport, "take" | "skip">;
-  readonly events: Pick<EventOutbox, "due" | "delivered">;
+  readonly events: Pick<EventOutbox, "due" | "delivered" | "undelivered">;
   /** Partitions that this node is joining and has finished copying. */
   readonly synced: () => readonly PartitionSync[];
   /** Called when the SuperNode answers a heartbeat. */
@@ -50,6 +50,7 @@ export class Heartbeats {
     return new Promise((resolve, reject) => {
       let cancelNext: CancelTimer | undefined;
       let isWritable = true;
+      let isAnswered = false;
       // Discard the activity from before this stream, which would look like a spike in the first heartbeat.
       activity.skip();
       const send = () => {
@@ -67,6 +68,7 @@ export class Heartbeats {
             activity: activity.take(),
             events: events.due(),
             agreedTimeMs: clock.isInDoubt === false ? clock.wallMs() : undefined,
+            needsNoReply: isAnswered && events.undelivered === 0,
           });
         }
         cancelNext = clock.after(heartbeatMs, send);
@@ -77,6 +79,7 @@ export class Heartbeats {
       };
       this.#isOpen = true;
       stream.onMessage(({ eventsThrough }) => {
+        isAnswered = true;
         onAnswered();
         // Drop the events that the SuperNode has stored. If more are waiting, send them at once.
         if (events.delivered(eventsThrough)) this.sendNow();

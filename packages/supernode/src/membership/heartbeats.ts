@@ -101,7 +101,7 @@ export class Heartbeats {
       sender = node;
       this.#streams.set(node, stream);
       this.#onHeartbeat(node, beat);
-      reply(node, beat.incarnation);
+      if (!beat.needsNoReply) reply(node, beat.incarnation);
       // Acknowledge events as soon as they are durable, since a node that is stopping sends no further heartbeat.
       void events.take(node, beat.incarnation, beat.events)?.then(() => reply(node, beat.incarnation));
     });

@@ -287,6 +287,21 @@ describe("watch", () => {
     });
   });
 
+  test("a DataNode hears of a change within a second, and of a full node every second", async () => {
+    await fixture.startNodes(3);
+    const watcher = watch((await fixture.cluster()).revision, LoadDetail.LOAD_DETAIL_CONDITION);
+    await next(watcher);
+    const inSync = { sync: { state: SyncState.SYNC_STATE_IN_SYNC } };
+    for (const load of [inSync, {}, { full: true }, { full: true }]) {
+      let report: WatchLayoutResponse["update"];
+      fixture.node(1).load = load;
+      void next(watcher).then((update) => (report = update));
+      await fixture.clock.advance(1000);
+      expect(report?.$case).toBe("loads");
+    }
+    await watcher.return?.();
+  });
+
   test("a view and a report of the loads are encoded once for all watchers", async () => {
     await fixture.startNodes(3);
     const encoders = [jest.spyOn(Cluster, "encode"), jest.spyOn(Loads, "encode")];

@@ -2,25 +2,24 @@ import { expect, test } from "@jest/globals";
 import { ClusterServiceService } from "@quorumfs/proto";
 import { play } from "./recovery/disaster.js";
 
-const { watchLayout } = ClusterServiceService;
+const { heartbeat, watchLayout } = ClusterServiceService;
 
-/** The sizes of the messages that an idle cluster's watchers get in ten seconds, smallest first. */
-async function watchedBytes(nodes: number): Promise<number[]> {
-  const sizes: number[] = [];
-  await play({ nodes, replicas: 3 }, async ({ cluster, world }) => {
-    await world.sleep(10_000);
-    cluster.network.observe = (path, message) => {
-      if (path === watchLayout.path) sizes.push(watchLayout.responseSerialize(message).length);
-    };
-    await world.sleep(10_000);
-  });
-  return sizes.sort((a, b) => a - b);
-}
-
-test.each([3, 12])("each of %i idle DataNodes gets 10 bytes a second, and a client 15 for each node", async (nodes) => {
-  const sizes = await watchedBytes(nodes);
-  const toClient = sizes.splice(-10);
-  expect(sizes.length).toBeLessThanOrEqual(10 * nodes);
-  expect(sizes.at(-1)).toBeLessThanOrEqual(10);
-  expect(toClient.at(-1)).toBeLessThanOrEqual(15 * nodes + 3);
-});
+test.each([3, 12])(
+  "each of %i idle DataNodes gets 10 bytes every three seconds, and a client 15 a second for each",
+  (nodes) =>
+    play({ nodes, replicas: 3 }, async ({ cluster, world }) => {
+      const bytes = { dataNodes: [], client: [] };
+      const beats = { sent: 0, answered: 0 };
+      await world.sleep(10_000);
+      cluster.network.observe = (path, message) => {
+        if (path === heartbeat.path) beats[message.nodeId ? "sent" : "answered"] += 1;
+        if (path !== watchLayout.path) return;
+        bytes[message.update.value.inSync ? "dataNodes" : "client"].push(watchLayout.responseSerialize(message).length);
+      };
+      await world.sleep(12_000);
+      expect(beats).toEqual({ sent: 24 * nodes, answered: 0 });
+      expect(bytes.dataNodes).toEqual(Array(4 * nodes).fill(10));
+      expect(bytes.client).toHaveLength(12);
+      expect(Math.max(...bytes.client)).toBeLessThanOrEqual(15 * nodes + 3);
+    }),
+);

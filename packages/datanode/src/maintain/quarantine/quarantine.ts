@@ -24,7 +24,7 @@ const tickMsMin = 1000;
 /** A review reads the footers of all files, so one that keeps failing must not run all the time. */
 const retryLongestMs = 600_000;
 
-/** The SuperNode says every second which nodes are in sync. */
+/** The SuperNode says which nodes are in sync within a second of a change, and else every three seconds. */
 const inSyncValidMs = 5000;
 
 export interface QuarantineOptions extends QuarantineReviewOptions {

@@ -113,7 +113,10 @@ export const LoadDetail = {
   LOAD_DETAIL_UNSPECIFIED: 0,
   /** LOAD_DETAIL_ROUTING - For clients: Load.event_loop_delay_ms and Load.in_flight of every node. */
   LOAD_DETAIL_ROUTING: 1,
-  /** LOAD_DETAIL_CONDITION - For DataNodes: Load.full of the nodes that are full, and Loads.in_sync. */
+  /**
+   * LOAD_DETAIL_CONDITION - For DataNodes: Load.full of the nodes that are full, and Loads.in_sync. While no node is full, a report that
+   * has not changed is sent only every three seconds.
+   */
   LOAD_DETAIL_CONDITION: 2,
   UNRECOGNIZED: -1,
 } as const;
@@ -370,7 +373,11 @@ export interface HeartbeatRequest {
   /** Events that the SuperNode has not acknowledged yet, in order; as many as fit in one heartbeat. */
   events: NoticedEvent[];
   /** The cluster's time; absent while it is not agreed. */
-  agreedTimeMs?: number | undefined;
+  agreedTimeMs?:
+    | number
+    | undefined;
+  /** The node has had a reply on this stream, and waits for no acknowledgement of events. */
+  needsNoReply?: boolean | undefined;
 }
 
 /** Reports that a node durably holds all of a partition that the given layout assigned to it. */
@@ -2111,6 +2118,7 @@ function createBaseHeartbeatRequest(): HeartbeatRequest {
     activity: undefined,
     events: [],
     agreedTimeMs: undefined,
+    needsNoReply: undefined,
   };
 }
 
@@ -2142,6 +2150,9 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
     }
     if (message.agreedTimeMs !== undefined) {
       writer.uint32(560).uint64(message.agreedTimeMs);
+    }
+    if (message.needsNoReply !== undefined) {
+      writer.uint32(568).bool(message.needsNoReply);
     }
     return writer;
   },
@@ -2231,6 +2242,14 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
             message.agreedTimeMs = reader.safeUint64();
             continue;
           }
+          case 71: {
+            if (tag !== 568) {
+              break;
+            }
+
+            message.needsNoReply = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2259,6 +2278,7 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
       : undefined;
     message.events = object.events?.map((e) => NoticedEvent.fromPartial(e)) || [];
     message.agreedTimeMs = object.agreedTimeMs ?? undefined;
+    message.needsNoReply = object.needsNoReply ?? undefined;
     return message;
   },
 };
