@@ -199,7 +199,7 @@ interface DataNodeConfig {
   readonly quarantineMs: number;
   /** Fraction of the volume. With less free space than this, new content goes to other nodes. */
   readonly fullBelow: number;
-  /** Rate, in files per second, at which the background scans check whether stored chunks are still needed. */
+  /** Rate, in files per second, at which expired uploads are checked, and all files with chunks after a scrub. */
   readonly ownersPerSecond: number;
   /** The maximum number of records per second that this node fetches when it catches up with other replicas. */
   readonly catchUpRecordsPerSecond: number;

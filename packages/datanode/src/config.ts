@@ -11,7 +11,7 @@ import { type MetricsSettings, metricsSettings } from "./metrics-settings.js";
 import type { EncryptionSettings } from "./store/open-encryption.js";
 import type { AdmissionLimits } from "./serve/admission/admission.js";
 import { tombstoneGraceMsDefault } from "./maintain/gc/tombstone-collector.js";
-import { ownersPerSecondDefault } from "./serve/large-files/retention/owner-checks.js";
+import { ownersPerSecondDefault } from "./maintain/reconcile/owner-checks.js";
 import { voteTimeoutMsDefault } from "./vote/coordinator/vote-links.js";
 import { compareEveryMsDefault } from "./maintain/resync/catch-up.js";
 import { scrubPeriodMsDefault } from "./maintain/scrub/scrub.js";
@@ -67,7 +67,7 @@ export interface DataNodeConfig {
   readonly quarantineMs: number;
   /** Fraction of the volume. With less free space than this, new content goes to other nodes. */
   readonly fullBelow: number;
-  /** Rate, in files per second, at which the background scans check whether stored chunks are still needed. */
+  /** Rate, in files per second, at which expired uploads are checked, and all files with chunks after a scrub. */
   readonly ownersPerSecond: number;
   /** The maximum number of records per second that this node fetches when it catches up with other replicas. */
   readonly catchUpRecordsPerSecond: number;

@@ -1,5 +1,13 @@
 /** The composition root of a DataNode: creates its parts, and starts and stops them in order. */
-import { ClusterClock, type Listener, type NodeId, noop, noTracer, partitionCountOf } from "@quorumfs/core";
+import {
+  chunkPartition,
+  ClusterClock,
+  type Listener,
+  type NodeId,
+  noop,
+  noTracer,
+  partitionCountOf,
+} from "@quorumfs/core";
 import { Cluster } from "./cluster/cluster.js";
 import { openLocalState } from "./cluster/local-state.js";
 import { clockPrecisionMs } from "./cluster/time/clock-round.js";
@@ -18,6 +26,7 @@ import { FileAudit, noteAuditChanges } from "./serve/audit/file-audit.js";
 import { holdsChunk } from "./serve/chunks/chunk-routes.js";
 import { Feed } from "./serve/feed/feed.js";
 import { Serving } from "./serve/serve.js";
+import { OwedFiles } from "./store/chunks/debts/owed-files.js";
 import { stopOnDiskFailure } from "./store/disk-failure.js";
 import { ChangeLog } from "./store/feed/change-log.js";
 import { ChangedBuckets } from "./store/records/changed-buckets.js";
@@ -93,8 +102,10 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const changeLog = new ChangeLog({ disk, clock, feedOf: (bucket) => local.store.view.feedOf(bucket) });
   const conflicts = new Conflicts({ disk, log });
   const changedBuckets = new ChangedBuckets({ next: digests, runId: local.identity.runId });
+  const owedFiles = new OwedFiles({ disk, clock });
   const replica = new LocalReplica({
     conflicts,
+    owedFiles,
     changeLog,
     context,
     disk: digests.disk,
@@ -117,6 +128,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     opened: { storeId: local.identity.storeId, commits: commitsAtStart },
     storeMeter: options.storeMeter,
     belongsHere: (upload, index) => holdsChunk(context, upload, index),
+    partitionOf: (upload, index) => chunkPartition(local.store.view.layout, upload, index),
     hasStore: (bucket) => local.store.view.buckets.get(bucket)?.store !== undefined,
     isPinned: (ownerKey) => conflicts.needsChunksOf(ownerKey),
     leaseMs: config.uploadLeaseMs,
@@ -159,6 +171,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     ...shared,
     time,
     vote,
+    owedFiles,
     sync,
     damage: () => maintain.integrity.damage,
     coding: () => maintain.coding.status(),
@@ -195,7 +208,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     observe.close();
     time.close();
     await cluster.stop();
-    const backgroundEnded = Promise.all([serve.close(), feed.close(), maintain.close()]);
+    serve.close();
+    const backgroundEnded = Promise.all([feed.close(), maintain.close()]);
     // Drain clients first, because their requests still need this node's votes.
     await Promise.all([listener?.close(closeGraceMs), serve.drain().then(() => vote.drain())]);
     vote.stop();
@@ -273,7 +287,6 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   cluster.start(() => {
     observe.start();
     auditHeads?.start();
-    serve.start();
     feed.start();
     maintain.start();
     log.info("datanode.serving", { node: nodeId, address, incarnation });

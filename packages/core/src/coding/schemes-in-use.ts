@@ -20,7 +20,7 @@ export function tablesInUse<Table extends ShardTable>(cluster: {
 }
 
 /** For each partition of a table, its nodes. */
-export function shardGroups({ scheme, nodes }: ShardTable): readonly (readonly number[])[] {
+export function shardGroups<Node extends number>({ scheme, nodes }: ShardTable<Node>): readonly (readonly Node[])[] {
   if (!scheme) return [];
   const width = widthOf(scheme);
   return Array.from({ length: nodes.length / width }, (_, index) => nodes.slice(index * width, (index + 1) * width));

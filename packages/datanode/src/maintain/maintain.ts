@@ -1,4 +1,4 @@
-import type { Clock, Disk, Log, Random, Rates, Route } from "@quorumfs/core";
+import { type Clock, type Disk, type Log, noop, type Random, type Rates, type Route } from "@quorumfs/core";
 import type { SetAsideStores } from "@quorumfs/storage";
 import type { Cluster } from "../cluster/cluster.js";
 import type { LocalState } from "../cluster/local-state.js";
@@ -15,6 +15,7 @@ import type { MaintenanceSources } from "./metrics.js";
 import { Quarantine } from "./quarantine/quarantine.js";
 import { ChunkSource } from "./rebalance/chunk-source.js";
 import { Rebalance } from "./rebalance/rebalance.js";
+import { Reconciler } from "./reconcile/reconciler.js";
 import { conflictRoutes, type ConflictRoutesOptions } from "./recovery/conflict-routes.js";
 import { recoveryRoutes } from "./recovery/recovery-routes.js";
 import type { Digests } from "./resync/digests.js";
@@ -35,6 +36,7 @@ export interface MaintenanceOptions extends Pick<ConflictRoutesOptions, "fileAud
   readonly digests: Digests;
   readonly conflicts: Conflicts;
   readonly setAsideStores: SetAsideStores | undefined;
+  readonly uploadLeaseMs: number;
   readonly quarantineMs: number;
   readonly scrubPeriodMs: number;
   readonly tombstoneGraceMs: number;
@@ -53,6 +55,7 @@ export class Maintenance {
   readonly integrity: DataIntegrity;
   readonly coding: CodingLoop;
   readonly rebalance: Rebalance;
+  readonly reconciler: Reconciler;
   readonly resync: Resync;
   readonly quarantine: Quarantine;
   readonly tombstones: TombstoneCollector;
@@ -84,11 +87,22 @@ export class Maintenance {
       events,
       onScrubbed: () => {
         // After each scrub, check that every chunk is still needed by its file and is coded as its bucket requires.
-        large.ownerChecks.checkAll();
+        reconciler.onScrubbed();
         coding.rescan();
       },
     }));
     const coding = (this.coding = new CodingLoop({ self, store, chunks, large, clock, log, isBusy }));
+    const reconciler = (this.reconciler = new Reconciler({
+      ...options,
+      self,
+      store,
+      chunks,
+      large,
+      context,
+      isLocal,
+      isBusy,
+      run: options.local.identity.incarnation,
+    }));
     const gate = new PartitionGate(context);
     const chunkSource = new ChunkSource({ chunks, context, gate, clock, isBusy });
     const rebalance = (this.rebalance = new Rebalance({
@@ -115,7 +129,7 @@ export class Maintenance {
       onSynced: () => {
         // Report the progress in a heartbeat now, and check that the fetched chunks are still needed by their files.
         cluster.sendHeartbeatNow();
-        large.ownerChecks.checkHere();
+        large.ownerWalks.checkLeased().catch(noop);
       },
     }));
     const resync = (this.resync = new Resync({
@@ -128,7 +142,7 @@ export class Maintenance {
       links,
       coordinator,
       chunks,
-      large,
+      reconciler,
       isLocal,
       onPeerConnected,
       rebalance: () => rebalance.status(),
@@ -168,6 +182,7 @@ export class Maintenance {
     this.routes = [
       ...integrity.routes,
       ...resync.routes,
+      ...reconciler.routes,
       ...recovery,
       ...conflicts,
       chunkSource.route,
@@ -178,6 +193,7 @@ export class Maintenance {
 
   start(): void {
     this.integrity.start();
+    this.reconciler.start();
     this.resync.start();
     this.tombstones.start();
     this.#deletedBuckets.start();
@@ -188,7 +204,16 @@ export class Maintenance {
 
   /** Idempotent. */
   async close(): Promise<void> {
-    const parts = [this.integrity, this.resync, this.tombstones, this.rebalance, this.coding, this.quarantine];
-    await Promise.all([...parts, this.#deletedBuckets].map((part) => part.close()));
+    const parts = [
+      this.integrity,
+      this.reconciler,
+      this.resync,
+      this.tombstones,
+      this.#deletedBuckets,
+      this.rebalance,
+      this.coding,
+      this.quarantine,
+    ];
+    await Promise.all(parts.map((part) => part.close()));
   }
 }

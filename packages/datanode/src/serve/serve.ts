@@ -16,7 +16,6 @@ import { Inspector } from "./explain/inspector.js";
 import { FileDispatcher, hasOtherWriter } from "./files/file-dispatcher.js";
 import { type FileRoutes, fileRoutes } from "./files/file-routes.js";
 import { LargeContent } from "./large-files/large-content.js";
-import { sweepEveryMsDefault } from "./large-files/retention/owner-checks.js";
 import { Lister } from "./listing/lister.js";
 import { RangeQuorum } from "./listing/range-quorum.js";
 import type { AdmissionSources } from "./metrics.js";
@@ -26,7 +25,7 @@ import { VersionCalls } from "./versions/version-calls.js";
 export interface ServingOptions
   extends
     Pick<LoadMeterOptions, "probe" | "disk" | "damage" | "sync" | "coding" | "quarantine">,
-    Pick<ChunkRoutesOptions, "onReview"> {
+    Pick<ChunkRoutesOptions, "onReview" | "owedFiles"> {
   readonly local: LocalState;
   readonly store: Store;
   readonly cluster: Cluster;
@@ -38,7 +37,6 @@ export interface ServingOptions
   readonly fileAudit: FileAudit;
   readonly limits: AdmissionLimits;
   readonly ownersPerSecond: number;
-  readonly uploadLeaseMs: number;
   /** If false, operations are not counted. */
   readonly countsOperations: boolean;
   readonly tracer: Tracer;
@@ -61,20 +59,7 @@ export class Serving {
   readonly #chunks: ChunkRoutes;
 
   constructor(options: ServingOptions) {
-    const {
-      local,
-      vote,
-      observe,
-      audit,
-      fileAudit,
-      limits,
-      ownersPerSecond,
-      uploadLeaseMs,
-      tracer,
-      clock,
-      random,
-      log,
-    } = options;
+    const { local, vote, observe, audit, fileAudit, limits, ownersPerSecond, tracer, clock, random, log } = options;
     const { self, store, localPartitions } = local;
     const { chunks } = options.store;
     const { peers, buckets, refresh, follow } = options.cluster;
@@ -91,6 +76,7 @@ export class Serving {
       coordinator,
       history,
       replica,
+      owedFiles: options.owedFiles,
       peers,
       store,
       isLocal,
@@ -100,7 +86,6 @@ export class Serving {
       isBusy: this.isBusy,
       refresh,
       ownersPerSecond,
-      sweepEveryMs: Math.min(sweepEveryMsDefault, uploadLeaseMs),
     }));
     const dispatcher = new FileDispatcher({
       store,
@@ -160,13 +145,8 @@ export class Serving {
     await this.#chunks.drain();
   }
 
-  /** Starts catching up on large files that changed while this node was down. */
-  start(): void {
-    this.large.start();
-  }
-
-  /** Stops background work. Idempotent. */
-  close(): Promise<void> {
-    return this.large.close();
+  /** Drops the notices that have not been sent. Idempotent. */
+  close(): void {
+    this.large.notices.close();
   }
 }

@@ -243,7 +243,10 @@ export const routePermissions = {
   "/quorumfs.v1.SuperNodeService/ListSuperNodes": "known",
   "/quorumfs.v1.SuperNodeService/Reseed": operate,
 
+  "/quorumfs.v1.SyncService/CompareChunks": dataNodes,
   "/quorumfs.v1.SyncService/CompareDigests": dataNodes,
+  "/quorumfs.v1.SyncService/ConfirmNotices": dataNodes,
+  "/quorumfs.v1.SyncService/ListKeptChunks": dataNodes,
   "/quorumfs.v1.SyncService/PullChunks": dataNodes,
   "/quorumfs.v1.SyncService/PullRecords": dataNodes,
 

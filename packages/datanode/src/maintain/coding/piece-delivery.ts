@@ -31,7 +31,7 @@ const readTimeoutMs = 10_000;
 export interface PieceDeliveryOptions {
   readonly self: Pick<LocalNode, "id">;
   readonly chunks: Pick<ChunkStore, "pieces">;
-  readonly large: Pick<LargeContent, "pieces" | "assembler" | "needed" | "peers" | "notices" | "ownerWalks">;
+  readonly large: Pick<LargeContent, "pieces" | "assembler" | "needed" | "peers" | "ownerWalks">;
   readonly clock: Clock;
   /** Called for each chunk whose pieces have been stored. */
   readonly onDelivered: (bytes: number) => void;
@@ -105,7 +105,7 @@ export class PieceDelivery {
     const currentFile = await readFile();
     if (currentFile && compareBallots(currentFile.value.version, file.value.version) === 0) return;
     // Tell all nodes again which chunks the file needs now.
-    await large.ownerWalks.sweep([owner], signal);
+    await large.ownerWalks.announce(owner, { isRemoval: true, signal });
   }
 
   async #deliverChunk(finding: Finding, receivers: Set<NodeId>, signal: AbortSignal): Promise<void> {

@@ -214,7 +214,7 @@ class ChunkCensus {
   }
 }
 
-function byNode<Item>(items: readonly Item[], nodesOf: (item: Item) => readonly NodeId[]): Map<NodeId, Item[]> {
+export function byNode<Item>(items: readonly Item[], nodesOf: (item: Item) => readonly NodeId[]): Map<NodeId, Item[]> {
   const groups = new Map<NodeId, Item[]>();
   for (const item of items) {
     for (const node of new Set(nodesOf(item))) {

@@ -26,7 +26,7 @@ const readTimeoutMs = 10_000;
 export interface QuarantineReviewOptions {
   readonly store: Pick<ClusterStore, "view">;
   readonly chunks: ChunkStore;
-  readonly large: Pick<LargeContent, "needed" | "pieces" | "ownerChecks">;
+  readonly large: Pick<LargeContent, "needed" | "pieces" | "ownerWalks">;
   readonly clock: Clock;
   readonly log: Log;
   readonly isBusy: () => boolean;
@@ -78,7 +78,7 @@ export class QuarantineReview {
       const adoptedBefore = counts.adopted;
       await this.#reviewBatch(batch);
       // Adopted pieces are leased until a KEEP names them.
-      if (counts.adopted > adoptedBefore) large.ownerChecks.checkHere();
+      if (counts.adopted > adoptedBefore) await large.ownerWalks.checkLeased();
       counts.deleted += this.#doomedPlaces.length;
       await chunks.quarantine.destroy(this.#doomedPlaces.splice(0));
     }

@@ -25,14 +25,30 @@ export class Worker {
   #running: Promise<void> | undefined;
   #retryMs = retryFirstMs;
   #cancelRetry: CancelTimer | undefined;
+  #alarm: { readonly atMs: number; readonly cancel: CancelTimer } | undefined;
 
   constructor(options: WorkerOptions) {
     this.#options = options;
   }
 
-  start(): void {
+  /** @param delayMs until the first pass; with Infinity, that waits for {@link wake} */
+  start(delayMs = 0): void {
     this.#isStarted = true;
-    this.wake();
+    if (delayMs === 0 || this.#isDue) this.wake();
+    else this.wakeWithin(delayMs);
+  }
+
+  /** Wakes the worker after a delay, or earlier if another call has asked for that. */
+  wakeWithin(delayMs: number): void {
+    const { clock } = this.#options;
+    const atMs = clock.nowMs() + delayMs;
+    if (atMs >= (this.#alarm?.atMs ?? Infinity) || this.#stop.signal.aborted) return;
+    this.#alarm?.cancel();
+    const cancel = clock.after(delayMs, () => {
+      this.#alarm = undefined;
+      this.#run();
+    });
+    this.#alarm = { atMs, cancel };
   }
 
   /** Runs a pass now, or after the current one. */
@@ -44,6 +60,7 @@ export class Worker {
   /** Idempotent. */
   async close(): Promise<void> {
     this.#stop.abort();
+    this.#alarm?.cancel();
     this.#cancelRetry?.();
     await this.#running;
   }

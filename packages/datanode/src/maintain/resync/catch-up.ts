@@ -1,6 +1,7 @@
 /**
  * Keeps this node up to date with the other replicas of its partitions: compares digests with each of them, lists the
- * records that differ, and fetches those that it lacks. It handles one peer at a time, and retries a failed one later.
+ * records that differ, and fetches those that it lacks. Chunks that differ are left to the reconciler as debts. It
+ * handles one peer at a time, and retries a failed one later.
  *
  * At the start, and after this node was considered down, differences are pulled at once. All other comparisons pull a
  * sub-range only if it differs twice, some seconds apart, because writes in flight also show as differences. They run:
@@ -11,10 +12,11 @@
  * - and once a minute.
  */
 import { setMaxListeners } from "node:events";
-import { assignmentsOf, backOffMs, type CancelTimer, type NodeId, QuorumError } from "@quorumfs/core";
+import { assignmentsOf, backOffMs, type CancelTimer, type NodeId, QuorumError, shardGroups } from "@quorumfs/core";
 import { SyncState } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
+import { ComparedChunks } from "../reconcile/chunk-comparison.js";
 import { SeenDifferences } from "./seen-differences.js";
 import { type ComparedReplica, ReplicaComparison, type ReplicaComparisonOptions } from "./replica-comparison.js";
 
@@ -156,16 +158,15 @@ export class CatchUp {
     for (const node of peers) {
       if (this.#replicas.has(node)) continue;
       const seenDifferences = new SeenDifferences();
+      const chunks = new ComparedChunks();
       const initialState = {
         state: "unknown",
         isRecheck: false,
-        hasAllChunks: false,
-        missingChunkCount: undefined,
         extraDueMs: Infinity,
         extraNotBeforeMs: -Infinity,
         failures: 0,
       } as const;
-      this.#replicas.set(node, { node, ...initialState, dueMs: clock.nowMs(), seenDifferences, ...options });
+      this.#replicas.set(node, { node, ...initialState, dueMs: clock.nowMs(), seenDifferences, chunks, ...options });
     }
   }
 
@@ -187,7 +188,8 @@ export class CatchUp {
     // A new layout needs no immediate comparison, since moved partitions were copied from all their holders. A
     // comparison under an older layout fails and is repeated. This node's first layout, after number 0, counts as a
     // start.
-    if (view.layoutNumber !== before.layoutNumber) this.#updatePeers({ skipConfirmation: before.layoutNumber === 0 });
+    if (view.layoutNumber !== before.layoutNumber || view.shardTables.length !== before.shardTables.length)
+      this.#updatePeers({ skipConfirmation: before.layoutNumber === 0 });
     for (const replica of this.#replicas.values()) if (hasReturned(replica.node)) this.#onReturned(replica);
     this.#schedule();
   }
@@ -195,6 +197,7 @@ export class CatchUp {
   #onReturned(replica: ScheduledReplica): void {
     const nowMs = this.#options.clock.nowMs();
     replica.seenDifferences.forget();
+    replica.chunks.seen.forget();
     replica.failures = 0;
     replica.dueMs = replica.state === "unknown" ? nowMs : nowMs + delayAfterReturnMs;
     replica.extraDueMs = Infinity;
@@ -277,8 +280,8 @@ function dueMsOf({ dueMs, extraDueMs }: ScheduledReplica): number {
   return Math.min(dueMs, extraDueMs);
 }
 
-/** The other replicas of this node's partitions. */
+/** The other holders of this node's partitions: their replicas, and the holders of their shards. */
 function peersOf(view: ClusterView, isLocal: (node: NodeId) => boolean): ReadonlySet<NodeId> {
-  const localAssignments = assignmentsOf(view.layout).filter(({ nodes }) => nodes.some(isLocal));
-  return new Set(localAssignments.flatMap(({ nodes }) => nodes).filter((node) => !isLocal(node)));
+  const groups = [...assignmentsOf(view.layout).map(({ nodes }) => nodes), ...view.shardTables.flatMap(shardGroups)];
+  return new Set(groups.flatMap((nodes) => (nodes.some(isLocal) ? nodes : [])).filter((node) => !isLocal(node)));
 }

@@ -27,7 +27,6 @@ import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { SettleResult } from "../../vote/coordinator/operations.js";
 import type { Vote, VoteLinks } from "../../vote/coordinator/vote-links.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import { type FileOwner, ownerOfRecord } from "../../store/chunks/chunk-key.js";
 import type { MissingRecord } from "./missing-records.js";
 import type { TransferPace } from "./transfer-pace.js";
 
@@ -60,8 +59,6 @@ export interface CatchUpResult {
   readonly failed: number;
   /** Records skipped because the disk is nearly full. */
   readonly leftOut: number;
-  /** The chunked files among those now held. */
-  readonly large: readonly FileOwner[];
 }
 
 export interface RecordCatchUpOptions {
@@ -101,12 +98,10 @@ export class RecordCatchUp {
     const { pace } = this.#options;
     const { signal, onDone } = options;
     const counts: Record<FetchOutcome, number> = { held: 0, unneeded: 0, full: 0, failed: 0 };
-    const largeFiles: FileOwner[] = [];
     const inFlight = new Semaphore({ unitsMax: bytesMax });
     for (const record of records) {
-      const { bucket, path, size } = record;
       // For a large file, only the manifest is fetched here.
-      const bytes = Math.min(size, inlineBytesMax);
+      const bytes = Math.min(record.size, inlineBytesMax);
       const release = await inFlight.acquire(Math.max(bytes, bytesMin));
       await pace.spend(bytes, signal);
       if (signal.aborted) {
@@ -117,13 +112,12 @@ export class RecordCatchUp {
         const outcome = await this.#fetchOne(source, record, signal);
         counts[outcome] += 1;
         this.#totals[outcome] += 1;
-        if (outcome === "held" && size > inlineBytesMax) largeFiles.push(ownerOfRecord(bucket, path));
         onDone(record);
       };
       void fetchAndCount().finally(release);
     }
     await inFlight.settled();
-    return { held: counts.held, failed: counts.failed, leftOut: counts.full, large: largeFiles };
+    return { held: counts.held, failed: counts.failed, leftOut: counts.full };
   }
 
   async #fetchOne(source: NodeId, record: MissingRecord, signal: CancelSignal): Promise<FetchOutcome> {

@@ -4,6 +4,7 @@ import {
   type Clock,
   type Log,
   type NodeId,
+  noop,
   type PartitionId,
   QuorumError,
   type Random,
@@ -12,9 +13,8 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
 import type { Peers } from "../../cluster/peers.js";
 import type { ConditionWatch } from "../../observe/condition-watch.js";
-import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import type { ChunkCatchUp } from "./chunk-catch-up.js";
+import type { ChunkComparison, ComparedChunks } from "../reconcile/chunk-comparison.js";
 import { compareDigests, type DigestDifference } from "./compare-digests.js";
 import type { Digests } from "./digests.js";
 import { findMissingRecords } from "./missing-records.js";
@@ -31,15 +31,13 @@ const notReadyDelayMs = 500;
 export interface ReplicaComparisonOptions {
   readonly digests: Digests;
   readonly records: Pick<RecordCatchUp, "fetch">;
-  readonly chunks: Pick<ChunkCatchUp, "compare" | "isBusy">;
+  readonly chunks: Pick<ChunkComparison, "compare">;
   readonly replica: Pick<LocalReplica, "acceptedOf" | "floorsOf">;
   readonly peers: Pick<Peers, "find">;
   readonly store: Pick<ClusterStore, "view">;
   readonly isLocal: (node: NodeId) => boolean;
   /** Whether this node holds a partition. */
   readonly holds: (partition: number) => boolean;
-  /** Schedules a check of these files' chunks. */
-  readonly onLargeFiles: (owners: readonly FileOwner[]) => void;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -60,10 +58,7 @@ export interface ComparedReplica {
   skipConfirmation: boolean;
   /** The last comparison found differences, which may only have been writes in flight. */
   isRecheck: boolean;
-  /** Whether this node has caught up with the peer's chunks since it started or returned. */
-  hasAllChunks: boolean;
-  /** Chunks missing at the last comparison; undefined before the first. */
-  missingChunkCount: number | undefined;
+  readonly chunks: ComparedChunks;
   readonly seenDifferences: SeenDifferences;
 }
 
@@ -81,53 +76,53 @@ export class ReplicaComparison {
 
   /** @returns the delay until the next comparison, in ms */
   async compare(replica: ComparedReplica, signal: AbortSignal): Promise<number> {
-    const { peers, digests } = this.#options;
-    const { node, seenDifferences } = replica;
+    const { peers, chunks } = this.#options;
+    const { node } = replica;
     const partitions = this.#partitionsSharedWith(node);
     const channel = peers.find(node)?.bulk;
-    if (partitions.length === 0) {
-      replica.state = "in-sync";
-      return this.#intervalMs;
-    }
     if (!channel) throw new QuorumError({ code: "unavailable", message: `the address of DataNode ${node} is unknown` });
-    const differences = await compareDigests({ channel, partitions, digests, signal });
-    if (!differences) return notReadyDelayMs;
-    const { confirmed, pending } = seenDifferences.confirm(differences, { skipConfirmation: replica.skipConfirmation });
-    const needsRecheck = pending && !replica.isRecheck;
-    replica.isRecheck = needsRecheck;
-    if (confirmed.length > 0) {
-      const outcome = await this.#pull(replica, confirmed, signal);
-      replica.skipConfirmation = false;
-      // Compare again at once, since more may be missing.
-      if (outcome === "fetched") return 0;
-      if (outcome === "inconclusive") {
-        // If the difference persists, it is not a write in flight, and the next pull scans all records.
-        replica.isRecheck = true;
-        return recheckDelayMs;
-      }
-    }
+    const compareChunks = () => chunks.compare({ node, channel, partitions, compared: replica.chunks }, signal);
+    const records = await this.#compareRecords(replica, { channel, partitions }, signal).catch(async (thrown) => {
+      // A disk that has no room for records must still find out which chunks it may delete.
+      if (replica.state === "lacking") await compareChunks().catch(noop);
+      throw thrown;
+    });
+    if (typeof records === "number") return records;
+    const outcomes = [records, await compareChunks()];
+    if (outcomes.includes("not-ready")) return notReadyDelayMs;
     // Recheck only once in a row, because under load every comparison sees some other write in flight.
-    if (needsRecheck) return recheckDelayMs;
-    if (!(await this.#compareChunks(replica, { channel, partitions }, signal))) return recheckDelayMs;
+    replica.isRecheck = outcomes.includes("unconfirmed") && !replica.isRecheck;
+    if (replica.isRecheck) return recheckDelayMs;
     replica.state = "in-sync";
     return this.#intervalMs;
   }
 
-  /** Starts fetching missing chunks. @returns whether this node has every needed chunk that the peer has */
-  async #compareChunks(
+  /** @returns the delay in ms if the records have to be compared again in any case */
+  async #compareRecords(
     replica: ComparedReplica,
     peer: { readonly channel: Channel; readonly partitions: readonly PartitionVersion[] },
     signal: AbortSignal,
-  ): Promise<boolean> {
-    const { chunks } = this.#options;
-    if (replica.hasAllChunks) return true;
-    if (replica.missingChunkCount !== undefined && chunks.isBusy) return false;
-    const missingCount = await chunks.compare(peer.channel, peer.partitions, signal);
-    // An unchanged count means that every needed and obtainable chunk has been fetched.
-    replica.hasAllChunks = missingCount === 0 || missingCount === replica.missingChunkCount;
-    replica.missingChunkCount = missingCount;
-    if (!replica.hasAllChunks) replica.state = "lacking";
-    return replica.hasAllChunks;
+  ): Promise<number | "compared" | "unconfirmed"> {
+    if (peer.partitions.length === 0) return "compared";
+    const differences = await compareDigests({ ...peer, digests: this.#options.digests, signal });
+    if (!differences) return notReadyDelayMs;
+    const { skipConfirmation, seenDifferences } = replica;
+    const { confirmed, pending } = seenDifferences.confirm(differences, { skipConfirmation });
+    if (confirmed.length > 0) {
+      const outcome = await this.#pull(replica, confirmed, signal);
+      replica.skipConfirmation = false;
+      // Compare again at once, since more may be missing.
+      if (outcome === "fetched") {
+        replica.isRecheck = false;
+        return 0;
+      }
+      // If the difference persists, it is not a write in flight, and the next pull scans all records.
+      if (outcome === "inconclusive") {
+        replica.isRecheck = true;
+        return recheckDelayMs;
+      }
+    }
+    return pending ? "unconfirmed" : "compared";
   }
 
   /**
@@ -141,7 +136,7 @@ export class ReplicaComparison {
     differences: readonly DigestDifference[],
     signal: AbortSignal,
   ): Promise<"fetched" | "none" | "inconclusive"> {
-    const { peers, store, clock, log, records, onLargeFiles, conditions } = this.#options;
+    const { peers, store, clock, log, records, conditions } = this.#options;
     const { node } = replica;
     const channel = peers.find(node)?.bulk;
     if (!channel)
@@ -165,8 +160,7 @@ export class ReplicaComparison {
     });
     if (missing.count > 0) conditions.fetching();
     const onDone = ({ size }: { readonly size: number }) => this.progress.recordDone(size);
-    const { held, failed, leftOut, large } = await records.fetch(node, missing.records, { signal, onDone });
-    if (large.length > 0) onLargeFiles(large);
+    const { held, failed, leftOut } = await records.fetch(node, missing.records, { signal, onDone });
     const elapsedMs = Math.round(clock.nowMs() - startedAtMs);
     log.info("catch-up.ended", { from: node, records: held, failed, leftOut, elapsedMs });
     if (held > 0) conditions.fetched(held);

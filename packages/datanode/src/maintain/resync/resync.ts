@@ -12,7 +12,6 @@ import { SyncServiceService, SyncState, type SyncStatus } from "@quorumfs/proto"
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { Peers } from "../../cluster/peers.js";
 import type { ConditionWatch } from "../../observe/condition-watch.js";
-import type { LargeContent } from "../../serve/large-files/large-content.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { VoteLinks } from "../../vote/coordinator/vote-links.js";
@@ -20,11 +19,10 @@ import { votingCaller } from "../../vote/replica/caller.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import type { RebalanceStatus } from "../rebalance/rebalance.js";
+import type { Reconciler } from "../reconcile/reconciler.js";
 import { CatchUp, type CatchUpOptions } from "./catch-up.js";
-import { ChunkCatchUp } from "./chunk-catch-up.js";
 import { answerComparison, type ComparisonSource } from "./compare-digests.js";
 import type { Digests } from "./digests.js";
-import { LargeFileChecker } from "./large-files.js";
 import type { PartitionGate } from "./partition-gate.js";
 import { type FetchOutcome, RecordCatchUp } from "./record-catch-up.js";
 import { RecordSource } from "./record-source.js";
@@ -47,7 +45,7 @@ export interface ResyncOptions {
   readonly links: VoteLinks;
   readonly coordinator: Coordinator;
   readonly chunks: ChunkStore;
-  readonly large: Pick<LargeContent, "ownerWalks" | "missingChunks">;
+  readonly reconciler: Pick<Reconciler, "comparison" | "status">;
   readonly isLocal: (node: NodeId) => boolean;
   readonly onPeerConnected: CatchUpOptions["onPeerConnected"];
   readonly rebalance: () => RebalanceStatus;
@@ -69,40 +67,39 @@ export class Resync {
   readonly routes: readonly Route[];
   readonly #options: ResyncOptions;
   readonly #catchUp: CatchUp;
-  readonly #largeFiles: LargeFileChecker;
   readonly #records: RecordCatchUp;
 
   constructor(options: ResyncOptions) {
-    const { digests, context, gate, replica, clock, log, isBusy, rates, large, refresh } = options;
+    const { digests, context, gate, replica, clock, isBusy, rates, refresh } = options;
     this.#options = options;
     const records = new RecordSource({ replica, context, gate, recent: digests.recent, clock, isBusy });
     this.routes = resyncRoutes({ context, gate, digests, records });
     const pace = new TransferPace({ clock, rates, isBusy });
-    const largeFiles = (this.#largeFiles = new LargeFileChecker({ walks: large.ownerWalks, clock, log }));
     this.#records = new RecordCatchUp({ ...options, pace });
     this.#catchUp = new CatchUp({
       ...options,
       records: this.#records,
-      chunks: new ChunkCatchUp({ ...options, files: largeFiles }),
+      chunks: options.reconciler.comparison,
       holds: (partition) => context.holds(partition),
       refresh: () => refresh().catch(() => undefined),
-      onLargeFiles: (owners) => largeFiles.scheduleChecks(owners),
     });
   }
 
   get status(): SyncStatus {
-    const { chunks, large, rebalance } = this.#options;
+    const { chunks, reconciler, rebalance } = this.#options;
     const { state, obstacle, ...progress } = this.#catchUp.status;
     const rebalanceStatus = rebalance();
-    const behindChunks = large.missingChunks + chunks.lostChunks;
-    const lacksChunks = behindChunks > 0 || this.#largeFiles.isBusy;
+    const { owedChunks, isChecking, obstacle: chunkObstacle } = reconciler.status;
+    const behindChunks = owedChunks + chunks.lostChunks;
+    const checkedState = isChecking ? SyncState.SYNC_STATE_COMPARING : state;
+    const chunkState = behindChunks > 0 ? SyncState.SYNC_STATE_CATCHING_UP : checkedState;
     return {
       ...progress,
       ...rebalanceStatus,
-      state: state === SyncState.SYNC_STATE_IN_SYNC && lacksChunks ? SyncState.SYNC_STATE_CATCHING_UP : state,
+      state: state === SyncState.SYNC_STATE_IN_SYNC ? chunkState : state,
       remainingMs: Math.max(progress.remainingMs, rebalanceStatus.remainingMs),
       behindChunks,
-      obstacle: obstacle === "" ? rebalanceStatus.obstacle : obstacle,
+      obstacle: obstacle || rebalanceStatus.obstacle || chunkObstacle,
     };
   }
 
@@ -123,7 +120,7 @@ export class Resync {
 
   /** Idempotent. */
   async close(): Promise<void> {
-    await Promise.all([this.#catchUp.close(), this.#largeFiles.close(), this.#options.digests.close()]);
+    await Promise.all([this.#catchUp.close(), this.#options.digests.close()]);
   }
 }
 

@@ -4,12 +4,12 @@ import type { DamageCounts } from "@quorumfs/proto";
 import { type ChunkKey, chunkKeyBytes, chunkKeyOf } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { ConditionWatch, DamagedKind } from "../../observe/condition-watch.js";
 import type { EventOutbox } from "../../observe/event-outbox.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
 import { recordKey } from "../../store/records/record-key.js";
 import type { Worker } from "../rebalance/worker.js";
+import { isWorthRetrying } from "../reconcile/reconciler.js";
 import type { ChunkRepair } from "./chunk-repair.js";
 import { ChunkWalk } from "./chunk-walk.js";
 import { DamageLedger } from "./damage-ledger.js";
@@ -186,12 +186,6 @@ export class DataIntegrity {
     this.#recordRepairs.retryNow();
     this.#chunkRepairs.retryNow();
   }
-}
-
-/** Whether a node has come up or the layout has changed, so that a failed repair may now succeed. */
-function isWorthRetrying(view: ClusterView, before: ClusterView): boolean {
-  if (view.layoutNumber !== before.layoutNumber) return true;
-  return [...view.nodes.values()].some(({ id, state }) => state === "up" && before.nodes.get(id)?.state !== "up");
 }
 
 function describeChunk({ owner, upload, index }: ChunkKey): LogFields {

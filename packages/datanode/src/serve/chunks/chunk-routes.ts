@@ -51,10 +51,12 @@ import {
   rangesFromWire,
   uploadFromWire,
 } from "../../store/chunks/chunk-wire.js";
+import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import { SlowCalls } from "./slow-calls.js";
 import { WriteCall } from "./write-call.js";
 import { checkRanges } from "../../store/chunks/retention/chunk-set.js";
 import { queueFullRefusal } from "../../store/chunks/queue-full-refusal.js";
+import { applyNotice } from "../large-files/chunk-peers.js";
 import type { ChunkFetch } from "../large-files/fetch/chunk-fetch.js";
 import type { ChunkAssembler } from "../coding/chunk-assembler.js";
 import type { PiecePeers } from "../coding/piece-peers.js";
@@ -86,6 +88,7 @@ export interface ChunkRoutesOptions {
   readonly fetch: Pick<ChunkFetch, "copy">;
   readonly assembler: Pick<ChunkAssembler, "read" | "findAnyShard">;
   readonly pieces: Pick<PiecePeers, "findHere">;
+  readonly owedFiles: OwedFiles;
   /** Called when another node asks this one to check whether it has work to do on these chunks. */
   readonly onReview: (chunks: readonly ChunkKey[]) => void;
   readonly log: Log;
@@ -272,14 +275,15 @@ class ChunkService {
   }
 
   async keepChunks(
-    { owner, version, ranges, adds }: KeepChunksRequest,
+    { owner, version, ranges, adds, check }: KeepChunksRequest,
     call: CallContext,
   ): Promise<KeepChunksResponse> {
-    const { store, context } = this.#options;
+    const { store, context, owedFiles } = this.#options;
     votingCaller(call, context);
     if (!version) throw invalidArgument("a notice must have a version");
     // With `adds`, the file has other versions whose chunks are not listed, so nothing is retired.
-    await store.keep(ownerFromWire(owner), version, rangesFromWire(ranges), { adds });
+    const notice = { owner: ownerFromWire(owner), version, ranges: rangesFromWire(ranges), adds, check };
+    await applyNotice(notice, { chunks: store, owedFiles });
     return {};
   }
 

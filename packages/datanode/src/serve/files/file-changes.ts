@@ -68,18 +68,18 @@ export class FileChanges {
       // notice protects the new version's chunks and retires none. The chunks of an older version are retired only by
       // the sweep that follows its removal.
       const createdVersion = { ...value.version, counter: version };
-      if (ranges) this.#options.notices.notifyAll({ owner, version: createdVersion, ranges, adds: true });
+      if (ranges) void this.#options.notices.notifyAll({ owner, version: createdVersion, ranges, adds: true });
       return;
     }
     // The file was overwritten since an earlier attempt, and that writer sends the notices.
     if (value.version.counter !== version) return;
     if (manifest) {
-      if (ranges) this.#options.notices.notifyAll({ owner, version: value.version, ranges });
+      if (ranges) void this.#options.notices.notifyAll({ owner, version: value.version, ranges });
       return;
     }
     // We do not know what an earlier attempt replaced, or whether its coordinator sent the notices.
     const mayHaveReplacedChunks = replaced ? replaced.size > inlineBytesMax : mayHaveRun;
-    if (mayHaveReplacedChunks) this.#options.notices.notifyAll({ owner, version: value.version, ranges: [] });
+    if (mayHaveReplacedChunks) void this.#options.notices.notifyAll({ owner, version: value.version, ranges: [] });
   }
 }
 

@@ -1,8 +1,9 @@
 import { type Ballot, type CancelSignal, type ChunkRange, type NodeId, QuorumError } from "@quorumfs/core";
-import { type ChunkOwner, ChunkServiceService, type ReadChunkResponse } from "@quorumfs/proto";
+import { type ChunkOwner, ChunkServiceService, type ReadChunkResponse, SyncServiceService } from "@quorumfs/proto";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
-import type { ChunkContent, KeepOptions, StoredPiece } from "../../store/chunks/chunk.js";
+import type { ChunkContent, StoredPiece } from "../../store/chunks/chunk.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import type { Confirmation, OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import type { Peer, Peers } from "../../cluster/peers.js";
 import { type ByteRange, checkedBytes } from "./fetch/chunk-blocks.js";
 
@@ -65,11 +66,21 @@ export class ChunkPeers {
     owner: FileOwner,
     version: Ballot,
     ranges: readonly ChunkRange[],
-    { adds }: Pick<KeepOptions, "adds"> = {},
+    { adds, check }: Pick<KeepNotice, "adds" | "check"> = {},
   ): Promise<void> {
-    if (this.#isLocal(node)) return this.#options.chunks.keep(owner, version, ranges, { adds });
-    const request = { owner: ownerMessage(owner), version, ranges: [...ranges], adds };
+    if (this.#isLocal(node)) return applyNotice({ owner, version, ranges, adds, check }, this.#options);
+    const request = { owner: ownerMessage(owner), version, ranges: [...ranges], adds, check };
     await this.#peer(node).chunks.keep(request, { timeoutMs: keepTimeoutMs });
+  }
+
+  /** Tells a replica of these files that their notices have been delivered. @throws QuorumError `unavailable` */
+  async confirm(node: NodeId, confirmations: readonly Confirmation[]): Promise<void> {
+    if (this.#isLocal(node)) {
+      for (const confirmation of confirmations) this.#options.owedFiles.confirm(confirmation);
+      return;
+    }
+    const request = { notices: [...confirmations] };
+    await this.#peer(node).bulk.unary(SyncServiceService.confirmNotices, request, { timeoutMs: keepTimeoutMs });
   }
 
   #pieces(node: NodeId, key: ChunkKey, range: ByteRange, signal: CancelSignal): AsyncIterable<StoredPiece> {
@@ -94,7 +105,28 @@ export class ChunkPeers {
 export interface ChunkPeersOptions {
   readonly peers: Peers;
   readonly chunks: ChunkStore;
+  readonly owedFiles: Pick<OwedFiles, "owe" | "confirm">;
   readonly isLocal: (node: NodeId) => boolean;
+}
+
+export interface KeepNotice {
+  readonly owner: FileOwner;
+  readonly version: Ballot;
+  /** All chunks that this version references, including manifest pages. */
+  readonly ranges: readonly ChunkRange[];
+  /** The file has other versions, whose chunks must stay too. */
+  readonly adds?: boolean | undefined;
+  /** The sender cannot tell which chunks may go, so a node that has any of the file reads it itself. */
+  readonly check?: boolean | undefined;
+}
+
+/** Resolves when the notice has had its effect on this node, durably. */
+export async function applyNotice(
+  { owner, version, ranges, adds, check }: KeepNotice,
+  { chunks, owedFiles }: Pick<ChunkPeersOptions, "chunks" | "owedFiles">,
+): Promise<void> {
+  await chunks.keep(owner, version, ranges, { adds });
+  if (check && chunks.knowsOwner(owner)) await owedFiles.owe([owner], "check");
 }
 
 function ownerMessage({ bucket, path }: FileOwner): ChunkOwner {

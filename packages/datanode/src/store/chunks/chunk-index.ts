@@ -9,7 +9,8 @@ import { asBuffer } from "../records/as-buffer.js";
 import { bucketPartOf, isShardKey } from "./chunk-key.js";
 import { type ChunkRow, type LeaseRow, openChunkRow, openLeaseRow, retiredKey } from "./chunk-rows.js";
 import { IndexChange, type IndexChangeOptions } from "./index-change.js";
-import { type KeyRange, pageOf, rangeAfter, type RowEntry, wholeTable } from "./row-range.js";
+import { KeptDigests, pieceOfEntry } from "./kept-digests.js";
+import { type KeyRange, pageOf, pagesOf, rangeAfter, type RowEntry, wholeTable } from "./row-range.js";
 
 /**
  * Limit on queued changes. Writes, KEEP notices and queries together never have this many in progress, so only a stuck
@@ -31,6 +32,9 @@ export interface ChunkTables {
   readonly kept: Table;
   readonly owners: Table;
   readonly quarantine: Table;
+  readonly digests: Table;
+  readonly owed: Table;
+  readonly unfound: Table;
 }
 
 /** Sums over all rows. */
@@ -57,6 +61,7 @@ export interface ChunkIndexOptions {
   readonly leaseMs: number;
   /** Whether the bucket may have shards. */
   readonly hasStore: (bucket: BucketId) => boolean;
+  readonly partitionOf: (upload: Uint8Array, index: number) => number;
   /** Called when a chunk arrives for an upload that is already kept. The newest version may no longer reference it. */
   readonly onLateChunk: (ownerKey: Buffer) => void;
   /** Called once if a commit fails; the index then accepts no further changes. */
@@ -65,6 +70,8 @@ export interface ChunkIndexOptions {
 
 export class ChunkIndex {
   readonly tables: ChunkTables;
+  /** Covers durable rows only. */
+  readonly digests: KeptDigests;
   /** Covers durable rows only. */
   readonly totals: ChunkTotals = { chunks: 0, bytes: 0, shards: 0, shardBytes: 0, retiredBytes: 0, leasedBytes: 0 };
   /**
@@ -95,11 +102,17 @@ export class ChunkIndex {
       kept: disk.table("chunk-kept"),
       owners: disk.table("chunk-owners"),
       quarantine: disk.table("chunk-quarantine"),
+      digests: disk.table("chunk-digests"),
+      owed: disk.table("chunk-owed"),
+      unfound: disk.table("chunk-unfound"),
     };
+    this.digests = new KeptDigests(this.tables.digests, options.partitionOf);
     const newLeaseEndMs = () => clock.wallMs() + leaseMs;
     const keptTimestampOf = (uploadKey: Buffer) => (hasStore(bucketPartOf(uploadKey)) ? clock.wallMs() : undefined);
     this.#changeOptions = {
       tables: this.tables,
+      digests: this.digests,
+      wallMs: () => clock.wallMs(),
       newUploads: this.newUploads,
       newLeaseEndMs,
       keptTimestampOf,
@@ -131,6 +144,27 @@ export class ChunkIndex {
     }
     for await (const { key, value } of this.scan(tables.leases, wholeTable)) {
       totals.leasedBytes += openLeaseRow(key, value)?.bytes ?? 0;
+    }
+  }
+
+  /** Call it once, before the first change. */
+  async loadDigests(): Promise<void> {
+    for await (const { key } of this.scan(this.tables.digests, wholeTable)) this.digests.toggle(key);
+  }
+
+  /** Makes the digests agree with the rows of the chunks. Other changes go on meanwhile. */
+  async rebuildDigests(signal: { readonly aborted: boolean }): Promise<void> {
+    for (const page of pagesOf(this.tables.digests, rowsPerTurn)) {
+      if (signal.aborted) return;
+      await this.change((change) => {
+        for (const { key } of page) change.updateDigests(pieceOfEntry(key), key);
+      });
+    }
+    for (const page of pagesOf(this.tables.chunks, rowsPerTurn)) {
+      if (signal.aborted) return;
+      await this.change((change) => {
+        for (const { key } of page) change.updateDigests(key);
+      });
     }
   }
 
@@ -217,6 +251,7 @@ export class ChunkIndex {
       }
       this.#committingChange = undefined;
       change.addTo(this.totals);
+      for (const entry of change.toggledEntries) this.digests.toggle(entry);
       for (const complete of completions) complete();
     }
     this.#isRunning = false;

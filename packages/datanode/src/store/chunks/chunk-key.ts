@@ -106,6 +106,11 @@ export function uploadPartOf(chunkKey: Buffer): Buffer {
   return chunkKey.subarray(0, Math.max(0, chunkKey.length - indexBytes - (isShardKey(chunkKey) ? shardIdBytes : 0)));
 }
 
+/** The key of the chunk that a copy or shard belongs to. */
+export function indexedPartOf(pieceKey: Buffer): Buffer {
+  return isShardKey(pieceKey) ? pieceKey.subarray(0, -shardIdBytes) : pieceKey;
+}
+
 /** The owner prefix of an upload key. */
 export function ownerPartOf(uploadKey: Buffer): Buffer {
   return uploadKey.subarray(0, uploadKey.length - uploadIdBytes);

@@ -15,6 +15,7 @@ import {
   expiryTimeMs,
   isLeaseOver,
   type Log,
+  partitionOfChunk,
   pieceBytesMax,
   QuorumError,
   type Random,
@@ -22,6 +23,8 @@ import {
 import type { ChunkContent, ChunkEntry, ChunkWrite, ChunkUsage, KeepOptions, StoredPiece } from "./chunk.js";
 import { ChunkDamage } from "./chunk-damage.js";
 import { ChunkIndex } from "./chunk-index.js";
+import { OwedChunks } from "./debts/owed-chunks.js";
+import type { KeptDigests } from "./kept-digests.js";
 import { LocalPieces } from "./local-pieces.js";
 import { ChunkWriter } from "./write/chunk-writer.js";
 import { ChunkKeeper } from "./retention/chunk-keeper.js";
@@ -63,6 +66,8 @@ export interface ChunkStoreOptions {
   readonly log: Log;
   /** Whether this node is among the replicas of a chunk. */
   readonly belongsHere: (upload: Uint8Array, index: number) => boolean;
+  /** A chunk's partition, which never changes. By default, the cluster has the usual number of them. */
+  readonly partitionOf?: (upload: Uint8Array, index: number) => number;
   /** Whether the bucket may have shards. By default, no bucket does. */
   readonly hasStore?: (bucket: BucketId) => boolean;
   readonly isPinned?: ReaperOptions["isPinned"];
@@ -80,6 +85,8 @@ export class ChunkStore {
   /** The copies and shards of erasure-coded buckets. */
   readonly pieces: LocalPieces;
   readonly quarantine: ChunkQuarantine;
+  readonly owed: OwedChunks;
+  readonly digests: Pick<KeptDigests, "digestOf" | "subRangesOf" | "chunksIn">;
   readonly #options: ChunkStoreOptions;
   readonly #index: ChunkIndex;
   readonly #fileReader: ChunkFileReader;
@@ -91,7 +98,6 @@ export class ChunkStore {
   readonly #keeper: ChunkKeeper;
   readonly #reaper: Reaper;
   readonly #diskSpace: DiskSpace;
-  #onMissing: (chunk: ChunkKey) => void = () => undefined;
   #onForeign: (chunk: ChunkKey) => void = () => undefined;
   #failure: QuorumError | undefined;
   #closing: Promise<void> | undefined;
@@ -104,6 +110,7 @@ export class ChunkStore {
       clock,
       leaseMs,
       hasStore,
+      partitionOf: options.partitionOf ?? partitionOfChunk,
       onLateChunk: (ownerKey) => this.#keeper.onLateChunk(ownerKey),
       onFailure: (error) => this.#fail(error),
     });
@@ -128,10 +135,12 @@ export class ChunkStore {
       onDiskError,
     });
     const adopt = (chunk: ChunkKey) => writer.adopt(chunk);
-    const onMissing = (chunk: ChunkKey) => this.#onMissing(chunk);
+    const onMissing = () => this.owed.notifyOwed();
     const onForeign = (chunk: ChunkKey) => this.#onForeign(chunk);
     this.#options = options;
     this.#index = index;
+    this.owed = new OwedChunks(index);
+    this.digests = index.digests;
     this.#fileReader = reader;
     this.#damage = damage;
     this.#leases = leases;
@@ -155,6 +164,7 @@ export class ChunkStore {
   /** Compares the rows with the files, and starts garbage collection. */
   static async open(options: ChunkStoreOptions): Promise<ChunkStore> {
     const store = new ChunkStore(options);
+    await store.#index.loadDigests();
     const { unindexed, lost } = await takeInventory(store.#index, options.files);
     store.quarantine.open(unindexed);
     store.#damage.markLost(lost);
@@ -387,6 +397,24 @@ export class ChunkStore {
     }
   }
 
+  /** Files with uploads that no known version references. A file is yielded once per upload. */
+  async *leasedOwners(): AsyncGenerator<FileOwner, void, undefined> {
+    for await (const { key } of this.#index.scan(this.#index.tables.leases, wholeTable)) {
+      const upload = uploadKeyOf(key);
+      if (upload) yield upload.owner;
+    }
+  }
+
+  /** Whether this node has a chunk of the file, or knows that it should. */
+  knowsOwner(owner: FileOwner): boolean {
+    return this.#index.tables.owners.get(ownerKeyBytes(owner)) !== undefined;
+  }
+
+  /** Makes {@link digests} agree with the rows, after damage or a release that does not update them. */
+  rebuildDigests(signal: CancelSignal): Promise<void> {
+    return this.#index.rebuildDigests(signal);
+  }
+
   /** Files with chunks here, ordered by bucket and path, starting after `after`. */
   async *owners(after?: FileOwner): AsyncGenerator<FileOwner, void, undefined> {
     const range = after ? { start: keyAfter(ownerKeyBytes(after)) } : wholeTable;
@@ -446,11 +474,6 @@ export class ChunkStore {
   /** Writers waiting for buffer space. */
   get waitingWrites(): number {
     return this.#writer.waiting;
-  }
-
-  /** Reports a referenced chunk that belongs here but is missing, possibly repeatedly. At most one listener. */
-  onMissing(listener: (chunk: ChunkKey) => void): void {
-    this.#onMissing = listener;
   }
 
   /**

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { type Ballot, type Table, type TableWrite, type UploadStanding, zeroBallot } from "@quorumfs/core";
 import { asBuffer } from "../records/as-buffer.js";
-import { isShardKey, ownerPartOf, uploadPartOf } from "./chunk-key.js";
+import { isShardKey, indexedPartOf, ownerPartOf, uploadPartOf } from "./chunk-key.js";
 import type { ChunkTables, ChunkTotals } from "./chunk-index.js";
 import {
   type ChunkRow,
@@ -17,6 +17,9 @@ import {
   placeKey,
   retiredKey,
 } from "./chunk-rows.js";
+import { encodeDebtRow } from "./debts/debt-row.js";
+import type { DebtKind } from "./debts/owed-chunks.js";
+import type { KeptDigests } from "./kept-digests.js";
 import { type KeyRange, pageOf, prefixRange, type RowEntry } from "./row-range.js";
 
 const noBytes = Buffer.alloc(0);
@@ -29,6 +32,8 @@ interface Upload {
 
 export interface IndexChangeOptions {
   readonly tables: ChunkTables;
+  readonly digests: Pick<KeptDigests, "entryOf">;
+  readonly wallMs: () => number;
   /** See `ChunkIndex.newUploads`. */
   readonly newUploads: Set<string>;
   /** When a lease that begins now will end, by the wall clock. */
@@ -41,9 +46,12 @@ export interface IndexChangeOptions {
 
 /**
  * The next commit of the index. Its reads see its own writes, and its methods keep related rows consistent: the chunk,
- * its place on disk, its entry among the retired chunks, its upload's byte count, and its owner.
+ * its place on disk, its entry among the retired chunks, its upload's byte count, its owner, the digests,
+ * and the debt for it.
  */
 export class IndexChange {
+  /** The entries that this change adds to the digests, or removes from them. */
+  readonly toggledEntries: Buffer[] = [];
   readonly #options: IndexChangeOptions;
   readonly #tables: ChunkTables;
   readonly #pendingWrites = new Map<Table, Map<string, TableWrite>>();
@@ -168,6 +176,7 @@ export class IndexChange {
   addChunk(key: Buffer, row: ChunkRow): void {
     const uploadKey = uploadPartOf(key);
     this.#putChunk(key, row);
+    this.forgive(indexedPartOf(key));
     this.#addToTotals(key, 1, row.size);
     this.addPlace(row.place, key);
     this.#ensureOwnerRow(uploadKey);
@@ -231,7 +240,44 @@ export class IndexChange {
   /** Deletes a damaged chunk row. */
   dropDamaged(key: Buffer): void {
     this.#delete(this.#tables.chunks, key);
+    this.updateDigests(key);
     this.#addToTotals(key, -1, 0);
+  }
+
+  /**
+   * Puts a piece into the digests if it is kept, and takes it out otherwise.
+   *
+   * @param storedEntry an entry that names the piece, and may be damaged
+   */
+  updateDigests(key: Buffer, storedEntry?: Buffer): void {
+    const { digests, kept } = this.#tables;
+    const rightEntry = this.#options.digests.entryOf(key);
+    const entry = storedEntry ?? rightEntry;
+    if (!entry) return;
+    const row = rightEntry?.equals(entry) ? this.chunk(key) : undefined;
+    const isLive = row === "damaged" || row?.retiredAtMs === 0;
+    const isKept = isLive && this.#get(kept, uploadPartOf(key)) !== undefined;
+    if (isKept === (this.#get(digests, entry) !== undefined)) return;
+    this.#put(digests, entry, isKept ? noBytes : undefined);
+    this.toggledEntries.push(entry);
+  }
+
+  /** Owes a chunk, unless it is known that nobody has it. @returns whether the debt is new */
+  owe(key: Buffer): boolean {
+    const isNew = !this.#get(this.#tables.owed, key) && !this.#get(this.#tables.unfound, key);
+    if (isNew) this.fileDebt(key, "owed");
+    return isNew;
+  }
+
+  /** Only a chunk that is owed can become unfound, since it may have arrived during the search. */
+  fileDebt(key: Buffer, kind: DebtKind): void {
+    if (Boolean(this.#get(this.#tables.owed, key)) === (kind === "owed")) return;
+    this.forgive(key);
+    this.#put(this.#tables[kind], key, encodeDebtRow(this.#options.wallMs()));
+  }
+
+  forgive(key: Buffer): void {
+    for (const table of [this.#tables.owed, this.#tables.unfound]) if (this.#get(table, key)) this.#delete(table, key);
   }
 
   /** @param entryKey as made by {@link retiredKey} */
@@ -333,6 +379,7 @@ export class IndexChange {
 
   #putChunk(key: Buffer, row: ChunkRow): void {
     this.#put(this.#tables.chunks, key, encodeChunkRow(key, row));
+    this.updateDigests(key);
   }
 
   #get(table: Table, key: Uint8Array): Buffer | undefined {

@@ -44,3 +44,12 @@ export function rangeAfter(range: KeyRange, page: readonly RowEntry[], max: numb
   const last = page[max - 1];
   return last && { ...range, start: keyAfter(last.key) };
 }
+
+/** Holds no scan open between pages, so the caller may wait and write meanwhile. */
+export function* pagesOf(table: Table, max: number, range: KeyRange = wholeTable): Generator<readonly RowEntry[]> {
+  for (let next: KeyRange | undefined = range; next;) {
+    const page = pageOf(table, next, max);
+    if (page.length > 0) yield page;
+    next = rangeAfter(next, page, max);
+  }
+}

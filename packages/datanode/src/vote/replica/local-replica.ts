@@ -30,6 +30,7 @@ import {
   withContent,
   zeroBallot,
 } from "@quorumfs/core";
+import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import type { ChangeLog } from "../../store/feed/change-log.js";
 import { type Conflicts, overrules } from "../../store/records/conflicts.js";
 import { nameOf } from "../../store/records/file-name.js";
@@ -50,6 +51,8 @@ export interface LocalReplicaOptions
   readonly conflicts?: Pick<Conflicts, "isKeeping" | "keep">;
   /** Logs votes for the change feed. */
   readonly changeLog?: Pick<ChangeLog, "append">;
+  /** Records the votes that have to be followed by a KEEP. */
+  readonly owedFiles?: Pick<OwedFiles, "noteVote">;
 }
 
 const corrupt: ReplicaReply = Object.freeze({ kind: "corrupt" });
@@ -131,6 +134,11 @@ export class LocalReplica {
     // `isMove`: the vote only copies a chosen value to a joining node, which is no change for the feed.
     const logEntry = target.isMove ? undefined : this.#options.changeLog?.append(file, previousRecord);
     if (logEntry) this.#state.write(file, [logEntry]);
+    // Only a coordinator's own proposal comes with `next`. Other votes copy a value whose notice someone owes already.
+    if (step.store && request.kind === "accept" && request.next) {
+      const duty = this.#options.owedFiles?.noteVote(file, previousRecord, request.value);
+      if (duty) this.#state.write(file, [duty]);
+    }
     // Remember the file's earlier requests, so that their retries can be recognized.
     if (step.store && request.kind === "accept" && request.followsChosen) this.#recentMarks.note(name, request.value);
     // Without a `lastBatch`, none of the file's writes is waiting for the disk.

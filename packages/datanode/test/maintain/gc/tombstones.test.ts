@@ -75,19 +75,13 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
   test("is erased, and a node that missed the delete's KEEP notice still drops the file's chunks", async () => {
     cluster = await SmallCluster.start({ config: { tombstoneGraceMs: graceMs, retireAfterMs: 1000 } });
     const client = new LargeClient(cluster);
-    // Wait for the chunk checks that nodes run at startup.
-    await cluster.clock.pass(10_000);
     await client.write("a", 1, noise(inlineBytesMax + 70_000, 1));
     await settle();
     cluster.network.gate = ({ path }) => !path.endsWith("/KeepChunks");
     await cluster.files(0).delete("a");
-    await cluster.clock.pass(collectedMs);
-    expect(await recordsOf(cluster, 1)).toEqual({});
+    await cluster.clock.pass(5000);
     expect(await client.held(1, "a", 1, 4)).toEqual([0, 1, 2, 3]);
-    const disk = cluster.disks[1];
-    await cluster.nodes[1]?.close();
-    if (disk) await cluster.startNode(1, disk);
-    await cluster.clock.pass(collectedMs);
+    await cluster.clock.pass(2 * collectedMs);
     expect(await client.held(1, "a", 1, 4)).toEqual([]);
     for (const index of [0, 1, 2]) expect(await recordsOf(cluster, index)).toEqual({});
   });

@@ -114,7 +114,7 @@ describe("a missing record", () => {
   test("is stored with its content under its original ballot, without a promise", async () => {
     const subject = new Subject();
     const result = await subject.fetch(subject.has("a", ballot(7, 2), valueOf(7)));
-    expect(result).toMatchObject({ held: 1, failed: 0, leftOut: 0, large: [], done: ["a"] });
+    expect(result).toMatchObject({ held: 1, failed: 0, leftOut: 0, done: ["a"] });
     expect(await held(subject, "a")).toBe("content 7");
     expect(subject.settled).toEqual([]);
     const next: ReplicaRequest = prepare(8);

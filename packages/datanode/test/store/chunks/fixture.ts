@@ -1,6 +1,6 @@
 import { bucketId, type CancelSignal, type ChunkRange, type Random, silentLog } from "@quorumfs/core";
 import { crc32c } from "@quorumfs/platform";
-import type { ChunkKey, FileOwner } from "../../../src/store/chunks/chunk-key.js";
+import { type ChunkKey, chunkKeyOf, type FileOwner } from "../../../src/store/chunks/chunk-key.js";
 import type { ChunkContent, StoredPiece } from "../../../src/store/chunks/chunk.js";
 import { ChunkStore, type ChunkStoreOptions } from "../../../src/store/chunks/chunk-store.js";
 import { MemoryDisk } from "../../support/memory-disk.js";
@@ -59,7 +59,6 @@ export class TestStore {
   readonly disk: MemoryDisk;
   readonly files: MemoryContentFiles;
   readonly store: ChunkStore;
-  readonly missing: ChunkKey[] = [];
   readonly foreign: ChunkKey[] = [];
   readonly damaged: ChunkKey[] = [];
   readonly failures: Error[];
@@ -76,7 +75,6 @@ export class TestStore {
     this.files = parts.files;
     this.store = parts.store;
     this.failures = parts.failures;
-    this.store.onMissing((chunk) => this.missing.push(chunk));
     this.store.onForeign((chunk) => this.foreign.push(chunk));
     this.store.onDamage((chunk) => this.damaged.push(chunk));
   }
@@ -107,6 +105,11 @@ export class TestStore {
       clock,
     });
     return new TestStore({ clock, disk, files, store, failures });
+  }
+
+  /** The chunks that the store owes. */
+  get missing(): readonly (ChunkKey | undefined)[] {
+    return [...this.disk.table("chunk-owed").range({ start: Buffer.of(0) })].map(({ key }) => chunkKeyOf(key));
   }
 
   /** Reopens the store on the same disks. @param disk after a crash, the state that was durable */

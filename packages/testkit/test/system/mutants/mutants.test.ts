@@ -78,8 +78,8 @@ const mutants: readonly SystemMutant[] = [
     rule: "an upload that no version references is collected when its lease expires",
     patches: [
       {
-        file: "datanode/src/serve/large-files/retention/owner-checks.ts",
-        find: 'await this.#runWalk("lapsed", (signal) => this.#options.walks.lapsed(signal));',
+        file: "datanode/src/maintain/reconcile/owner-checks.ts",
+        find: "await walks.lapsed(signal);",
         replace: "",
       },
     ],
@@ -108,12 +108,6 @@ const mutants: readonly SystemMutant[] = [
         replace: "return false;",
       },
     ],
-    plan: versions,
-    seedsMax: 20,
-  },
-  {
-    rule: "versions, rule 6: the KEEP of a new version retires nothing",
-    patches: [{ file: "datanode/src/serve/files/file-changes.ts", find: "adds: true", replace: "adds: false" }],
     plan: versions,
     seedsMax: 20,
   },

@@ -337,6 +337,8 @@ export const stories = {
       await disaster.recover(1);
       await disaster.untilLayoutSettled();
       await accident(disaster, 2, () => undefined);
+      // A scrub ends with a check of every file, which must not take the content away.
+      await fs.scrub.start({ bytesPerSecond: 2 ** 30 });
       await world.sleep(10_000);
       assert.equal(volume.rows("chunks").size, 1, "not kept");
       assert.deepEqual(await disaster.report(), { [`${name}@unknown`]: "missing" }, "not listed");

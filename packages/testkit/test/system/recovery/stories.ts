@@ -220,15 +220,12 @@ export const stories = {
       assert.deepEqual(new Set(Object.values(report)), new Set(["missing", "unreadable"]), "the chunks were collected");
       const { files } = disaster.node(2).volume;
       const chunks = files.size;
-      const collect = async () => {
-        await disaster.node(2).stop();
-        await disaster.restart(2);
-        await disaster.world.sleep(15_000);
-      };
-      await collect();
+      // A scrub ends with a check of every file, which must not take the chunks away.
+      await fs.scrub.start({ bytesPerSecond: 2 ** 30 });
+      await disaster.world.sleep(15_000);
       assert.deepEqual(await disaster.report(), report, "the chunks were collected");
       await fs.recovery.finish();
-      await collect();
+      await disaster.world.sleep(15_000);
       await fs.quarantine.empty({ nodes: [2] });
       assert.equal(files.size, chunks - Object.values(report).filter((kind) => kind === "missing").length);
     }),

@@ -1,45 +1,46 @@
 /**
- * Notifies DataNodes of the chunks that the chosen version of a file references (PROTOCOL.md, KEEP). A notice is only a
- * hint, since background scans (`owner-walks.ts`) make up for lost ones. So notices are never resent, and are dropped
- * when the queue is full.
+ * Notifies DataNodes of the chunks that the chosen version of a file references (PROTOCOL.md, KEEP). A notice is sent
+ * once, and dropped if the queue is full. That is enough if one holder of each partition gets it, since the others then
+ * differ from that one. Until the replicas of the file hear that it has come so far, they owe the notice themselves.
  */
 import {
-  type Ballot,
-  type ChunkRange,
+  assignmentsOf,
+  type CancelTimer,
   type Clock,
   compareBallots,
   type Log,
   type NodeId,
+  noop,
   pause,
   QuorumError,
+  shardGroups,
 } from "@quorumfs/core";
-import type { FileOwner } from "../../../store/chunks/chunk-key.js";
 import type { ClusterStore } from "../../../cluster/cluster-store.js";
-import type { ChunkPeers } from "../chunk-peers.js";
-
-export interface KeepNotice {
-  readonly owner: FileOwner;
-  readonly version: Ballot;
-  /** All chunks that this version references, including manifest pages. */
-  readonly ranges: readonly ChunkRange[];
-  /** The file has other versions, whose chunks must stay too. */
-  readonly adds?: boolean;
-}
+import type { ClusterView } from "../../../cluster/cluster-view.js";
+import type { Confirmation } from "../../../store/chunks/debts/owed-files.js";
+import type { ChunkPeers, KeepNotice } from "../chunk-peers.js";
 
 // About a second of writes on a busy node. All queues share a notice's ranges.
 const waitingMax = 1024;
 // Limit on the ranges queued for one node: about 8 MiB.
 const rangesMax = 65_536;
-// About 3 MiB, more than one version needs. Longer histories get no notice, and rely on each node's own checks.
-const noticeRangesMax = 100_000;
+// About 3 MiB, more than one version needs. With a longer history, each node has to read the file itself.
+export const noticeRangesMax = 100_000;
 // The notices of a batch share a message and a commit. A receiver can handle batches from 64 nodes at once.
 const batchMax = 16;
 // While files are written concurrently, notices are collected for this long, so that they cost few commits.
 const gatherMs = 200;
+// A scheme has at least this many shards.
+const groupNodesMin = 2;
+// Confirmations are collected for this long, or until they would fill 1 MiB with the longest paths.
+const confirmAfterMs = 1000;
+const confirmationsMax = 1000;
 
 export class KeepNotices {
   readonly #options: KeepNoticesOptions;
   readonly #queues = new Map<NodeId, NoticeQueue>();
+  readonly #confirmations = new Map<NodeId, Confirmation[]>();
+  #cancelConfirming: CancelTimer | undefined;
   #dropped = 0;
   #closed = false;
 
@@ -52,32 +53,75 @@ export class KeepNotices {
     return this.#dropped;
   }
 
-  /** Notifies every DataNode that is not down, including this one. */
-  notifyAll(notice: KeepNotice): void {
-    for (const { id, state } of this.#options.store.view.nodes.values()) {
-      // A node that is down is notified when it returns.
-      if (state !== "down") this.notify(id, notice);
-    }
+  /**
+   * Notifies every DataNode that is not down, including this one. Never throws.
+   *
+   * @returns whether the notice has reached a holder of every partition, as soon as that is known
+   */
+  async notifyAll(notice: KeepNotice): Promise<boolean> {
+    const { view } = this.#options.store;
+    const unreached = new Set<number>(view.nodes.keys());
+    const recipients = [...view.nodes.values()].filter(({ state }) => state !== "down");
+    let waiting = recipients.length;
+    const isDelivered = await new Promise<boolean>((resolve) => {
+      if (waiting === 0) resolve(false);
+      for (const { id } of recipients) {
+        this.notify(id, notice, (isReached) => {
+          waiting -= 1;
+          if (isReached) unreached.delete(id);
+          // Do not wait for a node that hangs, and do not go through all partitions for every write.
+          if (unreached.size < Math.min(groupNodesMin, view.replicas)) resolve(true);
+          else if (waiting === 0) resolve(!groupsOf(view).some((nodes) => nodes.every((node) => unreached.has(node))));
+        });
+      }
+    });
+    if (isDelivered)
+      this.#confirm({ owner: notice.owner, counter: notice.version.counter, complete: !notice.adds }, view);
+    return isDelivered;
   }
 
-  notify(node: NodeId, notice: KeepNotice): void {
-    if (this.#closed) return;
+  /** @param done called once, with whether the node has applied this notice or a newer one */
+  notify(node: NodeId, notice: KeepNotice, done: Done = noop): void {
+    if (this.#closed) return done(false);
     let queue = this.#queues.get(node);
     if (!queue) {
       queue = new NoticeQueue({
         clock: this.#options.clock,
-        send: ({ owner, version, ranges, adds }) => this.#options.peers.keep(node, owner, version, ranges, { adds }),
+        send: ({ owner, version, ranges, ...flags }) => this.#options.peers.keep(node, owner, version, ranges, flags),
         onDropped: (droppedNotice, reason) => this.#onDropped(node, droppedNotice, reason),
       });
       this.#queues.set(node, queue);
     }
-    queue.add(notice);
+    queue.add(notice, done);
   }
 
   /** Drops queued notices. Idempotent. */
   close(): void {
     this.#closed = true;
     for (const queue of this.#queues.values()) queue.close();
+    this.#cancelConfirming?.();
+  }
+
+  #confirm(confirmation: Confirmation, view: ClusterView): void {
+    const { owner } = confirmation;
+    const bucket = view.buckets.get(owner.bucket);
+    if (!bucket || this.#closed) return;
+    this.#cancelConfirming ??= this.#options.clock.after(confirmAfterMs, () => {
+      this.#cancelConfirming = undefined;
+      for (const node of this.#confirmations.keys()) this.#sendConfirmations(node);
+    });
+    for (const node of view.place(bucket, owner.path)?.voters.members ?? []) {
+      if (view.nodes.get(node)?.state === "down") continue;
+      const confirmations = this.#confirmations.get(node) ?? [];
+      this.#confirmations.set(node, confirmations);
+      if (confirmations.push(confirmation) === confirmationsMax) this.#sendConfirmations(node);
+    }
+  }
+
+  #sendConfirmations(node: NodeId): void {
+    // A replica that misses them only sends the notices again.
+    this.#options.peers.confirm(node, this.#confirmations.get(node) ?? []).catch(noop);
+    this.#confirmations.delete(node);
   }
 
   #onDropped(node: NodeId, { owner, version }: KeepNotice, reason: string): void {
@@ -89,10 +133,23 @@ export class KeepNotices {
 }
 
 export interface KeepNoticesOptions {
-  readonly peers: Pick<ChunkPeers, "keep">;
+  readonly peers: Pick<ChunkPeers, "keep" | "confirm">;
   readonly store: Pick<ClusterStore, "view">;
   readonly clock: Clock;
   readonly log: Log;
+}
+
+/** The holders of each partition, for copies and for each scheme. */
+function groupsOf({ layout, shardTables }: ClusterView): readonly (readonly number[])[] {
+  return [...assignmentsOf(layout).map(({ nodes }) => nodes), ...shardTables.flatMap(shardGroups)];
+}
+
+type Done = (isReached: boolean) => void;
+
+interface QueuedNotice {
+  readonly notice: KeepNotice;
+  /** Includes those of the notices that this one has superseded. */
+  readonly callbacks: Done[];
 }
 
 interface QueueOptions {
@@ -104,7 +161,7 @@ interface QueueOptions {
 /** The queue for one node. Of the notices that list all chunks of a file, it keeps only the newest. */
 class NoticeQueue {
   readonly #options: QueueOptions;
-  readonly #waiting = new Map<string, KeepNotice>();
+  readonly #waiting = new Map<string, QueuedNotice>();
   #rangeCount = 0;
   #isSending = false;
 
@@ -112,26 +169,27 @@ class NoticeQueue {
     this.#options = options;
   }
 
-  add(notice: KeepNotice): void {
-    if (notice.ranges.length > noticeRangesMax) {
-      this.#options.onDropped(notice, "the versions of the file have too many uploads for one message");
-      return;
-    }
+  add(notice: KeepNotice, done: Done): void {
     // Notices with `adds` do not supersede each other, so each version gets a place of its own in the queue.
-    const name = `${notice.adds ? notice.version.counter : ""}/${notice.owner.bucket}/${notice.owner.path}`;
-    const queuedNotice = this.#waiting.get(name);
-    if (queuedNotice && compareBallots(queuedNotice.version, notice.version) > 0) return;
-    const rangeCount = this.#rangeCount - (queuedNotice?.ranges.length ?? 0) + notice.ranges.length;
-    if (!queuedNotice && (this.#waiting.size >= waitingMax || (this.#waiting.size > 0 && rangeCount > rangesMax))) {
-      this.#options.onDropped(notice, "too many are waiting for this node");
-      return;
+    const place = notice.adds ? `${notice.version.counter}${notice.check ? "?" : ""}` : "";
+    const name = `${place}/${notice.owner.bucket}/${notice.owner.path}`;
+    const queued = this.#waiting.get(name);
+    if (queued && compareBallots(queued.notice.version, notice.version) > 0) return void queued.callbacks.push(done);
+    const rangeCount = this.#rangeCount - (queued?.notice.ranges.length ?? 0) + notice.ranges.length;
+    const isFull = this.#waiting.size >= waitingMax || (this.#waiting.size > 0 && rangeCount > rangesMax);
+    if (notice.ranges.length > noticeRangesMax || (isFull && !queued)) {
+      this.#options.onDropped(notice, isFull ? "too many are waiting for this node" : "it is too long for one message");
+      return done(false);
     }
-    this.#waiting.set(name, notice);
+    const callbacks = queued?.callbacks ?? [];
+    callbacks.push(done);
+    this.#waiting.set(name, { notice, callbacks });
     this.#rangeCount = rangeCount;
     if (!this.#isSending) void this.#sendAll();
   }
 
   close(): void {
+    for (const { callbacks } of this.#waiting.values()) for (const done of callbacks) done(false);
     this.#waiting.clear();
     this.#rangeCount = 0;
   }
@@ -140,28 +198,31 @@ class NoticeQueue {
     this.#isSending = true;
     while (this.#waiting.size > 0) {
       const batch = this.#takeBatch();
-      await Promise.all(batch.map((notice) => this.#send(notice)));
+      await Promise.all(batch.map((queued) => this.#send(queued)));
       // Pause only after concurrent writes, and not while a full batch is waiting.
       if (batch.length > 1 && this.#waiting.size < batchMax) await pause(this.#options.clock, gatherMs);
     }
     this.#isSending = false;
   }
 
-  #takeBatch(): readonly KeepNotice[] {
-    const batch: KeepNotice[] = [];
-    for (const [name, notice] of this.#waiting) {
+  #takeBatch(): readonly QueuedNotice[] {
+    const batch: QueuedNotice[] = [];
+    for (const [name, queued] of this.#waiting) {
       this.#waiting.delete(name);
-      this.#rangeCount -= notice.ranges.length;
-      if (batch.push(notice) === batchMax) break;
+      this.#rangeCount -= queued.notice.ranges.length;
+      if (batch.push(queued) === batchMax) break;
     }
     return batch;
   }
 
-  async #send(notice: KeepNotice): Promise<void> {
+  async #send({ notice, callbacks }: QueuedNotice): Promise<void> {
+    let isReached = true;
     try {
       await this.#options.send(notice);
     } catch (thrown) {
+      isReached = false;
       this.#options.onDropped(notice, QuorumError.from(thrown).message);
     }
+    for (const done of callbacks) done(isReached);
   }
 }

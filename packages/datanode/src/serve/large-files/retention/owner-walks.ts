@@ -1,49 +1,38 @@
 /**
- * Slow background scans ("walks") that make up for lost KEEP notices (PROTOCOL.md, "Large content"). A chunk's owner is
- * the file that it belongs to.
+ * Reads files in order to keep or retire their chunks (PROTOCOL.md, "Large content"). A chunk's owner is the file that
+ * it belongs to. `check` and `announce` handle one file, at once. The walks are slow background scans:
  *
  * - `lapsed` finds uploads whose lease expired before any version referenced them. It runs an identity round on each
  *   owner, and keeps or retires the local chunks accordingly.
- * - `owners` reads every file that has chunks on this node, and keeps or retires those chunks accordingly.
- * - `holders` reads every large file whose first live replica is this node, and sends its notice to other nodes.
- * - `sweep` sends the notices for versioned files from which a version was removed.
+ * - `owners` checks every file that has chunks on this node.
  */
-import {
-  type BucketId,
-  type Clock,
-  inlineBytesMax,
-  type Log,
-  type NodeId,
-  pause,
-  QuorumError,
-  zeroBallot,
-} from "@quorumfs/core";
-import { type FileOwner, ownerOfRecord } from "../../../store/chunks/chunk-key.js";
+import { type ChunkRange, type Clock, type Log, pause, QuorumError, zeroBallot } from "@quorumfs/core";
+import type { FileOwner } from "../../../store/chunks/chunk-key.js";
 import type { KeepOptions } from "../../../store/chunks/chunk.js";
 import type { ChunkStore } from "../../../store/chunks/chunk-store.js";
+import type { OwedFiles } from "../../../store/chunks/debts/owed-files.js";
 import type { ClusterStore } from "../../../cluster/cluster-store.js";
-import type { BucketView } from "../../../cluster/cluster-view.js";
 import type { FileRequest } from "../../../vote/coordinator/operations.js";
-import type { LocalReplica } from "../../../vote/replica/local-replica.js";
-import type { ScannedEntry } from "../../../store/records/messages.js";
 import type { FileChunks, NeededChunks } from "./needed-chunks.js";
-import type { KeepNotices } from "./keep-notices.js";
+import { type KeepNotices, noticeRangesMax } from "./keep-notices.js";
 
 const operationTimeoutMs = 10_000;
 // Clients have priority: a busy node pauses this long before checking again, a limited number of times.
 const busyPauseMs = 50;
 const busyPausesMax = 20;
-// Pause between pages of records, each of which takes about two milliseconds.
-const pagePauseMs = 10;
+// The checks that are recorded in one commit.
+const ownersPerCommit = 1024;
 
 export interface OwnerWalksOptions {
-  readonly chunks: Pick<ChunkStore, "keep" | "release" | "lapsedUploads" | "owners" | "knowsChosenVersion">;
-  readonly replica: Pick<LocalReplica, "scans">;
+  readonly chunks: Pick<
+    ChunkStore,
+    "keep" | "release" | "lapsedUploads" | "leasedOwners" | "owners" | "knowsChosenVersion"
+  >;
+  readonly owedFiles: Pick<OwedFiles, "owe">;
   /** Finds the chunks that a file needs now: `read` by a quorum read, `settle` by an identity round. */
   readonly current: Pick<NeededChunks, "read" | "settle">;
-  readonly notices: Pick<KeepNotices, "notify" | "notifyAll">;
+  readonly notices: Pick<KeepNotices, "notifyAll">;
   readonly store: Pick<ClusterStore, "view">;
-  readonly isLocal: (node: NodeId) => boolean;
   readonly clock: Clock;
   readonly log: Log;
   /** Whether background work should yield to client traffic. */
@@ -53,17 +42,10 @@ export interface OwnerWalksOptions {
   readonly ownersPerSecond: number;
 }
 
-/** The result of a walk. Failed files still need to be checked. */
 export interface WalkResult {
   readonly checked: number;
   readonly failed: number;
 }
-
-/** The nodes that the `holders` walk notifies. */
-export type Recipients = "all" | ReadonlySet<NodeId>;
-
-/** @param file undefined if the bucket has been deleted, along with its files */
-type Check = (owner: FileOwner, file: FileRequest | undefined) => Promise<void>;
 
 export class OwnerWalks {
   readonly #options: OwnerWalksOptions;
@@ -74,8 +56,10 @@ export class OwnerWalks {
 
   lapsed(signal: AbortSignal): Promise<WalkResult> {
     const { chunks, current } = this.#options;
-    return this.#walk(this.#lapsedOwners(), signal, async (owner, file) => {
-      if (!file) return chunks.release(owner);
+    return this.#walk(this.#lapsedOwners(), signal, async (owner) => {
+      const file = await this.#fileOf(owner);
+      if (file === "unknown") return;
+      if (file === "deleted") return chunks.release(owner);
       if (this.#isAtRisk(file)) return;
       const needed = await current.settle({ ...file, orTombstone: true }, signal);
       await chunks.keep(owner, needed?.value.version ?? zeroBallot, needed?.ranges ?? [], {
@@ -85,25 +69,81 @@ export class OwnerWalks {
     });
   }
 
-  /** @param files defaults to all files that have chunks here */
-  owners(signal: AbortSignal, files?: AsyncIterable<FileOwner> | Iterable<FileOwner>): Promise<WalkResult> {
-    const { chunks, current } = this.#options;
-    return this.#walk(files ?? chunks.owners(), signal, async (owner, file) => {
-      if (!file) return chunks.release(owner);
-      if (this.#isAtRisk(file)) {
-        // With `adds`, these chunks are kept and no others are retired.
-        const survivingChunks = await current.read(file, signal);
-        return (
-          survivingChunks && chunks.keep(owner, survivingChunks.value.version, survivingChunks.ranges, { adds: true })
-        );
+  /** A file that cannot be checked now is owed a check. @param files defaults to all files that have chunks here */
+  owners(signal: AbortSignal, files?: Iterable<FileOwner>): Promise<WalkResult> {
+    const { chunks, owedFiles } = this.#options;
+    return this.#walk(files ?? chunks.owners(), signal, async (owner) => {
+      try {
+        await this.check(owner, signal);
+      } catch (thrown) {
+        if (!signal.aborted) await owedFiles.owe([owner], "check");
+        throw thrown;
       }
-      // A read shows that the file is absent, but only an identity round gives the tombstone's version.
-      const needed =
-        (await current.read(file, signal)) ??
-        (await current.settle(file, signal)) ??
-        (await this.#renewTombstone(file, signal));
-      if (needed) await chunks.keep(owner, needed.value.version, needed.ranges, this.#cautionFor(file, needed));
     });
+  }
+
+  /** Owes a check to the files of all leased uploads. Call it when chunks have arrived that no KEEP will follow. */
+  async checkLeased(): Promise<void> {
+    const { chunks, owedFiles } = this.#options;
+    const owners: FileOwner[] = [];
+    for await (const owner of chunks.leasedOwners()) {
+      if (owners.push(owner) === ownersPerCommit) await owedFiles.owe(owners.splice(0), "check");
+    }
+    await owedFiles.owe(owners, "check");
+  }
+
+  /**
+   * Reads a file, and keeps, owes or retires its local chunks accordingly.
+   *
+   * @returns the chunks that the file needs; undefined if its bucket is unknown
+   * @throws QuorumError `unavailable`, `quorum_unavailable`; `cancelled` by `signal`
+   */
+  async check(owner: FileOwner, signal: AbortSignal): Promise<readonly ChunkRange[] | undefined> {
+    const { chunks, current } = this.#options;
+    const file = await this.#fileOf(owner);
+    if (file === "unknown") return undefined;
+    if (file === "deleted") {
+      await chunks.release(owner);
+      return [];
+    }
+    if (this.#isAtRisk(file)) {
+      const surviving = await current.read(file, signal);
+      // With `adds`, these chunks are kept and no others are retired.
+      if (surviving) await chunks.keep(owner, surviving.value.version, surviving.ranges, { adds: true });
+      return surviving?.ranges ?? [];
+    }
+    // A read shows that the file is absent, but only an identity round gives the tombstone's version.
+    const needed =
+      (await current.read(file, signal)) ??
+      (await current.settle(file, signal)) ??
+      (await this.#renewTombstone(file, signal));
+    if (needed) await chunks.keep(owner, needed.value.version, needed.ranges, this.#cautionFor(file, needed));
+    return needed?.ranges ?? [];
+  }
+
+  /**
+   * Reads a file, and tells all nodes which chunks it needs.
+   *
+   * @param options.isRemoval this node has removed a version of the file, so the version's absence is no accident
+   * @throws QuorumError as {@link check}, also if too few nodes were reached
+   */
+  async announce(
+    owner: FileOwner,
+    { isRemoval, signal }: { readonly isRemoval: boolean; readonly signal: AbortSignal },
+  ): Promise<void> {
+    const { current, notices } = this.#options;
+    const file = await this.#fileOf(owner);
+    if (file === "unknown") return;
+    // A notice needs a version, but the tombstone of a file whose last version is gone may have been collected already.
+    const needed =
+      file === "deleted" || this.#isAtRisk(file)
+        ? undefined
+        : ((await current.read(file, signal)) ?? (await current.settle({ ...file, orTombstone: isRemoval }, signal)));
+    const isProof = needed && file !== "deleted" && !this.#isAtRisk(file) && (isRemoval || !needed.lacksRemoval);
+    const fits = needed && needed.ranges.length <= noticeRangesMax;
+    const named = fits ? { version: needed.value.version, ranges: needed.ranges } : { version: zeroBallot, ranges: [] };
+    if (await notices.notifyAll({ owner, ...named, ...(!(isProof && fits) && { adds: true, check: true }) })) return;
+    throw new QuorumError({ code: "unavailable", message: "no holder of some partition could be reached" });
   }
 
   /** Until the operator has finished a recovery, the walks retire no chunk of a file that may have lost versions. */
@@ -124,32 +164,6 @@ export class OwnerWalks {
     return current.settle({ ...file, orTombstone: true }, signal);
   }
 
-  holders(recipients: Recipients, signal: AbortSignal): Promise<WalkResult> {
-    const { current, notices } = this.#options;
-    return this.#walk(this.#largeFilesHere(signal), signal, async (owner, file) => {
-      const needed = file && !this.#isAtRisk(file) && (await current.read(file, signal));
-      if (!needed || needed.ranges.length === 0) return;
-      const adds = needed.lacksRemoval === true || this.#isAtRisk(file);
-      const notice = { owner, version: needed.value.version, ranges: needed.ranges, adds };
-      if (recipients === "all") notices.notifyAll(notice);
-      else for (const node of recipients) notices.notify(node, notice);
-    });
-  }
-
-  /** Notifies all nodes of the chunks that these files still need, after versions of them have been removed. */
-  sweep(owners: Iterable<FileOwner>, signal: AbortSignal): Promise<WalkResult> {
-    const { current, notices } = this.#options;
-    return this.#walk(owners, signal, async (owner, file) => {
-      if (!file || this.#isAtRisk(file)) return;
-      // A KEEP notice needs a version, but the tombstone of a file whose last version is gone may have been collected
-      // already.
-      const needed =
-        (await current.read(file, signal)) ?? (await current.settle({ ...file, orTombstone: true }, signal));
-      if (needed && !this.#isAtRisk(file))
-        notices.notifyAll({ owner, version: needed.value.version, ranges: needed.ranges });
-    });
-  }
-
   /** Yields each file once, even if several of its uploads have lapsed. */
   async *#lapsedOwners(): AsyncGenerator<FileOwner> {
     let previousOwner: FileOwner | undefined;
@@ -160,38 +174,12 @@ export class OwnerWalks {
     }
   }
 
-  async *#largeFilesHere(signal: AbortSignal): AsyncGenerator<FileOwner> {
-    const { replica, clock } = this.#options;
-    let previousOwner: FileOwner | undefined;
-    for await (const page of replica.scans.scan()) {
-      for (const scanned of page) {
-        if (!this.#isFirstHolderOfLargeFile(scanned)) continue;
-        const owner = ownerOfRecord(scanned.bucket, scanned.entry.path);
-        if (previousOwner?.bucket !== owner.bucket || previousOwner.path !== owner.path) yield owner;
-        previousOwner = owner;
-      }
-      await pause(clock, pagePauseMs, signal);
-      await this.#yieldToClients(signal);
-    }
-  }
-
-  /** Whether this is a chunked file and this node is the first of its replicas that is up. */
-  #isFirstHolderOfLargeFile({ bucket, entry }: ScannedEntry): boolean {
-    const { store, isLocal } = this.#options;
-    if (entry.kind !== "record" || entry.value.kind !== "live" || entry.value.size <= inlineBytesMax) return false;
-    const { buckets, nodes } = store.view;
-    const bucketView = buckets.get(bucket);
-    const voters = bucketView && store.view.place(bucketView, entry.path)?.voters.members;
-    const first = voters?.find((node) => isLocal(node) || nodes.get(node)?.state === "up");
-    return first !== undefined && isLocal(first);
-  }
-
   async #walk(
     owners: AsyncIterable<FileOwner> | Iterable<FileOwner>,
     signal: AbortSignal,
-    check: Check,
+    check: (owner: FileOwner) => Promise<void>,
   ): Promise<WalkResult> {
-    const { clock, log } = this.#options;
+    const { log } = this.#options;
     let checked = 0;
     let failed = 0;
     for await (const owner of owners) {
@@ -199,11 +187,7 @@ export class OwnerWalks {
       if (signal.aborted) break;
       checked += 1;
       try {
-        const bucket = await this.#bucket(owner.bucket);
-        // Without a tombstone, the bucket may only be missing from an old copy of the SuperNode's store.
-        if (!bucket && !this.#options.store.view.isDeleted(owner.bucket)) continue;
-        const deadlineMs = clock.nowMs() + operationTimeoutMs;
-        await check(owner, bucket && { bucket, path: owner.path, deadlineMs });
+        await check(owner);
       } catch (thrown) {
         failed += 1;
         const { code, message: reason } = QuorumError.from(thrown);
@@ -214,24 +198,20 @@ export class OwnerWalks {
   }
 
   async #pace(signal: AbortSignal): Promise<void> {
-    const { clock, ownersPerSecond } = this.#options;
+    const { clock, isBusy, ownersPerSecond } = this.#options;
     await pause(clock, 1000 / ownersPerSecond, signal);
-    await this.#yieldToClients(signal);
-  }
-
-  async #yieldToClients(signal: AbortSignal): Promise<void> {
-    const { clock, isBusy } = this.#options;
     for (let pauses = 0; pauses < busyPausesMax && isBusy() && !signal.aborted; pauses += 1) {
       await pause(clock, busyPauseMs, signal);
     }
   }
 
-  /** @returns undefined if the SuperNode does not know the bucket either */
-  async #bucket(id: BucketId): Promise<BucketView | undefined> {
-    const { store, refresh } = this.#options;
-    const knownBucket = store.view.buckets.get(id);
-    if (knownBucket) return knownBucket;
-    await refresh();
-    return store.view.buckets.get(id);
+  /** @returns `deleted` or `unknown` if that is true of the bucket */
+  async #fileOf({ bucket: id, path }: FileOwner): Promise<FileRequest | "deleted" | "unknown"> {
+    const { store, refresh, clock } = this.#options;
+    if (!store.view.buckets.has(id)) await refresh();
+    const bucket = store.view.buckets.get(id);
+    if (bucket) return { bucket, path, deadlineMs: clock.nowMs() + operationTimeoutMs };
+    // Without a tombstone, the bucket may only be missing from an old copy of the SuperNode's store.
+    return store.view.isDeleted(id) ? "deleted" : "unknown";
   }
 }

@@ -27,6 +27,7 @@ import { GenerationCache } from "../../records/generation-cache.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import {
   type ChunkKey,
+  chunkKeyOf,
   type FileOwner,
   indexedKeyBytes,
   isShardKey,
@@ -67,8 +68,8 @@ export interface ChunkKeeperOptions {
   readonly hasStore: (bucket: BucketId) => boolean;
   /** Erasure-coded buckets only: called when a copy or shard of this chunk is marked as referenced, or retired. */
   readonly onChanged: (chunk: ChunkKey) => void;
-  /** Called for a referenced chunk that belongs here but is missing. */
-  readonly onMissing: (chunk: ChunkKey) => void;
+  /** Called when a referenced chunk belongs here but is missing, and so has become owed. */
+  readonly onMissing: () => void;
   /** Called for a referenced chunk that is here although this node is not its replica. */
   readonly onForeign: (chunk: ChunkKey) => void;
 }
@@ -93,10 +94,10 @@ interface Job extends Notice {
   /** `ownerKey` as a string, for use as a map key. */
   readonly mapKey: string;
   readonly hasStore: boolean;
-  /** Chunks to report to `onChanged`, `onMissing` and `onForeign` once the current change is durable. */
+  /** Chunks to report to `onChanged` and `onForeign` once the current change is durable. */
   readonly changed: ChunkKey[];
-  readonly missing: ChunkKey[];
   readonly foreign: ChunkKey[];
+  hasNewDebts: boolean;
 }
 
 /** The chunks of one upload that a notice lists. */
@@ -106,7 +107,7 @@ interface ReferencedSpan {
   readonly end: number;
   /**
    * False if the bucket is erasure-coded and the upload was already referenced. A missing copy has then most likely
-   * been replaced by shards, which only the coding loop can check.
+   * been replaced by shards, which only a comparison with the other holders can show.
    */
   readonly isNew: boolean;
 }
@@ -173,7 +174,7 @@ export class ChunkKeeper {
     const ownerKey = ownerKeyBytes(notice.owner);
     const mapKey = ownerKey.toString("latin1");
     const hasStore = this.#options.hasStore(notice.owner.bucket);
-    const job: Job = { ...notice, ownerKey, mapKey, hasStore, changed: [], missing: [], foreign: [] };
+    const job: Job = { ...notice, ownerKey, mapKey, hasStore, changed: [], foreign: [], hasNewDebts: false };
     const runningJob = this.#fileQueue.run(job.mapKey, () => this.#run(job));
     this.#runningJobs.add(runningJob);
     try {
@@ -196,7 +197,7 @@ export class ChunkKeeper {
         done = await index.change(step);
         for (const chunk of job.changed.splice(0)) onChanged(chunk);
         for (const chunk of job.foreign.splice(0)) onForeign(chunk);
-        for (const chunk of job.missing.splice(0)) onMissing(chunk);
+        if (job.hasNewDebts) onMissing();
       }
     } catch (thrown) {
       this.#lastReferenced.delete(job.mapKey);
@@ -246,11 +247,8 @@ export class ChunkKeeper {
   }
 
   /** Marks the upload as kept and revives its referenced chunks. @returns whether any is here, or should be */
-  #protect(
-    change: IndexChange,
-    { owner, ownerKey, hasStore, changed, missing, foreign }: Job,
-    { upload, start, end, isNew }: ReferencedSpan,
-  ): boolean {
+  #protect(change: IndexChange, job: Job, { upload, start, end, isNew }: ReferencedSpan): boolean {
+    const { owner, ownerKey, hasStore, changed, foreign } = job;
     const { index, belongsHere } = this.#options;
     const uploadKey = Buffer.concat([ownerKey, upload]);
     const lastKey = indexedKeyBytes(uploadKey, end - 1);
@@ -263,19 +261,22 @@ export class ChunkKeeper {
     const indexOf = (key: Buffer) => key.readUInt32BE(uploadKey.length);
     const localIndices = new Set(keys.map(indexOf));
     const copyIndices = hasStore ? new Set(keys.filter((key) => !isShardKey(key)).map(indexOf)) : localIndices;
-    const missingBefore = missing.length;
+    let isAnyMissing = false;
     for (let chunkIndex = start; chunkIndex < end; chunkIndex += 1) {
       if (copyIndices.has(chunkIndex) && !belongsHere(upload, chunkIndex))
         foreign.push({ owner, upload, index: chunkIndex });
-      if (isNew && !localIndices.has(chunkIndex) && belongsHere(upload, chunkIndex))
-        missing.push({ owner, upload, index: chunkIndex });
+      if (isNew && !localIndices.has(chunkIndex) && belongsHere(upload, chunkIndex)) {
+        if (change.owe(indexedKeyBytes(uploadKey, chunkIndex))) job.hasNewDebts = true;
+        isAnyMissing = true;
+      }
       if (isNew && hasStore && localIndices.has(chunkIndex)) changed.push({ owner, upload, index: chunkIndex });
     }
-    if (localIndices.size === 0 && missing.length === missingBefore) return false;
+    if (localIndices.size === 0 && !isAnyMissing) return false;
     change.updateUpload(uploadKey, () => keptStanding);
     for (const key of keys) {
       const row = change.chunk(key);
       if (row !== undefined && row !== "damaged" && row.retiredAtMs > 0) change.revive(key, row);
+      else change.updateDigests(key);
     }
     return true;
   }
@@ -297,6 +298,20 @@ export class ChunkKeeper {
       for (let range: KeyRange | undefined = prefixRange(prefix); range;) {
         const page = change.rows(tables.chunks, range, stepRows);
         this.#retire(change, job, { page, uploadsWithChunks });
+        range = rangeAfter(range, page, stepRows);
+        if (range) change = yield;
+      }
+    }
+    // A full disk fetches nothing, and would never find out that its debts are obsolete.
+    for (const table of [tables.owed, tables.unfound]) {
+      for (let range: KeyRange | undefined = prefixRange(ownerKey); range;) {
+        const page = change.rows(table, range, stepRows);
+        for (const { key } of page) {
+          const chunk = chunkKeyOf(key);
+          // Only a kept upload is known to be older than this notice.
+          const isKept = change.keptAtMs(uploadPartOf(key)) !== undefined;
+          if (chunk && isKept && !referencedChunks.has(chunk.upload, chunk.index)) change.forgive(key);
+        }
         range = rangeAfter(range, page, stepRows);
         if (range) change = yield;
       }

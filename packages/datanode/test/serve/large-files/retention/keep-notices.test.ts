@@ -14,6 +14,7 @@ interface Sent {
 /** Sends notices to nodes that accept them only when the test says so. */
 class Subject {
   readonly sent: Sent[] = [];
+  readonly confirmed: NodeId[] = [];
   readonly clock = new StepClock();
   readonly notices: KeepNotices;
   readonly #open: (() => void)[] = [];
@@ -22,7 +23,10 @@ class Subject {
 
   constructor(down: readonly number[] = []) {
     this.notices = new KeepNotices({
-      peers: { keep: (node, { path }, { counter }) => this.#take({ node, path, counter }) },
+      peers: {
+        keep: (node, { path }, { counter }) => this.#take({ node, path, counter }),
+        confirm: async (node) => void this.confirmed.push(node),
+      },
       store: { view: clusterOf(3, down).view },
       clock: this.clock,
       log: silentLog,
@@ -58,9 +62,21 @@ afterEach(() => subject.notices.close());
 describe("KEEP notices", () => {
   test("go to every DataNode, this one included, but not to those that are down", async () => {
     subject = new Subject([2]);
-    subject.notices.notifyAll(noticeOf(5));
+    void subject.notices.notifyAll(noticeOf(5));
     await settle();
     expect(subject.sent.map(({ node }) => node)).toEqual([1, 3]);
+  });
+
+  test("are confirmed to the file's replicas only if a holder of every partition has them", async () => {
+    subject = new Subject([2]);
+    subject.failing = new QuorumError({ code: "unavailable", message: "no answer" });
+    expect(await subject.notices.notifyAll(noticeOf(5))).toBe(false);
+    await subject.clock.pass(1000);
+    expect(subject.confirmed).toEqual([]);
+    subject.failing = undefined;
+    expect(await subject.notices.notifyAll(noticeOf(6))).toBe(true);
+    await subject.clock.pass(1000);
+    expect(subject.confirmed.toSorted((a, b) => a - b)).toEqual([1, 3]);
   });
 
   test("are merged per file while queued, keeping the newest", async () => {
@@ -144,7 +160,7 @@ describe("KEEP notices", () => {
   test("are not sent after close", async () => {
     subject = new Subject();
     subject.notices.close();
-    subject.notices.notifyAll(noticeOf(5));
+    void subject.notices.notifyAll(noticeOf(5));
     await settle();
     expect(subject.sent).toEqual([]);
   });

@@ -1,9 +1,8 @@
 import { describe, expect, test } from "@jest/globals";
-import { bucketId, inlineBytesMax, nodeId, QuorumError, type RangeEntry, silentLog, type Value } from "@quorumfs/core";
+import { bucketId, inlineBytesMax, QuorumError, silentLog, type Value } from "@quorumfs/core";
 import type { FileOwner } from "../../../../src/store/chunks/chunk-key.js";
 import type { CurrentFile } from "../../../../src/serve/large-files/current-file.js";
 import { OwnerWalks, type WalkResult } from "../../../../src/serve/large-files/retention/owner-walks.js";
-import type { ScannedEntry } from "../../../../src/store/records/messages.js";
 import type { SettleRequest } from "../../../../src/vote/coordinator/operations.js";
 import { StepClock } from "../../../support/step-clock.js";
 import { clusterOf, owner, upload } from "../fixture.js";
@@ -25,14 +24,12 @@ class Subject {
   readonly clock = new StepClock();
   readonly kept: unknown[] = [];
   readonly released: string[] = [];
-  readonly notified: string[] = [];
+  readonly notified: unknown[] = [];
+  readonly owed: string[] = [];
   readonly asked: string[] = [];
   owners: readonly FileOwner[] = [];
   lapsed: readonly FileOwner[] = [];
-  /** The entries on each page of records. */
-  entries: readonly RangeEntry[] = [];
-  pages = 1;
-  pagesRead = 0;
+  isDelivered = true;
   found: CurrentFile | undefined = live;
   settled: CurrentFile | undefined = deleted;
   failure: QuorumError | undefined;
@@ -43,11 +40,7 @@ class Subject {
   readonly #signal = new AbortController().signal;
   readonly #walks: OwnerWalks;
 
-  /** @param local number of the node that walks */
-  constructor(
-    options: { readonly local?: number; readonly down?: readonly number[]; readonly ownersPerSecond?: number } = {},
-  ) {
-    const { local = 1, down, ownersPerSecond = 20 } = options;
+  constructor({ ownersPerSecond = 20 } = {}) {
     this.#walks = new OwnerWalks({
       chunks: {
         keep: async ({ path }, ballot, named, keepOptions) => {
@@ -58,22 +51,23 @@ class Subject {
         knowsChosenVersion: () => this.knowsChosenVersion,
         lapsedUploads: () => stream(this.lapsed.map((file) => ({ owner: file }))),
       },
-      replica: { scans: { scan: () => this.#scan() } },
+      owedFiles: { owe: async ([{ path }], reason) => void this.owed.push(`${reason} ${path}`) },
       current: {
         read: ({ path }) => this.#answer(`read ${path}`, this.found),
         settle: (file) => this.#answer(nameOf(file), this.settled),
       },
       notices: {
-        notify: (node, { owner: { path } }) => void this.notified.push(`${node}: ${path}`),
-        notifyAll: ({ owner: { path } }) => void this.notified.push(`all: ${path}`),
+        notifyAll: async ({ version: { counter }, ranges: named, adds, check }) => {
+          this.notified.push({ counter, ranges: named.length, adds, check });
+          return this.isDelivered;
+        },
       },
       store: {
-        view: Object.assign(clusterOf(3, down).view, {
+        view: Object.assign(clusterOf(3).view, {
           isAnyVersionAtRisk: () => this.isAtRisk,
           isDeleted: (id) => id === 77,
         }),
       },
-      isLocal: (node) => node === local,
       clock: this.clock,
       log: silentLog,
       isBusy: () => this.busy,
@@ -82,27 +76,22 @@ class Subject {
     });
   }
 
-  async *#scan(): AsyncGenerator<readonly ScannedEntry[]> {
-    while (this.pagesRead < this.pages) {
-      this.pagesRead += 1;
-      yield await Promise.resolve(this.entries.map((entry) => ({ bucket: owner.bucket, entry })));
-    }
-  }
-
   async #answer(question: string, answer: CurrentFile | undefined): Promise<CurrentFile | undefined> {
     this.asked.push(question);
     if (this.failure) throw this.failure;
     return answer;
   }
 
-  begin(kind: "lapsed" | "owners" | "holders" | "sweep"): Promise<WalkResult> {
-    if (kind === "sweep") return this.#walks.sweep(this.owners, this.#signal);
-    const audience = new Set([nodeId(3)]);
-    return kind === "holders" ? this.#walks.holders(audience, this.#signal) : this.#walks[kind](this.#signal);
+  announce({ isRemoval = false } = {}): Promise<void> {
+    return this.#walks.announce(file("a"), { isRemoval, signal: this.#signal });
+  }
+
+  begin(kind: "lapsed" | "owners"): Promise<WalkResult> {
+    return this.#walks[kind](this.#signal);
   }
 
   /** Runs a walk while advancing the clock. */
-  async walk(kind: "lapsed" | "owners" | "holders" | "sweep"): Promise<WalkResult> {
+  async walk(kind: "lapsed" | "owners"): Promise<WalkResult> {
     const walking = this.begin(kind);
     await this.clock.pass(10_000);
     return walking;
@@ -199,6 +188,14 @@ describe("the walk over files with local chunks", () => {
     expect(subject.asked).toEqual(["read a", "settle a", "settle a or make a tombstone"]);
   });
 
+  test("owes a check to a file that it cannot read", async () => {
+    const subject = new Subject();
+    subject.owners = [file("a")];
+    subject.failure = new QuorumError({ code: "quorum_unavailable", message: "one answer of two" });
+    await subject.walk("owners");
+    expect(subject.owed).toEqual(["check a"]);
+  });
+
   test("respects its rate limit", async () => {
     const subject = new Subject({ ownersPerSecond: 5 });
     subject.owners = Array.from({ length: 30 }, (_, index) => file(`${index}`));
@@ -222,76 +219,30 @@ describe("the walk over files with local chunks", () => {
   });
 });
 
-describe("the walk that notifies other nodes of large files", () => {
-  const record = (path: string, size: number, kind: Value["kind"] = "live"): RangeEntry => ({
-    kind: "record",
-    path,
-    accepted: version,
-    value: valueOf(kind, size),
-    committed: version,
-  });
-  const large = inlineBytesMax + 1;
-  const paths = ["a", "b", "c", "d", "e", "f"];
-
-  async function noticesFrom(local: number, down: readonly number[]): Promise<readonly string[]> {
-    const subject = new Subject({ local, down });
-    subject.entries = paths.map((path) => record(path, large));
-    await subject.walk("holders");
-    return subject.notified;
-  }
-
-  test("exactly one node notifies a returning node of each large file", async () => {
-    const notified = [await noticesFrom(1, []), await noticesFrom(2, []), await noticesFrom(3, [])].flat();
-    expect([...notified].sort()).toEqual(paths.map((path) => `3: ${path}`));
-  });
-
-  test("the next holder takes over if the first is down", async () => {
-    const notified = [await noticesFrom(2, [1]), await noticesFrom(3, [1])].flat();
-    expect([...notified].sort()).toEqual(paths.map((path) => `3: ${path}`));
-  });
-
-  test("skips small files, deleted files and damaged records", async () => {
+describe("announcing a file", () => {
+  test("names its chunks, and fails if too few nodes hear of them", async () => {
     const subject = new Subject();
-    subject.entries = [record("a", 10), record("b", 0, "tombstone"), { kind: "corrupt", path: "c" }];
-    expect(await subject.walk("holders")).toEqual({ checked: 0, failed: 0 });
-    expect(subject.notified).toEqual([]);
+    subject.isDelivered = false;
+    await expect(subject.announce()).rejects.toMatchObject({ code: "unavailable" });
+    expect(subject.notified).toEqual([{ counter: 7, ranges: 1 }]);
   });
 
-  test("pauses its scan while the node is busy, but not forever", async () => {
+  test("rewrites a collected tombstone after a version's removal", async () => {
     const subject = new Subject();
-    subject.pages = 3;
-    subject.busy = true;
-    const walking = subject.begin("holders");
-    await subject.clock.pass(2000);
-    expect(subject.pagesRead).toBe(2);
-    await subject.clock.pass(2000);
-    expect(subject.pagesRead).toBe(3);
-    await walking;
+    subject.found = undefined;
+    await subject.announce({ isRemoval: true });
+    expect(subject.asked).toEqual(["read a", "settle a or make a tombstone"]);
+    expect(subject.notified).toEqual([{ counter: 7, ranges: 0 }]);
   });
 
-  test("skips a file that was overwritten by a small one meanwhile", async () => {
-    const subject = new Subject();
-    subject.entries = paths.map((path) => record(path, large));
-    subject.found = { ...live, ranges: [] };
-    await subject.walk("holders");
-    expect(subject.notified).toEqual([]);
+  test.each([
+    ["its tombstone was collected", { found: undefined, settled: undefined }],
+    ["no delete wrote its tombstone", { found: undefined, settled: { ...deleted, lacksRemoval: true } }],
+    ["an unfinished recovery may have lost its writes", { isAtRisk: true }],
+    ["its chunks do not fit into a message", { found: { ...live, ranges: Array.from({ length: 100_001 }) } }],
+  ])("retires nothing, and leaves the decision to each node, if %s", async (_, situation) => {
+    const subject = Object.assign(new Subject(), situation);
+    await subject.announce();
+    expect(subject.notified).toMatchObject([{ ranges: 0, adds: true, check: true }]);
   });
-});
-
-test("a sweep after a version's removal rewrites a collected tombstone, and notifies all nodes", async () => {
-  const subject = new Subject();
-  subject.owners = [file("a")];
-  subject.found = undefined;
-  await subject.walk("sweep");
-  expect(subject.asked).toEqual(["read a", "settle a or make a tombstone"]);
-  expect(subject.notified).toEqual(["all: a"]);
-});
-
-test("a sweep skips a file whose writes an unfinished recovery may have lost", async () => {
-  const subject = new Subject();
-  subject.owners = [file("a")];
-  subject.found = undefined;
-  subject.isAtRisk = true;
-  await subject.walk("sweep");
-  expect(subject).toMatchObject({ asked: [], notified: [] });
 });

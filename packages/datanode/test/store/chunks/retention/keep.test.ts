@@ -41,7 +41,15 @@ describe("KEEP", () => {
     await node.clock.pass(retireAfterMs + 2000);
     expect(node.store.usage()).toEqual(nothing);
     expect(node.files.places).toEqual([]);
-    for (const table of ["chunks", "chunk-places", "chunk-retired", "chunk-leases", "chunk-kept", "chunk-owners"]) {
+    for (const table of [
+      "chunks",
+      "chunk-places",
+      "chunk-retired",
+      "chunk-leases",
+      "chunk-digests",
+      "chunk-kept",
+      "chunk-owners",
+    ]) {
       expect([table, node.disk.table(table).rows.length]).toEqual([table, 0]);
     }
   });
@@ -128,7 +136,7 @@ describe("KEEP", () => {
     expect(node.store.usage()).toEqual({ chunks: 3, bytes: 300, reclaimableBytes: 0, uploadingBytes: 0 });
   });
 
-  test("reports missing referenced chunks only if they belong here", async () => {
+  test("owes missing referenced chunks only if they belong here", async () => {
     const node = await start({ belongsHere: (_, index) => index % 2 === 0 });
     await node.put(keyOf(1, 0), bytesOf(1, 100));
     await node.store.keep(owner, version(1), [range(1, 0, 6)]);
@@ -136,6 +144,7 @@ describe("KEEP", () => {
     // The chunk arrives for a referenced upload, so it needs no lease and no sweep.
     await node.put(keyOf(1, 2), bytesOf(1, 100));
     expect(node.store.usage()).toMatchObject({ chunks: 2, uploadingBytes: 0 });
+    expect(node.missing).toEqual([keyOf(1, 4)]);
     await node.store.keep(owner, version(2), []);
     expect(node.store.usage()).toMatchObject({ reclaimableBytes: 200 });
   });
@@ -166,6 +175,7 @@ describe("KEEP", () => {
     await node.store.keep(owner, version(1), [range(1, 0, 2)]);
     expect(node.missing).toHaveLength(2);
     await node.store.keep(owner, version(2), []);
+    expect(node.missing).toEqual([]);
     expect(node.disk.table("chunk-owners").rows).toEqual([]);
     expect(node.disk.table("chunk-kept").rows).toEqual([]);
   });

@@ -233,7 +233,11 @@ export interface KeepChunksRequest {
   version: Ballot | undefined;
   ranges: ChunkRange[];
   /** The file is versioned, and its other versions may reference other chunks: nothing is retired. */
-  adds?: boolean | undefined;
+  adds?:
+    | boolean
+    | undefined;
+  /** The sender cannot tell which chunks may go, so a node that has any of the file reads it itself. */
+  check?: boolean | undefined;
 }
 
 export interface KeepChunksResponse {
@@ -2012,7 +2016,7 @@ export const FoundPiece: MessageFns<FoundPiece> = {
 };
 
 function createBaseKeepChunksRequest(): KeepChunksRequest {
-  return { owner: undefined, version: undefined, ranges: [], adds: undefined };
+  return { owner: undefined, version: undefined, ranges: [], adds: undefined, check: undefined };
 }
 
 export const KeepChunksRequest: MessageFns<KeepChunksRequest> = {
@@ -2028,6 +2032,9 @@ export const KeepChunksRequest: MessageFns<KeepChunksRequest> = {
     }
     if (message.adds !== undefined) {
       writer.uint32(32).bool(message.adds);
+    }
+    if (message.check !== undefined) {
+      writer.uint32(40).bool(message.check);
     }
     return writer;
   },
@@ -2077,6 +2084,14 @@ export const KeepChunksRequest: MessageFns<KeepChunksRequest> = {
             message.adds = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.check = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2102,6 +2117,7 @@ export const KeepChunksRequest: MessageFns<KeepChunksRequest> = {
       : undefined;
     message.ranges = object.ranges?.map((e) => ChunkRange.fromPartial(e)) || [];
     message.adds = object.adds ?? undefined;
+    message.check = object.check ?? undefined;
     return message;
   },
 };

@@ -19,6 +19,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { ChunkName, ChunkOwner } from "./chunk.js";
 import { Ballot } from "./types.js";
 
 /**
@@ -114,6 +115,71 @@ export interface PulledChunk {
   index: number;
   size: number;
   crc32c: number;
+}
+
+/**
+ * A group is a partition under one scheme: data shards * 2^24 + parity shards * 2^16 + partition, or only the partition
+ * for copies. Its digest is the XOR of a hash of each chunk of which the node keeps a piece. The hash is the first 8
+ * bytes of the SHA-256 of: bucket (u32, high byte first), path, NUL, upload, index (u32, high byte first). Its first
+ * byte assigns the chunk to one of 256 sub-ranges.
+ */
+export interface CompareChunksRequest {
+  /** Layout.number of the caller. */
+  layout: number;
+  /** At most 1,024. */
+  groups: number[];
+  /** 8 bytes for each group. */
+  digests: Uint8Array;
+}
+
+export interface CompareChunksResponse {
+  differing: ChunkGroupDigests[];
+  /** The responder follows another layout, or is rebuilding its digests, so nothing was compared. */
+  notReady: boolean;
+  /** The responder knows that it lacks many chunks. */
+  behind: boolean;
+}
+
+export interface ChunkGroupDigests {
+  group: number;
+  /** The digest of each sub-range, 8 bytes each. */
+  subRanges: Uint8Array;
+}
+
+export interface ListKeptChunksRequest {
+  /** At most 256. */
+  subRanges: ChunkSubRange[];
+}
+
+export interface ChunkSubRange {
+  group: number;
+  subRange: number;
+}
+
+export interface ListKeptChunksResponse {
+  /** One for each sub-range of the request, in order. If they are long, the later ones are left out. */
+  lists: KeptChunks[];
+}
+
+export interface KeptChunks {
+  chunks: ChunkName[];
+}
+
+export interface ConfirmNoticesRequest {
+  notices: DeliveredNotice[];
+}
+
+export interface DeliveredNotice {
+  owner:
+    | ChunkOwner
+    | undefined;
+  /** The counter of KeepChunksRequest.version. */
+  counter: number;
+  /** The notice went to all nodes and named all chunks of the file, so it also stands in for earlier ones. */
+  complete: boolean;
+}
+
+export interface ConfirmNoticesResponse {
 }
 
 function createBasePartitionVersion(): PartitionVersion {
@@ -1036,6 +1102,656 @@ export const PulledChunk: MessageFns<PulledChunk> = {
   },
 };
 
+function createBaseCompareChunksRequest(): CompareChunksRequest {
+  return { layout: 0, groups: [], digests: noBytes };
+}
+
+export const CompareChunksRequest: MessageFns<CompareChunksRequest> = {
+  encode(message: CompareChunksRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.layout !== 0) {
+      writer.uint32(8).uint64(message.layout);
+    }
+    if (message.groups.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.groups) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.digests.length !== 0) {
+      writer.uint32(26).bytes(message.digests);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CompareChunksRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCompareChunksRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.layout = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.groups.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.groups.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.digests = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CompareChunksRequest>, I>>(base?: I): CompareChunksRequest {
+    return CompareChunksRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CompareChunksRequest>, I>>(object: I): CompareChunksRequest {
+    const message = createBaseCompareChunksRequest();
+    message.layout = object.layout ?? 0;
+    message.groups = object.groups?.map((e) => e) || [];
+    message.digests = object.digests ?? noBytes;
+    return message;
+  },
+};
+
+function createBaseCompareChunksResponse(): CompareChunksResponse {
+  return { differing: [], notReady: false, behind: false };
+}
+
+export const CompareChunksResponse: MessageFns<CompareChunksResponse> = {
+  encode(message: CompareChunksResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.differing) {
+      ChunkGroupDigests.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.notReady !== false) {
+      writer.uint32(16).bool(message.notReady);
+    }
+    if (message.behind !== false) {
+      writer.uint32(24).bool(message.behind);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CompareChunksResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCompareChunksResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.differing.push(ChunkGroupDigests.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.notReady = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.behind = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CompareChunksResponse>, I>>(base?: I): CompareChunksResponse {
+    return CompareChunksResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CompareChunksResponse>, I>>(object: I): CompareChunksResponse {
+    const message = createBaseCompareChunksResponse();
+    message.differing = object.differing?.map((e) => ChunkGroupDigests.fromPartial(e)) || [];
+    message.notReady = object.notReady ?? false;
+    message.behind = object.behind ?? false;
+    return message;
+  },
+};
+
+function createBaseChunkGroupDigests(): ChunkGroupDigests {
+  return { group: 0, subRanges: noBytes };
+}
+
+export const ChunkGroupDigests: MessageFns<ChunkGroupDigests> = {
+  encode(message: ChunkGroupDigests, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.group !== 0) {
+      writer.uint32(8).uint32(message.group);
+    }
+    if (message.subRanges.length !== 0) {
+      writer.uint32(18).bytes(message.subRanges);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChunkGroupDigests {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChunkGroupDigests();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.group = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.subRanges = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ChunkGroupDigests>, I>>(base?: I): ChunkGroupDigests {
+    return ChunkGroupDigests.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ChunkGroupDigests>, I>>(object: I): ChunkGroupDigests {
+    const message = createBaseChunkGroupDigests();
+    message.group = object.group ?? 0;
+    message.subRanges = object.subRanges ?? noBytes;
+    return message;
+  },
+};
+
+function createBaseListKeptChunksRequest(): ListKeptChunksRequest {
+  return { subRanges: [] };
+}
+
+export const ListKeptChunksRequest: MessageFns<ListKeptChunksRequest> = {
+  encode(message: ListKeptChunksRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.subRanges) {
+      ChunkSubRange.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListKeptChunksRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListKeptChunksRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.subRanges.push(ChunkSubRange.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListKeptChunksRequest>, I>>(base?: I): ListKeptChunksRequest {
+    return ListKeptChunksRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListKeptChunksRequest>, I>>(object: I): ListKeptChunksRequest {
+    const message = createBaseListKeptChunksRequest();
+    message.subRanges = object.subRanges?.map((e) => ChunkSubRange.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseChunkSubRange(): ChunkSubRange {
+  return { group: 0, subRange: 0 };
+}
+
+export const ChunkSubRange: MessageFns<ChunkSubRange> = {
+  encode(message: ChunkSubRange, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.group !== 0) {
+      writer.uint32(8).uint32(message.group);
+    }
+    if (message.subRange !== 0) {
+      writer.uint32(16).uint32(message.subRange);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChunkSubRange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChunkSubRange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.group = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.subRange = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ChunkSubRange>, I>>(base?: I): ChunkSubRange {
+    return ChunkSubRange.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ChunkSubRange>, I>>(object: I): ChunkSubRange {
+    const message = createBaseChunkSubRange();
+    message.group = object.group ?? 0;
+    message.subRange = object.subRange ?? 0;
+    return message;
+  },
+};
+
+function createBaseListKeptChunksResponse(): ListKeptChunksResponse {
+  return { lists: [] };
+}
+
+export const ListKeptChunksResponse: MessageFns<ListKeptChunksResponse> = {
+  encode(message: ListKeptChunksResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.lists) {
+      KeptChunks.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListKeptChunksResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListKeptChunksResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.lists.push(KeptChunks.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListKeptChunksResponse>, I>>(base?: I): ListKeptChunksResponse {
+    return ListKeptChunksResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListKeptChunksResponse>, I>>(object: I): ListKeptChunksResponse {
+    const message = createBaseListKeptChunksResponse();
+    message.lists = object.lists?.map((e) => KeptChunks.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseKeptChunks(): KeptChunks {
+  return { chunks: [] };
+}
+
+export const KeptChunks: MessageFns<KeptChunks> = {
+  encode(message: KeptChunks, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.chunks) {
+      ChunkName.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KeptChunks {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKeptChunks();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.chunks.push(ChunkName.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<KeptChunks>, I>>(base?: I): KeptChunks {
+    return KeptChunks.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<KeptChunks>, I>>(object: I): KeptChunks {
+    const message = createBaseKeptChunks();
+    message.chunks = object.chunks?.map((e) => ChunkName.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseConfirmNoticesRequest(): ConfirmNoticesRequest {
+  return { notices: [] };
+}
+
+export const ConfirmNoticesRequest: MessageFns<ConfirmNoticesRequest> = {
+  encode(message: ConfirmNoticesRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.notices) {
+      DeliveredNotice.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConfirmNoticesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConfirmNoticesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.notices.push(DeliveredNotice.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ConfirmNoticesRequest>, I>>(base?: I): ConfirmNoticesRequest {
+    return ConfirmNoticesRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ConfirmNoticesRequest>, I>>(object: I): ConfirmNoticesRequest {
+    const message = createBaseConfirmNoticesRequest();
+    message.notices = object.notices?.map((e) => DeliveredNotice.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseDeliveredNotice(): DeliveredNotice {
+  return { owner: undefined, counter: 0, complete: false };
+}
+
+export const DeliveredNotice: MessageFns<DeliveredNotice> = {
+  encode(message: DeliveredNotice, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.owner !== undefined) {
+      ChunkOwner.encode(message.owner, writer.uint32(10).fork()).join();
+    }
+    if (message.counter !== 0) {
+      writer.uint32(16).uint64(message.counter);
+    }
+    if (message.complete !== false) {
+      writer.uint32(24).bool(message.complete);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeliveredNotice {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeliveredNotice();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.owner = ChunkOwner.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.counter = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.complete = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DeliveredNotice>, I>>(base?: I): DeliveredNotice {
+    return DeliveredNotice.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DeliveredNotice>, I>>(object: I): DeliveredNotice {
+    const message = createBaseDeliveredNotice();
+    message.owner = (object.owner !== undefined && object.owner !== null)
+      ? ChunkOwner.fromPartial(object.owner)
+      : undefined;
+    message.counter = object.counter ?? 0;
+    message.complete = object.complete ?? false;
+    return message;
+  },
+};
+
+function createBaseConfirmNoticesResponse(): ConfirmNoticesResponse {
+  return {};
+}
+
+export const ConfirmNoticesResponse: MessageFns<ConfirmNoticesResponse> = {
+  encode(_: ConfirmNoticesResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConfirmNoticesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConfirmNoticesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ConfirmNoticesResponse>, I>>(base?: I): ConfirmNoticesResponse {
+    return ConfirmNoticesResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ConfirmNoticesResponse>, I>>(_: I): ConfirmNoticesResponse {
+    const message = createBaseConfirmNoticesResponse();
+    return message;
+  },
+};
+
 /**
  * Lets DataNodes compare and transfer whole partitions, to catch up on missed writes and to hand partitions over. For
  * DataNodes only.
@@ -1077,6 +1793,41 @@ export const SyncServiceService = {
     responseSerialize: (value: PullChunksResponse): Buffer => asBuffer(PullChunksResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): PullChunksResponse => PullChunksResponse.decode(value),
   },
+  /** Compares the copies and shards that two nodes keep. */
+  compareChunks: {
+    path: "/quorumfs.v1.SyncService/CompareChunks" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CompareChunksRequest): Buffer => asBuffer(CompareChunksRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CompareChunksRequest => CompareChunksRequest.decode(value),
+    responseSerialize: (value: CompareChunksResponse): Buffer =>
+      asBuffer(CompareChunksResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CompareChunksResponse => CompareChunksResponse.decode(value),
+  },
+  /** The chunks behind some of those digests. */
+  listKeptChunks: {
+    path: "/quorumfs.v1.SyncService/ListKeptChunks" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListKeptChunksRequest): Buffer =>
+      asBuffer(ListKeptChunksRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListKeptChunksRequest => ListKeptChunksRequest.decode(value),
+    responseSerialize: (value: ListKeptChunksResponse): Buffer =>
+      asBuffer(ListKeptChunksResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListKeptChunksResponse => ListKeptChunksResponse.decode(value),
+  },
+  /** Tells a replica of some files that their KeepChunks has been delivered, so that it need not send it itself. */
+  confirmNotices: {
+    path: "/quorumfs.v1.SyncService/ConfirmNotices" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ConfirmNoticesRequest): Buffer =>
+      asBuffer(ConfirmNoticesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ConfirmNoticesRequest => ConfirmNoticesRequest.decode(value),
+    responseSerialize: (value: ConfirmNoticesResponse): Buffer =>
+      asBuffer(ConfirmNoticesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ConfirmNoticesResponse => ConfirmNoticesResponse.decode(value),
+  },
 } as const;
 
 export interface SyncServiceServer extends UntypedServiceImplementation {
@@ -1089,6 +1840,12 @@ export interface SyncServiceServer extends UntypedServiceImplementation {
   pullRecords: handleServerStreamingCall<PullRecordsRequest, PullRecordsResponse>;
   /** The chunks of some partitions, whichever files they belong to. */
   pullChunks: handleServerStreamingCall<PullChunksRequest, PullChunksResponse>;
+  /** Compares the copies and shards that two nodes keep. */
+  compareChunks: handleUnaryCall<CompareChunksRequest, CompareChunksResponse>;
+  /** The chunks behind some of those digests. */
+  listKeptChunks: handleUnaryCall<ListKeptChunksRequest, ListKeptChunksResponse>;
+  /** Tells a replica of some files that their KeepChunks has been delivered, so that it need not send it itself. */
+  confirmNotices: handleUnaryCall<ConfirmNoticesRequest, ConfirmNoticesResponse>;
 }
 
 export interface SyncServiceClient extends Client {
@@ -1125,6 +1882,54 @@ export interface SyncServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<PullChunksResponse>;
+  /** Compares the copies and shards that two nodes keep. */
+  compareChunks(
+    request: CompareChunksRequest,
+    callback: (error: ServiceError | null, response: CompareChunksResponse) => void,
+  ): ClientUnaryCall;
+  compareChunks(
+    request: CompareChunksRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CompareChunksResponse) => void,
+  ): ClientUnaryCall;
+  compareChunks(
+    request: CompareChunksRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CompareChunksResponse) => void,
+  ): ClientUnaryCall;
+  /** The chunks behind some of those digests. */
+  listKeptChunks(
+    request: ListKeptChunksRequest,
+    callback: (error: ServiceError | null, response: ListKeptChunksResponse) => void,
+  ): ClientUnaryCall;
+  listKeptChunks(
+    request: ListKeptChunksRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListKeptChunksResponse) => void,
+  ): ClientUnaryCall;
+  listKeptChunks(
+    request: ListKeptChunksRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListKeptChunksResponse) => void,
+  ): ClientUnaryCall;
+  /** Tells a replica of some files that their KeepChunks has been delivered, so that it need not send it itself. */
+  confirmNotices(
+    request: ConfirmNoticesRequest,
+    callback: (error: ServiceError | null, response: ConfirmNoticesResponse) => void,
+  ): ClientUnaryCall;
+  confirmNotices(
+    request: ConfirmNoticesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ConfirmNoticesResponse) => void,
+  ): ClientUnaryCall;
+  confirmNotices(
+    request: ConfirmNoticesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ConfirmNoticesResponse) => void,
+  ): ClientUnaryCall;
 }
 
 export const SyncServiceClient = makeGenericClientConstructor(

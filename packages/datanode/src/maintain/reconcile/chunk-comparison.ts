@@ -1,0 +1,246 @@
+/**
+ * Finds the chunks in which this node differs from another holder, by the digests of `kept-digests.ts`. A difference
+ * does not say who is right, so it only becomes a debt: of the chunk if this node lacks it, and of a check otherwise.
+ */
+import {
+  type Channel,
+  type Clock,
+  differingSubRanges,
+  type NodeId,
+  QuorumError,
+  type Route,
+  shardGroups,
+  subRangeCount,
+  subRangeDigestsBytes,
+  unaryRoute,
+} from "@quorumfs/core";
+import {
+  type CompareChunksRequest,
+  type CompareChunksResponse,
+  type ListKeptChunksRequest,
+  type ListKeptChunksResponse,
+  SyncServiceService,
+} from "@quorumfs/proto";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { PartitionVersion } from "../../cluster/local-partitions.js";
+import { type ChunkKey, chunkKeyBytes } from "../../store/chunks/chunk-key.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import { chunkKeyFromWire } from "../../store/chunks/chunk-wire.js";
+import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
+import { digestBytes, groupOf } from "../../store/chunks/kept-digests.js";
+import { votingCaller } from "../../vote/replica/caller.js";
+import type { ReplicaContext } from "../../vote/replica/replica-context.js";
+import { malformed } from "../../vote/replica/wire-check.js";
+import { BackgroundThrottle } from "../background-throttle.js";
+import { pullChunks } from "../rebalance/pull-chunks.js";
+import type { DigestDifference } from "../resync/compare-digests.js";
+import { SeenDifferences } from "../resync/seen-differences.js";
+import { byFile } from "./file-duties.js";
+
+/** Limits an answer to 2 MiB if all groups differ. */
+const groupsMax = 1024;
+
+/** An answer ends after the sub-range that brings it to this many chunks: about 100 KiB with typical paths. */
+const listedChunksMax = 1024;
+const listedSubRangesMax = 256;
+
+const timeoutMs = 10_000;
+
+export interface ChunkComparisonOptions {
+  readonly context: ReplicaContext;
+  readonly store: Pick<ClusterStore, "view">;
+  readonly chunks: Pick<ChunkStore, "digests" | "owed" | "has">;
+  readonly owedFiles: Pick<OwedFiles, "owe">;
+  readonly isLocal: (node: NodeId) => boolean;
+  /** Whether the digests match the store. */
+  readonly isReady: () => boolean;
+  readonly clock: Clock;
+  /** Whether the node is currently busy with clients. */
+  readonly isBusy: () => boolean;
+}
+
+/** What earlier comparisons with one peer have shown. */
+export class ComparedChunks {
+  readonly seen = new SeenDifferences();
+  /** The first comparison does not wait to see a difference twice. */
+  isFirst = true;
+  isPeerBehind = false;
+}
+
+interface Peer {
+  readonly node: NodeId;
+  readonly channel: Channel;
+  /** The partitions of which both nodes are replicas. */
+  readonly partitions: readonly PartitionVersion[];
+  readonly compared: ComparedChunks;
+}
+
+export class ChunkComparison {
+  readonly routes: readonly Route[];
+  readonly #options: ChunkComparisonOptions;
+
+  constructor(options: ChunkComparisonOptions) {
+    this.#options = options;
+    this.routes = [
+      unaryRoute(SyncServiceService.compareChunks, async (request, call) => {
+        votingCaller(call, options.context);
+        return this.#answerComparison(request);
+      }),
+      unaryRoute(SyncServiceService.listKeptChunks, async (request, call) => {
+        votingCaller(call, options.context);
+        return this.#list(request);
+      }),
+    ];
+  }
+
+  /**
+   * Resolves when each difference that was seen twice is a durable debt.
+   *
+   * @returns `unconfirmed` if a difference is new, and may be a write in flight
+   * @throws QuorumError `unavailable`; `invalid_argument`: an answer is malformed
+   */
+  async compare(peer: Peer, signal: AbortSignal): Promise<"compared" | "unconfirmed" | "not-ready"> {
+    const { compared } = peer;
+    if (!this.#options.isReady()) return "not-ready";
+    const answer = await this.#differencesFrom(peer, signal);
+    if (answer === "not-ready") return answer;
+    if (answer === "earlier-release") {
+      if (compared.isFirst) await this.#compareLists(peer, signal);
+      compared.isFirst = false;
+      return "compared";
+    }
+    // What only this node has was left to the peer until now.
+    if (compared.isPeerBehind && !answer.isBehind) compared.seen.forget();
+    compared.isPeerBehind = answer.isBehind;
+    const { confirmed, pending } = compared.seen.confirm(answer.differences, { skipConfirmation: compared.isFirst });
+    await this.#owe(peer, confirmed, signal);
+    compared.seen.markFruitless(confirmed);
+    compared.isFirst = false;
+    return pending ? "unconfirmed" : "compared";
+  }
+
+  #answerComparison({ layout, groups, digests }: CompareChunksRequest): CompareChunksResponse {
+    const { store, chunks, isReady } = this.#options;
+    if (groups.length > groupsMax || digests.length !== groups.length * digestBytes)
+      throw malformed(`it has ${groups.length} groups and ${digests.length} bytes of digests`);
+    if (!isReady() || layout !== store.view.layoutNumber) return { differing: [], notReady: true, behind: false };
+    const differing = groups
+      .filter(
+        (group, at) =>
+          !chunks.digests.digestOf(group).equals(digests.subarray(at * digestBytes, (at + 1) * digestBytes)),
+      )
+      .map((group) => ({ group, subRanges: chunks.digests.subRangesOf(group) }));
+    return { differing, notReady: false, behind: chunks.owed.count("owed") > listedChunksMax };
+  }
+
+  #list({ subRanges }: ListKeptChunksRequest): ListKeptChunksResponse {
+    if (subRanges.length > listedSubRangesMax || subRanges.some(({ subRange }) => subRange >= subRangeCount))
+      throw malformed("it names too many sub-ranges, or one that does not exist");
+    const lists: ListKeptChunksResponse["lists"] = [];
+    let count = 0;
+    for (const { group, subRange } of subRanges) {
+      const chunks = [...this.#options.chunks.digests.chunksIn(group, subRange)];
+      lists.push({ chunks });
+      count += chunks.length;
+      if (count >= listedChunksMax) break;
+    }
+    return { lists };
+  }
+
+  async #differencesFrom(peer: Peer, signal: AbortSignal) {
+    const { store, chunks } = this.#options;
+    const layout = store.view.layoutNumber;
+    const remainingGroups = this.#groupsSharedWith(peer);
+    const differences: DigestDifference[] = [];
+    let isBehind = false;
+    while (remainingGroups.length > 0) {
+      const groups = remainingGroups.splice(0, groupsMax);
+      const request = { layout, groups, digests: Buffer.concat(groups.map((group) => chunks.digests.digestOf(group))) };
+      const response = await peer.channel
+        .unary(SyncServiceService.compareChunks, request, { timeoutMs, signal })
+        .catch((thrown: unknown) => {
+          // A call that the peer does not implement fails as `internal`.
+          if (QuorumError.from(thrown).code !== "internal") throw thrown;
+        });
+      if (!response) return "earlier-release";
+      if (response.notReady) return "not-ready";
+      isBehind = response.behind;
+      for (const { group, subRanges: theirs } of response.differing) {
+        if (theirs.length !== subRangeDigestsBytes) throw malformed(`the digests have ${theirs.length} bytes`);
+        const ours = chunks.digests.subRangesOf(group);
+        differences.push({ partition: group, layout, subRanges: differingSubRanges(ours, theirs), ours, theirs });
+      }
+    }
+    return { differences, isBehind };
+  }
+
+  #groupsSharedWith({ node, partitions }: Peer): number[] {
+    const { store, isLocal } = this.#options;
+    const groupsOfShards = store.view.shardTables.flatMap((table) =>
+      shardGroups(table).flatMap((holders, partition) =>
+        holders.includes(node) && holders.some(isLocal) ? [groupOf(table.scheme, partition)] : [],
+      ),
+    );
+    return [...partitions.map(({ partition }) => groupOf(undefined, partition)), ...groupsOfShards];
+  }
+
+  async #owe(
+    { channel, compared }: Peer,
+    differences: readonly DigestDifference[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { chunks } = this.#options;
+    const throttle = new BackgroundThrottle(this.#options);
+    const all = differences.flatMap(({ partition: group, subRanges }) =>
+      [...subRanges].map((subRange) => ({ group, subRange })),
+    );
+    for (let done = 0; done < all.length;) {
+      const subRanges = all.slice(done, done + listedSubRangesMax);
+      const { lists } = await channel.unary(SyncServiceService.listKeptChunks, { subRanges }, { timeoutMs, signal });
+      if (lists.length === 0) throw malformed("it lists no sub-range");
+      const onlyTheirs: ChunkKey[] = [];
+      const onlyOurs: ChunkKey[] = [];
+      for (const [at, { group, subRange }] of subRanges.slice(0, lists.length).entries()) {
+        const [ours, theirs] = [
+          chunks.digests.chunksIn(group, subRange),
+          lists[at]?.chunks.map(chunkKeyFromWire) ?? [],
+        ];
+        onlyTheirs.push(...without(theirs, ours));
+        // A peer that is far behind reads these files anyway.
+        if (!compared.isPeerBehind) onlyOurs.push(...without(ours, theirs));
+      }
+      await this.#record(onlyTheirs, onlyOurs);
+      done += lists.length;
+      await throttle.yieldToClients(signal);
+    }
+  }
+
+  /** A peer without digests can only list all its copies. */
+  async #compareLists({ channel, partitions }: Peer, signal: AbortSignal): Promise<void> {
+    const { chunks, clock } = this.#options;
+    if (partitions.length === 0) return;
+    for await (const page of pullChunks({ channel, partitions, clock, signal })) {
+      await chunks.owed.owe(page.map(({ key }) => key).filter((key) => !chunks.has(key)));
+    }
+  }
+
+  async #record(onlyTheirs: readonly ChunkKey[], onlyOurs: readonly ChunkKey[]): Promise<void> {
+    const { store, chunks, owedFiles } = this.#options;
+    // A copy that is here lacks only its KEEP. In a coded bucket, a shard may be missing beside it.
+    const isHere = (chunk: ChunkKey) => chunks.has(chunk) && !store.view.buckets.get(chunk.owner.bucket)?.store;
+    const doubtful = byFile([...onlyOurs, ...onlyTheirs.filter(isHere)], ({ owner }) => owner);
+    await Promise.all([
+      chunks.owed.owe(onlyTheirs.filter((chunk) => !isHere(chunk))),
+      owedFiles.owe(
+        doubtful.map(({ owner }) => owner),
+        "check",
+      ),
+    ]);
+  }
+}
+
+function without(chunks: readonly ChunkKey[], others: readonly ChunkKey[]): readonly ChunkKey[] {
+  const nameOf = (chunk: ChunkKey) => chunkKeyBytes(chunk).toString("latin1");
+  const otherNames = new Set(others.map(nameOf));
+  return chunks.filter((chunk) => !otherNames.has(nameOf(chunk)));
+}

@@ -1,0 +1,137 @@
+/** Works off the files that are owed a check or a notice (`owed-files.ts`). A duty ends only when it has succeeded. */
+import { setMaxListeners } from "node:events";
+import { type Clock, type Log, QuorumError, Semaphore } from "@quorumfs/core";
+import { lacksPages } from "../../serve/large-files/manifest-pages.js";
+import type { OwnerWalks } from "../../serve/large-files/retention/owner-walks.js";
+import type { FileOwner } from "../../store/chunks/chunk-key.js";
+import { isRecent } from "../../store/chunks/debts/debt-row.js";
+import type { Duty, DutyKind, DutyReason, OwedFiles } from "../../store/chunks/debts/owed-files.js";
+import { BackgroundThrottle } from "../background-throttle.js";
+import { Worker } from "../rebalance/worker.js";
+
+/**
+ * The replicas of a file leave its notice to the coordinator for a while. A removal waits for the next ones, because
+ * its notice reads all versions of the file.
+ */
+const delaysMs: Readonly<Record<DutyReason, number>> = { check: 0, version: 10_000, purge: 10_000, removed: 1000 };
+
+/** The duties of a page share the commit that ends them. */
+const pageDuties = 256;
+
+/** Enough reads at once to hide their round trips, and to let their KEEPs share commits. */
+export const filesAtOnce = 32;
+
+export const retryLongestMs = 10_000;
+
+/** How often the work is retried that needs lost data. */
+export const lostRetryMs = 600_000;
+
+export interface FileDutiesOptions {
+  readonly owedFiles: OwedFiles;
+  readonly walks: Pick<OwnerWalks, "check" | "announce">;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Whether the node is currently busy with clients. */
+  readonly isBusy: () => boolean;
+}
+
+export class FileDuties {
+  readonly #options: FileDutiesOptions;
+  readonly #workers: Readonly<Record<DutyKind, Worker>>;
+  readonly #failures: Record<DutyKind, string> = { check: "", notice: "" };
+  /** Counts how often checks were added, and how often when the last complete pass began. */
+  readonly #checks = { added: 1, done: 0 };
+
+  constructor(options: FileDutiesOptions) {
+    const { owedFiles, clock, log } = options;
+    this.#options = options;
+    const workerOf = (kind: DutyKind) =>
+      new Worker({ clock, log, name: `owed-${kind}s`, retryLongestMs, work: (signal) => this.#pass(kind, signal) });
+    this.#workers = { check: workerOf("check"), notice: workerOf("notice") };
+    owedFiles.onOwed((reason) => {
+      if (reason !== "check") return this.#workers.notice.wakeWithin(delaysMs[reason]);
+      this.#checks.added += 1;
+      this.#workers.check.wake();
+    });
+  }
+
+  /** Whether a check is unfinished, or a notice has failed. Either may yet show that a chunk is missing. */
+  get isPending(): boolean {
+    return this.#checks.done < this.#checks.added || this.#failures.notice !== "";
+  }
+
+  /** Why the last pass could not finish; empty if it could. */
+  get obstacle(): string {
+    return this.#failures.check || this.#failures.notice;
+  }
+
+  start(): void {
+    for (const worker of Object.values(this.#workers)) worker.start();
+  }
+
+  retryNow(): void {
+    for (const worker of Object.values(this.#workers)) worker.wake();
+  }
+
+  /** Idempotent. */
+  async close(): Promise<void> {
+    await Promise.all(Object.values(this.#workers).map((worker) => worker.close()));
+  }
+
+  async #pass(kind: DutyKind, signal: AbortSignal): Promise<boolean> {
+    const { owedFiles, clock, log } = this.#options;
+    setMaxListeners(0, signal);
+    const worker = this.#workers[kind];
+    const checksAdded = this.#checks.added;
+    const throttle = new BackgroundThrottle(this.#options);
+    const slots = new Semaphore({ unitsMax: filesAtOnce });
+    let failure = "";
+    for await (const page of owedFiles.pages(kind, pageDuties)) {
+      if (signal.aborted) return false;
+      const finished: Duty[] = [];
+      const due: Duty[] = [];
+      for (const duty of page) {
+        if (owedFiles.isConfirmed(duty)) finished.push(duty);
+        else if (isRecent(duty.sinceMs, clock.wallMs(), delaysMs[duty.reason])) worker.wakeWithin(delaysMs.removed);
+        else due.push(duty);
+      }
+      const tasks = byFile(due, ({ owner }) => owner).map(async ({ owner, items }) => {
+        try {
+          await slots.run(() => this.#perform(owner, items, signal));
+          finished.push(...items);
+        } catch (thrown) {
+          const { code, message: reason } = QuorumError.from(thrown);
+          log.debug("owner.check-failed", { bucket: owner.bucket, path: owner.path, code, reason });
+          if (lacksPages(thrown)) worker.wakeWithin(lostRetryMs);
+          else failure ||= `cannot check the chunks of a file: ${reason}`;
+        }
+      });
+      await Promise.all(tasks);
+      await owedFiles.finish(finished);
+      await throttle.yieldToClients(signal);
+    }
+    this.#failures[kind] = failure;
+    if (kind === "check" && failure === "") this.#checks.done = checksAdded;
+    return failure === "";
+  }
+
+  async #perform(owner: FileOwner, duties: readonly Duty[], signal: AbortSignal): Promise<void> {
+    const { walks } = this.#options;
+    const has = (wanted: DutyReason) => duties.some(({ reason }) => reason === wanted);
+    if (has("check")) await walks.check(owner, signal);
+    else await walks.announce(owner, { isRemoval: has("removed"), signal });
+  }
+}
+
+/** Groups items by their file, in the order in which the files first appear. */
+export function byFile<Item>(items: readonly Item[], ownerOf: (item: Item) => FileOwner) {
+  const files = new Map<string, { readonly owner: FileOwner; readonly items: Item[] }>();
+  for (const item of items) {
+    const owner = ownerOf(item);
+    const name = `${owner.bucket}/${owner.path}`;
+    const file = files.get(name) ?? { owner, items: [] };
+    files.set(name, file);
+    file.items.push(item);
+  }
+  return [...files.values()];
+}

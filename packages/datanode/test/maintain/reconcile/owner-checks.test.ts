@@ -1,0 +1,48 @@
+import { afterEach, expect, test } from "@jest/globals";
+import { silentLog } from "@quorumfs/core";
+import { OwnerChecks } from "../../../src/maintain/reconcile/owner-checks.js";
+import { StepClock } from "../../support/step-clock.js";
+
+const minuteMs = 60_000;
+let checks: OwnerChecks;
+afterEach(() => checks.close());
+
+/** @param ownersMs how long a walk over all files takes */
+function start(ownersMs = 0) {
+  const clock = new StepClock();
+  const walked: string[] = [];
+  checks = new OwnerChecks({
+    uploadLeaseMs: 24 * 60 * minuteMs,
+    walks: {
+      lapsed: async () => void walked.push("lapsed"),
+      owners: () => new Promise((resolve) => walked.push("owners") && clock.after(ownersMs, resolve)),
+    },
+    store: { onInstalled: () => () => undefined },
+    clock,
+    log: silentLog,
+  });
+  checks.start();
+  return { clock, walked };
+}
+
+test("a start checks expired uploads, then and every minute, and no other files", async () => {
+  const { clock, walked } = start();
+  await clock.pass(5000 + 2 * minuteMs);
+  expect(walked).toEqual(["lapsed", "lapsed", "lapsed"]);
+});
+
+test("a long walk over all files does not hold up the expired uploads", async () => {
+  const { clock, walked } = start(2 * minuteMs);
+  checks.checkAll();
+  await clock.pass(2 * minuteMs);
+  expect(walked).toEqual(["owners", "lapsed", "lapsed"]);
+});
+
+test("no walk runs after close", async () => {
+  const { clock, walked } = start();
+  await checks.close();
+  checks.checkAll();
+  await clock.pass(2 * minuteMs);
+  expect(walked).toEqual([]);
+  expect(clock.timers).toBe(0);
+});

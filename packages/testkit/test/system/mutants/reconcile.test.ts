@@ -1,0 +1,119 @@
+/** Mutation tests for PROTOCOL.md, "Keeping chunks in place": removing any one rule must fail a scenario. */
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { loadPatched, type SourcePatch } from "../../patched-sources.js";
+import type { stories } from "../reconcile/stories.js";
+
+const comparison = "datanode/src/maintain/reconcile/chunk-comparison.ts";
+const owedFiles = "datanode/src/store/chunks/debts/owed-files.ts";
+
+/** Each patch replaces an expression. `story` is a part of the scenario's name. */
+const mutants: readonly (SourcePatch & { rule: string; story: string; failure: RegExp })[] = [
+  {
+    rule: "1: a KEEP makes a missing chunk owed",
+    story: "full disk",
+    file: "datanode/src/store/chunks/retention/chunk-keeper.ts",
+    find: "change.owe(indexedKeyBytes(uploadKey, chunkIndex))",
+    replace: "undefined",
+    failure: /nothing is owed/,
+  },
+  {
+    rule: "2: a chunk that only another holder keeps is owed",
+    story: "chunks that it has missed",
+    file: comparison,
+    find: "without(theirs, ours)",
+    replace: "[]",
+    failure: /copies are missing/,
+  },
+  {
+    rule: "2: a chunk that only this node keeps is checked",
+    story: "deletes that it has missed",
+    file: comparison,
+    find: "without(ours, theirs)",
+    replace: "[]",
+    failure: /copies are left/,
+  },
+  {
+    rule: "2: shards are compared too",
+    story: "lacks shards",
+    file: comparison,
+    find: "holders.includes(node)",
+    replace: "false",
+    failure: /nothing is owed/,
+  },
+  {
+    rule: "3: only chunks that the chosen version names are fetched",
+    story: "not fetched",
+    file: "datanode/src/maintain/reconcile/chunk-debts.ts",
+    find: "named.has(chunk.upload, chunk.index)",
+    replace: "true",
+    failure: /were spread/,
+  },
+  {
+    rule: "4: a vote that replaces chunks makes its KEEP owed",
+    story: "crash has lost",
+    file: owedFiles,
+    find: "previous.size > inlineBytesMax",
+    replace: "false",
+    failure: /copies are left/,
+  },
+  {
+    rule: "4: so does a vote that removes a version",
+    story: "purged version",
+    file: owedFiles,
+    find: "chunksRemovedAt !== blockOf(previous?.decode().value).chunksRemovedAt",
+    replace: "false",
+    failure: /copies are left/,
+  },
+  {
+    rule: "4: a KEEP is confirmed only when it has reached every partition",
+    story: "all holders",
+    file: "datanode/src/serve/large-files/retention/keep-notices.ts",
+    find: "unreached.has(node)",
+    replace: "false",
+    failure: /copies are left/,
+  },
+  {
+    rule: "5: a node that owes a chunk is not in sync",
+    story: "lacks shards",
+    file: "datanode/src/maintain/resync/resync.ts",
+    find: "behindChunks > 0",
+    replace: "false",
+    failure: /nothing is owed/,
+  },
+  {
+    rule: "6: the digests are rebuilt after an earlier release",
+    story: "digests are rebuilt",
+    file: "datanode/src/maintain/reconcile/reconciler.ts",
+    find: "!isContinued",
+    replace: "false",
+    failure: /copies are missing/,
+  },
+  {
+    rule: "6 of versions: the KEEP of a new version retires nothing",
+    story: "older version stay",
+    file: "datanode/src/serve/files/file-changes.ts",
+    find: "{ owner, version: createdVersion, ranges, adds: true }",
+    replace: "{ owner, version: createdVersion, ranges }",
+    failure: /copies are missing/,
+  },
+];
+
+let mutant: { stories: typeof stories };
+
+// All mutants share one build, in which a global variable selects the rule to remove.
+beforeAll(async () => {
+  const patches = mutants.map(({ file, find, replace }, index) => ({
+    file,
+    find,
+    replace: `(globalThis.removedRule === ${index} ? ${replace} : ${find})`,
+  }));
+  mutant = await loadPatched("testkit/test/system/reconcile/stories.ts", patches);
+});
+
+afterAll(() => void delete globalThis.removedRule);
+
+test.each(mutants)("a scenario fails without rule $rule", async (row) => {
+  globalThis.removedRule = mutants.indexOf(row);
+  const [, story] = Object.entries(mutant.stories).find(([name]) => name.includes(row.story));
+  await expect(story()).rejects.toThrow(row.failure);
+});

@@ -1,0 +1,249 @@
+/** Hand-written ways to miss a chunk or a KEEP (PROTOCOL.md, "Keeping chunks in place"). No scrub runs in them. */
+import assert from "node:assert/strict";
+import { untilInSync } from "../../../src/system/check/in-sync.js";
+import { large, play } from "../recovery/disaster.js";
+
+const dataNode = { scrubPeriodMs: 0, retireAfterMs: 1000 };
+const three = { nodes: 3, replicas: 3, partitions: 2, dataNode };
+const four = { ...three, nodes: 4, partitions: 8 };
+const names = Array.from({ length: 6 }, (_, index) => `box/file${index}`);
+
+async function fill({ fs }): Promise<void> {
+  for (const name of names) await fs.put(name, large(name));
+}
+
+async function create(disaster, options = {}): Promise<void> {
+  await disaster.fs.buckets.create("box", options);
+  await inSync(disaster);
+}
+
+function inSync({ world, fs, cluster }): Promise<void> {
+  const idsInUse = () => cluster.dataNodes.map(({ latest }) => latest.nodeId);
+  return untilInSync({ world, admin: fs, withinMs: 60_000, idsInUse });
+}
+
+function pieces({ cluster }): number {
+  return cluster.dataNodes.reduce((sum, { volume }) => sum + volume.files.size, 0);
+}
+
+async function syncOf({ fs }, node: number) {
+  return (await fs.nodes()).find(({ id }) => id === node).load.sync;
+}
+
+/** @returns a function that makes room again */
+function fillDisk(disaster, node: number): () => void {
+  const { volume } = disaster.node(node);
+  volume.totalBytes = 2 ** 16;
+  return () => (volume.totalBytes = 2 ** 30);
+}
+
+/** Cuts a node off from all but the SuperNode, so that it stays "up", and gives it time to heal afterwards. */
+async function whileCutOff({ cluster, world }, node: number, action: (fs) => Promise<void>): Promise<void> {
+  const { client, process } = await cluster.connect();
+  await world.sleep(15_000);
+  const { machine } = cluster.dataNodes[node - 1];
+  const others = [process, ...cluster.dataNodes].map((other) => other.machine).filter((other) => other !== machine);
+  const setLinks = (state: "block" | "heal") => {
+    for (const other of others) {
+      cluster.network.links[state](other, machine);
+      cluster.network.links[state](machine, other);
+    }
+  };
+  setLinks("block");
+  await world.sleep(15_000);
+  await action(client);
+  await world.sleep(45_000);
+  setLinks("heal");
+  await world.sleep(90_000);
+}
+
+/** Kills all nodes at the moment when two have voted for a change, so that nobody sends its KEEP. */
+async function crashAfterVote(disaster, change: () => Promise<unknown>): Promise<void> {
+  const { dataNodes } = disaster.cluster;
+  const recordsOf = ({ volume }) => JSON.stringify([...volume.rows("records").entries()]);
+  const before = dataNodes.map(recordsOf);
+  change().catch(() => undefined);
+  while (dataNodes.filter((node, at) => recordsOf(node) !== before[at]).length < 2) await disaster.world.sleep(0.02);
+  await disaster.kill(1, 2, 3);
+  await disaster.restart(1, 2, 3);
+  await disaster.world.sleep(30_000);
+}
+
+/** Counts the messages between nodes that name one of the files. */
+function countMentions({ cluster }): { count: number } {
+  const mentions = { count: 0 };
+  cluster.network.observe = (path, message) => {
+    const text = JSON.stringify(message, (_, value) => (ArrayBuffer.isView(value) ? undefined : value));
+    if (!path.includes("SuperNode") && /"file\d"/.test(text)) mentions.count += 1;
+  };
+  return mentions;
+}
+
+export const stories = {
+  "a node with a full disk owes its chunks, also after a restart, until it has room": () =>
+    play({ ...four, dataNode: { ...dataNode, compareEveryMs: 3_600_000 } }, async (disaster) => {
+      await create(disaster);
+      await disaster.world.sleep(20_000);
+      const makeRoom = fillDisk(disaster, 4);
+      await disaster.world.sleep(3000);
+      await fill(disaster);
+      await disaster.world.sleep(3000);
+      const owed = 3 * names.length - pieces(disaster);
+      assert(owed > 0);
+      const { state, behindChunks, obstacle } = await syncOf(disaster, 4);
+      assert.deepEqual({ state, behindChunks }, { state: "catching_up", behindChunks: owed }, "nothing is owed");
+      assert.match(obstacle, /nearly full/);
+      await disaster.kill(4);
+      await disaster.restart(4);
+      assert.equal((await syncOf(disaster, 4)).behindChunks, owed);
+      makeRoom();
+      await inSync(disaster);
+      assert.equal(pieces(disaster), 3 * names.length);
+    }),
+
+  "a node that was cut off finds the chunks that it has missed": () =>
+    play(four, async (disaster) => {
+      await create(disaster);
+      await whileCutOff(disaster, 4, (fs) => fill({ fs }));
+      assert.equal(pieces(disaster), 3 * names.length, "copies are missing");
+    }),
+
+  "a node that was cut off finds the deletes that it has missed": () =>
+    play(four, async (disaster) => {
+      await create(disaster);
+      await fill(disaster);
+      await whileCutOff(disaster, 4, async (fs) => {
+        for (const name of names) await fs.delete(name);
+      });
+      assert.equal(pieces(disaster), 0, "copies are left");
+    }),
+
+  "a node that lacks shards is not in sync until it has them": () =>
+    play({ ...three, replicas: 1, partitions: 8 }, async (disaster) => {
+      await create(disaster, { store: { scheme: "2+1", afterMs: 0 } });
+      await disaster.fs.put(names[0], Buffer.alloc(2 ** 18 + 1, "shards"));
+      // No KEEP can make this node owe anything, since it is no replica of the chunk.
+      const node = [1, 2, 3].find((id) => disaster.node(id).volume.files.size === 0);
+      await disaster.world.sleep(5000);
+      const { volume } = disaster.node(node);
+      await disaster.node(node).stop();
+      volume.loseChunks();
+      for (const table of volume.tables.keys()) if (table.startsWith("chunk")) volume.tables.delete(table);
+      volume.refusesFiles = true;
+      await disaster.restart(node);
+      await disaster.world.sleep(20_000);
+      const { state, behindChunks } = await syncOf(disaster, node);
+      assert.deepEqual({ state, behindChunks }, { state: "catching_up", behindChunks: 1 }, "nothing is owed");
+      volume.refusesFiles = false;
+      await inSync(disaster);
+      assert.equal(pieces(disaster), 3);
+    }),
+
+  "an owed chunk is not fetched once its file is deleted": () =>
+    play({ ...three, dataNode: { scrubPeriodMs: 0 } }, async (disaster) => {
+      await create(disaster);
+      await disaster.node(3).stop();
+      await fill(disaster);
+      const makeRoom = fillDisk(disaster, 3);
+      await disaster.world.sleep(5000);
+      await disaster.restart(3);
+      await disaster.world.sleep(5000);
+      assert.equal((await syncOf(disaster, 3)).behindChunks, names.length);
+      for (const name of names) await disaster.fs.delete(name);
+      makeRoom();
+      await inSync(disaster);
+      assert.equal(disaster.node(3).volume.files.size, 0, "the chunks were spread");
+    }),
+
+  "a chunk that no running node has stays owed, and is fetched when its holder returns": () =>
+    play(three, async (disaster) => {
+      await create(disaster);
+      const makeRoom = fillDisk(disaster, 3);
+      await disaster.world.sleep(3000);
+      await fill(disaster);
+      await disaster.world.sleep(1000);
+      await disaster.kill(1, 2);
+      const { files } = disaster.node(2).volume;
+      disaster.node(2).volume.loseChunks();
+      makeRoom();
+      await disaster.restart(2);
+      await disaster.world.sleep(30_000);
+      assert.match((await syncOf(disaster, 3)).obstacle, /no running DataNode has 6 of/);
+      assert.equal(files.size, names.length);
+      await disaster.restart(1);
+      await disaster.world.sleep(5000);
+      assert.equal(disaster.node(3).volume.files.size, names.length);
+    }),
+
+  "the replicas of a file send the KEEP that a crash has lost": () =>
+    play(three, async (disaster) => {
+      await create(disaster);
+      await disaster.fs.put(names[0], large("deleted"));
+      await disaster.world.sleep(15_000);
+      await crashAfterVote(disaster, () => disaster.fs.delete(names[0], { timeoutMs: 1000 }));
+      assert.equal(pieces(disaster), 0, "copies are left");
+    }),
+
+  "the chunks of a purged version go although its coordinator has crashed": () =>
+    play(three, async (disaster) => {
+      await create(disaster, { versioning: "enabled" });
+      const { versionId } = (await disaster.fs.put(names[0], large("purged"))).file;
+      await disaster.fs.put(names[0], "current");
+      await disaster.world.sleep(15_000);
+      await crashAfterVote(disaster, () => disaster.fs.delete(names[0], { versionId, timeoutMs: 1000 }));
+      assert.equal(pieces(disaster), 0, "copies are left");
+    }),
+
+  "the chunks of an older version stay": () =>
+    play(three, async (disaster) => {
+      await create(disaster, { versioning: "enabled" });
+      for (const label of ["older", "newer"]) await disaster.fs.put(names[0], large(label));
+      await disaster.world.sleep(15_000);
+      assert.equal(pieces(disaster), 6, "copies are missing");
+    }),
+
+  "a KEEP stays owed while all holders of a partition are away": () =>
+    play({ ...three, replicas: 1, partitions: 8 }, async (disaster) => {
+      await create(disaster);
+      await fill(disaster);
+      await disaster.world.sleep(15_000);
+      await disaster.kill(3);
+      const failed: string[] = [];
+      for (const name of names) await disaster.fs.delete(name, { timeoutMs: 500 }).catch(() => failed.push(name));
+      await disaster.world.sleep(15_000);
+      await disaster.restart(3);
+      for (const name of failed) await disaster.fs.delete(name);
+      await disaster.world.sleep(15_000);
+      assert.equal(pieces(disaster), 0, "copies are left");
+    }),
+
+  "the digests are rebuilt after a release that does not update them": () =>
+    play(three, async (disaster) => {
+      await create(disaster);
+      await disaster.node(3).stop();
+      await fill(disaster);
+      await disaster.world.sleep(15_000);
+      for (const node of [1, 2]) {
+        await disaster.node(node).stop();
+        disaster.node(node).volume.tables.delete("chunk-digests");
+        disaster.node(node).volume.rows("upkeep").set("chunk-digests", undefined);
+      }
+      await disaster.restart(1, 2, 3);
+      await inSync(disaster);
+      assert.equal(pieces(disaster), 3 * names.length, "copies are missing");
+    }),
+
+  "no file is read again after its write, or after a restart": () =>
+    play(four, async (disaster) => {
+      await create(disaster);
+      await fill(disaster);
+      await disaster.world.sleep(3000);
+      const mentions = countMentions(disaster);
+      await disaster.world.sleep(15_000);
+      await disaster.kill(4);
+      await disaster.restart(4);
+      await disaster.world.sleep(30_000);
+      assert.equal((await syncOf(disaster, 4)).state, "in_sync");
+      assert.equal(mentions.count, 0, "files were read");
+    }),
+};
