@@ -323,7 +323,10 @@ class Run {
     clientPool.history.add(reads);
     for (const { file, why } of unreadable) this.#addViolation("lost", why, file);
     await this.#recordFailureAs("lost", async () => this.#archive?.audit(admin));
-    await this.#recordFailureAs("not-recovered", () => health.scrubAndRepair());
+    const scrub = () => this.#recordFailureAs("not-recovered", () => health.scrubAndRepair());
+    // Nothing else can see flipped bits. Without them, the scrub comes last, so that it cannot help the cluster to heal.
+    const hasFlippedBits = this.#records.some(({ name }) => name === "bit-flip");
+    if (hasFlippedBits) await scrub();
     await this.#recordFailureAs("not-recovered", async () => {
       this.#copies = await compareReplicas({ client: admin, health });
     });
@@ -336,6 +339,7 @@ class Run {
       // Audit again, to show that the remaining chunks are the right ones.
       await this.#auditVersions();
     }
+    if (!hasFlippedBits && !stopSignal.aborted) await scrub();
     this.#finalChecksRan = !stopSignal.aborted;
   }
 

@@ -30,7 +30,10 @@ export interface SystemResult {
 }
 
 /** Shortens leases and other periods of hours or days to seconds, so that they expire within a run. */
-const shortenedTimes = { uploadLeaseMs: 12_000, retireAfterMs: 3_000, scrubPeriodMs: 15_000, tombstoneGraceMs: 4_000 };
+const shortenedTimes = { uploadLeaseMs: 12_000, retireAfterMs: 3_000, tombstoneGraceMs: 4_000 };
+
+/** Only runs that flip bits scrub, since nothing else can see that damage. All others have to heal without. */
+const scrubPeriodMs = 15_000;
 
 /** A DataNode that is down this long is replaced, if enough others are up. */
 const deadAfterMs = 20_000;
@@ -54,6 +57,10 @@ export interface RunOptions {
 /** Runs a plan to its end and checks the result. */
 export function runSystem(plan: SystemPlan, options: RunOptions = {}): Promise<SystemResult> {
   return playToEnd(plan.seed, (world) => new SystemRun(plan, world), options);
+}
+
+function flipsBits({ faults }: SystemPlan): boolean {
+  return faults.some(({ kind }) => kind === "bit flips");
 }
 
 /** Plays a run in a world of its own, and turns whatever it throws into a violation. */
@@ -107,7 +114,8 @@ class SystemRun {
     const { nodes, partitions, buckets, hasShortLeases, versions } = plan;
     this.#versioned = versions && new VersionedBucket(world, plan, versions);
     const replicas = buckets[0]?.replicas ?? 3;
-    const timeSettings = { compareEveryMs: 10_000, ...(hasShortLeases ? shortenedTimes : {}) };
+    const scrubs = { scrubPeriodMs: hasShortLeases && flipsBits(plan) ? scrubPeriodMs : 0 };
+    const timeSettings = { compareEveryMs: 10_000, ...scrubs, ...(hasShortLeases ? shortenedTimes : {}) };
     this.#cluster = new SimulatedCluster({
       world,
       nodes,
@@ -185,6 +193,7 @@ class SystemRun {
       versionChunks: inventory?.chunks,
       // Without short leases, the check moves the clocks forward by whole days, so that leases expire.
       skipsDays: !this.#plan.hasShortLeases,
+      mayScrub: !this.#plan.hasShortLeases && flipsBits(this.#plan),
       withinMs: healTimeoutMs + (this.#plan.hasShortLeases ? 0 : unreferencedChunkLifetimeMs),
     });
     if (!this.#versioned) return;

@@ -31,11 +31,10 @@ export interface ChunkCheckOptions {
   readonly published: () => Cluster | undefined;
   /** The number of chunks that a versioned bucket's versions reference. `explain` covers only current versions. */
   readonly versionChunks: number | undefined;
-  /**
-   * Whether each check advances all wall clocks by a day, so that leases of several hours expire. Nodes are then also
-   * asked to scrub once.
-   */
+  /** Whether each check advances all wall clocks by a day, so that leases of several hours expire. */
   readonly skipsDays: boolean;
+  /** Whether to start a scrub if something is wrong. Only for damage that nothing else can see. */
+  readonly mayScrub: boolean;
   readonly withinMs: number;
 }
 
@@ -61,7 +60,7 @@ export async function untilOnlyReferencedChunks(options: ChunkCheckOptions): Pro
   const { cluster, coverage, admin, skipsDays, withinMs } = options;
   const { world } = cluster;
   const endMs = world.nowMs + withinMs;
-  let needsScrub = skipsDays;
+  let needsScrub = options.mayScrub;
   for (let polls = 1; ; polls += 1) {
     const stores = cluster.dataNodes.flatMap(({ machine, latest, volume, hasLeft }): readonly Store[] =>
       latest && !hasLeft ? [{ name: machine.name, nodeId: latest.nodeId, volume }] : [],
@@ -77,8 +76,6 @@ export async function untilOnlyReferencedChunks(options: ChunkCheckOptions): Pro
     }
     if (world.nowMs > endMs) throw new Error(`${withinMs} ms after the cluster was in sync: ${mismatch}`);
     if (skipsDays) await skipToDay(polls, options);
-    // Any mismatch that remains is caused by missing or damaged data. Start a scrub, since the next scheduled one is
-    // weeks away.
     if (needsScrub && polls > 1) {
       await admin.scrub.start({ bytesPerSecond: scrubBytesPerSecond, restart: true });
       needsScrub = false;

@@ -38,7 +38,7 @@ export interface SystemPlan {
   readonly thinkMs: number;
   /** The length of the fault phase. */
   readonly faultPhaseMs: number;
-  /** Shortens upload leases, chunk retirement and scrub periods from hours to seconds. */
+  /** Shortens upload leases, chunk retirement and any scrub periods from hours to seconds. */
   readonly hasShortLeases: boolean;
   readonly faults: readonly Fault[];
   readonly versions?: PlannedVersions;
