@@ -58,7 +58,7 @@ test("an upload that was aborted cannot be completed", async () => {
 });
 
 test("a file survives the abort of its upload even if no DataNode knows that it was committed", async () => {
-  const lostHints = jest.spyOn(KeepNotices.prototype, "notifyAll").mockImplementation(() => undefined);
+  const lostHints = jest.spyOn(KeepNotices.prototype, "notifyHolders").mockImplementation(() => undefined);
   const requestId = newId();
   await client.put("files/d", content, { requestId }).finally(() => lostHints.mockRestore());
   const { keptBytes } = await client.uploads.abort("files/d", { uploadId: requestId });

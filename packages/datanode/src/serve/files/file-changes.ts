@@ -1,16 +1,20 @@
 import {
   CancelSource,
   type ChunkRange,
+  chunkRangesOf,
   hasBlock,
   inlineBytesMax,
   type Manifest,
   noop,
   QuorumError,
+  sameBallot,
 } from "@quorumfs/core";
+import { decodeManifest } from "@quorumfs/rpc";
 import { quotaError } from "../../cluster/quota.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CancelOperation, Done, MutateResult, MutateRequest } from "../../vote/coordinator/operations.js";
+import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { KeepNotices } from "../large-files/retention/keep-notices.js";
 import type { LargePuts } from "../large-files/check/large-puts.js";
 import type { VersionHistory } from "../versions/history.js";
@@ -21,10 +25,12 @@ export type ChangeRequest = MutateRequest & { readonly manifest?: Manifest | und
 /** The result of the mutation, and all chunks that the new version references, if known. */
 type ChangeResult = MutateResult & { readonly ranges?: readonly ChunkRange[] | undefined };
 
+type StoredManifest = ReturnType<LocalReplica["manifestOf"]>;
+
 /**
  * Runs client puts and deletes, and adds the steps that chunked files need. Before the vote, it checks that the chunks
- * are durable. Afterwards, it notifies all DataNodes of the chunks that the new version references, so they can drop
- * the rest.
+ * are durable. Afterwards, it tells the holders of the old and new chunks which ones the new version references, so
+ * they can drop the rest.
  */
 export class FileChanges {
   readonly #options: FileChangesOptions;
@@ -41,10 +47,13 @@ export class FileChanges {
     request: ChangeRequest,
     done: Done<MutateResult & { readonly versionId?: string | undefined }>,
   ): CancelOperation {
-    const { mutate, largePuts, chunks, history } = this.#options;
-    const { bucket, intent, manifest } = request;
+    const { mutate, largePuts, chunks, history, replica } = this.#options;
+    const { bucket, path, intent, manifest } = request;
+    // Votes do not carry the replaced manifest, so take it from the local replica now. Small puts rarely need it.
+    const needsOld = !bucket.versioning && (manifest !== undefined || intent.kind === "delete");
+    const oldManifest = needsOld ? replica.manifestOf(bucket.id, path) : undefined;
     const finish: Done<ChangeResult> = (error, result) => {
-      if (result) this.#sendKeepNotices(request, result);
+      if (result) this.#sendKeepNotices(request, result, oldManifest);
       if (!result || !(bucket.versioning || hasBlock(result.value))) return done(error, result);
       history.idOfCreated(request, result, new CancelSource()).then(
         (versionId) => done(undefined, { ...result, versionId }),
@@ -60,7 +69,9 @@ export class FileChanges {
     return manifest ? largePuts.put({ ...request, intent, manifest }, finish) : mutate(request, finish);
   }
 
-  #sendKeepNotices(request: ChangeRequest, { value, version, replaced, ranges }: ChangeResult): void {
+  #sendKeepNotices(request: ChangeRequest, result: ChangeResult, oldManifest: StoredManifest): void {
+    const { notices } = this.#options;
+    const { value, version, replaced, ranges } = result;
     const { bucket, path, manifest, mayHaveRun } = request;
     const owner = { bucket: bucket.id, path };
     if (bucket.versioning || hasBlock(value)) {
@@ -68,19 +79,31 @@ export class FileChanges {
       // notice protects the new version's chunks and retires none. The chunks of an older version are retired only by
       // the sweep that follows its removal.
       const createdVersion = { ...value.version, counter: version };
-      if (ranges) void this.#options.notices.notifyAll({ owner, version: createdVersion, ranges, adds: true });
+      if (ranges) void notices.notifyHolders({ owner, version: createdVersion, ranges, adds: true }, []);
       return;
     }
     // The file was overwritten since an earlier attempt, and that writer sends the notices.
     if (value.version.counter !== version) return;
-    if (manifest) {
-      if (ranges) void this.#options.notices.notifyAll({ owner, version: value.version, ranges });
-      return;
-    }
     // We do not know what an earlier attempt replaced, or whether its coordinator sent the notices.
     const mayHaveReplacedChunks = replaced ? replaced.size > inlineBytesMax : mayHaveRun;
-    if (mayHaveReplacedChunks) void this.#options.notices.notifyAll({ owner, version: value.version, ranges: [] });
+    if (manifest ? !ranges : !mayHaveReplacedChunks) return;
+    const notice = { owner, version: value.version, ranges: ranges ?? [] };
+    const replacedRanges = replacedRangesOf(result, oldManifest);
+    void (replacedRanges ? notices.notifyHolders(notice, replacedRanges) : notices.notifyAll(notice));
   }
+}
+
+/** The chunks of the version that a change has replaced; undefined if they are not known. */
+function replacedRangesOf(
+  { value, replaced }: ChangeResult,
+  oldManifest: StoredManifest,
+): readonly ChunkRange[] | undefined {
+  // A file that had a version before has that version's mark in its ring.
+  if (!replaced) return value.kind === "live" && value.ring.length === 1 ? [] : undefined;
+  if (replaced.size <= inlineBytesMax) return [];
+  if (!oldManifest || !sameBallot(oldManifest.version, replaced.version)) return undefined;
+  const manifest = decodeManifest(oldManifest.bytes);
+  return manifest.pages ? undefined : chunkRangesOf(manifest);
 }
 
 export interface FileChangesOptions {
@@ -89,6 +112,7 @@ export interface FileChangesOptions {
   readonly largePuts: LargePuts;
   readonly history: Pick<VersionHistory, "idOfCreated">;
   readonly notices: KeepNotices;
+  readonly replica: Pick<LocalReplica, "manifestOf">;
   readonly chunks: Pick<ChunkStore, "isFull">;
 }
 

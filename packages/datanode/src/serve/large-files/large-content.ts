@@ -81,7 +81,7 @@ export class LargeContent {
     const assembler = (this.assembler = new ChunkAssembler({ ...options, pieces }));
     this.fetch = new ChunkFetch({ peers, places, isLocal, assembler });
     this.notices = new KeepNotices({ peers, store, clock, log });
-    this.changes = new FileChanges({ mutate, largePuts, notices: this.notices, chunks, history });
+    this.changes = new FileChanges({ ...options, mutate, largePuts, notices: this.notices });
     const needed = (this.needed = new NeededChunks({ coordinator, history, current, clock }));
     this.ownerWalks = new OwnerWalks({ ...options, current: needed, notices: this.notices });
   }

@@ -17,6 +17,7 @@ import {
   type Ballot,
   type BucketId,
   type KnownMarks,
+  inlineBytesMax,
   layoutNumberAt,
   noop,
   QuorumError,
@@ -217,6 +218,14 @@ export class LocalReplica {
   isNew(name: string): boolean {
     const file = this.#state.files.find(name);
     return file !== undefined && !file.record && !file.forgotten && file.promise === "none";
+  }
+
+  /** The manifest in this node's record of a file, which may be outdated; undefined if there is none. */
+  manifestOf(bucket: BucketId, path: string): { readonly version: Ballot; readonly bytes: Uint8Array } | undefined {
+    const file = this.#state.fileOf(bucket, path);
+    if (!file.record || file.record.size <= inlineBytesMax) return undefined;
+    const content = this.#state.files.contentOf(file);
+    return content?.kind === "manifest" ? { version: file.record.version, bytes: content.bytes } : undefined;
   }
 
   /** The file's earlier requests that this node remembers beyond those in its record's ring, for a `Mutation`. */

@@ -9,6 +9,14 @@ const owedFiles = "datanode/src/store/chunks/debts/owed-files.ts";
 /** Each patch replaces an expression. `story` is a part of the scenario's name. */
 const mutants: readonly (SourcePatch & { rule: string; story: string; failure: RegExp })[] = [
   {
+    rule: "of KEEP: it also goes to the holders of the replaced chunks",
+    story: "old and new chunks",
+    file: "datanode/src/serve/files/file-changes.ts",
+    find: "chunkRangesOf(manifest)",
+    replace: "[]",
+    failure: /copies are left/,
+  },
+  {
     rule: "1: a KEEP makes a missing chunk owed",
     story: "full disk",
     file: "datanode/src/store/chunks/retention/chunk-keeper.ts",

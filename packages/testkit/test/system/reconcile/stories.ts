@@ -233,6 +233,31 @@ export const stories = {
       assert.equal(pieces(disaster), 3 * names.length, "copies are missing");
     }),
 
+  "a KEEP goes to the holders of the old and new chunks, and to no other node": () =>
+    play({ ...four, nodes: 9, partitions: 16 }, async (disaster) => {
+      const { fs, world, cluster } = disaster;
+      await create(disaster);
+      await fs.put("box/warm", large("the lanes open with their first call"));
+      let keeps = 0;
+      cluster.network.observe = (path, message) => {
+        if (path.endsWith("/KeepChunks") && message.owner) keeps += 1;
+        keeps += message.calls?.filter(({ call }) => call.$case === "keep").length ?? 0;
+      };
+      const steps = [
+        { change: () => fs.put(names[0], large("first")), keepsMax: 3, copies: 6 },
+        { change: () => fs.put(names[0], large("second")), keepsMax: 6, copies: 6 },
+        { change: () => fs.delete(names[0]), keepsMax: 3, copies: 3 },
+      ];
+      for (const { change, keepsMax, copies } of steps) {
+        await world.sleep(1000);
+        keeps = 0;
+        await change();
+        await world.sleep(4000);
+        assert(keeps > 0 && keeps <= keepsMax, `${keeps} notices were sent`);
+        assert.equal(pieces(disaster), copies, "copies are left");
+      }
+    }),
+
   "no file is read again after its write, or after a restart": () =>
     play(four, async (disaster) => {
       await create(disaster);

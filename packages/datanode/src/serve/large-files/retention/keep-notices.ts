@@ -6,9 +6,12 @@
 import {
   assignmentsOf,
   type CancelTimer,
+  chunkAssignmentOf,
+  type ChunkRange,
   type Clock,
   compareBallots,
   type Log,
+  membersOf,
   type NodeId,
   noop,
   pause,
@@ -17,7 +20,9 @@ import {
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../../cluster/cluster-store.js";
 import type { ClusterView } from "../../../cluster/cluster-view.js";
+import type { FileOwner } from "../../../store/chunks/chunk-key.js";
 import type { Confirmation } from "../../../store/chunks/debts/owed-files.js";
+import { shardPlacesOf } from "../../coding/chunk-targets.js";
 import type { ChunkPeers, KeepNotice } from "../chunk-peers.js";
 
 // About a second of writes on a busy node. All queues share a notice's ranges.
@@ -30,6 +35,8 @@ export const noticeRangesMax = 100_000;
 const batchMax = 16;
 // While files are written concurrently, notices are collected for this long, so that they cost few commits.
 const gatherMs = 200;
+// More chunks than this are on most nodes anyway.
+const placedChunksMax = 1024;
 // A scheme has at least this many shards.
 const groupNodesMin = 2;
 // Confirmations are collected for this long, or until they would fill 1 MiB with the longest paths.
@@ -58,14 +65,25 @@ export class KeepNotices {
    *
    * @returns whether the notice has reached a holder of every partition, as soon as that is known
    */
-  async notifyAll(notice: KeepNotice): Promise<boolean> {
+  notifyAll(notice: KeepNotice): Promise<boolean> {
+    return this.#deliver(notice, undefined);
+  }
+
+  /** Like {@link notifyAll}, but only to the nodes on which the notice's chunks, or the replaced ones, belong. */
+  notifyHolders(notice: KeepNotice, replacedRanges: readonly ChunkRange[]): Promise<boolean> {
     const { view } = this.#options.store;
-    const unreached = new Set<number>(view.nodes.keys());
-    const recipients = [...view.nodes.values()].filter(({ state }) => state !== "down");
+    return this.#deliver(notice, holdersOf(view, notice.owner, [...notice.ranges, ...replacedRanges]));
+  }
+
+  /** @param holders undefined stands for all nodes */
+  async #deliver(notice: KeepNotice, holders: ReadonlySet<NodeId> | undefined): Promise<boolean> {
+    const { view } = this.#options.store;
+    const unreached = new Set<number>(holders ?? view.nodes.keys());
+    const recipients = [...(holders ?? view.nodes.keys())].filter((id) => view.nodes.get(id)?.state !== "down");
     let waiting = recipients.length;
     const isDelivered = await new Promise<boolean>((resolve) => {
       if (waiting === 0) resolve(false);
-      for (const { id } of recipients) {
+      for (const id of recipients) {
         this.notify(id, notice, (isReached) => {
           waiting -= 1;
           if (isReached) unreached.delete(id);
@@ -76,7 +94,7 @@ export class KeepNotices {
       }
     });
     if (isDelivered)
-      this.#confirm({ owner: notice.owner, counter: notice.version.counter, complete: !notice.adds }, view);
+      this.#confirm({ owner: notice.owner, counter: notice.version.counter, complete: !holders && !notice.adds }, view);
     return isDelivered;
   }
 
@@ -137,6 +155,21 @@ export interface KeepNoticesOptions {
   readonly store: Pick<ClusterStore, "view">;
   readonly clock: Clock;
   readonly log: Log;
+}
+
+/** The nodes on which copies or shards of these chunks belong; undefined if the chunks are too many to work that out. */
+function holdersOf(view: ClusterView, owner: FileOwner, ranges: readonly ChunkRange[]): Set<NodeId> | undefined {
+  if (ranges.reduce((sum, { count }) => sum + count, 0) > placedChunksMax) return undefined;
+  const mayHaveShards = view.buckets.get(owner.bucket)?.store !== undefined;
+  const holders = new Set<NodeId>();
+  for (const { upload, first, count } of ranges) {
+    for (let index = first; index < first + count; index += 1) {
+      const assignment = chunkAssignmentOf(view.layout, upload, index);
+      for (const node of assignment ? membersOf(assignment) : []) holders.add(node);
+      for (const { node } of mayHaveShards ? shardPlacesOf(view, { owner, upload, index }) : []) holders.add(node);
+    }
+  }
+  return holders;
 }
 
 /** The holders of each partition, for copies and for each scheme. */
