@@ -5,7 +5,7 @@
  * each time, the holders say how many pieces each chunk has, and those with more to spare are left for the next time.
  */
 import { setMaxListeners } from "node:events";
-import { type Clock, type Log, QuorumError, type Rates, Semaphore } from "@quorumfs/core";
+import { type Clock, type Log, noop, QuorumError, type Rates, Semaphore } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { LocalNode } from "../../cluster/local-node.js";
 import { findChunksMax } from "../../serve/coding/piece-peers.js";
@@ -106,8 +106,12 @@ export class ChunkDebts {
     const { signal } = pass;
     let nextSpare: number | undefined;
     for await (const page of chunks.owed.pages(kind, findChunksMax)) {
-      if (chunks.isFull) pass.failure = `the disk is nearly full: no space for ${chunks.owed.count(kind)} chunks`;
-      if (chunks.isFull || signal.aborted) return undefined;
+      if (signal.aborted) return undefined;
+      if (chunks.isFull) {
+        await this.#forgiveUnneeded(kind, signal).catch(noop);
+        pass.failure = `the disk is nearly full: no space for ${chunks.owed.count(kind)} chunks`;
+        return undefined;
+      }
       const due = page.filter(({ sinceMs }) => !isRecent(sinceMs, clock.wallMs(), arrivalMs)).map(({ chunk }) => chunk);
       if (due.length < page.length) this.#workers[kind].wakeWithin(arrivalMs);
       const lacks = await findLacks(due, { self: self.id, view: store.view, pieces: large.pieces, signal });
@@ -119,6 +123,19 @@ export class ChunkDebts {
       await pass.pace.yieldToClients(signal);
     }
     return nextSpare;
+  }
+
+  /** Lets a full disk that lacks nothing get in sync. Stops at the first chunk that it does lack. */
+  async #forgiveUnneeded(kind: DebtKind, signal: AbortSignal): Promise<void> {
+    const { self, store, chunks, large } = this.#options;
+    for await (const page of chunks.owed.pages(kind, 1)) {
+      for (const { chunk } of page) {
+        const [lack] = await findLacks([chunk], { self: self.id, view: store.view, pieces: large.pieces, signal });
+        const ranges = await large.ownerWalks.check(chunk.owner, signal);
+        if (signal.aborted || !ranges || (lack?.piece && new ChunkSet(ranges).has(chunk.upload, chunk.index))) return;
+        await chunks.owed.forgive([chunk]);
+      }
+    }
   }
 
   async #fetchOf(owner: FileOwner, lacks: readonly Lack[], pass: Pass): Promise<void> {

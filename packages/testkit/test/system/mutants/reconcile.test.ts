@@ -25,6 +25,14 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     failure: /nothing is owed/,
   },
   {
+    rule: "1: a debt also ends on a full disk",
+    story: "stays full",
+    file: "datanode/src/maintain/reconcile/chunk-debts.ts",
+    find: "this.#forgiveUnneeded(kind, signal)",
+    replace: "Promise.resolve()",
+    failure: /deleted chunks are owed/,
+  },
+  {
     rule: "2: a chunk that only another holder keeps is owed",
     story: "chunks that it has missed",
     file: comparison,

@@ -155,6 +155,22 @@ export const stories = {
       assert.equal(disaster.node(3).volume.files.size, 0, "the chunks were spread");
     }),
 
+  "a node that stays full is in sync once the files that it lacks are deleted": () =>
+    play(three, async (disaster) => {
+      await create(disaster);
+      await disaster.node(3).stop();
+      await fill(disaster);
+      fillDisk(disaster, 3);
+      await disaster.world.sleep(5000);
+      await disaster.restart(3);
+      await disaster.world.sleep(5000);
+      assert.equal((await syncOf(disaster, 3)).behindChunks, names.length);
+      for (const name of names) await disaster.fs.delete(name);
+      await disaster.world.sleep(15_000);
+      assert.equal((await syncOf(disaster, 3)).behindChunks, 0, "deleted chunks are owed");
+      await inSync(disaster);
+    }),
+
   "a chunk that no running node has stays owed, and is fetched when its holder returns": () =>
     play(three, async (disaster) => {
       await create(disaster);
