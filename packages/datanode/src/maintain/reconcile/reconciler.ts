@@ -101,7 +101,11 @@ export class Reconciler {
     const { chunks, disk, run, log } = this.#options;
     const lastRun = new IntegrityRow({ disk, log, name: "chunk-digests" });
     const isContinued = !this.#areDigestsReady && lastRun.read()?.toString() === String(run - 1);
-    if (!isContinued) await chunks.rebuildDigests(signal);
+    if (!isContinued) {
+      await chunks.rebuildDigests(signal);
+      // Earlier releases record no debts either, and leave the KEEPs that all holders have missed to the next start.
+      if (!this.#areDigestsReady && run > 1) this.#ownerChecks.checkAll();
+    }
     if (signal.aborted) return false;
     this.#areDigestsReady = true;
     await disk.commit([lastRun.write(Buffer.from(String(run)))]);

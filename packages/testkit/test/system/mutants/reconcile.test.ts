@@ -105,6 +105,14 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     failure: /copies are missing/,
   },
   {
+    rule: "6: all files are checked after an earlier release",
+    story: "earlier release has lost",
+    file: "datanode/src/maintain/reconcile/reconciler.ts",
+    find: "run > 1",
+    replace: "false",
+    failure: /copies are left/,
+  },
+  {
     rule: "6 of versions: the KEEP of a new version retires nothing",
     story: "older version stay",
     file: "datanode/src/serve/files/file-changes.ts",

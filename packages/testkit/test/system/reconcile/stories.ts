@@ -58,13 +58,14 @@ async function whileCutOff({ cluster, world }, node: number, action: (fs) => Pro
 }
 
 /** Kills all nodes at the moment when two have voted for a change, so that nobody sends its KEEP. */
-async function crashAfterVote(disaster, change: () => Promise<unknown>): Promise<void> {
+async function crashAfterVote(disaster, change: () => Promise<unknown>, whileDown?: () => void): Promise<void> {
   const { dataNodes } = disaster.cluster;
   const recordsOf = ({ volume }) => JSON.stringify([...volume.rows("records").entries()]);
   const before = dataNodes.map(recordsOf);
   change().catch(() => undefined);
   while (dataNodes.filter((node, at) => recordsOf(node) !== before[at]).length < 2) await disaster.world.sleep(0.02);
   await disaster.kill(1, 2, 3);
+  whileDown?.();
   await disaster.restart(1, 2, 3);
   await disaster.world.sleep(30_000);
 }
@@ -247,6 +248,21 @@ export const stories = {
       await disaster.restart(1, 2, 3);
       await inSync(disaster);
       assert.equal(pieces(disaster), 3 * names.length, "copies are missing");
+    }),
+
+  "the chunks go whose KEEP an earlier release has lost": () =>
+    play(three, async (disaster) => {
+      await create(disaster);
+      await disaster.fs.put(names[0], large("deleted"));
+      await disaster.world.sleep(15_000);
+      const forgetDebts = () => {
+        for (const { volume } of disaster.cluster.dataNodes) {
+          volume.tables.delete("chunk-duties");
+          volume.rows("upkeep").set("chunk-digests", undefined);
+        }
+      };
+      await crashAfterVote(disaster, () => disaster.fs.delete(names[0], { timeoutMs: 1000 }), forgetDebts);
+      assert.equal(pieces(disaster), 0, "copies are left");
     }),
 
   "a KEEP goes to the holders of the old and new chunks, and to no other node": () =>
