@@ -2,6 +2,7 @@
 import { setMaxListeners } from "node:events";
 import { type Clock, type Log, QuorumError, Semaphore } from "@quorumfs/core";
 import { lacksPages } from "../../serve/large-files/manifest-pages.js";
+import { wasOvertaken } from "../../serve/large-files/retention/needed-chunks.js";
 import type { OwnerWalks } from "../../serve/large-files/retention/owner-walks.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import { isRecent } from "../../store/chunks/debts/debt-row.js";
@@ -103,6 +104,7 @@ export class FileDuties {
           const { code, message: reason } = QuorumError.from(thrown);
           log.debug("owner.check-failed", { bucket: owner.bucket, path: owner.path, code, reason });
           if (lacksPages(thrown)) worker.wakeWithin(lostRetryMs);
+          else if (kind === "notice" && wasOvertaken(thrown)) worker.wakeWithin(delaysMs.removed);
           else failure ||= `cannot check the chunks of a file: ${reason}`;
         }
       });

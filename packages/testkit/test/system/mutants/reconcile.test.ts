@@ -97,6 +97,14 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     failure: /nothing is owed/,
   },
   {
+    rule: "5: a KEEP that waits for further removals has not failed",
+    story: "one after the other",
+    file: "datanode/src/maintain/reconcile/file-duties.ts",
+    find: "wasOvertaken(thrown)",
+    replace: "false",
+    failure: /not in sync/,
+  },
+  {
     rule: "6: the digests are rebuilt after an earlier release",
     story: "digests are rebuilt",
     file: "datanode/src/maintain/reconcile/reconciler.ts",

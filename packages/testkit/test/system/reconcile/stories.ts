@@ -211,6 +211,25 @@ export const stories = {
       assert.equal(pieces(disaster), 0, "copies are left");
     }),
 
+  "the nodes stay in sync while the versions of a file are purged one after the other": () =>
+    play(three, async (disaster) => {
+      const { fs, world } = disaster;
+      await create(disaster, { versioning: "enabled" });
+      const versionIds: string[] = [];
+      for (let count = 0; count < 40; count += 1)
+        versionIds.push((await fs.put(names[0], large("old"))).file.versionId);
+      // Each read of the history is overtaken by the next removal.
+      const states = new Set<string>();
+      for (const untilMs = world.nowMs + 4000; world.nowMs < untilMs;) {
+        versionIds.push((await fs.put(names[0], large("new"))).file.versionId);
+        await fs.delete(names[0], { versionId: versionIds.shift() });
+        for (const { load } of await fs.nodes()) states.add(load.sync.state);
+      }
+      assert(!states.has("comparing"), "a node is not in sync");
+      await world.sleep(15_000);
+      assert.equal(pieces(disaster), 3 * versionIds.length, "copies are left");
+    }),
+
   "the chunks of an older version stay": () =>
     play(three, async (disaster) => {
       await create(disaster, { versioning: "enabled" });

@@ -35,6 +35,13 @@ export interface NeededChunksOptions {
 // The timeout applies to each read, since a history may be of any length.
 const timeoutMs = 10_000;
 
+class Overtaken extends Error {}
+
+/** Whether a read has failed only because a version was removed meanwhile. Under load, that can last. */
+export function wasOvertaken(thrown: unknown): boolean {
+  return thrown instanceof QuorumError && thrown.cause instanceof Overtaken;
+}
+
 export class NeededChunks {
   readonly #options: NeededChunksOptions;
 
@@ -87,7 +94,8 @@ export class NeededChunks {
     // chunks.
     const headAfterScan = await history.read(withNewDeadline(), { withContent: false, signal });
     if (blockOf(headAfterScan?.value).chunksRemovedAt !== block.chunksRemovedAt) {
-      throw new QuorumError({ code: "unavailable", message: "a version was removed while the history was being read" });
+      const message = "a version was removed while the history was being read";
+      throw new QuorumError({ code: "unavailable", message, cause: new Overtaken() });
     }
     // Notices are ordered by the head's revision, since removing an older version does not raise the head's version.
     return {
