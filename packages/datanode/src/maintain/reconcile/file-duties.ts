@@ -49,16 +49,17 @@ export class FileDuties {
     const workerOf = (kind: DutyKind) =>
       new Worker({ clock, log, name: `owed-${kind}s`, retryLongestMs, work: (signal) => this.#pass(kind, signal) });
     this.#workers = { check: workerOf("check"), notice: workerOf("notice") };
-    owedFiles.onOwed((reason) => {
+    owedFiles.onOwed((reason, isRoutine) => {
       if (reason !== "check") return this.#workers.notice.wakeWithin(delaysMs[reason]);
-      this.#checks.added += 1;
+      // Under load, some routine check is always in progress.
+      if (!isRoutine) this.#checks.added += 1;
       this.#workers.check.wake();
     });
   }
 
-  /** Whether a check is unfinished, or a notice has failed. Either may yet show that a chunk is missing. */
+  /** Whether a check is unfinished, or a routine duty has failed. Either may yet show that a chunk is missing. */
   get isPending(): boolean {
-    return this.#checks.done < this.#checks.added || this.#failures.notice !== "";
+    return this.#checks.done < this.#checks.added || this.obstacle !== "";
   }
 
   /** Why the last pass could not finish; empty if it could. */

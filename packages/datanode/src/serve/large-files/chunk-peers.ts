@@ -126,7 +126,7 @@ export async function applyNotice(
   { chunks, owedFiles }: Pick<ChunkPeersOptions, "chunks" | "owedFiles">,
 ): Promise<void> {
   await chunks.keep(owner, version, ranges, { adds });
-  if (check && chunks.knowsOwner(owner)) await owedFiles.owe([owner], "check");
+  if (check && chunks.knowsOwner(owner)) await owedFiles.owe([owner], "check", { isRoutine: true });
 }
 
 function ownerMessage({ bucket, path }: FileOwner): ChunkOwner {

@@ -66,7 +66,7 @@ export class OwedFiles {
   readonly #table: Table;
   readonly #clock: Clock;
   readonly #confirmations = new GenerationCache<string, { readonly counter: number }>({ entriesMax: confirmationsMax });
-  #listener: (reason: DutyReason) => void = noop;
+  #listener: (reason: DutyReason, isRoutine?: boolean) => void = noop;
   #lastCounter = 0;
 
   constructor({ disk, clock }: { readonly disk: Disk; readonly clock: Clock }) {
@@ -76,17 +76,21 @@ export class OwedFiles {
   }
 
   /** At most one listener. */
-  onOwed(listener: (reason: DutyReason) => void): void {
+  onOwed(listener: (reason: DutyReason, isRoutine?: boolean) => void): void {
     this.#listener = listener;
   }
 
-  /** Resolves when the duties are durable. */
-  async owe(owners: readonly FileOwner[], reason: "check" | "removed"): Promise<void> {
+  /**
+   * Resolves when the duties are durable.
+   *
+   * @param options.isRoutine they follow from a write, and are no sign that this node has missed anything
+   */
+  async owe(owners: readonly FileOwner[], reason: "check" | "removed", { isRoutine = false } = {}): Promise<void> {
     if (owners.length === 0) return;
     // The counter only makes the keys unique.
     const counter = (this.#lastCounter = Math.max(this.#lastCounter + 1, this.#clock.wallMs()));
     await this.#disk.commit(owners.map((owner) => this.#rowOf(owner, reason, counter)));
-    this.#listener(reason);
+    this.#listener(reason, isRoutine);
   }
 
   /** @returns the write to commit together with a vote for `value`, if that changes which chunks the file needs */

@@ -1,0 +1,35 @@
+import { afterEach, expect, test } from "@jest/globals";
+import { QuorumError, silentLog, zeroBallot } from "@quorumfs/core";
+import { FileDuties } from "../../../src/maintain/reconcile/file-duties.js";
+import { applyNotice } from "../../../src/serve/large-files/chunk-peers.js";
+import { OwedFiles } from "../../../src/store/chunks/debts/owed-files.js";
+import { owner, range, TestStore } from "../../store/chunks/fixture.js";
+
+let node: TestStore;
+let duties: FileDuties;
+afterEach(async () => {
+  await duties.close();
+  await node.store.close();
+});
+
+test("a check that a KEEP asks for keeps the node out of sync only after it has failed", async () => {
+  node = await TestStore.open();
+  const { clock, disk, store: chunks } = node;
+  const owedFiles = new OwedFiles({ disk, clock });
+  let isFailing = true;
+  const check = async () => {
+    await new Promise((resolve) => clock.after(1000, resolve));
+    if (isFailing) throw new QuorumError({ code: "unavailable", message: "no quorum" });
+  };
+  duties = new FileDuties({ owedFiles, walks: { check }, clock, log: silentLog, isBusy: () => false });
+  duties.start();
+  const notice = { owner, version: { ...zeroBallot, counter: 1 }, ranges: [range(1, 0, 1)], adds: true, check: true };
+  await applyNotice(notice, { chunks, owedFiles });
+  const pending: boolean[] = [];
+  for (const ms of [500, 700, 5000]) {
+    await clock.pass(ms);
+    pending.push(duties.isPending);
+    isFailing &&= !duties.isPending;
+  }
+  expect(pending).toEqual([false, true, false]);
+});
