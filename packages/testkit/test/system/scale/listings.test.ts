@@ -1,9 +1,12 @@
 import { describe, expect, test } from "@jest/globals";
 import { commonPrefixOf } from "@quorumfs/core";
+import type { RangeReadRequest } from "@quorumfs/proto";
 import { isSoak } from "../../../../../scripts/test-suite.mjs";
 import { GeneratedBucket, type GeneratedState } from "../../../src/scale/generated-bucket.js";
 import { listingCosts } from "../../../src/scale/listing-costs.js";
 import { Prng } from "../../../src/simulation/prng.js";
+import { SimulatedCluster } from "../../../src/system/cluster/simulated-cluster.js";
+import { World } from "../../../src/system/world/world.js";
 
 type File = readonly [string, GeneratedState];
 
@@ -110,4 +113,28 @@ describe("a listing of a generated bucket", () => {
       }
     },
   );
+});
+
+test("six DataNodes that are each asked for part of a page list every file", async () => {
+  const world = new World({ seed: 1 });
+  const cluster = new SimulatedCluster({ world, nodes: 6, superNode: { replicas: 3, initialNodes: 6 }, dataNode: {} });
+  const names = run("box/", 400, "live").map(([name]) => name);
+  const limits: number[] = [];
+  cluster.network.observe = (path, message) => {
+    const { limit } = message as Partial<RangeReadRequest>;
+    if (path.endsWith("/RangeRead") && limit !== undefined) limits.push(limit);
+  };
+  const scenario = async () => {
+    await cluster.start();
+    const { client } = await cluster.connect();
+    await client.buckets.create("box");
+    await Promise.all(names.map((name) => client.put(name, "")));
+    await Promise.all(names.slice(20, 220).map((name) => client.delete(name)));
+    const listed: string[] = [];
+    for await (const { name } of client.list("box", { pageSize: 100 })) listed.push(name);
+    await client.close();
+    return listed;
+  };
+  expect(await world.run(scenario())).toEqual([...names.slice(0, 20), ...names.slice(220)]);
+  expect(limits[0]).toBeLessThan(100);
 });
