@@ -208,7 +208,7 @@ export class OwnerWalks {
   /** @returns `deleted` or `unknown` if that is true of the bucket */
   async #fileOf({ bucket: id, path }: FileOwner): Promise<FileRequest | "deleted" | "unknown"> {
     const { store, refresh, clock } = this.#options;
-    if (!store.view.buckets.has(id)) await refresh();
+    if (!store.view.buckets.has(id) && !store.view.isDeleted(id)) await refresh();
     const bucket = store.view.buckets.get(id);
     if (bucket) return { bucket, path, deadlineMs: clock.nowMs() + operationTimeoutMs };
     // Without a tombstone, the bucket may only be missing from an old copy of the SuperNode's store.

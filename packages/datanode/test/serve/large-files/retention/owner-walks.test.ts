@@ -130,12 +130,12 @@ describe("the walk over uploads with expired leases", () => {
   });
 
   test.each(["lapsed", "owners"] as const)(
-    "the %s walk releases the chunks of a deleted bucket, after asking the SuperNode",
+    "the %s walk releases the chunks of a deleted bucket, without needing the SuperNode",
     async (walk) => {
       const subject = new Subject();
       subject[walk] = [{ bucket: bucketId(77), path: "a" }];
       expect(await subject.walk(walk)).toEqual({ checked: 1, failed: 0 });
-      expect(subject).toMatchObject({ refreshed: 1, asked: [], kept: [], released: ["a"] });
+      expect(subject).toMatchObject({ refreshed: 0, asked: [], kept: [], released: ["a"] });
     },
   );
 
@@ -145,7 +145,7 @@ describe("the walk over uploads with expired leases", () => {
       const subject = new Subject();
       subject[walk] = [{ bucket: bucketId(78), path: "a" }];
       await subject.walk(walk);
-      expect(subject).toMatchObject({ kept: [], released: [] });
+      expect(subject).toMatchObject({ refreshed: 1, kept: [], released: [] });
     },
   );
 });
