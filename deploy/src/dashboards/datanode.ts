@@ -182,6 +182,16 @@ export const datanode: Dashboard = {
             { expr: metric("volume_size_bytes") + at, legend: "node {{node}} total" },
           ],
         },
+        {
+          title: "Space for records and small files",
+          kind: "lines",
+          unit: "bytes",
+          queries: [
+            { expr: metric("metadata_volume_free_bytes") + at, legend: "node {{node}} free" },
+            { expr: metric("store_reusable_bytes") + at, legend: "node {{node}} free inside the store" },
+            { expr: metric("metadata_volume_size_bytes") + at, legend: "node {{node}} total" },
+          ],
+        },
         gauge("Full", "full", "short"),
         counter("Refused for lack of space", "full_refusals_total", "ops"),
         {
