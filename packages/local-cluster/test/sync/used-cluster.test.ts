@@ -55,6 +55,9 @@ async function codeOf(operation: Promise<unknown>): Promise<string> {
 describe("a cluster with a history of deletes", () => {
   test("no outcome is unknown for new files while nodes die one after another", async () => {
     const client = await cluster.client();
+    // A client learns a node's floors with its first answer. Replicas' floors may differ, and a write that began below
+    // one of them is rightly unknown once that node has restarted and no longer knows which files it has erased.
+    await eachOf(128, (index) => client.put(`files/first-${index}`, "x"));
     const codes = new Map<string, number>();
     let isOver = false;
     let index = 0;
