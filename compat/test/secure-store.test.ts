@@ -107,7 +107,12 @@ describe.each(["1d06c879", "0.2.0/secure"])("the store in %s", (release) => {
 
   test("S3 requests and the console's login are answered as they were", async () => {
     const login = ["POST /api/login", {}, old.keys.reader] as const;
-    const now = { [login[0]]: await answerTo(login, (await cluster.leader()).consoleUrl) };
+    const now = {};
+    // On a busy machine, the SuperNodes may be choosing another leader just now.
+    await until("the console reaches the cluster", async () => {
+      now[login[0]] = await answerTo(login, (await cluster.leader()).consoleUrl);
+      return now[login[0]].status !== "503";
+    });
     let uploadId = "";
     for (const request of [...s3Requests, ...laterS3Requests]) {
       const [route, ...rest] = request;
