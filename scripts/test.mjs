@@ -41,7 +41,7 @@ const suites = {
     mutants: { title: "mutation tests, and simulations of whole clusters", workers: allCores, background: true },
     faults: { title: "faults, overload and the browser", workers: 1 },
     install: { title: "the installed package and its manual", workers: 1, concurrent: true },
-    processes: { title: "tests of processes and other programs", workers: 3 },
+    processes: { title: "tests of processes and other programs", workers: 2 },
   },
   soak: {
     simulation: { title: "all other histories", varied: true, workers: allCores, background: true },
