@@ -288,7 +288,7 @@ class RangeRound {
   }
 }
 
-/** Who votes on the partitions of a bucket. */
+/** The nodes that vote on the partitions of a bucket. */
 interface BucketVoters {
   readonly partitions: number;
   /** The distinct sets of voters. */
