@@ -32,7 +32,7 @@ export const alerts: readonly Alert[] = [
     description: "Prometheus cannot reach {{ $labels.instance }} in zone {{ $labels.zone }}.",
     meaning:
       "The process or its machine is down or hangs, or Prometheus cannot reach it. With N=3, all files can be read and written while one node is down; if a second one fails, some cannot.",
-    todo: "Check with `quorumfs node list` whether the node is also down for the cluster. Start the service; it catches up by itself. If its disk has failed, see [Replace a disk or a machine](NODES.md#replace-a-disk-or-a-machine). After `dead-after`, other nodes take over its files.",
+    todo: "Check with `quorumfs node list` whether the node is also down for the cluster. Start the service; it catches up by itself. If its disk has failed, see [A disk or a machine is lost](RECOVERY.md#a-disk-or-a-machine-is-lost). After `dead-after`, other nodes take over its files.",
   },
   {
     name: "SuperNodeAbsent",
@@ -43,7 +43,7 @@ export const alerts: readonly Alert[] = [
     description: "Prometheus gets no metrics from a SuperNode.",
     meaning:
       "Clients that are connected can still read, write and list files. But no DataNode can join, no partition moves, no bucket can be created, new `quorumfs` commands cannot connect, and nodes that fail are not replaced.",
-    todo: "Start the service. If its store is lost or damaged, see [the SuperNode's store](SUPERNODES.md#rebuild-a-lost-store). If it is running, check that Prometheus can reach `console-port`.",
+    todo: "Start the service. If its store is lost or damaged, see [the SuperNode's store](RECOVERY.md#the-supernodes-store-is-lost). If it is running, check that Prometheus can reach `console-port`.",
   },
   {
     name: "NoLeader",
@@ -53,7 +53,7 @@ export const alerts: readonly Alert[] = [
     summary: "No SuperNode leads",
     description: "SuperNodes are running, but none has a majority behind it.",
     meaning: "The same as [SuperNodeAbsent](#quorumfssupernodeabsent).",
-    todo: "Start the SuperNodes that are down, and check the network between them. If they are lost for good, see [After losing a majority](SUPERNODES.md#after-losing-a-majority). If the cluster works, Prometheus does not know all SuperNodes.",
+    todo: "Start the SuperNodes that are down, and check the network between them. If they are lost for good, see [Most SuperNodes are lost](RECOVERY.md#most-supernodes-are-lost). If the cluster works, Prometheus does not know all SuperNodes.",
   },
   {
     name: "SuperNodeOutdated",
@@ -63,7 +63,7 @@ export const alerts: readonly Alert[] = [
     description: "A DataNode knows of changes that the SuperNode lacks.",
     meaning:
       "The store was probably restored from a snapshot. DataNodes and gateways go on serving files with what they know. The SuperNode admits no node, and changes and deletes nothing.",
-    todo: "Start all DataNodes, and run `quorumfs supernode reseed`. See [After restoring a snapshot](SUPERNODES.md#after-restoring-a-snapshot).",
+    todo: "Start all DataNodes, and run `quorumfs supernode reseed`. See [SuperNodes were restored](RECOVERY.md#supernodes-were-restored).",
   },
   {
     name: "SuperNodeDown",
@@ -127,7 +127,7 @@ export const alerts: readonly Alert[] = [
     summary: "{{ $value }} chunks have been missing shards for an hour",
     description: "A DataNode is down and was not replaced, or repair is slow or blocked.",
     meaning: "No data is lost, but these chunks survive fewer failures than their scheme promises.",
-    todo: "`quorumfs status` says how many more shards they can lose, how long repair will take, and what blocks it. Bring the node back, or [replace it](NODES.md#replace-a-disk-or-a-machine).",
+    todo: "`quorumfs status` says how many more shards they can lose, how long repair will take, and what blocks it. Bring the node back, or [replace it](RECOVERY.md#a-disk-or-a-machine-is-lost).",
   },
   {
     name: "SchemeCrowded",
@@ -215,7 +215,7 @@ export const alerts: readonly Alert[] = [
     description: "{{ $value | humanize }} of its {{ $labels.what }}s did not match their checksum in the last hour.",
     meaning:
       "A disk, a cable or memory has corrupted data. Damaged data is never served; it is replaced from another replica.",
-    todo: "Once a year is normal. If it happens twice in a week, check the memory and the disk of the machine (`smartctl -a`), and [replace](NODES.md#replace-a-disk-or-a-machine) what is faulty.",
+    todo: "Once a year is normal. If it happens twice in a week, check the memory and the disk of the machine (`smartctl -a`), and [replace](RECOVERY.md#a-disk-or-a-machine-is-lost) what is faulty.",
   },
   {
     name: "DamageRemains",
@@ -237,7 +237,7 @@ export const alerts: readonly Alert[] = [
     description: "Its records do not account for them.",
     meaning:
       "A directory of the node was removed, restored or mixed up. The node has taken back what files need, and keeps the rest in case that was a mistake.",
-    todo: "Find out what happened to the disk. If no file is missing, run `quorumfs quarantine empty`; see [the quarantine](QUARANTINE.md).",
+    todo: "Find out what happened to the disk. If no file is missing, run `quorumfs quarantine empty`; see [the quarantine](RECOVERY.md#the-quarantine).",
   },
   {
     name: "ScrubOverdue",

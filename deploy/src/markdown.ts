@@ -22,9 +22,11 @@ export function withPart(document: string, name: string, content: string): strin
   return `${document.slice(0, from + begin.length)}\n\n${content}\n\n${document.slice(to)}`;
 }
 
-/** The anchors of a document's headings, as GitHub derives them. */
+/** The anchors of a document: those that GitHub derives from its headings, and those that it sets with `<a id>`. */
 export function anchorsOf(document: string): readonly string[] {
-  return [...document.matchAll(/^#{1,6} (.+)$/gm)].map(([, heading = ""]) => anchorOf(heading));
+  return [...document.matchAll(/^#{1,6} (.+)$|<a id="([^"]+)">/gm)].map(
+    ([, heading = "", id]) => id ?? anchorOf(heading),
+  );
 }
 
 export function anchorOf(heading: string): string {

@@ -139,21 +139,26 @@ export function describeServers(installation: Installation): void {
 
     let old = "";
 
-    step("docs/NODES.md", "mount the new disk", "the first machine loses its disk, and joins again", async (block) => {
-      old = await nodeAt(host(11));
-      await admin(block);
-      await ready(host(11));
-      const shares = JSON.parse(await admin("quorumfs layout show -o json")).shares;
-      expect(shares).toContainEqual(expect.objectContaining({ node: Number(old), partitions: 0 }));
-      await threeVoters();
-    });
+    step(
+      "docs/RECOVERY.md",
+      "mount the new disk",
+      "the first machine loses its disk, and joins again",
+      async (block) => {
+        old = await nodeAt(host(11));
+        await admin(block);
+        await ready(host(11));
+        const shares = JSON.parse(await admin("quorumfs layout show -o json")).shares;
+        expect(shares).toContainEqual(expect.objectContaining({ node: Number(old), partitions: 0 }));
+        await threeVoters();
+      },
+    );
 
-    step("docs/NODES.md", "node remove OLD", "remove the old disk's node", async (block) => {
+    step("docs/RECOVERY.md", "node remove OLD", "remove the old disk's node", async (block) => {
       await change(block.fill({ OLD: old }));
       await expectServing(host(11));
     });
 
-    step("docs/NODES.md", "node replace OLD NEW", "replace a machine by one at another address", async (block) => {
+    step("docs/RECOVERY.md", "node replace OLD NEW", "replace a machine by one at another address", async (block) => {
       const lost = await nodeAt(host(13));
       await host(13).run("systemctl stop quorumfs-server");
       // A machine stays ready when a peer stops.
@@ -173,7 +178,7 @@ export function describeServers(installation: Installation): void {
     });
 
     step(
-      "docs/SUPERNODES.md",
+      "docs/RECOVERY.md",
       "quorumfs supernode reseed",
       "restore all SuperNodes, and mend their store",
       async (block) => {

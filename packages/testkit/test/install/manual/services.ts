@@ -55,11 +55,11 @@ export function describeServices(installation: Installation): void {
       await expectServing();
     });
 
-    step("docs/SUPERNODES.md", "QUORUMFS_RESEED_FROM", "rebuild the SuperNode's store", async (block) => {
+    step("docs/RECOVERY.md", "QUORUMFS_RESEED_FROM", "rebuild the SuperNode's store", async (block) => {
       expect(await admin(block)).toContain("builds");
     });
 
-    step("docs/SUPERNODES.md", "create-keys.sh", "create the access keys again", async (block) => {
+    step("docs/RECOVERY.md", "create-keys.sh", "create the access keys again", async (block) => {
       await admin(block);
       expect(await admin("quorumfs key list")).toMatch(/^ci /m);
       await expectServing();

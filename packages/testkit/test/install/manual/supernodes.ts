@@ -81,7 +81,7 @@ export function describeSuperNodes(installation: Installation): void {
       timeoutMs,
     );
 
-    step(page, "--generation 2", "recover after losing a majority", async (block) => {
+    step("docs/RECOVERY.md", "7001 --generation 2", "recover after losing a majority", async (block) => {
       await Promise.all([superNodes.get(14)?.stop("SIGKILL"), superNodes.get(13)?.stop()]);
       superNodes.set(13, await host(13).serve(block));
       await admin("quorumfs wait --in-sync; quorumfs bucket list; quorumfs key list; quorumfs layout show");

@@ -36,6 +36,19 @@ describe("documents", () => {
     expect(anchorsOf(read(path))).toContain(anchor);
   });
 
+  test("the links in released alerts, messages and settings files still work", () => {
+    for (const link of read("compat/manual-links.txt").trim().split("\n")) {
+      const [path = "", anchor] = link.split("#");
+      const anchors = anchorsOf(read(path));
+      if (anchor !== undefined) expect({ link, anchors }).toEqual({ link, anchors: expect.arrayContaining([anchor]) });
+    }
+  });
+
+  test("the manual's index lists every page", () => {
+    const pages = documents.filter((path) => path.startsWith("docs/") && path !== "docs/README.md");
+    expect(pages.filter((path) => !read("docs/README.md").includes(`](${path.slice("docs/".length)})`))).toEqual([]);
+  });
+
   test("alerts and dashboards have unique names", () => {
     const names = [...alerts.map(({ name }) => name), ...dashboards.map(({ id }) => id)];
     expect(new Set(names).size).toBe(names.length);
