@@ -96,9 +96,9 @@ import { scrubOf } from "./admin/scrub.js";
 import { stateQuery } from "./admin/state-query.js";
 import { type SuperNodes, superNodesOf } from "./admin/super-nodes.js";
 import { type WorkloadReports, workloadReportsOf } from "./admin/workload-reports.js";
-import type { ChunkCache } from "./transfer/chunk-cache.js";
-import { type CheckedPutOptions, errorOfRepeatedPut } from "./transfer/file-put.js";
-import type { SpillFile } from "./transfer/staging.js";
+import type { ChunkCache } from "./transfer/read/cache.js";
+import { type CheckedPutOptions, errorOfRepeatedPut } from "./transfer/write/put.js";
+import type { SpillFile } from "./transfer/write/staging.js";
 import { Transfers } from "./transfer/transfers.js";
 import { toHex } from "./model/hex.js";
 

@@ -7,8 +7,8 @@ import { access, mkdir, open, readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { blockBytes, chunkBytesMax, formatBytes, invalidArgument, type Log, noop } from "@quorumfs/core";
 import { crc32c, isMissing, localError, pageBytes } from "@quorumfs/platform";
-import type { ChunkSpan } from "../transfer/block-check.js";
-import type { ChunkCache } from "../transfer/chunk-cache.js";
+import type { ChunkSpan } from "../transfer/read/stream.js";
+import type { ChunkCache } from "../transfer/read/cache.js";
 
 export interface ChunkCacheOptions {
   /** Created if it is missing. The content is stored unencrypted, in files that only their owner can read. */

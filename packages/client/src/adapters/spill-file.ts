@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { noop } from "@quorumfs/core";
 import { crc32c } from "@quorumfs/platform";
-import type { SpillFile } from "../transfer/staging.js";
+import type { SpillFile } from "../transfer/write/staging.js";
 
 const cipherBlockBytes = 16;
 // Decrypting allocates its output, so it works in slices.

@@ -1,5 +1,5 @@
 import type { QuorumFs } from "../../src/index.js";
-import { SavedSha256 } from "../../src/transfer/saved-sha256.js";
+import { SavedSha256 } from "../../src/transfer/write/append-base.js";
 import { FakeCluster } from "./fake-cluster.js";
 import type { FakeChunks } from "./fake-chunks.js";
 import { FakeFiles } from "./fake-files.js";

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { QueueLimit } from "../../src/operation/queue-limit.js";
-import { AppendTurns } from "../../src/transfer/append-turns.js";
+import { AppendTurns } from "../../src/transfer/write/append.js";
 import { Lifetime } from "../../src/transfer/lifetime.js";
 
 const ended = new QuorumError({ code: "cancelled", message: "ended" });

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import { ErrorCode } from "@quorumfs/proto";
 import { decodeManifest, encodeManifest } from "@quorumfs/rpc";
 import { connect, type QuorumFs } from "../../src/index.js";
-import { mergeableTail } from "../../src/transfer/append-tail.js";
+import { mergeableTail } from "../../src/transfer/write/append-base.js";
 import { errorResult, sha256, superNodeAddress } from "../fakes/fake-cluster.js";
 import { type Bench, openBench } from "../fakes/open-client.js";
 import { inPieces, pattern } from "../fakes/pattern.js";

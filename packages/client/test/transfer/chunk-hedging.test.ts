@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@jest/globals";
 import { BulkPeer } from "../../src/routing/bulk-peer.js";
-import { ChunkHedging } from "../../src/transfer/chunk-hedging.js";
+import { ChunkHedging } from "../../src/transfer/read/holders.js";
 
 describe("chunk hedging", () => {
   const network = { connect: () => notAsked(), listen: () => notAsked() };

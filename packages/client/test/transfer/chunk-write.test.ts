@@ -3,7 +3,7 @@ import { type Network, noop } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import type { WriteChunkRequest } from "@quorumfs/proto";
 import { BulkPeer } from "../../src/routing/bulk-peer.js";
-import { ChunkWrite } from "../../src/transfer/chunk-write.js";
+import { ChunkWrite } from "../../src/transfer/write/stream.js";
 
 const kib = 1024;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@jest/globals";
 import { chunkBytesMax, firstPageIndex } from "@quorumfs/core";
-import { ContentReader } from "../../src/transfer/content-reader.js";
+import { ContentReader } from "../../src/transfer/write/content.js";
 
 describe("content", () => {
   it("releases a source exactly once when it is no longer needed", async () => {

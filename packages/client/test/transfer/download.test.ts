@@ -4,7 +4,7 @@ import { blockBytes, QuorumError } from "@quorumfs/core";
 import { ErrorCode } from "@quorumfs/proto";
 import { decodeManifest, encodeManifest } from "@quorumfs/rpc";
 import type { TransferProgress } from "../../src/index.js";
-import { readAheadBytesMax, downloadBytesMax } from "../../src/transfer/read-ahead.js";
+import { readAheadBytesMax, downloadBytesMax } from "../../src/transfer/read/read-ahead.js";
 import { errorResult } from "../fakes/fake-cluster.js";
 import type { FakeFile } from "../fakes/fake-files.js";
 import { type Bench, openBench } from "../fakes/open-client.js";

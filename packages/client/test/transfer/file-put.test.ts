@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@jest/globals";
-import { ContentReader } from "../../src/transfer/content-reader.js";
-import { readHead } from "../../src/transfer/file-put.js";
+import { ContentReader } from "../../src/transfer/write/content.js";
+import { readHead } from "../../src/transfer/write/put.js";
 import { Lifetime } from "../../src/transfer/lifetime.js";
 
 describe("reading the head of the content", () => {

@@ -1,6 +1,6 @@
 import { expect, test } from "@jest/globals";
 import { blockBytes, chunkBytesMax, pieceBytesMax } from "@quorumfs/core";
-import { readBytesMin, ReadAhead, ReadShare } from "../../src/transfer/read-ahead.js";
+import { readBytesMin, ReadAhead, ReadShare } from "../../src/transfer/read/read-ahead.js";
 import { VirtualClock } from "../fakes/virtual-clock.js";
 
 function shareOf(budget: ReadAhead): ReadShare {

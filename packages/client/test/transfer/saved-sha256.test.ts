@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@jest/globals";
-import { SavedSha256 } from "../../src/transfer/saved-sha256.js";
+import { SavedSha256 } from "../../src/transfer/write/append-base.js";
 import { sha256 } from "../fakes/fake-cluster.js";
 import { pattern } from "../fakes/pattern.js";
 

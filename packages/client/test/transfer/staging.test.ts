@@ -1,8 +1,7 @@
 import { expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
 import { Lifetime } from "../../src/transfer/lifetime.js";
-import { StagedChunk } from "../../src/transfer/staged-chunk.js";
-import { type SpillFile, Staging } from "../../src/transfer/staging.js";
+import { StagedChunk, type SpillFile, Staging } from "../../src/transfer/write/staging.js";
 import { pattern } from "../fakes/pattern.js";
 import { VirtualClock } from "../fakes/virtual-clock.js";
 

@@ -1,8 +1,7 @@
 import { describe, expect, it } from "@jest/globals";
 import { chunkBytesMax, QuorumError } from "@quorumfs/core";
-import { ChunkBuffer } from "../../src/transfer/chunk-buffer.js";
+import { ChunkBuffer, type Straggler, UploadBuffers, uploadBytesMax } from "../../src/transfer/write/buffers.js";
 import { Lifetime } from "../../src/transfer/lifetime.js";
-import { type Straggler, UploadBuffers, uploadBytesMax } from "../../src/transfer/upload-buffers.js";
 import { VirtualClock } from "../fakes/virtual-clock.js";
 
 const ended = new QuorumError({ code: "cancelled", message: "ended" });

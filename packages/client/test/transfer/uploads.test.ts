@@ -3,7 +3,7 @@ import { chunkBytesMax, isContentHash } from "@quorumfs/core";
 import { ErrorCode } from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
 import type { UploadedPart } from "../../src/index.js";
-import { etagOfParts } from "../../src/transfer/complete-upload.js";
+import { etagOfParts } from "../../src/transfer/write/complete.js";
 import { errorResult, sha256 } from "../fakes/fake-cluster.js";
 import { type Bench, openBench } from "../fakes/open-client.js";
 import { inPieces, pattern } from "../fakes/pattern.js";

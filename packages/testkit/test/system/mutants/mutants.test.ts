@@ -90,7 +90,7 @@ const mutants: readonly SystemMutant[] = [
     rule: "an append takes effect only if the file has not changed meanwhile",
     patches: [
       {
-        file: "client/src/transfer/file-append.ts",
+        file: "client/src/transfer/write/append.ts",
         find: "mayBeRepeated: true, seenVersion: 0, condition }",
         replace: "mayBeRepeated: true, seenVersion: 0, condition: undefined }",
       },

@@ -1,0 +1,287 @@
+/**
+ * Delivers a range of a file in order. Chunks are prefetched, each from one of its replicas or shard by shard, as far
+ * as the client's read-ahead memory allows.
+ */
+import {
+  assert,
+  blockBytes,
+  type ChunkPiece,
+  chunksOf,
+  type Extent,
+  noop,
+  checkManifest,
+  extentBytes,
+  type Manifest,
+  QuorumError,
+} from "@quorumfs/core";
+import { plainBuffers } from "@quorumfs/platform";
+import { decodeManifest } from "@quorumfs/rpc";
+import type { ShardRoute } from "../../cluster/shard-route.js";
+import type { Lifetime } from "../lifetime.js";
+import type { ChunkOwner, TransferContext } from "../context.js";
+import type { ChunkSpan } from "./stream.js";
+import { CachedSpanRead } from "./cache.js";
+import { DecodingRead, type ShardSources, sourcesToDecode } from "./decoding.js";
+import { ReadShare } from "./read-ahead.js";
+import { SpanRead } from "./span.js";
+
+// A download that waits for a stalled DataNode passes its turn on after this time.
+const turnMsMax = 2_000;
+
+export interface DownloadOptions {
+  /** `bucket/path`, for messages. */
+  readonly name: string;
+  readonly owner: ChunkOwner;
+  readonly extents: readonly Extent[];
+  readonly range: { readonly offset: number; readonly length: number };
+  /** When the file was written, used to guess whether its chunks have been erasure coded yet. Default: assume not. */
+  readonly modifiedAtMs?: number;
+  readonly timeoutMs: number;
+  readonly lifetime: Lifetime;
+}
+
+interface ChunkRemainder {
+  /** Describes the whole chunk; `offset` and `end` are positions in it. */
+  readonly piece: ChunkPiece;
+  offset: number;
+  readonly end: number;
+}
+
+export class Download {
+  readonly #context: TransferContext;
+  readonly #options: DownloadOptions;
+  readonly #share: ReadShare;
+  /** The offset in the file of the next byte to deliver. */
+  #position: number;
+  #chunks: Iterator<ChunkPiece, void, undefined>;
+  /** The part of the current chunk that has not been requested yet. */
+  #remainder: ChunkRemainder | undefined;
+  /** In file order; the first is being read. */
+  readonly #spans: (SpanRead | CachedSpanRead | DecodingRead)[] = [];
+  /** A piece that is delivered in blocks. All of it stays reserved until the last one, since all of it is in memory. */
+  #split: { readonly piece: Uint8Array; readonly offset: number } | undefined;
+  #hasDelivered = false;
+  #wake: () => void = noop;
+
+  constructor(context: TransferContext, options: DownloadOptions) {
+    const { extents, range, lifetime } = options;
+    this.#context = context;
+    this.#options = options;
+    this.#share = new ReadShare(context.readAhead, () => this.#rewind());
+    this.#position = range.offset;
+    this.#chunks = chunksOf(extents, range);
+    lifetime.onEnd(() => this.#wake());
+    // The reader is away until its first read. Fetching starts before that.
+    this.#share.onDelivered(0);
+    lifetime.finally(() => {
+      this.#discard();
+      this.#share.onRead();
+    });
+    if (!lifetime.ended) this.#prefetch();
+  }
+
+  /**
+   * The next bytes, verified; undefined at the end. One call at a time.
+   *
+   * @throws QuorumError `unavailable`, `corrupt`, or why the lifetime has ended
+   */
+  next(): Promise<Uint8Array | undefined> {
+    this.#share.onRead();
+    return this.#share.needsTurn && this.#remainingBytes > 0 ? this.#nextInTurn() : this.#next();
+  }
+
+  get #remainingBytes(): number {
+    const { offset, length } = this.#options.range;
+    return offset + length - this.#position;
+  }
+
+  async #nextInTurn(): Promise<Uint8Array | undefined> {
+    const { clock, readAhead } = this.#context;
+    const fetching = readAhead.turns.acquire().then((release) => {
+      const cancelTimer = clock.after(turnMsMax, release);
+      return this.#next().finally(() => {
+        cancelTimer();
+        release();
+      });
+    });
+    return await this.#options.lifetime.race(fetching);
+  }
+
+  async #next(): Promise<Uint8Array | undefined> {
+    for (;;) {
+      this.#options.lifetime.check();
+      if (this.#split) return this.#deliver(this.#split.piece);
+      this.#prefetch();
+      const [span] = this.#spans;
+      if (!span) {
+        assert(this.#remainingBytes === 0, "a download ended before its last byte");
+        return undefined;
+      }
+      const bytes = span.take();
+      if (bytes) return this.#deliver(bytes);
+      if (span.error) throw span.error;
+      if (span.done) this.#spans.shift();
+      else await new Promise<void>((resolve) => (this.#wake = resolve));
+    }
+  }
+
+  #deliver(piece: Uint8Array): Uint8Array {
+    const isSplit = this.#split !== undefined || (piece.length > blockBytes && this.#context.readAhead.isCrowded);
+    const bytes = isSplit ? this.#splitBlock(piece) : piece;
+    if (!this.#split) this.#share.free(piece.length);
+    this.#position += bytes.length;
+    this.#share.onDelivered(bytes.length);
+    this.#hasDelivered = true;
+    this.#prefetch();
+    return bytes;
+  }
+
+  /** Copies the next block, since a view would keep the whole piece in memory for as long as the reader takes. */
+  #splitBlock(piece: Uint8Array): Uint8Array {
+    const start = this.#split?.offset ?? 0;
+    const end = Math.min(piece.length, start + blockBytes);
+    const block = plainBuffers.take(end - start);
+    block.set(piece.subarray(start, end));
+    this.#split = end < piece.length ? { piece, offset: end } : undefined;
+    if (!this.#split) plainBuffers.giveBack(piece);
+    return block;
+  }
+
+  #prefetch(): void {
+    // Start with one request: more would delay the first byte, and be wasted if the reader stops early.
+    while (this.#hasDelivered || this.#spans.length === 0) {
+      const remainder = this.#remainder ?? this.#nextRemainder();
+      if (!remainder) return;
+      this.#remainder = remainder;
+      const route = this.#routeOf(remainder);
+      const sources = route && this.#sourcesToDecode(remainder, route);
+      const wantedEnd = route && !sources ? Math.min(remainder.end, route.end) : remainder.end;
+      const grantedBytes = this.#share.take(wantedEnd - remainder.offset);
+      if (grantedBytes === 0) return;
+      // Reads cost whole blocks, so cut at a block boundary to avoid reading a block twice.
+      const grantedEnd = remainder.offset + grantedBytes;
+      const end = grantedEnd === wantedEnd ? grantedEnd : grantedEnd - (grantedEnd % blockBytes);
+      this.#share.free(grantedEnd - end);
+      this.#startRead(
+        remainder.piece,
+        { offset: remainder.offset, end },
+        route,
+        end === remainder.end ? sources : undefined,
+      );
+      if (end === remainder.end) this.#remainder = undefined;
+      else remainder.offset = end;
+    }
+  }
+
+  /** The holder of the shard at `offset`, and where that shard ends; undefined if the chunk is probably in N copies. */
+  #routeOf({ piece, offset }: ChunkRemainder): ShardRoute | undefined {
+    const { clock, view } = this.#context;
+    const { owner, modifiedAtMs } = this.#options;
+    if (modifiedAtMs === undefined) return undefined;
+    // The coordinator's clock may be ahead of ours.
+    const ageMs = Math.max(0, clock.wallMs() - modifiedAtMs);
+    return view().shardRoute({ bucket: owner.bucket, ageMs }, piece, offset);
+  }
+
+  /** Decoding needs the whole chunk, so it does not suit a part of one, or a cache that may hold a part. */
+  #sourcesToDecode({ piece, offset, end }: ChunkRemainder, route: ShardRoute): ShardSources | undefined {
+    const isWhole = offset === 0 && end === piece.bytes && !this.#context.chunkCache;
+    return isWhole ? sourcesToDecode(this.#context, route) : undefined;
+  }
+
+  #nextRemainder(): ChunkRemainder | undefined {
+    const next = this.#chunks.next();
+    if (next.done === true) return undefined;
+    const { range } = this.#options;
+    const piece = next.value;
+    return {
+      piece,
+      offset: Math.max(0, this.#position - piece.fileOffset),
+      end: Math.min(piece.bytes, range.offset + range.length - piece.fileOffset),
+    };
+  }
+
+  #startRead(
+    piece: ChunkPiece,
+    span: ChunkSpan,
+    route: ShardRoute | undefined,
+    sources: ShardSources | undefined,
+  ): void {
+    const { name, owner, timeoutMs } = this.#options;
+    const { chunkCache } = this.#context;
+    const options = {
+      name,
+      owner,
+      piece,
+      span,
+      route,
+      timeoutMs,
+      onChange: (): void => {
+        if (this.#spans[0] === read) this.#wake();
+      },
+    };
+    let read: SpanRead | CachedSpanRead | DecodingRead;
+    if (chunkCache) read = new CachedSpanRead(this.#context, chunkCache, options);
+    else if (route && sources) read = new DecodingRead(this.#context, { ...options, route, sources });
+    else read = new SpanRead(this.#context, options);
+    this.#spans.push(read);
+    read.start();
+  }
+
+  /** Gives up what was fetched ahead. The next read requests it again. */
+  #rewind(): void {
+    this.#discard();
+    this.#remainder = undefined;
+    this.#chunks = chunksOf(this.#options.extents, { offset: this.#position, length: this.#remainingBytes });
+  }
+
+  #discard(): void {
+    for (const span of this.#spans.splice(0)) {
+      span.cancel();
+      for (let piece = span.take(); piece; piece = span.take()) plainBuffers.giveBack(piece);
+    }
+    if (this.#split) plainBuffers.giveBack(this.#split.piece);
+    this.#split = undefined;
+    this.#share.free();
+  }
+}
+
+// The same limit as the DataNodes'. The extents of a 5 TiB file in chunks of 4 MiB take only 5.3 MiB.
+const pagesBytesMax = 16 * 1024 * 1024;
+
+/**
+ * The extents of a file: from its manifest or, for a very large file, from the manifest's pages.
+ *
+ * @throws QuorumError `corrupt`, `unavailable`, or why the lifetime has ended
+ */
+export async function extentsOf(
+  context: TransferContext,
+  file: { readonly name: string; readonly owner: ChunkOwner; readonly size: number; readonly manifest: Manifest },
+  call: { readonly timeoutMs: number; readonly lifetime: Lifetime },
+): Promise<readonly Extent[]> {
+  const { name, owner, size, manifest } = file;
+  if (!manifest.pages) return manifest.extents;
+  const extents = [manifest.pages];
+  const length = extentBytes(manifest.pages);
+  if (length > pagesBytesMax)
+    throw corrupt(`the manifest of ${name} has ${length} bytes; the limit is ${pagesBytesMax}`);
+  const pages = Buffer.allocUnsafe(length);
+  await call.lifetime.withChild(async (lifetime) => {
+    const range = { offset: 0, length };
+    const { timeoutMs } = call;
+    const download = new Download(context, { name, owner, extents, range, timeoutMs, lifetime });
+    let filled = 0;
+    for (let piece = await download.next(); piece; piece = await download.next()) {
+      pages.set(piece, filled);
+      filled += piece.length;
+    }
+  });
+  const inner = decodeManifest(pages);
+  if (inner.pages) throw corrupt(`the manifest of ${name} is nested too deeply`);
+  checkManifest(inner, size);
+  return inner.extents;
+}
+
+function corrupt(message: string): QuorumError {
+  return new QuorumError({ code: "corrupt", message });
+}

@@ -1,0 +1,146 @@
+/** Reads one version of a file at any offset, with one vote for all reads. */
+import { type Extent, QuorumError } from "@quorumfs/core";
+import { plainBuffers } from "@quorumfs/platform";
+import type { FoundFile } from "../../files/file-calls.js";
+import type { FileHandle, FileInfo } from "../../model/file.js";
+import { type ChunkOwner, ownerOf, type TransferContext } from "../context.js";
+import { Lifetime } from "../lifetime.js";
+import { Download, extentsOf } from "./download.js";
+import { type FileRange, rangeOf, overwrittenOr } from "./get.js";
+import { LeaseRenewal } from "./lease.js";
+
+// How many sequential readers can share one handle without losing their read-ahead.
+const runsMax = 4;
+// A sequential reader prefetches this many times what it has read so far, so random reads waste nothing.
+const readAheadFactor = 8;
+
+interface HandleOptions {
+  readonly timeoutMs: number;
+  /** Lasts until the handle or the client is closed. */
+  readonly lifetime: Lifetime;
+}
+
+interface Chunks extends HandleOptions {
+  readonly name: string;
+  readonly owner: ChunkOwner;
+  readonly extents: readonly Extent[];
+}
+
+/** @throws QuorumError `corrupt`, `unavailable`, or why the lifetime has ended */
+export async function openHandle(
+  context: TransferContext,
+  found: FoundFile,
+  options: HandleOptions,
+): Promise<FileHandle> {
+  const { file } = found;
+  const source = found.kind === "inline" ? found.bytes : await chunkReaderOf(context, found, options);
+  const close = (): void =>
+    options.lifetime.end(new QuorumError({ code: "cancelled", message: `the handle of ${file.name} was closed` }));
+  return {
+    file,
+    async read({ signal, ...range }) {
+      options.lifetime.check();
+      const { offset, length } = rangeOf(file, range);
+      if (source instanceof ChunkReader) return source.read({ offset, length }, signal);
+      return Buffer.from(source.subarray(offset, offset + length));
+    },
+    close,
+    [Symbol.dispose]: close,
+  };
+}
+
+async function chunkReaderOf(
+  context: TransferContext,
+  { file, manifest }: Extract<FoundFile, { kind: "manifest" }>,
+  options: HandleOptions,
+): Promise<ChunkReader> {
+  const { name, size } = file;
+  const owner = await ownerOf(context, name, options.lifetime);
+  const extents = await extentsOf(context, { name, owner, size, manifest }, options);
+  const chunks = { name, owner, extents, ...options };
+  // Renews by itself until the handle's lifetime ends.
+  new LeaseRenewal(context, { ...chunks, mayIdle: true });
+  return new ChunkReader(context, file, chunks);
+}
+
+/** A sequence of contiguous reads. */
+interface Run {
+  readonly start: number;
+  readonly lifetime: Lifetime;
+  position: number;
+  download?: Download;
+  /** The unread remainder of the download's last piece. */
+  rest?: Uint8Array | undefined;
+}
+
+class ChunkReader {
+  readonly #context: TransferContext;
+  readonly #file: FileInfo;
+  readonly #chunks: Chunks;
+  /** The runs that no read is using, least recently used first. */
+  readonly #idle: Run[] = [];
+
+  constructor(context: TransferContext, file: FileInfo, chunks: Chunks) {
+    this.#context = context;
+    this.#file = file;
+    this.#chunks = chunks;
+  }
+
+  async read({ offset, length }: FileRange, signal: AbortSignal | undefined): Promise<Uint8Array> {
+    const run = this.#takeRun(offset);
+    const cancel = (): void =>
+      run.lifetime.end(new QuorumError({ code: "cancelled", message: `reading ${this.#file.name} was cancelled` }));
+    signal?.addEventListener("abort", cancel);
+    if (signal?.aborted) cancel();
+    try {
+      const bytes = await this.#readRun(run, length);
+      if (this.#idle.push(run) > runsMax) this.#idle.shift()?.lifetime.done();
+      return bytes;
+    } catch (thrown) {
+      run.lifetime.done();
+      const { timeoutMs } = this.#chunks;
+      throw await overwrittenOr(this.#context.calls, this.#file, { error: QuorumError.from(thrown), timeoutMs });
+    } finally {
+      signal?.removeEventListener("abort", cancel);
+    }
+  }
+
+  #takeRun(offset: number): Run {
+    const index = this.#idle.findIndex(({ position, lifetime }) => position === offset && !lifetime.ended);
+    const [run] = index < 0 ? [] : this.#idle.splice(index, 1);
+    if (run) return run;
+    const lifetime = new Lifetime();
+    lifetime.finally(this.#chunks.lifetime.onEnd((error) => lifetime.end(error)));
+    return { start: offset, position: offset, lifetime };
+  }
+
+  async #readRun(run: Run, length: number): Promise<Uint8Array> {
+    let bytes: Uint8Array | undefined;
+    for (let filled = 0; filled < length;) {
+      const missing = length - filled;
+      const piece = run.rest ?? (await this.#nextPiece(run, missing));
+      const taken = piece.subarray(0, missing);
+      run.position += taken.length;
+      // Large sequential reads usually match the pieces that arrive, which saves a copy.
+      if (!run.rest && filled === 0 && piece.length === length) return piece;
+      (bytes ??= plainBuffers.take(length)).set(taken, filled);
+      filled += taken.length;
+      run.rest = piece.length > missing ? piece.subarray(missing) : undefined;
+      if (!run.rest) plainBuffers.giveBack(piece);
+    }
+    return bytes ?? Buffer.alloc(0);
+  }
+
+  /** Starts another download when the last one has ended. */
+  async #nextPiece(run: Run, missingBytes: number): Promise<Uint8Array> {
+    for (;;) {
+      const piece = await run.download?.next();
+      if (piece) return piece;
+      const wantedBytes = missingBytes + readAheadFactor * (run.position - run.start);
+      const range = rangeOf(this.#file, { offset: run.position, length: wantedBytes });
+      run.lifetime.check();
+      const modifiedAtMs = this.#file.modifiedAt.getTime();
+      run.download = new Download(this.#context, { ...this.#chunks, range, modifiedAtMs, lifetime: run.lifetime });
+    }
+  }
+}

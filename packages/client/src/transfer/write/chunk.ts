@@ -1,0 +1,36 @@
+/** Stores one chunk on its holders. An upload knows nothing more about how that is done. */
+import type { QuorumError } from "@quorumfs/core";
+import type { ChunkPlacement } from "../../cluster/chunk-placement.js";
+import type { ChunkOwner, TransferContext } from "../context.js";
+import type { ChunkBuffer } from "./buffers.js";
+import { ChunkUpload } from "./replication.js";
+
+export interface OutgoingChunk {
+  /** For messages: `chunk 17 of files/x`. */
+  readonly title: string;
+  readonly owner: ChunkOwner;
+  readonly upload: Uint8Array;
+  readonly index: number;
+  readonly checksum: number;
+  /** Already filled. Returned to the pool once all sends have ended. */
+  readonly buffer: ChunkBuffer;
+  /** The chunk's replicas and write quorum. Called before every attempt, since the layout may change. */
+  readonly placement: () => ChunkPlacement;
+  /** The longest time without progress. */
+  readonly timeoutMs: number;
+  /** Called once, when the chunk has its quorum or has failed for good. */
+  readonly onSettled: (error: QuorumError | undefined) => void;
+  /** Called once, when the buffer has been given back. */
+  readonly onReleased: () => void;
+}
+
+export interface ChunkStorage {
+  /** To be called once. The chunk's callbacks may run before it returns. */
+  start(): void;
+  /** Abandons the chunk on all holders. Idempotent. */
+  cancel(error: QuorumError): void;
+}
+
+export function storageOf(context: TransferContext, chunk: OutgoingChunk): ChunkStorage {
+  return new ChunkUpload(context, chunk);
+}

@@ -1,0 +1,210 @@
+/** The last step of an upload in parts: the vote on a version that references their chunks in the order given. */
+import { createHash } from "node:crypto";
+import {
+  type ChunkPiece,
+  type Extent,
+  extentsBytes,
+  firstPageIndex,
+  inlineBytesMax,
+  type NodeFailure,
+  partsEtagPrefixBytes,
+  QuorumError,
+  extentBytes,
+  invalidArgument,
+  parseFileName,
+} from "@quorumfs/core";
+import type { Mutation } from "@quorumfs/proto";
+import type { PutResult } from "../../model/file.js";
+import type { UploadedPart } from "../../model/uploaded-part.js";
+import type { TransferContext, ChunkOwner } from "../context.js";
+import type { Lifetime } from "../lifetime.js";
+import { Progress } from "../progress.js";
+import { repairChunks } from "./repair.js";
+import { commit } from "./commit.js";
+import { attributesToCommit, type CheckedPutOptions, putBytes } from "./put.js";
+import { readChunks } from "./append-base.js";
+import { chunksOfPart } from "./part-description.js";
+import { Upload } from "./upload.js";
+
+// How many chunk indices the manifest pages can start at. The pages take at most two chunks.
+const firstPageChoices = 2 ** 32 - firstPageIndex - 2;
+
+/** @throws QuorumError the same errors as `put`; `invalid_argument` if a part is not stored any more */
+export async function completeUpload(
+  context: TransferContext,
+  scope: PartScope,
+  parts: readonly UploadedPart[],
+  call: CheckedPutOptions,
+): Promise<PutResult> {
+  const extents = await extentsOfParts(context, scope, parts);
+  const size = extentsBytes(extents);
+  if (size <= inlineBytesMax) {
+    return putBytes(context.calls, scope.name, await readParts(context, scope, parts), call);
+  }
+  const etag = etagOfParts(parts);
+  const attributes = attributesToCommit(call, { size, etag });
+  const upload = uploadOf(context, scope);
+  const attempt = (
+    mutation: Mutation,
+    repair: (ownExtents: readonly Extent[]) => Promise<boolean>,
+  ): Promise<PutResult> => {
+    const { timeoutMs, signal } = call;
+    // A random index, because a failed attempt with other parts may have left pages that cannot be overwritten.
+    const firstPage = firstPageIndex + Math.floor(context.random.fraction() * firstPageChoices);
+    const content = { extents, size, etag, hashState: new Uint8Array(0), attributes, lock: call.lock, firstPage };
+    return commit(context, upload, { ...content, mutation, timeoutMs, signal, repair });
+  };
+  let lostError: QuorumError | undefined;
+  const onLost = (piece: ChunkPiece, unreachable: readonly NodeFailure[]): QuorumError =>
+    (lostError = errorForLostChunk(scope.name, { parts, extents, piece, unreachable }));
+  try {
+    return await attempt(call.mutation, (ownExtents) => repairChunks(context, upload, ownExtents, onLost));
+  } catch (thrown) {
+    const reason = lostError;
+    if (!reason) throw thrown;
+    // The upload may have been completed long ago and overwritten since. The file then still remembers the request id,
+    // though the chunks are gone.
+    const earlierResult = attempt({ ...call.mutation, mayHaveRun: true }, () => Promise.reject(reason));
+    return earlierResult.catch((thrownAgain: unknown) => {
+      const firstError = QuorumError.from(thrown);
+      if (firstError.code !== "unknown_outcome") throw reason;
+      // The first vote may have completed the upload. Only a refusal by a vote holds for all attempts.
+      const error = QuorumError.from(thrownAgain);
+      throw error.code === "precondition_failed" || error.details.locked === true ? error : firstError;
+    });
+  }
+}
+
+function errorForLostChunk(
+  name: string,
+  missing: {
+    readonly parts: readonly UploadedPart[];
+    readonly extents: readonly Extent[];
+    readonly piece: ChunkPiece;
+    readonly unreachable: readonly NodeFailure[];
+  },
+): QuorumError {
+  const { parts, extents, piece, unreachable } = missing;
+  const extentIndex = extents.findIndex(({ first, checksums }) => {
+    return piece.index >= first && piece.index < first + checksums.length;
+  });
+  const number = parts.filter(({ size }) => size > 0)[extentIndex]?.number;
+  const part = number === undefined ? `the list of parts of ${name}` : `part ${number} of ${name}`;
+  if (unreachable.length === 0) return lostPartError(part);
+  return new QuorumError({
+    code: "unavailable",
+    message: `no DataNode that answers has ${part}; try again when all of them are up`,
+    details: { nodes: unreachable },
+  });
+}
+
+const lengthBytes = 8;
+
+/** The content's SHA-256 if there is only one non-empty part; otherwise a hash of the parts (see `isContentHash`). */
+export function etagOfParts(parts: readonly Pick<UploadedPart, "etag" | "size">[]): Uint8Array {
+  const nonEmptyParts = parts.filter(({ size }) => size > 0);
+  const [only] = nonEmptyParts;
+  if (only && nonEmptyParts.length === 1) return Buffer.from(only.etag, "hex");
+  const hash = createHash("sha256");
+  for (const { etag, size } of nonEmptyParts) {
+    const length = Buffer.alloc(lengthBytes);
+    length.writeBigUInt64BE(BigInt(size));
+    hash.update(Buffer.from(etag, "hex")).update(length);
+  }
+  const digest = hash.digest();
+  return Buffer.concat([Buffer.alloc(partsEtagPrefixBytes), digest.subarray(partsEtagPrefixBytes)]);
+}
+
+// How many checksum lists or small parts are fetched at once; each takes a few KiB.
+const readsAtOnce = 16;
+
+/** The extents of the parts, in order; empty parts have none. */
+export async function extentsOfParts(
+  context: TransferContext,
+  scope: PartScope,
+  parts: readonly UploadedPart[],
+): Promise<readonly Extent[]> {
+  return mapParts(parts, (part) => extentOf(context, scope, part));
+}
+
+/** The content of small parts. @throws QuorumError `invalid_argument` if one is not stored any more */
+export async function readParts(
+  context: TransferContext,
+  scope: PartScope,
+  parts: readonly UploadedPart[],
+): Promise<Uint8Array> {
+  const contents = await mapParts(parts, async (part) => {
+    const extent = await extentOf(context, scope, part);
+    return extent && readBack(context, scope, part, extent);
+  });
+  return Buffer.concat(contents);
+}
+
+/** Leaves out undefined results. */
+async function mapParts<Result>(
+  parts: readonly UploadedPart[],
+  map: (part: UploadedPart) => Promise<Result | undefined>,
+): Promise<Result[]> {
+  const results: (Result | undefined)[] = [];
+  for (let at = 0; at < parts.length; at += readsAtOnce) {
+    results.push(...(await Promise.all(parts.slice(at, at + readsAtOnce).map(map))));
+  }
+  return results.filter((result) => result !== undefined);
+}
+
+async function extentOf(context: TransferContext, scope: PartScope, part: UploadedPart): Promise<Extent | undefined> {
+  const chunks = chunksOfPart(part, scope.upload);
+  switch (chunks.kind) {
+    case "none":
+      return undefined;
+    case "inline":
+      return chunks.extent;
+    case "separate":
+      return chunks.toExtent(await readBack(context, scope, part, chunks.list));
+  }
+}
+
+/** Reads a small chunk of a part into memory. @throws QuorumError `invalid_argument` if it is not stored any more */
+async function readBack(
+  context: TransferContext,
+  scope: PartScope,
+  { proof }: UploadedPart,
+  extent: Extent,
+): Promise<Uint8Array> {
+  const pieces: Uint8Array[] = [];
+  const owner = { ...scope.owner, contentProof: proof };
+  const source = { extents: [extent], offset: 0, length: extentBytes(extent), owner };
+  try {
+    await readChunks(context, scope, source, async (next) => {
+      for (let piece = await next(); piece; piece = await next()) pieces.push(piece);
+    });
+  } catch (thrown) {
+    const error = QuorumError.from(thrown);
+    throw error.code === "corrupt" ? lostPartError(`a part of ${scope.name}`) : error;
+  }
+  return Buffer.concat(pieces);
+}
+
+export function lostPartError(part: string): QuorumError {
+  return invalidArgument(`${part} is not stored any more; send it again`);
+}
+
+/** The context of one call on an upload in parts. */
+export interface PartScope {
+  /** The name of the target file. */
+  readonly name: string;
+  /**
+   * The 16-byte upload id. The extents of this upload refer to this same object, so they can be recognized by identity.
+   */
+  readonly upload: Uint8Array;
+  readonly owner: ChunkOwner;
+  /** The longest time without progress. */
+  readonly timeoutMs: number;
+  readonly lifetime: Lifetime;
+}
+
+/** Creates the `Upload` that sends this call's chunks. */
+export function uploadOf(context: TransferContext, scope: PartScope): Upload {
+  const progress = new Progress(context.clock, { totalBytes: undefined, lifetime: scope.lifetime });
+  return new Upload(context, { ...scope, bucket: parseFileName(scope.name).bucket, progress, resume: false });
+}

@@ -1,0 +1,173 @@
+/**
+ * A copy is a put whose chunks the DataNodes fetch from each other. The vote and the chunks' retention work as in any
+ * put.
+ */
+import { type ChunkPiece, chunksOf, type Extent, parseFileName, QuorumError, type CancelTimer } from "@quorumfs/core";
+import { ChunkServiceService } from "@quorumfs/proto";
+import type { FoundFile } from "../../files/file-calls.js";
+import type { PutResult } from "../../model/file.js";
+import { fromHex } from "../../model/hex.js";
+import { ownerOf, type TransferContext } from "../context.js";
+import { extentsOf } from "../read/download.js";
+import { LeaseRenewal } from "../read/lease.js";
+import type { Lifetime } from "../lifetime.js";
+import { Progress } from "../progress.js";
+import { hasQuorum } from "../../cluster/chunk-placement.js";
+import { freeFailedUpload } from "./unfinished.js";
+import { commit } from "./commit.js";
+import { attributesToCommit, type CheckedPutOptions, putContent, precheckCondition } from "./put.js";
+import { Upload } from "./upload.js";
+import { type ChunkSource, downloadChunk } from "./repair.js";
+
+/**
+ * Concurrent chunk copies per client: enough to keep several disks busy, and few enough to leave DataNodes room for
+ * uploads.
+ */
+export const chunkCopiesMax = 6;
+
+export async function copyFile(
+  context: TransferContext,
+  sourceFile: FoundFile,
+  name: string,
+  call: { readonly options: CheckedPutOptions; readonly lifetime: Lifetime },
+): Promise<PutResult> {
+  // Small content has already arrived with the answer.
+  if (sourceFile.kind === "inline") return putContent(context, name, sourceFile.bytes, call);
+  const { options, lifetime } = call;
+  const { mutation, timeoutMs, signal, tracer } = options;
+  const {
+    file: { name: from, size },
+    manifest,
+  } = sourceFile;
+  // With the caller's own request id, an earlier attempt may have succeeded, and so made the condition false.
+  if (options.requestId === undefined) await precheckCondition(context, name, mutation.condition, options);
+  const origin = { name: from, owner: await ownerOf(context, from, lifetime) };
+  const source = {
+    ...origin,
+    extents: await extentsOf(context, { ...origin, size, manifest }, { timeoutMs, lifetime }),
+  };
+  // Keeps the source's chunks readable, even if the file is overwritten during the copy.
+  const sourceLease = new LeaseRenewal(context, { ...source, lifetime });
+  const progress = new Progress(context.clock, { onProgress: options.onProgress, totalBytes: size, lifetime });
+  const target = { name, bucket: parseFileName(name).bucket, owner: await ownerOf(context, name, lifetime) };
+  const upload = new Upload(context, {
+    ...target,
+    upload: mutation.requestId,
+    timeoutMs,
+    lifetime,
+    progress,
+    resume: false,
+  });
+
+  const sinceMs = context.clock.nowMs();
+  const remainingChunks = withIndices(chunksOf(source.extents, { offset: 0, length: size }));
+  // The concurrent loops share this one iterator. The semaphore `chunkCopies` limits all of the client's copies.
+  const copyRemaining = async (): Promise<void> => {
+    for (const chunk of remainingChunks) {
+      await lifetime.within(context.chunkCopies, () => copyChunk(context, upload, { source, ...chunk }));
+      sourceLease.onRead();
+    }
+  };
+  try {
+    await Promise.all(Array.from({ length: chunkCopiesMax }, copyRemaining));
+    // Waits until every chunk is durable on a quorum. The vote follows in `commit`.
+    await upload.settle();
+    tracer?.recordTransfer(sinceMs, `${size} bytes were copied from ${from}`);
+
+    const content = { size, etag: fromHex(sourceFile.file.etag, { what: "etag", byteLength: 32 }) };
+    const version = {
+      ...content,
+      extents: renumbered(source.extents, mutation.requestId),
+      hashState: manifest.hashState,
+      lock: options.lock,
+    };
+    const attributes = attributesToCommit(options, content);
+    const result = await commit(context, upload, { ...version, attributes, mutation, timeoutMs, signal, tracer });
+    progress.finish();
+    return result;
+  } catch (thrown) {
+    // A copy cannot be resumed.
+    await freeFailedUpload(context, upload.options, QuorumError.from(thrown));
+    throw thrown;
+  }
+}
+
+function* withIndices(pieces: Iterable<ChunkPiece>): Generator<{ readonly piece: ChunkPiece; readonly index: number }> {
+  let index = 0;
+  for (const piece of pieces) yield { piece, index: index++ };
+}
+
+/** The same chunks, renumbered from 0 under one upload. */
+function renumbered(extents: readonly Extent[], upload: Uint8Array): Extent[] {
+  let next = 0;
+  return extents.map((extent) => {
+    const first = next;
+    next += extent.checksums.length;
+    return { ...extent, upload, first };
+  });
+}
+
+// A chunk takes tens of milliseconds. A replica that lags the quorum by this much is abandoned, and fetches the chunk
+// after the vote.
+const stragglerMs = 500;
+const callTimeoutMsMax = 10_000;
+
+export interface ChunkCopy {
+  readonly source: ChunkSource;
+  /** The chunk of `source` to copy. */
+  readonly piece: ChunkPiece;
+  /** The new chunk's index within the upload. */
+  readonly index: number;
+}
+
+/**
+ * Adds a chunk of another file to an upload. If too few replicas can copy it themselves, because they run an older
+ * release or are failing, this client downloads and uploads it, with the usual retries and errors.
+ */
+export async function copyChunk(context: TransferContext, upload: Upload, copy: ChunkCopy): Promise<void> {
+  const { lifetime, progress } = upload.options;
+  const holders = await copyOnReplicas(context, upload, copy);
+  lifetime.check();
+  if (hasQuorum(upload.placement(copy.index), (node) => holders.has(node))) progress.add(copy.piece.bytes);
+  else await upload.send(copy.index, await downloadChunk(context, upload, copy.source, copy.piece));
+}
+
+/** @returns the replicas on which the new chunk is durable */
+async function copyOnReplicas(
+  { clock, dataNodes, log }: TransferContext,
+  upload: Upload,
+  { source, piece, index }: ChunkCopy,
+): Promise<ReadonlySet<number>> {
+  const { owner, upload: id, timeoutMs, lifetime } = upload.options;
+  const request = {
+    owner: source.owner,
+    upload: piece.upload,
+    index: piece.index,
+    target: { owner, upload: id, index, size: piece.bytes, crc32c: piece.checksum },
+  };
+  const placement = upload.placement(index);
+  const holders = new Set<number>();
+  const controller = new AbortController();
+  const call = { timeoutMs: Math.min(timeoutMs, callTimeoutMsMax), signal: controller.signal };
+  const unsubscribe = lifetime.onEnd(() => controller.abort());
+  let cancelTimer: CancelTimer | undefined;
+  const requestCopy = async (node: number): Promise<void> => {
+    const peer = dataNodes.targets.get(node)?.bulk;
+    if (!peer || peer.backoffRemainingMs(clock.nowMs()) > 0) return;
+    try {
+      await peer.channel.unary(ChunkServiceService.copyChunk, request, call);
+      peer.recordSuccess();
+      holders.add(node);
+      if (hasQuorum(placement, (each) => holders.has(each)))
+        cancelTimer ??= clock.after(stragglerMs, () => controller.abort());
+    } catch (thrown) {
+      // Only a replica that was abandoned for lagging the quorum is backed off.
+      if (controller.signal.aborted && !lifetime.ended) peer.recordFailure(clock.nowMs());
+      log.debug("chunk.not-copied", { node, error: QuorumError.from(thrown).message });
+    }
+  };
+  await Promise.all(placement.nodes.map(requestCopy));
+  cancelTimer?.();
+  unsubscribe();
+  return holders;
+}

@@ -1,0 +1,325 @@
+/**
+ * Holds the bytes of a client's incomplete chunks. An upload takes a send buffer only for a complete chunk, so a slow
+ * source holds nothing but small pages with what it has delivered.
+ *
+ * When the pages run out, uploads wait, except for the oldest few, the *leaders*. If these are fast, they soon free
+ * their pages, and nothing touches the disk. If one of them is slow, waiting is pointless, and pages are spilled to
+ * temporary files instead.
+ *
+ * Sending short chunks would need no disk. But a repeated or resumed upload must cut its content at the same places.
+ */
+import { type CancelTimer, chunkBytesMax, type Clock, type Log, QuorumError, noop } from "@quorumfs/core";
+import type { Lifetime } from "../lifetime.js";
+
+/** A temporary file. One call at a time. */
+export interface SpillFile {
+  /** After a failure, the file has its earlier content, and the call can be repeated. */
+  append(pieces: readonly Uint8Array[]): Promise<void>;
+  /** Reads and verifies all of it. */
+  readInto(target: Uint8Array): Promise<void>;
+  close(): void;
+}
+
+export interface StagingOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly newSpillFile: () => SpillFile;
+}
+
+/** What the staging area needs of a chunk. */
+export interface Spillable {
+  /** How long it has waited for its source, in total. */
+  readonly starvedMs: number;
+  /** Moves its pages to disk, and gives them back. */
+  spill(): Promise<void>;
+}
+
+interface Waiter {
+  readonly deadlineMs: number;
+  readonly admit: () => void;
+  readonly fail: (error: QuorumError) => void;
+}
+
+export const pageBytes = 16 * 1024;
+/** Above this, only leaders get pages. */
+const stagedBytesMax = 12 * chunkBytesMax;
+/** Spilling starts early, so that a fast upload among slow ones finds room at once. */
+const spillAboveBytes = 8 * chunkBytesMax;
+const leadersMax = 4;
+/** A source is slow if a chunk has waited for it this long. */
+const slowMs = 500;
+/** Each spill waits for a turn of the event loop, in which hundreds of sources may deliver. */
+const spillsMax = 64;
+const spillRetryMs = 5_000;
+const checkEveryMs = 100;
+/** Free pages are kept this long after the last upload. */
+const idleMs = 2_000;
+
+export class Staging {
+  readonly options: StagingOptions;
+  /** Oldest first. */
+  readonly #chunks = new Set<Spillable>();
+  /** The chunks that have pages to spill, by the age of their first one. */
+  readonly #resident = new Set<Spillable>();
+  readonly #waiters = new Map<Spillable, Waiter>();
+  readonly #spilling = new Set<Spillable>();
+  #freePages: Uint8Array[] = [];
+  #takenBytes = 0;
+  #spillFailure: { readonly error: QuorumError; readonly atMs: number } | undefined;
+  #cancelCheck: CancelTimer | undefined;
+  #cancelTrim: CancelTimer | undefined;
+
+  constructor(options: StagingOptions) {
+    this.options = options;
+  }
+
+  /** Memory in use. */
+  get takenBytes(): number {
+    return this.#takenBytes;
+  }
+
+  /**
+   * Calls `write`, which may take pages, as soon as there is room.
+   *
+   * @returns undefined if that was at once
+   * @throws QuorumError `resource_exhausted` after `timeoutMs` if spilling fails, or the error that ended the lifetime
+   */
+  admit(
+    chunk: Spillable,
+    write: () => void,
+    { lifetime, timeoutMs }: { readonly lifetime: Lifetime; readonly timeoutMs: number },
+  ): Promise<void> | undefined {
+    lifetime.check();
+    this.#chunks.add(chunk);
+    if (this.#takenBytes < stagedBytesMax || this.#leaders().includes(chunk)) {
+      write();
+      this.#spill();
+      return undefined;
+    }
+    return new Promise((resolve, reject) => {
+      const leave = (): void => {
+        unsubscribe();
+        this.#waiters.delete(chunk);
+      };
+      const fail = (error: QuorumError): void => {
+        leave();
+        reject(error);
+      };
+      const admit = (): void => {
+        leave();
+        write();
+        resolve();
+      };
+      const unsubscribe = lifetime.onEnd(fail);
+      this.#waiters.set(chunk, { deadlineMs: this.options.clock.nowMs() + timeoutMs, admit, fail });
+    });
+  }
+
+  takePage(chunk: Spillable): Uint8Array {
+    this.#resident.add(chunk);
+    this.#takenBytes += pageBytes;
+    return this.#freePages.pop() ?? new Uint8Array(pageBytes);
+  }
+
+  giveBack(pages: readonly Uint8Array[]): void {
+    this.#takenBytes -= pages.length * pageBytes;
+    this.#freePages.push(...pages);
+    for (const leader of this.#leaders()) this.#waiters.get(leader)?.admit();
+    for (const waiter of this.#waiters.values()) {
+      if (this.#takenBytes >= stagedBytesMax) break;
+      waiter.admit();
+    }
+    this.#spill();
+    if (this.#takenBytes > 0) return;
+    this.#cancelTrim?.();
+    this.#cancelTrim = this.options.clock.after(idleMs, () => (this.#freePages = []));
+  }
+
+  /** Starts no further spill of the chunk. The caller then gives its pages back, even if it has none. */
+  remove(chunk: Spillable): void {
+    this.#chunks.delete(chunk);
+    this.#resident.delete(chunk);
+  }
+
+  #leaders(): Spillable[] {
+    const leaders: Spillable[] = [];
+    for (const chunk of this.#chunks) if (leaders.push(chunk) === leadersMax) break;
+    return leaders;
+  }
+
+  get #hasSlowLeader(): boolean {
+    return this.#leaders().some(({ starvedMs }) => starvedMs >= slowMs);
+  }
+
+  #spill(): void {
+    if (this.#takenBytes <= spillAboveBytes) return;
+    const { clock } = this.options;
+    this.#cancelCheck ??= clock.after(checkEveryMs, () => this.#check());
+    if (this.#spillFailure && clock.nowMs() - this.#spillFailure.atMs < spillRetryMs) return;
+    if (!this.#hasSlowLeader) return;
+    // The fuller the memory, the more spills run at once.
+    const wanted = spillsMax * Math.min(1, (this.#takenBytes - spillAboveBytes) / (stagedBytesMax - spillAboveBytes));
+    for (const chunk of this.#resident) {
+      if (this.#spilling.size >= wanted) return;
+      if (!this.#spilling.has(chunk)) void this.#spillChunk(chunk);
+    }
+  }
+
+  async #spillChunk(chunk: Spillable): Promise<void> {
+    this.#resident.delete(chunk);
+    this.#spilling.add(chunk);
+    try {
+      await chunk.spill();
+      this.#spillFailure = undefined;
+    } catch (thrown) {
+      const error = QuorumError.from(thrown);
+      if (!this.#spillFailure) this.options.log.warn("upload.not-spilled", { error });
+      this.#spillFailure = { error, atMs: this.options.clock.nowMs() };
+      if (this.#chunks.has(chunk)) this.#resident.add(chunk);
+    }
+    this.#spilling.delete(chunk);
+    this.#spill();
+  }
+
+  /** A source becomes slow by doing nothing, so only a timer can notice it. */
+  #check(): void {
+    this.#cancelCheck = undefined;
+    this.#spill();
+    if (!this.#spillFailure || !this.#hasSlowLeader) return;
+    const { error: cause } = this.#spillFailure;
+    const message = `slow uploads fill this client's memory, and cannot be spilled to disk: ${cause.message}`;
+    for (const { deadlineMs, fail } of this.#waiters.values()) {
+      if (this.options.clock.nowMs() >= deadlineMs)
+        fail(new QuorumError({ code: "resource_exhausted", message, cause }));
+    }
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#cancelCheck?.();
+    this.#cancelTrim?.();
+    this.#freePages = [];
+  }
+}
+
+interface Scope {
+  readonly lifetime: Lifetime;
+  readonly timeoutMs: number;
+}
+
+/** The bytes of a chunk that have arrived so far: the older ones possibly in a spill file, the rest in pages. */
+export class StagedChunk implements Spillable {
+  readonly #staging: Staging;
+  readonly #scope: Scope;
+  readonly #pages: { readonly memory: Uint8Array; size: number }[] = [];
+  /** The number of pages, from the first, that a spill is writing. They take no more bytes. */
+  #spillingPages = 0;
+  /** Never rejects. */
+  #spilling: Promise<void> | undefined;
+  #file: SpillFile | undefined;
+  #spilledBytes = 0;
+  #size = 0;
+  #starvedMs = 0;
+  #starvedSinceMs: number | undefined;
+  #isOpen = false;
+
+  constructor(staging: Staging, scope: Scope) {
+    this.#staging = staging;
+    this.#scope = scope;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get starvedMs(): number {
+    const sinceMs = this.#starvedSinceMs;
+    return this.#starvedMs + (sinceMs === undefined ? 0 : this.#staging.options.clock.nowMs() - sinceMs);
+  }
+
+  /** Copies the bytes. @returns a promise only if the caller has to wait for room */
+  append(bytes: Uint8Array): Promise<void> | undefined {
+    this.#isOpen = true;
+    this.stopStarving();
+    return this.#staging.admit(this, () => this.#write(bytes), this.#scope);
+  }
+
+  /** The source has delivered, so the time until the next write is not its fault. */
+  stopStarving(): void {
+    this.#starvedMs = this.starvedMs;
+    this.#starvedSinceMs = undefined;
+  }
+
+  #write(bytes: Uint8Array): void {
+    for (let from = 0; from < bytes.length;) {
+      let page = this.#pages.at(-1);
+      if (!page || page.size === pageBytes || this.#pages.length === this.#spillingPages) {
+        page = { memory: this.#staging.takePage(this), size: 0 };
+        this.#pages.push(page);
+      }
+      const part = bytes.subarray(from, from + pageBytes - page.size);
+      page.memory.set(part, page.size);
+      page.size += part.length;
+      from += part.length;
+    }
+    this.#size += bytes.length;
+    this.#starvedSinceMs = this.#staging.options.clock.nowMs();
+  }
+
+  spill(): Promise<void> {
+    const spilling = this.#spill();
+    this.#spilling = spilling.catch(noop);
+    return spilling;
+  }
+
+  async #spill(): Promise<void> {
+    const size = this.#size;
+    const pieces = this.#pages.map((page) => page.memory.subarray(0, page.size));
+    this.#spillingPages = pieces.length;
+    try {
+      await (this.#file ??= this.#staging.options.newSpillFile()).append(pieces);
+    } finally {
+      this.#spillingPages = 0;
+    }
+    this.#spilledBytes = size;
+    this.#giveBack(pieces.length);
+  }
+
+  /** Copies all bytes to `target`, and closes the chunk. @throws QuorumError `unavailable` if the disk has lost them */
+  async moveTo(target: Uint8Array): Promise<void> {
+    this.#staging.remove(this);
+    try {
+      if (this.#file) {
+        await this.#spilling;
+        await this.#file.readInto(target.subarray(0, this.#spilledBytes));
+      }
+      let at = this.#spilledBytes;
+      for (const { memory, size } of this.#pages) {
+        target.set(size === pageBytes ? memory : memory.subarray(0, size), at);
+        at += size;
+      }
+    } catch (cause) {
+      const message = `spilled content could not be read back (${QuorumError.from(cause).message}); upload it again`;
+      throw new QuorumError({ code: "unavailable", message, cause });
+    } finally {
+      this.close();
+    }
+  }
+
+  /** Idempotent. */
+  close(): void {
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
+    this.#staging.remove(this);
+    const release = (): void => {
+      this.#file?.close();
+      this.#giveBack(this.#pages.length);
+    };
+    if (this.#spilling) void this.#spilling.then(release);
+    else release();
+  }
+
+  #giveBack(pages: number): void {
+    this.#staging.giveBack(this.#pages.splice(0, pages).map(({ memory }) => memory));
+  }
+}
