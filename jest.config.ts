@@ -44,27 +44,12 @@ const patterns = {
   // Asks the npm registry.
   install: ["/packages/testkit/test/install/"],
   // Real processes, other people's programs, and what the releases promised.
-  processes: [
-    "/compat/test/",
-    "/packages/local-cluster/test/feed/(catalog|command-line|history)",
-    "/packages/local-cluster/test/large/(damage|full-disk|hostile-chunks|transfers)",
-    "/packages/local-cluster/test/mount/device",
-    "/packages/local-cluster/test/observe/(deploy|metrics-page|prometheus|terminal-tools|traces)",
-    "/packages/local-cluster/test/(backup|processes|s3|security)/",
-    "/packages/console/test/server/(binaries|stream|workload)",
-  ],
+  processes: ["/test/processes/", "/compat/test/", "/packages/console/test/server/(binaries|stream|workload)"],
   // These watch how a cluster reacts in real time, so nothing may compete with them for the processors.
-  faults: [
-    "/packages/console/test/browser/",
-    "/packages/local-cluster/test/overload/",
-    "/packages/testkit/test/nemesis/run",
-  ],
-  alone: [
-    "/packages/local-cluster/test/cluster/(failures|leaks|network-faults|races)",
-    "/packages/local-cluster/test/sync/",
-  ],
+  faults: ["/test/faults/", "/packages/console/test/browser/", "/packages/testkit/test/nemesis/run"],
+  alone: ["/test/alone/"],
   // Whole clusters in the test's own process.
-  integration: ["/packages/local-cluster/test/", "/packages/console/test/server/"],
+  integration: ["/test/integration/", "/packages/console/test/server/"],
   // Virtual time: these only compute.
   mutants: [
     "/packages/testkit/test/(coding/|control/|system/(mutants/|seeds-|determinism)|(simulation|versions)/mutants)",

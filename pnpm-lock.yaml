@@ -259,6 +259,9 @@ importers:
         specifier: 17.7.3
         version: 17.7.3
     devDependencies:
+      '@aws-sdk/client-s3':
+        specifier: 3.1194.0
+        version: 3.1194.0
       '@types/cli-progress':
         specifier: 3.11.6
         version: 3.11.6
@@ -305,6 +308,9 @@ importers:
         specifier: 1.13.2
         version: 1.13.2
     devDependencies:
+      '@aws-sdk/client-s3':
+        specifier: 3.1194.0
+        version: 3.1194.0
       '@types/aws4':
         specifier: 1.11.6
         version: 1.11.6
@@ -425,16 +431,6 @@ importers:
       cli-table3:
         specifier: 0.6.5
         version: 0.6.5
-    devDependencies:
-      '@aws-sdk/client-s3':
-        specifier: 3.1194.0
-        version: 3.1194.0
-      '@aws-sdk/lib-storage':
-        specifier: 3.1184.0
-        version: 3.1184.0(@aws-sdk/client-s3@3.1194.0)
-      '@aws-sdk/s3-request-presigner':
-        specifier: 3.1184.0
-        version: 3.1184.0
 
   packages/mount:
     dependencies:
@@ -543,6 +539,10 @@ importers:
       '@quorumfs/rpc':
         specifier: workspace:*
         version: link:../rpc
+    devDependencies:
+      '@aws-sdk/client-s3':
+        specifier: 3.1194.0
+        version: 3.1194.0
 
   packages/server:
     dependencies:
@@ -591,6 +591,10 @@ importers:
       grpc-health-check:
         specifier: 2.1.0
         version: 2.1.0
+    devDependencies:
+      '@aws-sdk/client-s3':
+        specifier: 3.1194.0
+        version: 3.1194.0
 
   packages/service:
     dependencies:

@@ -12,8 +12,8 @@ import { startCluster, waitUntil } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
 import type { Browser, Locator, Page } from "playwright-core";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/processes/built.js";
-import { Program } from "../../../local-cluster/test/processes/program.js";
+import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
 import { ask } from "../support/ask.js";
 import { type SecureCluster, startSecureCluster } from "../support/secure-cluster.js";
 import {

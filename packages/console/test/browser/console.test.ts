@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import type { Browser, Locator, Page, Request } from "playwright-core";
-import { buildOnce } from "../../../local-cluster/test/processes/built.js";
+import { buildOnce } from "../../../local-cluster/test/support/built.js";
 import { expectAccessibleOnAllScreens } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage, type WatchedPage } from "./watched-page.js";

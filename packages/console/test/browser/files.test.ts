@@ -8,7 +8,7 @@ import { type LocalCluster, startCluster, temporaryDirectory, type TemporaryDire
 import { unzipSync } from "fflate";
 import type { Browser, CDPSession, Locator, Page } from "playwright-core";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
-import { buildOnce } from "../../../local-cluster/test/processes/built.js";
+import { buildOnce } from "../../../local-cluster/test/support/built.js";
 import { expectAccessibleOnAllScreens, pressByKeyboard, screens, useScreen } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { KeyPair } from "@quorumfs/core";
 import type { Browser, Page } from "playwright-core";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/processes/built.js";
+import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { type SecureCluster, startSecureCluster } from "../support/secure-cluster.js";
 import { expectAccessibleOnAllScreens } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/processes/built.js";
+import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import type { ApiError, WorkloadRun, WorkloadView } from "../../src/api/index.js";
 import { ask, askJson } from "../support/ask.js";
 import { EventStream } from "../support/event-stream.js";

@@ -4,8 +4,8 @@ import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client
 import type { KeyPair } from "@quorumfs/core";
 import { binaryScript, temporaryDirectory, waitUntil } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
-import { binary } from "../../../local-cluster/test/processes/built.js";
-import { Program } from "../../../local-cluster/test/processes/program.js";
+import { binary } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
 
 /** A SuperNode and a DataNode as real processes, with TLS. */
 export interface SecureCluster extends AsyncDisposable {

@@ -9,8 +9,8 @@ import { prepareDataDirectory } from "../../src/adapters/data-directory.js";
 import { freePorts, isPortFree } from "../../src/adapters/free-ports.js";
 import { temporaryDirectory, type TemporaryDirectory } from "../../src/adapters/temporary-directory.js";
 import { waitUntil } from "../../src/cluster/wait-until.js";
-import { binary, buildOnce, buildTimeoutMs } from "./built.js";
-import { isAlive, Program } from "./program.js";
+import { binary, buildOnce, buildTimeoutMs } from "../support/built.js";
+import { isAlive, Program } from "../support/program.js";
 
 const host = "127.0.0.1";
 let directory: TemporaryDirectory;

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { isInstalled } from "../../../../scripts/test-programs.mjs";
-import { buildOnce, clone } from "../../../local-cluster/test/processes/built.js";
+import { buildOnce, clone } from "../../../local-cluster/test/support/built.js";
 import { bash, Job } from "../install/shell.js";
 
 const canRun =

@@ -1,0 +1,199 @@
+import { execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { connect } from "@quorumfs/client";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { alertName } from "../../src/alert-rules.js";
+import { alerts } from "../../src/alerts.js";
+import { dashboards } from "../../src/dashboards/dashboards.js";
+import { readText } from "../../src/services.js";
+import { isSoak } from "../../../scripts/test-suite.mjs";
+import { freePorts } from "../../../packages/local-cluster/src/adapters/free-ports.js";
+import {
+  temporaryDirectory,
+  type TemporaryDirectory,
+} from "../../../packages/local-cluster/src/adapters/temporary-directory.js";
+import { waitUntil } from "../../../packages/local-cluster/src/cluster/wait-until.js";
+import {
+  type ProcessCluster,
+  startProcessCluster,
+} from "../../../packages/local-cluster/src/processes/process-cluster.js";
+import { binary, buildOnce, buildTimeoutMs, clone } from "../../../packages/local-cluster/test/support/built.js";
+import { Program } from "../../../packages/local-cluster/test/support/program.js";
+import { Prometheus } from "./prometheus.js";
+import { prometheusVersions } from "./prometheus-programs.js";
+
+const host = "127.0.0.1";
+const nodes = 3;
+
+const installed = prometheusVersions();
+const newest = Math.max(...installed.map(({ major }) => major));
+const versions = installed.filter(({ major }) => isSoak || major === newest);
+
+beforeAll(buildOnce, buildTimeoutMs);
+
+describe.each(versions)("promtool $major", (programs) => {
+  const promtool = (...args: string[]) => execFileSync(programs.promtool, args, { cwd: clone, encoding: "utf8" });
+
+  test.each([
+    "deploy/prometheus/prometheus.yml",
+    "deploy/prometheus/prometheus-tls.yml",
+    "deploy/docker/prometheus.yml",
+  ])("%s is a valid configuration", (path) => {
+    expect(promtool("check", "config", "--syntax-only", path)).toContain("SUCCESS");
+  });
+
+  test("the alert rules are valid", () => {
+    expect(promtool("check", "rules", "deploy/prometheus/alerts.yml")).toContain(`${alerts.length} rules found`);
+  });
+
+  test("the alert rules pass their tests", () => {
+    const tests = ["deploy/prometheus/alerts.test.yml", "deploy/prometheus/alerts-of-weeks.test.yml"];
+    expect(promtool("test", "rules", ...tests)).toContain("SUCCESS");
+  });
+});
+
+describe("a real Prometheus scraping a real cluster", () => {
+  let directory: TemporaryDirectory;
+  let cluster: ProcessCluster;
+  let workload: Program;
+  const servers = new Map<number, Prometheus>();
+
+  beforeAll(async () => {
+    directory = await temporaryDirectory("quorumfs-observe-");
+    const random = systemRandom();
+    const port = await freePorts({ host, count: nodes + 1, random });
+    const workloadPort = await freePorts({ host, count: 1, random });
+    const s3Port = await freePorts({ host, count: 1, random });
+    const zones = ["rack-1", "rack-2", "rack-3"];
+    cluster = await startProcessCluster({
+      nodes,
+      replicas: nodes,
+      host,
+      port,
+      dataDir: directory.path,
+      zones,
+      consolePort: 0,
+      metrics: true,
+      s3Port,
+    });
+    const endpoint = cluster.endpoints.join(",");
+    workload = new Program(binary("workload"), [
+      ...["--endpoint", endpoint, "--duration", "1h", "--rate", "100", "--files", "50"],
+      ...["--metrics-port", String(workloadPort)],
+    ]);
+    await storeLarge(endpoint);
+    await readByS3(endpoint, `http://${cluster.gateway?.address}/files/large`);
+    const configuration = readText("deploy/prometheus/prometheus.yml")
+      .replaceAll("127.0.0.1:7080", new URL(cluster.consoleUrl ?? "").host)
+      .replaceAll("127.0.0.1:7190", `${host}:${workloadPort}`)
+      // A local cluster serves the gateway's metrics on the S3 port plus 100.
+      .replace("targets: []", `targets: ["${host}:${s3Port + 100}"]`)
+      .replaceAll("alerts.yml", `${clone}deploy/prometheus/alerts.yml`)
+      .replaceAll(/(interval: )\d+s/g, "$11s");
+    for (const { major, prometheus } of versions) servers.set(major, await Prometheus.start(prometheus, configuration));
+    for (const prometheus of servers.values()) {
+      await prometheus.until("every process has been scraped three times", async () => {
+        const seen = await prometheus.query("count_over_time(up[30s])");
+        return seen.length === nodes + 3 && seen.every(({ value }) => value >= 3);
+      });
+    }
+  }, 120_000);
+
+  afterAll(async () => {
+    for (const prometheus of servers.values()) await prometheus[Symbol.asyncDispose]();
+    await workload?.[Symbol.asyncDispose]();
+    await cluster?.close();
+    await directory?.remove();
+  });
+
+  describe.each(versions)("Prometheus $major", ({ major }) => {
+    let prometheus: Prometheus;
+    beforeAll(() => void (prometheus = servers.get(major) as Prometheus));
+
+    test("discovers and scrapes every process", async () => {
+      const up = await prometheus.query("up");
+      expect(up.map(({ value }) => value)).toEqual(up.map(() => 1));
+      const found = up
+        .map(({ labels: { process, node, zone } }) => [process, node, zone].filter(Boolean).join(" "))
+        .sort();
+      expect(found).toEqual([
+        "datanode 1 rack-1",
+        "datanode 2 rack-2",
+        "datanode 3 rack-3",
+        "s3-gateway",
+        "supernode",
+        "workload",
+      ]);
+    });
+
+    test.each(dashboards.map((dashboard) => [dashboard.title, dashboard] as const))(
+      "dashboard %s: every panel has data",
+      async (_title, { rows }) => {
+        const queries = rows
+          .flatMap(({ panels }) => panels)
+          .flatMap(({ title, queries, quiet = false }) =>
+            queries.map(({ expr }) => ({ title, expr: withVariablesFilled(expr), quiet })),
+          );
+        const empty: string[] = [];
+        for (const { title, expr, quiet } of queries) {
+          const samples = await prometheus.query(expr);
+          if (samples.length === 0 && !quiet) empty.push(`${title}: ${expr}`);
+        }
+        expect(empty).toEqual([]);
+      },
+    );
+
+    test("every alert can be evaluated, and none fires except those that the test's load can cause", async () => {
+      const byLoad = new Set([
+        "LatencyHigh",
+        "EventLoopLate",
+        "FsyncSlow",
+        "ErrorsMany",
+        "OperationsRefused",
+        "S3LatencyHigh",
+      ]);
+      for (const alert of alerts) {
+        const samples = await prometheus.query(alert.expr);
+        if (!byLoad.has(alert.name))
+          expect({ alert: alertName(alert), samples }).toEqual({ alert: alertName(alert), samples: [] });
+      }
+    });
+  });
+
+  test("a killed node raises an alert", async () => {
+    const down = alerts.find(({ name }) => name === "NodeDown")?.expr ?? "";
+    await cluster.dataNodes[1]?.kill();
+    for (const prometheus of servers.values()) {
+      await prometheus.until("the alert fires", async () => {
+        const samples = await prometheus.query(down);
+        return samples.length === 1 && samples[0]?.labels["node"] === "2";
+      });
+    }
+  });
+});
+
+/** Writes and reads chunked files, so that their panels have data. */
+async function storeLarge(endpoint: string): Promise<void> {
+  await using client = await connect({ endpoints: [endpoint] });
+  await client.put("files/large", randomBytes(1_000_000));
+  await client.get("files/large");
+}
+
+/** Reads often enough for the gateway to collect garbage, which the dashboard also shows. */
+async function readByS3(endpoint: string, url: string): Promise<void> {
+  await using client = await connect({ endpoints: [endpoint] });
+  await client.keys.create("anonymous", { allow: ["read:files"] });
+  await waitUntil({
+    what: "the gateway knows the key",
+    condition: async () => (await fetch(url, { method: "HEAD" })).ok,
+    timeoutMs: 10_000,
+    clock: systemClock(),
+  });
+  for (let count = 0; count < 100; count += 1) await (await fetch(url)).arrayBuffer();
+}
+
+/** Fills in Grafana's variables as if All were selected and samples were a second apart. */
+function withVariablesFilled(expression: string): string {
+  return expression.replaceAll("$__rate_interval", "30s").replaceAll(/\$(node|bucket)\b/g, ".*");
+}

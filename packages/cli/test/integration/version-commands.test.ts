@@ -1,0 +1,174 @@
+/** The commands for versions and locks, and backups of them, against a cluster in this process. */
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { publicAccessBlock } from "@quorumfs/core";
+import { CliBench } from "../fakes/cli.js";
+import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
+import { startCluster } from "@quorumfs/local-cluster";
+
+jest.setTimeout(120_000);
+
+let cluster, fs, bench;
+
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
+  fs = await cluster.client();
+  bench = new CliBench(fs);
+});
+
+afterAll(async () => {
+  bench.close();
+  await cluster.close();
+});
+
+function attempt(line: string) {
+  const clock = Object.assign(new VirtualClock(), { wallMs: () => Date.now() });
+  return bench.run(line.split(" "), { clock, connectTo: () => cluster.client() });
+}
+
+async function run(line: string) {
+  const { code, out, err } = await attempt(line);
+  if (code !== 0) throw new Error(`${line} exited with ${code}: ${err}`);
+  return out;
+}
+
+/** Each version as `path=content`, by path and newest first; a delete marker has no content. */
+async function historyOf(bucket: string) {
+  const lines = [];
+  for (const { name, path, versionId, isDeleteMarker } of JSON.parse(await run(`ls -r ${bucket} --versions -o json`))) {
+    lines.push(`${path}=${isDeleteMarker ? "" : await run(`cat ${name} --version-id ${versionId}`)}`);
+  }
+  return lines;
+}
+
+/** A time after all earlier writes and before all later ones. */
+function now() {
+  const time = new Date();
+  while (Date.now() <= time.getTime());
+  return time.toISOString();
+}
+
+test("a version can be read, restored and purged, and a deleted file can be recovered", async () => {
+  await run("bucket create docs --versioning on");
+  const { versionId } = (await fs.put("docs/a", "one")).file;
+  await fs.put("docs/a", "two");
+  expect(await run(`stat docs/a --version-id ${versionId}`)).toContain(`version id    ${versionId}`);
+  expect(await attempt("undelete docs/a")).toMatchObject({ code: 4 });
+  await run("rm docs/a");
+  expect(await run("ls docs --versions")).toMatch(/^ +deleted .* current \d+ +docs\/a\n/);
+  await run("undelete docs/a");
+  await run(`restore docs/a --version-id ${versionId}`);
+  expect(await attempt("restore docs/a --version-id 999999")).toMatchObject({ code: 3 });
+  await run(`rm docs/a --version-id ${versionId} --dry-run`);
+  await run(`rm docs/a --version-id ${versionId}`);
+  expect(await historyOf("docs")).toEqual(["a=one", "a=two", "a=", "a=two"]);
+});
+
+test("a directory can be read and restored as of a past time, and a second restore changes nothing", async () => {
+  await run("bucket create site --versioning on");
+  for (const path of ["changed", "deleted", "same"]) await fs.put(`site/${path}`, "old");
+  const then = now();
+  for (const path of ["changed", "new"]) await fs.put(`site/${path}`, "new");
+  await fs.delete("site/deleted");
+  await run(`get -r site ${bench.path("then")} --as-of ${then}`);
+  expect(await bench.read("then")).toEqual({ changed: "old", deleted: "old", same: "old" });
+  expect(await run(`restore -r site --as-of ${then} --dry-run`)).toMatch(/^(would restore .*\n){2}$/);
+  await run(`restore -r site --as-of ${then}`);
+  expect(await run("cat site/new")).toBe("new");
+  for (let count = 0; count < 2; count += 1) await run(`restore -r site --as-of ${then} --delete`);
+  const history = "changed=old changed=new changed=old deleted=old deleted= deleted=old new= new=new same=old";
+  expect(await historyOf("site")).toEqual(history.split(" "));
+
+  await fs.put("files/only", "copy");
+  expect(await attempt(`restore -r files --as-of ${then} --delete`)).toMatchObject({ code: 4 });
+});
+
+test("a bucket cannot be deleted while it has a locked version, or only a delete marker", async () => {
+  await run("bucket create vault --lock governance:1d");
+  const { versionId } = (await fs.put("vault/a", "kept")).file;
+  await run("rm vault/a");
+  const isRefused = async () => expect((await attempt("bucket delete vault")).err).toContain("--all-versions");
+  await isRefused();
+  const purge = `rm vault/a --version-id ${versionId}`;
+  expect(await attempt(purge)).toMatchObject({ code: 8 });
+  expect(await run(`lock vault/a --version-id ${versionId} --hold on --until 2d`)).toMatch(/governance .* legal hold/);
+  expect(await attempt(`${purge} --bypass-governance`)).toMatchObject({ code: 8 });
+  await run(`lock vault/a --version-id ${versionId} --hold off`);
+  await run(`${purge} --bypass-governance`);
+  await isRefused();
+  await run("rm -r vault --all-versions");
+  await run("bucket delete vault");
+});
+
+test("--all-versions purges the current version only after all older ones are gone", async () => {
+  await run("bucket create purged --versioning on");
+  for (const content of ["1", "2"]) await fs.put("purged/a", content);
+  const { versionId } = (await fs.put("purged/a", "3")).file;
+  const steps = [];
+  const client = await cluster.client();
+  const purge = client.delete.bind(client);
+  client.delete = async (name, options) => {
+    steps.push(`begin ${options.versionId}`);
+    return purge(name, options).finally(() => steps.push(`end ${options.versionId}`));
+  };
+  await bench.run(["rm", "purged/a", "--all-versions"], { connectTo: async () => client });
+  expect(steps.slice(4)).toEqual([`begin ${versionId}`, `end ${versionId}`]);
+});
+
+test("a backup restores versions, markers, locks and settings, also into a partly restored bucket", async () => {
+  await run("bucket create kept --lock on");
+  for (const content of ["1", "2", "3"]) await fs.put("kept/a", content);
+  await run("lock kept/a --until 9d --mode compliance --hold on");
+  await fs.put("kept/b", "gone");
+  for (let count = 0; count < 2; count += 1) await fs.delete("kept/b", { evenIfAbsent: true });
+  await run("bucket set kept --lock governance:1d --quota 1");
+  const place = bench.path("backup");
+  const create = async () => JSON.parse(await run(`backup create ${place} kept -o json`));
+  expect([await create(), await create()]).toMatchObject([{ files: 6, copied: 4 }, { copied: 0 }]);
+  await run(`backup verify ${place}`);
+
+  await run("bucket create resumed --versioning on");
+  await fs.put("resumed/a", "1");
+  const history = await historyOf("kept");
+  for (const to of ["copy", "copy", "resumed", "kept"]) {
+    await run(`backup restore ${place} kept --to ${to}`);
+    expect(await historyOf(to)).toEqual(history);
+  }
+  const locksOf = async (bucket) => JSON.parse(await run(`ls ${bucket} --versions -o json`)).map(({ lock }) => lock);
+  expect(await locksOf("copy")).toEqual(await locksOf("kept"));
+  expect((await fs.buckets.settings("copy")).settings).toEqual({
+    ...(await fs.buckets.settings("kept")).settings,
+    publicAccessBlock: { ...publicAccessBlock(false), ignorePublicAcls: true },
+  });
+  expect((await fs.buckets.settings("resumed")).settings.publicAccessBlock).toBeUndefined();
+
+  await run("bucket create plain");
+  expect((await attempt(`backup restore ${place} kept --to plain`)).err).toContain("only current versions");
+  expect(await historyOf("plain")).toEqual(["a=3"]);
+});
+
+test("a backup needs --overwrite to replace a file that was uploaded again and equals its oldest version", async () => {
+  await run("bucket create again --versioning on");
+  for (const path of ["changed", "deleted"]) await fs.put(`again/${path}`, "A");
+  await fs.put("again/changed", "B");
+  await fs.delete("again/deleted");
+  const place = bench.path("again-backup");
+  await run(`backup create ${place} again`);
+  await run("rm -r again --all-versions");
+  for (const path of ["changed", "deleted"]) await fs.put(`again/${path}`, "A");
+
+  const { code, err } = await attempt(`backup restore ${place} again`);
+  expect(await historyOf("again")).toEqual(["changed=A", "deleted=A"]);
+  expect(code).toBe(4);
+  expect(err).toContain("again/deleted may be partly restored");
+  await run(`backup restore ${place} again --overwrite`);
+  expect(await historyOf("again")).toEqual(["changed=B", "changed=A", "deleted=", "deleted=A"]);
+});
+
+test("a restored bucket still asks for encryption, with a warning if the DataNodes do not encrypt", async () => {
+  await run("bucket create secret");
+  await fs.buckets.setSettings("secret", { encryption: "AES256" });
+  const place = bench.path("secret-backup");
+  await run(`backup create ${place} secret`);
+  expect((await attempt(`backup restore ${place} secret --to restored`)).err).toContain("until all DataNodes encrypt");
+  expect((await fs.buckets.settings("restored")).settings).toMatchObject({ encryption: "AES256" });
+});

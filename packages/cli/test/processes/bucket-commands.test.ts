@@ -1,0 +1,88 @@
+/** Runs the commands of docs/S3.md for public access and encryption, on a cluster like that of `npm start`. */
+import { isDeepStrictEqual } from "node:util";
+import { S3Client } from "@aws-sdk/client-s3";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
+import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { send } from "../../../s3-gateway/test/support/sdk-model.js";
+
+const host = "127.0.0.1";
+const Bucket = "files";
+let port, local, endpoint, s3;
+
+beforeAll(async () => {
+  buildOnce();
+  port = await freePorts({ host, count: 3, random: systemRandom() });
+  const ports = ["--port", String(port), "--s3-port", String(port + 2)];
+  local = new Program(binary("local"), ["--ephemeral", "--nodes", "1", "--encrypt", ...ports]);
+  await local.said(/^ready /m);
+  const [, accessKeyId, secretAccessKey] = /access key (\S+) .*secret key (\S+)/.exec(local.stdout);
+  endpoint = `http://${host}:${port + 2}`;
+  const credentials = { accessKeyId, secretAccessKey };
+  s3 = new S3Client({ endpoint, region: "us-east-1", forcePathStyle: true, credentials });
+  for (const Key of ["avatars/a", "secret"]) await send(s3, "PutObject", { Bucket, Key, Body: Key });
+}, buildTimeoutMs);
+
+afterAll(async () => {
+  s3.destroy();
+  local.signal("SIGTERM");
+  await local.ended;
+});
+
+async function bucket(command, ...flags) {
+  const program = new Program(binary("client"), ["bucket", command, Bucket, ...flags, "-e", `${host}:${port}`]);
+  const { code } = await program.ended;
+  return { code, stdout: program.stdout, stderr: program.stderr };
+}
+
+/** Waits until the gateway answers anonymous requests with these statuses. */
+async function untilAnonymous(expected) {
+  const statusOf = async (path) => [path, (await fetch(`${endpoint}/${Bucket}${path}`, { method: "HEAD" })).status];
+  const statuses = async () => Object.fromEntries(await Promise.all(Object.keys(expected).map(statusOf)));
+  const condition = async () => isDeepStrictEqual(await statuses(), expected);
+  await waitUntil({ what: JSON.stringify(expected), condition, timeoutMs: 30_000, clock: systemClock() });
+}
+
+test("bucket set makes a prefix public, bucket settings shows it, and --public none reverts it", async () => {
+  const flags = ["--public", "read", "--prefix", "avatars/", "--tag", "team=web", "--cors-origin", "https://a.example"];
+  expect(await bucket("set", ...flags)).toMatchObject({ code: 0 });
+  await untilAnonymous({ "/avatars/a": 200, "/secret": 403, "": 403 });
+  expect((await bucket("settings")).stdout).toMatch(
+    /everybody: GetObject avatars\/\*.*https:\/\/a\.example.*team=web/s,
+  );
+
+  const closed = await bucket("set", "--public", "none", "-o", "json");
+  expect(JSON.parse(closed.stdout).settings).toMatchObject({ tags: { team: "web" } });
+  await untilAnonymous({ "/avatars/a": 403 });
+});
+
+test("bucket set refuses a prefix without public access", async () => {
+  expect(await bucket("set", "--prefix", "a/")).toMatchObject({ code: 2, stderr: expect.stringContaining("--public") });
+});
+
+test("with --encrypt, a bucket's default encryption applies to uploads and copies", async () => {
+  const ServerSideEncryptionConfiguration = {
+    Rules: [{ ApplyServerSideEncryptionByDefault: { SSEAlgorithm: "AES256" } }],
+  };
+  const encrypted = { ServerSideEncryption: "AES256" };
+  await send(s3, "PutBucketEncryption", { Bucket, ServerSideEncryptionConfiguration });
+  expect(await send(s3, "GetBucketEncryption", { Bucket })).toMatchObject({ ServerSideEncryptionConfiguration });
+  expect(await send(s3, "PutObject", { Bucket, Key: "default", Body: "x" })).toMatchObject(encrypted);
+  expect(await send(s3, "CopyObject", { Bucket, Key: "copy", CopySource: `${Bucket}/default` })).toMatchObject(
+    encrypted,
+  );
+  const { UploadId } = await send(s3, "CreateMultipartUpload", { Bucket, Key: "parts" });
+  const part = { Bucket, Key: "parts", UploadId, PartNumber: 1, Body: "x" };
+  expect(await send(s3, "UploadPart", part)).toMatchObject(encrypted);
+  await send(s3, "DeleteBucketEncryption", { Bucket });
+  expect(await send(s3, "HeadObject", { Bucket, Key: "copy" })).toMatchObject(encrypted);
+});
+
+test("with --encrypt, an upload may demand server-side encryption", async () => {
+  const object = { Bucket, Key: "state" };
+  await send(s3, "PutObject", { ...object, Body: "x", ServerSideEncryption: "AES256" });
+  expect(await send(s3, "HeadObject", object)).toMatchObject({ ServerSideEncryption: "AES256" });
+});

@@ -1,0 +1,164 @@
+/** Tests `quorumfs-datanode --encrypt-with`, from encrypting a plaintext store to changing its key. */
+import { readdir, readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { connect, type QuorumFs } from "@quorumfs/client";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import {
+  temporaryDirectory,
+  type TemporaryDirectory,
+} from "../../../local-cluster/src/adapters/temporary-directory.js";
+import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
+import { type ProcessCluster, startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
+import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+
+const host = "127.0.0.1";
+const secret = "secret-of-the-test";
+const hexKeys = ["1a", "2b"].map((byte) => byte.repeat(32));
+
+let directory: TemporaryDirectory;
+let port: number;
+
+beforeAll(async () => {
+  buildOnce();
+  directory = await temporaryDirectory("quorumfs-test-");
+  port = await freePorts({ host, count: 2, random: systemRandom() });
+  for (const [index, key] of hexKeys.entries()) await writeFile(keyFile(index), `${key}\n`, { mode: 0o600 });
+}, buildTimeoutMs);
+
+afterAll(() => directory.remove());
+
+const keyFile = (index: number): string => join(directory.path, `key-${index}`);
+const nodeDirectory = (cluster: ProcessCluster): string => cluster.dataNodes[0]?.directory ?? "";
+
+async function started(...dataNodeArgs: readonly string[]) {
+  const dataDir = join(directory.path, "cluster");
+  const cluster = await startProcessCluster({ nodes: 1, replicas: 1, host, port, dataDir, dataNodeArgs });
+  const client = await connect({ endpoints: cluster.endpoints });
+  return {
+    cluster,
+    client,
+    close: async () => {
+      await client.close();
+      await cluster.close();
+    },
+  };
+}
+
+/**
+ * Several small files stored in their records, one file with a separate content row, and two files stored as chunks.
+ */
+const files = new Map([
+  ...Array.from(
+    { length: isSoak ? 300 : 60 },
+    (_, index) => [`files/${secret}/${index}`, `${secret} ${index}`] as const,
+  ),
+  [`files/${secret}/medium`, `${secret} `.repeat(5000)],
+  [`files/${secret}/large-1`, `${secret} 1 `.repeat(700_000)],
+  [`files/${secret}/large-2`, `${secret} 2 `.repeat(700_000)],
+]);
+
+async function expectAllFiles(client: QuorumFs): Promise<void> {
+  for (const [path, content] of files) {
+    const found = Buffer.from((await client.get(path)).content).toString();
+    expect(found === content).toBe(true);
+  }
+}
+
+/** The parts of the node's store in which the test's contents or paths appear in plaintext. */
+async function plaintextParts(cluster: ProcessCluster): Promise<readonly string[]> {
+  const parts = new Set<string>();
+  for (const entry of await readdir(nodeDirectory(cluster), { recursive: true, withFileTypes: true })) {
+    if (!entry.isFile()) continue;
+    const path = join(entry.parentPath, entry.name);
+    if (!(await readFile(path)).includes(secret)) continue;
+    parts.add(path.slice(nodeDirectory(cluster).length + 1).split("/")[0] ?? "");
+  }
+  return [...parts].sort();
+}
+
+async function untilComplete(cluster: ProcessCluster): Promise<void> {
+  const path = join(nodeDirectory(cluster), "data-keys.json");
+  const condition = async (): Promise<boolean> => (await readFile(path, "utf8")).includes('"isComplete": true');
+  await waitUntil({ what: "everything is encrypted", condition, timeoutMs: 60_000, clock: systemClock() });
+}
+
+/** The error output of a DataNode that refuses to start on this store. */
+async function refusal(cluster: ProcessCluster, ...args: readonly string[]) {
+  await using node = new Program(binary("datanode"), [
+    ...["--data-dir", nodeDirectory(cluster), "--log-dir", join(directory.path, "logs"), "--metrics-port", "off"],
+    ...["--supernode", `${host}:${port}`, "--port", "0", ...args],
+  ]);
+  const { code } = await node.ended;
+  const said = node.stdout + node.stderr;
+  for (const key of hexKeys) expect(said).not.toContain(key);
+  return { code, said };
+}
+
+describe("encryption at rest", () => {
+  test("a running node encrypts its store even if it is killed midway, then refuses other keys and can change its key", async () => {
+    const plain = await started();
+    for (const [path, content] of files) await plain.client.put(path, content);
+    await plain.close();
+    expect(await plaintextParts(plain.cluster)).toEqual(["chunks", "records"]);
+
+    const encrypted = await started("--encrypt-with", keyFile(0));
+    const [node] = encrypted.cluster.dataNodes;
+    for (let kills = 0; node && kills < 3; kills += 1) {
+      await encrypted.client.put(`files/${secret}/0`, `${secret} 0`);
+      await node.kill();
+      await encrypted.cluster.start(node);
+    }
+    await expectAllFiles(encrypted.client);
+    await untilComplete(encrypted.cluster);
+    expect(await plaintextParts(encrypted.cluster)).toEqual([]);
+    await expectAllFiles(encrypted.client);
+    await encrypted.close();
+
+    const { cluster } = encrypted;
+    for (const [args, hint] of [
+      [[], "--encrypt-with"],
+      [["--encrypt-with", keyFile(1)], "another key"],
+      [["--encrypt-with", join(directory.path, "missing")], "cannot read the key file"],
+    ] as const) {
+      const { code, said } = await refusal(cluster, ...args);
+      expect(said).toContain(hint);
+      expect(code).not.toBe(0);
+    }
+
+    const rotated = await started("--encrypt-with", `cat ${keyFile(1)}`, "--old-key", keyFile(0));
+    await untilComplete(rotated.cluster);
+    await expectAllFiles(rotated.client);
+    await rotated.close();
+    expect((await refusal(cluster, "--encrypt-with", keyFile(0))).said).toContain("another key");
+    const last = await started("--encrypt-with", keyFile(1));
+    await expectAllFiles(last.client);
+    await last.close();
+    expect(await plaintextParts(cluster)).toEqual([]);
+  }, 180_000);
+
+  test("each node encrypts its shards, and a missing one is decoded from the others", async () => {
+    await using cluster = await startProcessCluster({
+      nodes: 3,
+      replicas: 3,
+      host,
+      port: await freePorts({ host, count: 4, random: systemRandom() }),
+      dataDir: join(directory.path, "coded"),
+      dataNodeArgs: ["--encrypt-with", keyFile(0)],
+    });
+    await using client = await connect({ endpoints: cluster.endpoints });
+    await client.buckets.create("coded", { store: { scheme: "2+1", afterMs: 0 } });
+    const content = `${secret} `.repeat(20_000);
+    const names = Array.from({ length: 6 }, (_, index) => `coded/${index}`);
+    for (const name of names) await client.put(name, content);
+    const condition = async () =>
+      (await client.nodes()).every(({ load }) => load?.chunks === names.length && load.coding?.shards === names.length);
+    await waitUntil({ what: "only shards are left", condition, timeoutMs: 120_000, clock: systemClock() });
+    await cluster.dataNodes[0]?.kill();
+    expect(await plaintextParts(cluster)).toEqual([]);
+    for (const name of names) expect(Buffer.from((await client.get(name)).content).toString() === content).toBe(true);
+  }, 180_000);
+});

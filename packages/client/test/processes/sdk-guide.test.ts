@@ -1,0 +1,49 @@
+import { spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import {
+  temporaryDirectory,
+  type TemporaryDirectory,
+} from "../../../local-cluster/src/adapters/temporary-directory.js";
+import type { LocalCluster } from "../../../local-cluster/src/cluster/local-cluster.js";
+import { startCluster } from "../../../local-cluster/src/cluster/start-cluster.js";
+import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+
+const guide = readFileSync(join(clone, "packages/client/README.md"), "utf8");
+const [connecting, ...examples] = guide
+  .split(/^## /m)
+  .flatMap((section) =>
+    [...section.matchAll(/^```js\n(.*?)^```/gms)].map(([, code = ""]) => ({ title: section.split("\n", 1)[0], code })),
+  );
+
+let cluster: LocalCluster;
+let directory: TemporaryDirectory;
+
+beforeAll(async () => {
+  buildOnce();
+  cluster = await startCluster({ superNode: { partitions: 64 } });
+  directory = await temporaryDirectory("quorumfs-guide-");
+}, buildTimeoutMs);
+
+afterAll(async () => {
+  await cluster.close();
+  await directory.remove();
+});
+
+/** Runs an example inside the clone, where Node.js resolves `quorumfs` as in a project that has installed it. */
+async function run(code: string): Promise<{ readonly exitCode: number | null; readonly errors: string }> {
+  const program = code
+    .replace("127.0.0.1:7000", cluster.endpoints[0] ?? "")
+    .replace('"node-copy"', JSON.stringify(join(directory.path, "node-copy")));
+  const child = spawn(process.execPath, ["--input-type=module", "--eval", program], { cwd: clone, env: process.env });
+  child.stdout.resume();
+  const ended = new Promise<number | null>((resolve) => child.once("exit", resolve));
+  const errors = await text(child.stderr);
+  return { exitCode: await ended, errors };
+}
+
+test.each(examples)("the example runs as printed: $title", async ({ code }) => {
+  expect(await run(`${connecting?.code}\n${code}\nawait client.close();`)).toEqual({ exitCode: 0, errors: "" });
+});

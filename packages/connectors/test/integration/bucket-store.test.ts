@@ -1,0 +1,122 @@
+/** Tests erasure coding schemes as operators and S3 clients use them, through the CLI and a gateway in this process. */
+import { randomBytes } from "node:crypto";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { S3Client } from "@aws-sdk/client-s3";
+import { connect } from "@quorumfs/client";
+import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
+import { AccessKeys, noop, silentLog } from "@quorumfs/core";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { CliBench } from "../../../cli/test/fakes/cli.js";
+import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
+import { startCluster } from "@quorumfs/local-cluster";
+import { send } from "../../../s3-gateway/test/support/sdk-model.js";
+
+const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
+const content = randomBytes(300 * 1024);
+let cluster, fs, gateway, client, bench;
+
+beforeAll(async () => {
+  cluster = await startCluster({ superNode: { partitions: 8 } });
+  fs = await cluster.client();
+  const { accessKey: accessKeyId, secretKey: secretAccessKey } = await fs.keys.create("admin", { allow: ["all:*"] });
+  const credentials = new AccessKeys();
+  for await (const keys of fs.keys.watch()) {
+    credentials.install(keys);
+    break;
+  }
+  gateway = await startS3Gateway({ config: s3GatewayConfig({}), fs, credentials, ...ports });
+  const where = { endpoint: `http://${gateway.address}`, region: "us-east-1", forcePathStyle: true };
+  client = new S3Client({ ...where, credentials: { accessKeyId, secretAccessKey } });
+  bench = new CliBench(fs);
+});
+
+afterAll(async () => {
+  bench.close();
+  client.destroy();
+  await gateway.close();
+  await cluster.close();
+});
+
+const s3 = (operation, input) => send(client, operation, input);
+const cli = (line, options = {}) =>
+  bench.run(line.split(" "), {
+    clock: ports.clock,
+    ...options,
+    connectTo: () => connect({ endpoints: cluster.endpoints }),
+  });
+
+test("bucket set shows the cost, and converts nothing without confirmation", async () => {
+  await fs.put("files/a", content);
+  expect(await cli("bucket set files --store 4+2 --yes")).toMatchObject({
+    err: expect.stringContaining("these would fit: 2+1, 2x"),
+  });
+  // The clock is frozen, so counting the files never times out.
+  const unasked = await cli("bucket set files --store 2+1", { clock: new VirtualClock() });
+  expect(unasked.out).toContain("store 2+1: 1.5x the size on disk; survives losing 1 disk, but not a machine");
+  expect(unasked.out).toContain("will take about 450 KiB on the disks instead of 900 KiB");
+  expect(unasked.err).toContain("add --yes");
+  await cli("bucket set files --store 2+1", { answer: false });
+  expect(await fs.buckets.info("files")).not.toHaveProperty("store");
+
+  await cli("bucket set files --store 2+1", { answer: true });
+  expect(await cli("bucket set files --after 2h")).toMatchObject({ code: 0 });
+  expect((await fs.buckets.info("files")).store).toEqual({ scheme: "2+1", afterMs: 7_200_000, classes: {} });
+  expect((await cli("status")).out).toMatch(/^2\+1 +1\.5x .* 1 disk +files$/m);
+  expect(await cli("bucket create files --store 2+1 --if-absent")).toMatchObject({ code: 0 });
+  expect((await cli("bucket create files --store 2x --if-absent")).err).toContain("with other settings");
+  await cli("bucket set files --store default --yes");
+  expect(await cli("wait --in-sync --timeout 2m")).toMatchObject({ code: 0 });
+  expect((await cli("doctor --no-disk")).out).toMatch(/^ok +shards +0 B in shards/m);
+}, 300_000);
+
+test("objects get the scheme of their storage class, however they are written", async () => {
+  await cli("bucket create media --class COLD=2+1 --after 0s");
+  await cluster.waitUntil(
+    "the gateway knows the bucket",
+    () => fs.buckets.known().some(({ name }) => name === "media"),
+    120_000,
+  );
+  const object = (Key) => ({ Bucket: "media", Key });
+  const cold = (Key) => ({ ...object(Key), StorageClass: "COLD" });
+  await expect(s3("PutObject", { ...object("a"), Body: "a", StorageClass: "STANDARD_IA" })).rejects.toMatchObject({
+    name: "InvalidStorageClass",
+  });
+
+  for (const key of ["changed", "standard"]) await s3("PutObject", { ...object(key), Body: content });
+  await s3("CopyObject", { ...cold("changed"), CopySource: "media/changed" });
+  await s3("CopyObject", { ...cold("copy"), CopySource: "media/standard" });
+  await s3("PutObject", { ...cold("put"), Body: content });
+  await s3("PutObject", { ...cold("appended"), Body: "a" });
+  await s3("PutObject", { ...object("appended"), Body: content, WriteOffsetBytes: 1 });
+  const { UploadId } = await s3("CreateMultipartUpload", cold("parts"));
+  const { ETag } = await s3("UploadPart", { ...object("parts"), UploadId, PartNumber: 1, Body: content });
+  const MultipartUpload = { Parts: [{ PartNumber: 1, ETag }] };
+  await s3("CompleteMultipartUpload", { ...object("parts"), UploadId, MultipartUpload });
+
+  const { Contents } = await s3("ListObjectsV2", { Bucket: "media" });
+  expect(Contents.map(({ StorageClass }) => StorageClass)).toEqual([...Array(5).fill("COLD"), "STANDARD"]);
+  expect(await s3("HeadObject", object("changed"))).toMatchObject({ StorageClass: "COLD", ETag: Contents[5].ETag });
+  await cluster.waitUntil(
+    "five objects have three shards each",
+    async () => (await fs.status()).coding.shards === 15,
+    120_000,
+  );
+  expect(Buffer.from((await fs.get("media/changed")).content).equals(content)).toBe(true);
+}, 300_000);
+
+test("a backup restores a bucket's schemes", async () => {
+  const { store } = await fs.buckets.create("saved", { store: { scheme: "2x", afterMs: 5, classes: { COLD: "2+1" } } });
+  const run = {
+    ...ports,
+    place: directoryPlace(join(cluster.dataDir, "backup")),
+    reporter: { note: noop, detail: noop, problem: noop },
+    progress: { files: 0, bytes: 0, skippedBytes: 0 },
+    parallel: 1,
+    call: { timeoutMs: 30_000, signal: new AbortController().signal },
+  };
+  await createSnapshot(run, fs, { buckets: ["saved"] });
+  await restoreSnapshot(run, fs, { part: { bucket: "saved", path: "", to: "restored" }, files: true });
+  expect((await fs.buckets.info("restored")).store).toEqual(store);
+});

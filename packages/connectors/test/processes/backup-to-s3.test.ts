@@ -1,0 +1,238 @@
+/**
+ * Runs the backup command as a process, between two clusters with TLS and keys, and stores the backup in real S3
+ * stores.
+ */
+import { execFile } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { Agent } from "node:https";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { S3 } from "@aws-sdk/client-s3";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { formatLogin, type QuorumFs } from "@quorumfs/client";
+import type { KeyPair } from "@quorumfs/core";
+import { systemClock } from "@quorumfs/platform";
+import { binaryScript } from "../../../local-cluster/src/processes/binary-script.js";
+import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
+import { binary, buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+import { CuttingProxy } from "../../../s3-gateway/test/support/cutting-proxy.js";
+import { startOtherStore } from "../support/other-stores.js";
+import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
+
+jest.setTimeout(2 * buildTimeoutMs);
+
+const mebibyte = 1024 * 1024;
+
+const started: AsyncDisposable[] = [];
+const clients: S3[] = [];
+
+function until(what: string, condition: () => Promise<unknown>): Promise<void> {
+  return waitUntil({
+    what,
+    condition: async () => Boolean(await condition()),
+    timeoutMs: 60_000,
+    clock: systemClock(),
+  });
+}
+
+/** A cluster with TLS, one DataNode and a gateway. */
+async function startSite() {
+  const cluster = await SecureCluster.create();
+  started.push(cluster);
+  await cluster.startSuperNode("--tls", "required", "--replicas", "1");
+  await cluster.startNode(1, "--join", cluster.joinToken);
+  const login = await cluster.login();
+  const fs = await cluster.client(login);
+  await until("the cluster is ready", async () => (await fs.status()).ready);
+  const directory = join(cluster.directory, "s3");
+  const gateway = new Program(binaryScript("s3"), [
+    ...["--join", cluster.joinToken, "--port", "0", "--metrics-port", "off"],
+    ...["--data-dir", directory, "--log-dir", join(directory, "logs")],
+  ]);
+  started.push(gateway);
+  await gateway.said(/^ready /m);
+  const url = `https://localhost:${/^ready \S+:(\d+)$/m.exec(gateway.stdout)?.[1]}`;
+  const authority = join(directory, "tls/authority.pem");
+  const loginFile = join(cluster.directory, "login.json");
+  writeFileSync(loginFile, formatLogin(login), { mode: 0o600 });
+  return {
+    fs,
+    login,
+    directory: cluster.directory,
+    /** The environment in which the command uses this site as its cluster. */
+    asCluster: { QUORUMFS_ENDPOINT: cluster.endpoint, QUORUMFS_LOGIN: loginFile, XDG_CONFIG_HOME: cluster.directory },
+    /** The environment in which the command uses this site as its backup store. */
+    asStore: ({ accessKey, secretKey }: KeyPair) => ({
+      AWS_ENDPOINT_URL_S3: url,
+      AWS_ACCESS_KEY_ID: accessKey,
+      AWS_SECRET_ACCESS_KEY: secretKey,
+      AWS_SESSION_TOKEN: "",
+      NODE_EXTRA_CA_CERTS: authority,
+    }),
+    async s3({ accessKey: accessKeyId, secretKey: secretAccessKey }: KeyPair): Promise<S3> {
+      const requestHandler = { httpsAgent: new Agent({ ca: readFileSync(authority) }) };
+      const credentials = { accessKeyId, secretAccessKey };
+      const client = new S3({ endpoint: url, region: "us-east-1", forcePathStyle: true, credentials, requestHandler });
+      clients.push(client);
+      await until("the gateway knows the key", () => client.listBuckets());
+      return client;
+    },
+  };
+}
+
+type Site = Awaited<ReturnType<typeof startSite>>;
+
+let old: Site;
+let fresh: Site;
+let app: KeyPair;
+let vault: Record<string, string>;
+
+beforeAll(async () => {
+  buildOnce();
+  old = await startSite();
+  fresh = await startSite();
+  await Promise.all([old.fs.buckets.create("photos"), fresh.fs.buckets.create("vault")]);
+  app = await old.fs.keys.create("app", { allow: ["all:photos"] });
+  const keeper = await fresh.fs.keys.create("keeper", { allow: ["read,write,list,delete:vault"] });
+  await fresh.s3(keeper);
+  vault = fresh.asStore(keeper);
+});
+
+afterAll(async () => {
+  for (const client of clients) client.destroy();
+  for (const each of started.reverse()) await each[Symbol.asyncDispose]();
+});
+
+async function backup(environment: Record<string, string>, ...args: string[]) {
+  const program = new Program(binary("client"), ["backup", ...args, "-o", "json"], environment);
+  const { code } = await program.ended;
+  return { code, stderr: program.stderr, ...(JSON.parse(program.stdout || "{}") as { addedBytes?: number }) };
+}
+
+async function etagsOf(fs: QuorumFs, bucket: string): Promise<string[]> {
+  const lines: string[] = [];
+  for await (const entry of fs.list(bucket)) if (entry.kind === "file") lines.push(`${entry.path} ${entry.etag}`);
+  return lines;
+}
+
+/** Everything that an S3 client can see of an object, except its modification time. */
+async function describeObject(s3: S3, Key: string) {
+  const object = { Bucket: "photos", Key };
+  const {
+    $metadata: _,
+    LastModified: _time,
+    Body,
+    ...headers
+  } = await s3.getObject({ ...object, ChecksumMode: "ENABLED" });
+  const content = await Body?.transformToString("base64");
+  const { ObjectParts } = await s3.getObjectAttributes({ ...object, ObjectAttributes: ["ObjectParts"] });
+  return { ...headers, content, ObjectParts, tags: (await s3.getObjectTagging(object)).TagSet };
+}
+
+test("after a restore, S3 clients find the same objects in the new cluster with their old keys", async () => {
+  const before = await old.s3(app);
+  const details = {
+    Bucket: "photos",
+    ContentType: "image/png",
+    CacheControl: "no-cache",
+    Metadata: { owner: "ada" },
+    Tagging: "a=b",
+  };
+  await before.putObject({ ...details, Key: "a//b", Body: "small", ChecksumAlgorithm: "SHA256" });
+  const { UploadId } = await before.createMultipartUpload({ ...details, Key: "parts", ChecksumAlgorithm: "CRC32" });
+  const upload = { Bucket: "photos", Key: "parts", UploadId };
+  const Parts = [];
+  for (const [index, size] of [5 * mebibyte, 1000].entries()) {
+    const { ETag, ChecksumCRC32 } = await before.uploadPart({
+      ...upload,
+      PartNumber: index + 1,
+      Body: randomBytes(size),
+    });
+    Parts.push({ PartNumber: index + 1, ETag, ChecksumCRC32 });
+  }
+  await before.completeMultipartUpload({ ...upload, MultipartUpload: { Parts } });
+  const key = join(old.directory, "backup.key");
+  writeFileSync(key, randomBytes(32).toString("hex"), { mode: 0o600 });
+  const args = ["s3://vault/all", "--secrets-key", key];
+
+  expect(await backup({ ...old.asCluster, ...vault }, "create", ...args)).toMatchObject({ code: 0, files: 2 });
+  expect(await backup(vault, "verify", ...args)).toMatchObject({ code: 0 });
+  const restore = () => backup({ ...fresh.asCluster, ...vault }, "restore", ...args);
+  expect(await restore()).toMatchObject({ code: 0, restored: 2, keys: ["admin-restored", "app"] });
+  expect(await restore()).toMatchObject({ code: 0, unchanged: 2, keys: [] });
+
+  const after = await fresh.s3(app);
+  for (const name of ["a//b", "parts"])
+    expect(await describeObject(after, name)).toEqual(await describeObject(before, name));
+  expect(await after.headObject({ Bucket: "photos", Key: "parts", ChecksumMode: "ENABLED" })).toMatchObject({
+    ETag: expect.stringMatching(/-2"$/),
+    ChecksumCRC32: expect.stringMatching(/-2$/),
+  });
+  await fresh.s3(old.login.key ?? app);
+});
+
+test("backup create refuses to back up a bucket into itself", async () => {
+  const outcome = await backup({ ...fresh.asCluster, ...vault }, "create", "s3://vault/self");
+  expect(outcome).toMatchObject({ code: 2, stderr: expect.stringContaining("this same cluster") });
+});
+
+test("a key that is limited to one bucket can back up that bucket, but not the secrets", async () => {
+  const login = join(old.directory, "app-login.json");
+  writeFileSync(login, formatLogin({ ...old.login, key: app }), { mode: 0o600 });
+  const create = (...args: string[]) =>
+    backup({ ...old.asCluster, QUORUMFS_LOGIN: login }, "create", join(old.directory, "by-app"), ...args);
+  expect(await create("--plain-secrets")).toMatchObject({ code: 8, stderr: expect.stringContaining("--no-keys") });
+  expect(await create("photos")).toMatchObject({ code: 0, secrets: "no keys" });
+});
+
+describeProgram("jq")("docs/BACKUP.md", () => {
+  test("the commands in the manual work as typed, and recover a file with standard tools", async () => {
+    await Promise.all(["a", "index.html", "z"].map((name) => fresh.fs.put(`files/www/${name}`, `in ${name}`)));
+    const manual = readFileSync(join(clone, "docs/BACKUP.md"), "utf8");
+    const blocks = [...manual.matchAll(/```sh\n([^]*?)```/g)].map(([, block]) => block);
+    const script = [`quorumfs() { "${process.execPath}" "${binary("client")}" "$@"; }`, ...blocks].join("\n");
+    const options = { cwd: fresh.directory, env: { PATH: process.env["PATH"], ...fresh.asCluster } };
+    expect((await promisify(execFile)("sh", ["-ec", script], options)).stdout).toMatch(/restored: OK\n$/);
+    expect(readFileSync(join(fresh.directory, "restored"), "utf8")).toBe("in index.html");
+  });
+});
+
+describeProgram("minio")("in MinIO", () => {
+  test("after kill -9, the next run stores only the remainder, even if a response is lost", async () => {
+    await using store = await startOtherStore("minio");
+    await old.fs.buckets.create("logs");
+    const paths = ["a", "a/b", "a/b/c", "a//b"];
+    for (const path of paths) await old.fs.put(`logs/${path}`, randomBytes(5 * mebibyte));
+    const [place, environment] = [`s3://${store.bucket}/logs`, { ...old.asCluster, ...store.environment }];
+
+    const killed = new Program(
+      binary("client"),
+      ["backup", "create", place, "logs", "--parallel", "1", "-v"],
+      environment,
+    );
+    await killed.said("copied logs/");
+    killed.signal("SIGKILL");
+    await killed.ended;
+
+    await using proxy = await CuttingProxy.start(store.url);
+    proxy.loseAnswers(1);
+    const { code, addedBytes } = await backup(
+      { ...environment, AWS_ENDPOINT_URL_S3: proxy.url },
+      "create",
+      place,
+      "logs",
+    );
+    expect([code, proxy.lost]).toEqual([0, 1]);
+    expect(addedBytes).toBeLessThanOrEqual(15 * mebibyte);
+    // The killed run's lock does not block this.
+    expect(await backup(store.environment, "prune", place, "--keep-last", "1")).toMatchObject({ code: 0, kept: 1 });
+    expect(await backup({ ...fresh.asCluster, ...store.environment }, "restore", place)).toMatchObject({
+      code: 0,
+      restored: 4,
+    });
+    expect(await etagsOf(fresh.fs, "logs")).toEqual(await etagsOf(old.fs, "logs"));
+  });
+});

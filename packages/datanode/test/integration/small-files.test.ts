@@ -1,0 +1,48 @@
+/** Fills a real volume of a few MiB with files that are stored inline. */
+import { afterEach, expect, test } from "@jest/globals";
+import { QuorumError } from "@quorumfs/core";
+import { smallVolume } from "../../../storage/test/content/small-volume.js";
+import { startCluster } from "@quorumfs/local-cluster";
+import { mebibyte, same, sample } from "../../../local-cluster/test/support/sample.js";
+
+const cleanUp: (() => Promise<void> | void)[] = [];
+afterEach(async () => {
+  for (const step of cleanUp.splice(0).reverse()) await step();
+});
+
+test("a disk that small files have filled takes small ones after some deletes, and large ones after more", async () => {
+  const volume = smallVolume({ bytes: 128 * mebibyte });
+  if (!volume) return console.warn("SKIPPED: a disk full of small files. This needs the right to mount a tmpfs.");
+  cleanUp.push(() => volume.remove());
+  // The reserve has room for the journal, and for the writes that it holds when the node finds that it is full.
+  const cluster = await startCluster({ nodes: 1, replicas: 1, dataDir: volume.path, dataNode: { fullBelow: 0.25 } });
+  cleanUp.push(() => cluster.close());
+  const client = await cluster.client();
+  const load = async () => (await client.nodes())[0]?.load;
+  const [small, large] = [sample(100_000, 1), sample(20 * mebibyte, 2)];
+  const names: string[] = [];
+  const put = (name: string) => client.put(name, small, { timeoutMs: 3000 }).then(() => names.push(name));
+  for (let round = 0; (await load())?.full !== true; round += 1) {
+    await Promise.all(Array.from({ length: 10 }, (_, index) => put(`files/${round}-${index}`))).catch(
+      (error: unknown) => QuorumError.from(error),
+    );
+  }
+
+  // What is left is too much to copy.
+  for (const name of names.splice(0, Math.floor(names.length * 0.4))) await client.delete(name);
+  await cluster.waitUntil("the free pages count as room", async () => {
+    const { full, diskFreeBytes = 0 } = (await load()) ?? {};
+    return full === false && diskFreeBytes > 40 * mebibyte;
+  });
+  await client.put("files/small", small);
+  await expect(client.put("files/large", large, { timeoutMs: 5000 })).rejects.toMatchObject({
+    code: "resource_exhausted",
+  });
+
+  for (const name of names) await client.delete(name);
+  await client.put("files/large", large, { timeoutMs: 60_000 });
+  await cluster.kill(1);
+  await cluster.restart(1);
+  expect(same((await client.get("files/large")).content, large)).toBe("same");
+  expect(same((await client.get("files/small")).content, small)).toBe("same");
+}, 180_000);

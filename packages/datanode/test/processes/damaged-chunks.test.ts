@@ -1,0 +1,206 @@
+/**
+ * Damages each kind of stored file, at rest and while the node runs. No reader may see a wrong byte, and a scrub must
+ * repair the damage.
+ */
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import type { DamageInfo, QuorumFs } from "@quorumfs/client";
+import { chunksOf, silentLog } from "@quorumfs/core";
+import { decodeManifest, grpcNetwork } from "@quorumfs/rpc";
+import { FileServiceService } from "@quorumfs/proto";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { ChunkCaller } from "../support/chunk-caller.js";
+import { chunkDamage, chunkFiles, damageTable, flipByte } from "../support/damage.js";
+import { mebibyte, same, sample } from "../../../local-cluster/test/support/sample.js";
+
+const victim = 2;
+
+let cluster: LocalCluster;
+let client: QuorumFs;
+let bucket: number;
+
+const files = new Map([
+  ["files/small", sample(1000, 1)],
+  ["files/inline", sample(50_000, 2)],
+  ["files/large", sample(4 * mebibyte + 5, 3)],
+  ["files/larger", sample(4 * mebibyte + 300_000, 4)],
+]);
+/** Each large file has one full chunk and one short chunk. */
+const chunkCount = 4;
+
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 }, dataNode: { retireAfterMs: 100 } });
+  client = await cluster.client();
+  bucket = (await client.buckets.info("files")).id;
+  for (const [name, content] of files) {
+    // A put needs only two of three nodes, so one that has just started may miss it.
+    await cluster.waitUntil(`${name} is on all three nodes`, async () => {
+      await client.put(name, content);
+      return (await cluster.replicaCount(name)) === 3;
+    });
+  }
+  await cluster.waitUntil("every copy is in place and there are no extra copies", isComplete, 60_000);
+});
+
+afterAll(() => cluster.close());
+
+const directory = (): string => cluster.nodes.find(({ id }) => id === victim)?.dataDir ?? "";
+
+async function isComplete(): Promise<boolean> {
+  for (const name of files.keys()) if ((await cluster.replicaCount(name)) < 3) return false;
+  return (await client.nodes()).every(({ load }) => load?.chunks === chunkCount);
+}
+
+async function readEverything(): Promise<void> {
+  for (const [name, content] of files) {
+    expect([name, same((await client.get(name)).content, content)]).toEqual([name, "same"]);
+    // In a large file, this range spans both chunks.
+    const length = content.length >> 3;
+    const offset = content.length - length - 1;
+    const range = (await client.get(name, { offset, length })).content;
+    expect([name, same(range, content.subarray(offset, offset + length))]).toEqual([name, "same"]);
+  }
+}
+
+async function damageOf(): Promise<DamageInfo> {
+  const [answer] = await client.scrub.status({ nodes: [victim] });
+  if (!answer?.scrub) throw answer?.error ?? new Error("no answer");
+  return answer.scrub.damage;
+}
+
+/** Runs a full scrub of the node and waits for its repairs. */
+async function scrub(): Promise<void> {
+  const before = (await client.scrub.status({ nodes: [victim] }))[0]?.scrub?.passEndedAt;
+  await client.scrub.start({ nodes: [victim], bytesPerSecond: 2 ** 30, restart: true });
+  await cluster.waitUntil(
+    "the scrub has finished and repaired everything",
+    async () => {
+      const [answer] = await client.scrub.status({ nodes: [victim] });
+      if (!answer?.scrub) return false;
+      const { state, passEndedAt, damage } = answer.scrub;
+      const isNew = passEndedAt !== undefined && passEndedAt.getTime() !== before?.getTime();
+      const isRepaired =
+        damage.chunksDamaged === damage.chunksRepaired && damage.recordsDamaged === damage.recordsRepaired;
+      return state === "idle" && isNew && isRepaired;
+    },
+    60_000,
+  );
+}
+
+/** Checks that the node holds every chunk intact and finds no more damage. */
+async function expectIntact(): Promise<void> {
+  await cluster.waitUntil("the node has all its chunks", isComplete, 30_000);
+  const { address } = cluster.nodes.find(({ id }) => id === victim) ?? { address: "" };
+  const network = grpcNetwork({ log: silentLog });
+  const channel = network.connect({ address, purpose: "bulk", identity: new Map() });
+  const fileChannel = network.connect({ address, purpose: "files", identity: new Map() });
+  try {
+    for (const [name, content] of files) {
+      const path = name.slice("files/".length);
+      const request = { bucket: "files", path, consistency: 0, acceptManifest: true };
+      const { manifest } = await fileChannel.unary(FileServiceService.get, request, { timeoutMs: 10_000 });
+      if (manifest.length === 0) continue;
+      const caller = new ChunkCaller({ channel, bucket, path });
+      const { extents } = decodeManifest(manifest);
+      for (const { upload, index, bytes, fileOffset } of chunksOf(extents, { offset: 0, length: content.length })) {
+        const wanted = content.subarray(fileOffset, fileOffset + bytes);
+        expect([name, index, same(await caller.read(upload, index), wanted)]).toEqual([name, index, "same"]);
+      }
+    }
+  } finally {
+    channel.close();
+    fileChannel.close();
+  }
+  const before = await damageOf();
+  await scrub();
+  expect(await damageOf()).toEqual(before);
+}
+
+const damages = Object.entries(chunkDamage).map(([what, damage], index) => ({ what, damage, index }));
+
+describe.each(damages)("a chunk's file: $what", ({ damage, index }) => {
+  // Each case restarts a DataNode or waits for a repair. To save time, CI tries every kind of damage either at rest or
+  // while running, in turns; `npm run test:soak` tries both.
+  const [atRest, whileRunning] = [0, 1].map((turn) => (isSoak || index % 2 === turn ? test : test.skip));
+
+  async function hit(): Promise<void> {
+    const [first = "", second = ""] = await chunkFiles(directory());
+    await damage(first, second);
+  }
+
+  atRest("is repaired if damaged at rest", async () => {
+    const before = await damageOf();
+    await cluster.stop(victim);
+    await hit();
+    await cluster.restart(victim);
+    await cluster.ready();
+    await readEverything();
+    await scrub();
+    const after = await damageOf();
+    expect(after.chunksRepaired).toBeGreaterThan(before.chunksRepaired);
+    await readEverything();
+    await expectIntact();
+  });
+
+  whileRunning("is repaired if damaged while the node runs", async () => {
+    await readEverything();
+    const before = await damageOf();
+    await hit();
+    await readEverything();
+    await scrub();
+    const after = await damageOf();
+    expect(after.chunksRepaired).toBeGreaterThan(before.chunksRepaired);
+    await readEverything();
+    await expectIntact();
+  });
+});
+
+describe("all chunk files of a node", () => {
+  test("are repaired after a bit flip in each", async () => {
+    const before = await damageOf();
+    for (const path of await chunkFiles(directory())) await flipByte(path, 5);
+    await readEverything();
+    await scrub();
+    expect((await damageOf()).chunksRepaired - before.chunksRepaired).toBe(chunkCount);
+    await expectIntact();
+  });
+});
+
+describe("rows that are damaged while the node is stopped", () => {
+  test.each(["records", "contents", "chunks", "chunk-places", "chunk-kept", "chunk-owners"])(
+    "are repaired after a bit flip in each row of %s",
+    async (table) => {
+      await cluster.stop(victim);
+      const rows = await damageTable(directory(), table);
+      expect(rows).toBeGreaterThan(0);
+      await cluster.restart(victim);
+      await cluster.ready();
+      await readEverything();
+      await scrub();
+      await readEverything();
+      await expectIntact();
+    },
+  );
+});
+
+describe("rows that are damaged while the node is running", () => {
+  test("are repaired after a bit flip in a small file's content", async () => {
+    const needle = (files.get("files/small") ?? Buffer.alloc(0)).subarray(100, 200);
+    const data = join(directory(), "records", "data.mdb");
+    const places: number[] = [];
+    await cluster.waitUntil("the record has moved from the journal to the tables", async () => {
+      const bytes = await readFile(data);
+      places.length = 0;
+      for (let at = bytes.indexOf(needle); at >= 0; at = bytes.indexOf(needle, at + 1)) places.push(at);
+      return places.length > 0;
+    });
+    const before = await damageOf();
+    for (const at of places) await flipByte(data, at + 50);
+    for (let round = 0; round < 10; round += 1) await readEverything();
+    await scrub();
+    expect((await damageOf()).recordsRepaired).toBeGreaterThan(before.recordsRepaired);
+    await expectIntact();
+  });
+});

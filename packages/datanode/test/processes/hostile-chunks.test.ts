@@ -1,0 +1,267 @@
+/** Tests clients that describe chunks falsely, stop in the middle of one, or refer to chunks that do not exist. */
+import { randomBytes } from "node:crypto";
+import { readdir } from "node:fs/promises";
+import { join } from "node:path";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
+import type { QuorumFs } from "@quorumfs/client";
+import {
+  type Channel,
+  bulkPieceBytesMax,
+  chunkBytesMax,
+  pieceBytesMax,
+  type Manifest,
+  partitionOfChunk,
+  QuorumError,
+  silentLog,
+} from "@quorumfs/core";
+import { crc32c } from "@quorumfs/platform";
+import { encodeManifest, grpcNetwork } from "@quorumfs/rpc";
+import { ChunkServiceService, FileServiceService } from "@quorumfs/proto";
+import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { ChunkCaller } from "../support/chunk-caller.js";
+import { mebibyte, same, sample, sha256 } from "../../../local-cluster/test/support/sample.js";
+
+const network = grpcNetwork({ log: silentLog });
+
+let cluster: LocalCluster;
+let client: QuorumFs;
+let bucket: number;
+const channels: Channel[] = [];
+
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
+  client = await cluster.client();
+  bucket = (await client.buckets.info("files")).id;
+});
+
+afterEach(async () => {
+  for (const channel of channels.splice(0)) channel.close();
+  // After every test, no draft may remain and other clients must still be served.
+  await cluster.waitUntil("no draft is left", async () => (await drafts()).length === 0, 60_000);
+  const content = sample(300_000, 1);
+  await client.put("files/unharmed", content, { timeoutMs: 60_000 });
+  expect(same((await client.get("files/unharmed", { timeoutMs: 60_000 })).content, content)).toBe("same");
+});
+
+afterAll(() => cluster.close());
+
+async function drafts(): Promise<string[]> {
+  const names = await Promise.all(cluster.nodes.map(({ dataDir }) => readdir(join(dataDir, "chunks", "drafts"))));
+  return names.flat();
+}
+
+function channelTo(node: number, purpose: "bulk" | "files" = "bulk"): Channel {
+  const address = cluster.nodes.find(({ id }) => id === node)?.address ?? "";
+  const channel = network.connect({ address, purpose, identity: new Map() });
+  channels.push(channel);
+  return channel;
+}
+
+const callerTo = (node: number, path = "hostile"): ChunkCaller =>
+  new ChunkCaller({ channel: channelTo(node), bucket, path });
+
+describe.each([
+  { transport: "gRPC", isBulk: false, eager: undefined },
+  { transport: "a bulk connection", isBulk: true, eager: undefined },
+  { transport: "a bulk connection, without waiting for proceed", isBulk: true, eager: true },
+])("a chunk over $transport", ({ isBulk, eager }) => {
+  const connect = async (node: number) => (isBulk ? callerTo(node).useBulkConnections() : callerTo(node));
+  const messageBytesMax = isBulk ? bulkPieceBytesMax : pieceBytesMax;
+  const content = sample(mebibyte + 5, 2);
+  const halves = [content.subarray(0, 256 * 1024), content.subarray(256 * 1024)];
+  const pieces = [halves[0], ...[0, 1, 2, 3].map((at) => halves[1]?.subarray(at * 200_000, (at + 1) * 200_000))].filter(
+    (piece) => piece !== undefined,
+  );
+
+  test("is stored if valid, and reported as already held when sent again", async () => {
+    const caller = await connect(1);
+    const upload = randomBytes(16);
+    const header = caller.header(upload, 0, content);
+    expect(await caller.write({ ...header, eager }, pieces)).toBe("stored");
+    expect(await (await connect(1)).write(header, [])).toBe("held");
+    expect(await caller.sizes(upload, 2)).toEqual([content.length, 0]);
+    expect(same(await caller.read(upload, 0), content)).toBe("same");
+  });
+
+  test.each([
+    ["its checksum is wrong", { crc32c: 1 }, pieces],
+    ["a bit was flipped in transit", {}, [Buffer.from(pieces[0] ?? []).fill(0, 100, 101), ...pieces.slice(1)]],
+    ["it is shorter than declared", { size: content.length + 1 }, pieces],
+    ["it is longer than declared", { size: content.length - 1 }, pieces],
+    ["it is far longer than declared", { size: 10 }, Array.from({ length: 64 }, () => Buffer.alloc(256 * 1024))],
+    ["its declared size is 0", { size: 0 }, []],
+    ["its declared size is huge", { size: chunkBytesMax + 1 }, pieces],
+    ["its upload id is invalid", { upload: randomBytes(5) }, pieces],
+    ["it has no owner", { owner: undefined }, pieces],
+    ["its owner's path is invalid", { owner: { bucket: 1, path: "a\0b" } }, pieces],
+    [
+      "a message is larger than allowed",
+      {},
+      [content.subarray(0, messageBytesMax + 1), content.subarray(messageBytesMax + 1)],
+    ],
+  ] as const)("is refused and leaves nothing behind: %s", async (_what, change, sent) => {
+    const caller = await connect(2);
+    const upload = randomBytes(16);
+    const answer = await caller.write({ ...caller.header(upload, 0, content), eager, ...change }, sent);
+    expect(answer).toBeInstanceOf(QuorumError);
+    // The server hangs up on a client that keeps sending, which may then miss the reason.
+    expect(answer).toMatchObject({ code: expect.stringMatching(/^(invalid_argument|corrupt|unavailable)$/) });
+    expect(await caller.sizes(upload, 1)).toEqual([0]);
+  });
+
+  test("is refused if a chunk of that name has different content, which stays unchanged", async () => {
+    const caller = await connect(3);
+    const upload = randomBytes(16);
+    expect(await caller.write(caller.header(upload, 0, content), pieces)).toBe("stored");
+    const other = sample(mebibyte, 3);
+    const second = await connect(3);
+    expect(await second.write({ ...caller.header(upload, 0, other), eager }, [other.subarray(0, 1000)])).toMatchObject({
+      code: "invalid_argument",
+    });
+    expect(same(await caller.read(upload, 0), content)).toBe("same");
+  });
+
+  test("leaves nothing behind when forty clients disconnect midway", async () => {
+    for (let round = 0; round < 40; round += 1) {
+      const caller = await connect(1);
+      const writing = caller.begin(caller.header(randomBytes(16), 0, content));
+      expect(writing.isBulk).toBe(isBulk);
+      expect(await writing.next()).toBe("proceed");
+      writing.send({ part: { $case: "data", value: pieces[0] ?? content } });
+      caller.channel.close();
+    }
+  });
+
+  test("is stored once when four clients send it concurrently", async () => {
+    const upload = randomBytes(16);
+    const callers = await Promise.all([1, 1, 1, 1].map(connect));
+    const answers = await Promise.all(
+      callers.map((caller) => caller.write({ ...caller.header(upload, 0, content), eager }, pieces)),
+    );
+    for (const answer of answers) expect(["stored", "held"]).toContain(answer);
+    expect(same((await callers[0]?.read(upload, 0)) ?? Buffer.alloc(0), content)).toBe("same");
+  });
+});
+
+describe("a stalled client", () => {
+  test("is disconnected if it stops sending or reading, and does not starve others", async () => {
+    const content = sample(chunkBytesMax, 4);
+    const upload = randomBytes(16);
+    const writer = callerTo(1);
+    const pieces = Array.from({ length: 16 }, (_, at) => content.subarray(at * 262_144, (at + 1) * 262_144));
+    expect(await writer.write(writer.header(upload, 0, content), pieces)).toBe("stored");
+
+    const bulkCallers = await Promise.all(Array.from({ length: 6 }, () => callerTo(1).useBulkConnections()));
+    const silent = bulkCallers
+      .flatMap((caller) => [caller, callerTo(1)])
+      .map((caller) => caller.begin(caller.header(randomBytes(16), 0, content)));
+    expect(await silent[0]?.next()).toBe("proceed");
+    for (let reader = 0; reader < 40; reader += 1) {
+      const owner = { bucket, path: "hostile" };
+      const request = { owner, upload, index: 0, offset: 0, length: 0 };
+      const answers = channelTo(1).serverStream(ChunkServiceService.readChunk, request, {});
+      // Read the first message only.
+      await answers[Symbol.asyncIterator]().next();
+    }
+    // Both transfers also go through that node.
+    const large = sample(24 * mebibyte, 5);
+    await client.put("files/meanwhile", large, { timeoutMs: 60_000 });
+    expect(same((await client.get("files/meanwhile", { timeoutMs: 60_000 })).content, large)).toBe("same");
+    // The node ends the stream; the client would have waited forever.
+    await expect(silent[0]?.next()).rejects.toBeInstanceOf(QuorumError);
+  }, 120_000);
+});
+
+describe("a manifest", () => {
+  const size = mebibyte;
+
+  function put(options: { path: string; manifest: Uint8Array; size?: number; requestId: Uint8Array }) {
+    const { path, manifest, requestId } = options;
+    return channelTo(1, "files").unary(
+      FileServiceService.put,
+      {
+        bucket: "files",
+        path,
+        content: new Uint8Array(0),
+        manifest,
+        size: options.size ?? size,
+        etag: Buffer.from(sha256(Buffer.alloc(0)), "hex"),
+        attributes: new Map(),
+        mutation: {
+          requestId,
+          mayHaveRun: false,
+          mayBeRepeated: false,
+          seenVersion: 0,
+          condition: { test: undefined },
+        },
+      },
+      { timeoutMs: 20_000 },
+    );
+  }
+
+  const manifestOf = (upload: Uint8Array, checksums: readonly number[] = [1]): Manifest => ({
+    extents: [{ upload, first: 0, chunkBytes: chunkBytesMax, lastBytes: size, checksums }],
+    hashState: new Uint8Array(0),
+  });
+
+  async function refused(path: string, attempt: Promise<unknown>, code: RegExp): Promise<void> {
+    await expect(attempt).rejects.toMatchObject({ code: expect.stringMatching(code) });
+    await expect(client.stat(`files/${path}`)).rejects.toMatchObject({ code: "not_found" });
+  }
+
+  test("is refused and creates no file if its chunks do not exist", async () => {
+    const requestId = randomBytes(16);
+    const manifest = encodeManifest(manifestOf(requestId));
+    await refused("dangling", put({ path: "dangling", manifest, requestId }), /^(unavailable|quorum_unavailable)$/);
+  });
+
+  test("is refused if only one of three replicas has its chunks", async () => {
+    const content = sample(size, 6);
+    const requestId = randomBytes(16);
+    const { replicas } = await client.put("files/any", "x");
+    expect(replicas).toHaveLength(3);
+    const caller = callerTo(2, "thin");
+    const pieces = [0, 1, 2, 3].map((at) => content.subarray(at * 262_144, (at + 1) * 262_144));
+    expect(await caller.write(caller.header(requestId, 0, content), pieces)).toBe("stored");
+    const manifest = encodeManifest(manifestOf(requestId, [crc32c(content)]));
+    await refused("thin", put({ path: "thin", manifest, requestId }), /^(unavailable|quorum_unavailable)$/);
+    expect(partitionOfChunk(requestId, 0)).toBeGreaterThanOrEqual(0);
+  });
+
+  test("is refused if its checksum does not match the chunks", async () => {
+    const content = sample(size, 7);
+    const requestId = randomBytes(16);
+    const pieces = [0, 1, 2, 3].map((at) => content.subarray(at * 262_144, (at + 1) * 262_144));
+    for (const node of [1, 2, 3]) {
+      const caller = callerTo(node, "wrong-sum");
+      expect(await caller.write(caller.header(requestId, 0, content), pieces)).toBe("stored");
+    }
+    const lie = encodeManifest(manifestOf(requestId, [crc32c(content) ^ 1]));
+    await refused(
+      "wrong-sum",
+      put({ path: "wrong-sum", manifest: lie, requestId }),
+      /^(unavailable|quorum_unavailable|invalid_argument|corrupt)$/,
+    );
+  });
+
+  test("is refused if it names the chunks of another upload", async () => {
+    const manifest = encodeManifest(manifestOf(randomBytes(16)));
+    await refused("stolen", put({ path: "stolen", manifest, requestId: randomBytes(16) }), /^invalid_argument$/);
+  });
+
+  test.each([
+    ["noise", () => randomBytes(500)],
+    ["a flipped bit", () => flipped(encodeManifest(manifestOf(randomBytes(16))))],
+    ["no chunks", () => encodeManifest({ extents: [], hashState: new Uint8Array(0) })],
+    ["chunks that do not add up to the file's size", () => encodeManifest(manifestOf(randomBytes(16), [1, 2]))],
+  ])("is refused if it is invalid: %s", async (_what, bytes) => {
+    const requestId = randomBytes(16);
+    await refused("noise", put({ path: "noise", manifest: bytes(), requestId }), /^(invalid_argument|corrupt)$/);
+  });
+});
+
+function flipped(bytes: Uint8Array): Uint8Array {
+  const copy = Uint8Array.from(bytes);
+  copy[copy.length - 3] = (copy[copy.length - 3] ?? 0) ^ 8;
+  return copy;
+}

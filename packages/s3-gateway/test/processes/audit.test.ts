@@ -1,0 +1,110 @@
+import { createHmac } from "node:crypto";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import {
+  CopyObjectCommand,
+  CreateBucketCommand,
+  DeleteObjectCommand,
+  DeleteObjectsCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+} from "@aws-sdk/client-s3";
+import type { AuditEntry } from "@quorumfs/client";
+import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+
+let cluster: S3Cluster;
+
+beforeAll(async () => {
+  cluster = await S3Cluster.start({ nodes: 1 });
+}, startTimeoutMs);
+
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+test("the audit log names the S3 user, not the gateway", async () => {
+  await cluster.fs.buckets.create("builds", { audit: "all" });
+  const { accessKey: accessKeyId, secretKey: secretAccessKey } = await cluster.fs.keys.create("alice", {
+    allow: ["all:builds"],
+  });
+  const alice = cluster.client({ credentials: { accessKeyId, secretAccessKey } });
+  const file = { Bucket: "builds", Key: "a" };
+  await alice.send(new PutObjectCommand({ ...file, Body: "hers" }));
+  await (await alice.send(new GetObjectCommand(file))).Body?.transformToString();
+  await cluster.client().send(new DeleteObjectCommand(file));
+
+  const told: string[] = [];
+  for await (const { operation, key, outcome } of cluster.fs.audit.entries({ bucket: "builds", prefix: "a" })) {
+    if (outcome === "ok") told.push(`${key} ${operation}`);
+  }
+  expect(told[0]).toBe("alice put");
+  expect(told).toContain("alice get");
+  expect(told.at(-1)).toMatch(/^(?!alice|undefined).* delete$/);
+});
+
+async function entriesOf(bucket: string): Promise<readonly AuditEntry[]> {
+  const entries: AuditEntry[] = [];
+  for await (const entry of cluster.fs.audit.entries({ bucket })) entries.push(entry);
+  return entries;
+}
+
+test("a form upload is logged under the key that signed the form", async () => {
+  await cluster.fs.buckets.create("forms", { audit: "writes" });
+  const { accessKey, secretKey } = await cluster.fs.keys.create("signer", { allow: ["write:forms"] });
+  const document = { expiration: "2100-01-01T00:00:00Z", conditions: [{ bucket: "forms" }, { key: "a" }] };
+  const policy = Buffer.from(JSON.stringify(document)).toString("base64");
+  const signature = createHmac("sha1", secretKey).update(policy).digest("base64");
+  const body = new FormData();
+  const fields = { key: "a", AWSAccessKeyId: accessKey, policy, signature, file: new Blob(["x"]) };
+  for (const [name, value] of Object.entries(fields)) body.append(name, value);
+  expect((await fetch(`${cluster.url}/forms`, { method: "POST", body })).status).toBe(204);
+  const puts = (await entriesOf("forms")).filter(({ operation }) => operation === "put");
+  expect(puts).toMatchObject([{ key: "signer", path: "a", outcome: "ok" }]);
+});
+
+test("each request that the gateway refuses is logged once", async () => {
+  const owner = await cluster.clientThatMay("owner", "all:vault");
+  await owner.send(new CreateBucketCommand({ Bucket: "vault" }));
+  await cluster.fs.buckets.setAudit("vault", "writes");
+  const [created] = (await cluster.fs.events({ kinds: ["bucket.created"] })).events.filter(({ message }) =>
+    message.includes("vault"),
+  );
+  expect(created?.message).toContain("was created by access key owner through a gateway");
+
+  const intern = await cluster.clientThatMay("intern", "read,write:vault/public/");
+  const credentials = { accessKeyId: cluster.key.accessKey, secretAccessKey: "not the secret" };
+  const file = { Bucket: "vault", Key: "plans" };
+  const denied = { $metadata: { httpStatusCode: 403 } };
+  await expect(intern.send(new GetObjectCommand(file))).rejects.toMatchObject(denied);
+  await expect(intern.send(new PutObjectCommand({ ...file, Body: "x" }))).rejects.toMatchObject(denied);
+  await expect(intern.send(new ListObjectsV2Command({ Bucket: "vault", Prefix: "p" }))).rejects.toMatchObject(denied);
+  const copy = new CopyObjectCommand({ Bucket: "vault", Key: "public/copy", CopySource: "vault/plans" });
+  await expect(intern.send(copy)).rejects.toMatchObject(denied);
+  await intern.send(new DeleteObjectsCommand({ Bucket: "vault", Delete: { Objects: [{ Key: "plans" }] } }));
+  await expect(cluster.client({ credentials }).send(new DeleteObjectCommand(file))).rejects.toMatchObject(denied);
+  expect((await fetch(`${cluster.url}/vault/plans`, { method: "HEAD" })).status).toBe(403);
+
+  const refusals = async () => (await entriesOf("vault")).filter(({ outcome }) => outcome === "permission_denied");
+  await cluster.until("all refusals are recorded", async () => (await refusals()).length >= 7);
+  const entries = await refusals();
+  expect(entries.map(({ key, operation, path, reason }) => `${key} ${operation} ${path} ${reason}`)).toEqual([
+    "intern get plans AccessDenied",
+    "intern put plans AccessDenied",
+    "intern list p AccessDenied",
+    "intern get plans AccessDenied",
+    "intern delete plans AccessDenied",
+    "undefined delete plans SignatureDoesNotMatch",
+    "undefined stat plans AccessDenied",
+  ]);
+  expect(entries[0]).toMatchObject({ by: "gateway", address: expect.stringContaining("127.0.0.1:") });
+}, 60_000);
+
+test("unauthenticated callers get a limited number of entries, and further requests are only counted", async () => {
+  await cluster.fs.buckets.create("flooded", { audit: "writes" });
+  const { url, program } = await cluster.startGateway("flooded");
+  await Promise.all(Array.from({ length: 100 }, (_, index) => fetch(`${url}/flooded/${index}`, { method: "HEAD" })));
+  await program[Symbol.asyncDispose]();
+  const entries = await entriesOf("flooded");
+  expect(entries.filter(({ operation }) => operation === "stat")).toHaveLength(60);
+  expect(entries.at(-1)?.note).toBe(
+    "too many requests of callers without a valid key were refused; 40 more have no entry",
+  );
+}, 60_000);

@@ -1,0 +1,203 @@
+/** Tests how crashed processes and lost responses appear to S3 clients. */
+import { createHash } from "node:crypto";
+import { Readable } from "node:stream";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import {
+  CompleteMultipartUploadCommand,
+  CreateMultipartUploadCommand,
+  DeleteObjectCommand,
+  GetObjectCommand,
+  HeadObjectCommand,
+  PutObjectCommand,
+  type S3Client,
+  UploadPartCommand,
+} from "@aws-sdk/client-s3";
+import { Upload } from "@aws-sdk/lib-storage";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { mebibyte, sample, samplePieces, sha256 } from "../../../local-cluster/test/support/sample.js";
+import { CuttingProxy } from "../support/cutting-proxy.js";
+import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+
+const Bucket = "files";
+let cluster: S3Cluster;
+let client: S3Client;
+
+beforeAll(async () => {
+  cluster = await S3Cluster.start();
+  client = cluster.client();
+}, startTimeoutMs);
+
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+const put = (Key: string, Body: string, more: object = {}, by = client) =>
+  by.send(new PutObjectCommand({ Bucket, Key, Body, ...more }));
+const get = async (Key: string, by = client) => {
+  const { Body } = await by.send(new GetObjectCommand({ Bucket, Key }));
+  return Buffer.from((await Body?.transformToByteArray()) ?? []);
+};
+
+describe("kill -9", () => {
+  test("of a DataNode during a large upload does not stop or damage the upload", async () => {
+    const size = (isSoak ? 1024 : 60) * mebibyte;
+    const hash = createHash("sha256");
+    let sent = 0;
+    let killed: Promise<void> | undefined;
+    function* content() {
+      for (const piece of samplePieces(size, 1)) {
+        hash.update(piece);
+        sent += piece.length;
+        if (sent >= size / 2) killed ??= cluster.dataNode(2).kill();
+        yield piece;
+      }
+    }
+    const params = { Bucket, Key: "large", Body: Readable.from(content()) };
+    const upload = new Upload({ client, params, partSize: Math.min(16 * mebibyte, size / 12), queueSize: 4 });
+    await upload.done();
+    await killed;
+    expect(cluster.dataNode(2).running).toBe(false);
+    const { Body, ContentLength } = await client.send(new GetObjectCommand({ Bucket, Key: "large" }));
+    expect(ContentLength).toBe(size);
+    const found = createHash("sha256");
+    for await (const piece of Body as Readable) found.update(piece as Buffer);
+    expect(found.digest("hex")).toBe(hash.digest("hex"));
+    await client.send(new DeleteObjectCommand({ Bucket, Key: "large" }));
+    await cluster.processes.start(cluster.dataNode(2));
+  }, 300_000);
+
+  test("of a gateway during an upload lets another gateway finish it", async () => {
+    const { url, program } = await cluster.startGateway("dies");
+    const first = cluster.client({ endpoint: url });
+    const target = { Bucket, Key: "taken-over" };
+    const { UploadId } = await first.send(new CreateMultipartUploadCommand({ ...target, ContentType: "text/x-tale" }));
+    const contents = [sample(5 * mebibyte, 1), sample(6 * mebibyte, 2), sample(1000, 3)];
+    const send = async (PartNumber: number, by: S3Client) => {
+      const part = { ...target, UploadId, PartNumber, Body: contents[PartNumber - 1] ?? "" };
+      return { PartNumber, ETag: (await by.send(new UploadPartCommand(part))).ETag };
+    };
+    const sent = await Promise.all([send(1, first), send(3, first)]);
+    program.signal("SIGKILL");
+    await program.ended;
+    const Parts = [...sent, await send(2, client)].sort((a, b) => a.PartNumber - b.PartNumber);
+    const complete = () =>
+      client.send(new CompleteMultipartUploadCommand({ ...target, UploadId, MultipartUpload: { Parts } }));
+    const { ETag } = await complete();
+    expect((await complete()).ETag).toBe(ETag);
+    expect(await client.send(new HeadObjectCommand(target))).toMatchObject({ ContentType: "text/x-tale", ETag });
+    expect(sha256(await get("taken-over"))).toBe(sha256(Buffer.concat(contents)));
+  });
+});
+
+describe("two gateways, one of them with two processes", () => {
+  let second: S3Client;
+  beforeAll(async () => {
+    const { url } = await cluster.startGateway("second", "--processes", "2");
+    second = cluster.client({ endpoint: url });
+  }, 60_000);
+
+  test("exactly one of 64 racing `If-None-Match: *` writes wins", async () => {
+    for (const Key of ["race-1", "race-2", "race-3"]) {
+      const racers = Array.from({ length: 64 }, (_, index) =>
+        put(Key, String(index), { IfNoneMatch: "*" }, index % 2 === 0 ? client : second).then(
+          () => index,
+          ({ name }: Error) => name,
+        ),
+      );
+      const outcomes = await Promise.all(racers);
+      const winners = outcomes.filter((outcome) => typeof outcome === "number");
+      expect(winners).toHaveLength(1);
+      expect(outcomes.filter((outcome) => outcome === "PreconditionFailed")).toHaveLength(63);
+      expect((await get(Key, second)).toString()).toBe(String(winners[0]));
+    }
+  });
+
+  test("none of 64 concurrent `If-Match` increments is lost", async () => {
+    await put("counter", "0");
+    const increment = async (by: S3Client): Promise<void> => {
+      for (;;) {
+        const { Body, ETag } = await by.send(new GetObjectCommand({ Bucket, Key: "counter" }));
+        const next = String(Number(await Body?.transformToString()) + 1);
+        const status = await put("counter", next, { IfMatch: ETag }, by).then(
+          () => 200,
+          ({ $metadata }: { $metadata?: { httpStatusCode?: number } }) => $metadata?.httpStatusCode,
+        );
+        if (status === 200) return;
+        expect([409, 412]).toContain(status);
+      }
+    };
+    const work = async (by: S3Client) => {
+      for (let count = 0; count < 16; count += 1) await increment(by);
+    };
+    await Promise.all([work(client), work(second), work(client), work(second)]);
+    expect((await get("counter", second)).toString()).toBe("64");
+  });
+
+  test("a write through one gateway is immediately visible through the other", async () => {
+    for (let round = 0; round < 50; round += 1) {
+      await put("in-turn", String(round), {}, round % 2 === 0 ? client : second);
+      expect((await get("in-turn", round % 2 === 0 ? second : client)).toString()).toBe(String(round));
+    }
+  });
+});
+
+describe("a lost response", () => {
+  let proxy: CuttingProxy;
+  let remote: S3Client;
+  beforeAll(async () => {
+    proxy = await CuttingProxy.start(cluster.url);
+    remote = cluster.client({ endpoint: proxy.url });
+  });
+  afterAll(() => proxy[Symbol.asyncDispose]());
+
+  /** Drops the response, so that the SDK retries a call that has already taken effect. */
+  async function withLostResponse<T>(call: () => Promise<T>): Promise<T> {
+    const before = proxy.lost;
+    proxy.loseAnswers(1);
+    const result = await call();
+    expect(proxy.lost).toBe(before + 1);
+    return result;
+  }
+
+  test("to a create-only write does not fail the retry", async () => {
+    await withLostResponse(() => put("created", "mine", { IfNoneMatch: "*" }, remote));
+    await expect(put("created", "other", { IfNoneMatch: "*" }, remote)).rejects.toMatchObject({
+      name: "PreconditionFailed",
+    });
+    expect((await get("created")).toString()).toBe("mine");
+  });
+
+  test("to a conditional write or delete does not fail the retry", async () => {
+    const { ETag: first } = await put("versions", "1");
+    const { ETag: second } = await withLostResponse(() => put("versions", "2", { IfMatch: first }, remote));
+    expect((await get("versions")).toString()).toBe("2");
+    await withLostResponse(() => remote.send(new DeleteObjectCommand({ Bucket, Key: "versions", IfMatch: second })));
+    await expect(get("versions")).rejects.toMatchObject({ name: "NoSuchKey" });
+  });
+
+  test("to the create-only completion of an upload does not fail the retry", async () => {
+    const target = { Bucket, Key: "completed" };
+    const { UploadId } = await remote.send(new CreateMultipartUploadCommand(target));
+    const part = { ...target, UploadId, PartNumber: 1, Body: "a part" };
+    const { ETag } = await withLostResponse(() => remote.send(new UploadPartCommand(part)));
+    const MultipartUpload = { Parts: [{ PartNumber: 1, ETag }] };
+    const complete = { ...target, UploadId, MultipartUpload, IfNoneMatch: "*" };
+    await withLostResponse(() => remote.send(new CompleteMultipartUploadCommand(complete)));
+    expect((await get("completed")).toString()).toBe("a part");
+  });
+});
+
+describe("without a SuperNode", () => {
+  test("gateways keep serving, and one that has run before can start", async () => {
+    const args = ["--processes", "2"];
+    const { program } = await cluster.startGateway("restarted", ...args);
+    program.signal("SIGTERM");
+    expect(await program.ended).toMatchObject({ code: 0 });
+    await cluster.processes.superNode.kill();
+    await put("served", "without");
+    const { url } = await cluster.startGateway("restarted", ...args);
+    const restarted = cluster.client({ endpoint: url });
+    expect((await get("served", restarted)).toString()).toBe("without");
+    await put("served", "again", {}, restarted);
+    expect((await get("served")).toString()).toBe("again");
+    await cluster.processes.start(cluster.processes.superNode);
+  }, 90_000);
+});

@@ -1,0 +1,174 @@
+/** Runs nginx and Caddy with the configurations from docs/S3.md. Only addresses and file names are changed. */
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import type { IncomingMessage } from "node:http";
+import { Agent, request } from "node:https";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { gzipSync } from "node:zlib";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { GetObjectCommand, PutObjectCommand, type S3Client } from "@aws-sdk/client-s3";
+import { Upload } from "@aws-sdk/lib-storage";
+import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
+import { systemRandom } from "@quorumfs/platform";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import { mebibyte, sample, sha256 } from "../../../local-cluster/test/support/sample.js";
+import { clone } from "../../../local-cluster/test/support/built.js";
+import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+import { describeProgram } from "../support/s3-program.js";
+import { send } from "../support/sdk-model.js";
+
+const Bucket = "files";
+let cluster: S3Cluster;
+let certificate: string;
+let privateKey: string;
+let agent: Agent;
+/** A second gateway, which has the certificate too and serves both HTTP and HTTPS. */
+let secondGateway: string;
+
+beforeAll(async () => {
+  cluster = await S3Cluster.start({ nodes: 1 });
+  certificate = join(cluster.directory, "fullchain.pem");
+  privateKey = join(cluster.directory, "privkey.pem");
+  const key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", privateKey];
+  const names = ["-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost"];
+  execFileSync("openssl", ["req", "-x509", ...key, ...names, "-out", certificate], { stdio: "ignore" });
+  agent = new Agent({ ca: readFileSync(certificate), family: 4, keepAlive: true });
+  const { url } = await cluster.startGateway("second", "--tls-cert", certificate, "--tls-key", privateKey);
+  secondGateway = new URL(url).host;
+}, startTimeoutMs);
+
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+/** The manual's code block in this language, with the replacements applied. */
+function documented(language: string, replacements: Record<string, string>): string {
+  const page = readFileSync(join(clone, "docs/S3.md"), "utf8");
+  let block = new RegExp(`\`\`\`${language}\n([^]*?)\`\`\``).exec(page)?.[1] ?? "";
+  const gateways = { "10.0.0.11:9000": cluster.gateway.address, "10.0.0.12:9000": secondGateway };
+  for (const [from, to] of Object.entries({ ...gateways, ...replacements })) {
+    expect(block).toContain(from);
+    block = block.replaceAll(from, to);
+  }
+  return block;
+}
+
+/** Each function writes a proxy's configuration and returns the proxy's arguments. */
+const proxies: Record<string, (file: string, port: number) => readonly string[]> = {
+  nginx: (file, port) => {
+    const site = documented("nginx", {
+      "listen 443": `listen 127.0.0.1:${port}`,
+      "/etc/ssl/s3/fullchain.pem": certificate,
+      "/etc/ssl/s3/privkey.pem": privateKey,
+    });
+    const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
+      (name) => `${name}_temp_path ${file}.${name};`,
+    );
+    const process = `daemon off; master_process off; pid ${file}.pid; events {}`;
+    writeFileSync(file, `${process}\nhttp {\naccess_log off; ${paths.join(" ")}\n${site}}`);
+    return ["-e", "stderr", "-c", file];
+  },
+  caddy: (file, port) => {
+    const site = documented("caddyfile", {
+      "s3.example.com {": `https://localhost:${port} {\nbind 127.0.0.1\ntls ${certificate} ${privateKey}`,
+    });
+    writeFileSync(file, `{\nadmin off\nauto_https off\nocsp_stapling off\n}\n${site}`);
+    return ["run", "--adapter", "caddyfile", "--config", file];
+  },
+};
+
+/** Sends the path unchanged. `fetch` would resolve its dot segments. */
+async function plainRequest(url: string, { method = "GET", body = "" } = {}) {
+  const { origin, port } = new URL(url);
+  const sent = request({ host: "localhost", port, path: url.slice(origin.length), method, agent }).end(body);
+  const [answer] = (await once(sent, "response")) as [IncomingMessage];
+  return { status: answer.statusCode, body: await buffer(answer) };
+}
+
+async function uploadInParts(client: S3Client, Key: string): Promise<string | undefined> {
+  const Body = sample(6 * mebibyte, 2);
+  const { Location } = await new Upload({ client, params: { Bucket, Key, Body } }).done();
+  expect(sha256((await cluster.fs.get(`${Bucket}/${Key}`)).content)).toBe(sha256(Body));
+  return Location;
+}
+
+describe("without a proxy", () => {
+  test("the Location of an upload over TLS begins with https", async () => {
+    const endpoint = `https://localhost:${secondGateway.split(":")[1]}`;
+    const client = cluster.client({ endpoint, requestHandler: { httpsAgent: agent } });
+    expect(await uploadInParts(client, "direct")).toBe(`${endpoint}/${Bucket}/direct`);
+  });
+});
+
+for (const [name, configure] of Object.entries(proxies)) {
+  describeProgram(name)(name, () => {
+    let proxy: ChildProcess;
+    let ended: Promise<unknown>;
+    let endpoint: string;
+    let client: S3Client;
+    const s3 = (operation: string, input: object) => send(client, operation, { Bucket, ...input });
+    const get = async (Key: string) => buffer((await s3("GetObject", { Key }))["Body"] as Readable);
+
+    beforeAll(async () => {
+      const home = join(cluster.directory, name);
+      mkdirSync(home);
+      const port = await freePorts({ host: "127.0.0.1", count: 1, random: systemRandom() });
+      const env = { PATH: process.env["PATH"], HOME: home };
+      proxy = spawn(name, configure(join(home, "config"), port), { env, stdio: ["ignore", "ignore", "pipe"] });
+      ended = once(proxy, "close");
+      let log = "";
+      proxy.stderr?.on("data", (piece) => (log += String(piece)));
+      endpoint = `https://localhost:${port}`;
+      await cluster.until(`${name} is serving`, async () => {
+        if (proxy.exitCode !== null) throw new Error(`${name} has ended:\n${log}`);
+        return (await plainRequest(`${endpoint}/minio/health/live`).catch(() => undefined))?.status === 200;
+      });
+      client = cluster.client({ endpoint, maxAttempts: 1, requestHandler: { httpsAgent: agent } });
+    });
+
+    afterAll(async () => {
+      proxy.kill();
+      await ended;
+    });
+
+    test.each(["plain", "a b+c&d=é%2F?#;", "/a//b/", "a/../b/./c", "line\nbreak\\", "é".repeat(500)])(
+      "signed and presigned requests reach the key %j",
+      async (odd) => {
+        const Key = `${name}/${odd}`;
+        await s3("PutObject", { Key, Body: "signed" });
+        const listing = await s3("ListObjectsV2", { Prefix: Key });
+        expect(listing).toMatchObject({ Contents: [{ Key }] });
+        const read = await plainRequest(await getSignedUrl(client, new GetObjectCommand({ Bucket, Key })));
+        expect(String(read.body)).toBe("signed");
+        const url = await getSignedUrl(client, new PutObjectCommand({ Bucket, Key }));
+        await plainRequest(url, { method: "PUT", body: "presigned" });
+        expect(String(await get(Key))).toBe("presigned");
+        await s3("DeleteObject", { Key });
+      },
+    );
+
+    test("metadata passes through with underscores and dots in its names, and at its maximum size", async () => {
+      const many = Array.from({ length: 120 }, (_, index) => [`key${index}`, "a".repeat(10)] as const);
+      const Metadata = { file_name: "a", "app.version": "b", ...Object.fromEntries(many) };
+      await s3("PutObject", { Key: name, Body: "a", Metadata });
+      expect(await s3("HeadObject", { Key: name })).toMatchObject({ Metadata, ContentLength: 1 });
+    });
+
+    test("the proxy does not decompress a compressed object", async () => {
+      const Body = gzipSync("a".repeat(1000));
+      await s3("PutObject", { Key: name, Body, ContentEncoding: "gzip" });
+      expect(await get(name)).toEqual(Body);
+    });
+
+    test("a large object is streamed in one request", async () => {
+      const content = sample(12 * mebibyte, 1);
+      await s3("PutObject", { Key: name, Body: Readable.from([content]), ContentLength: content.length });
+      expect(sha256(await get(name))).toBe(sha256(content));
+    });
+
+    test("a multipart upload's Location is the address that the client used", async () => {
+      expect(await uploadInParts(client, `${name}-parts`)).toBe(`${endpoint}/${Bucket}/${name}-parts`);
+    });
+  });
+}

@@ -1,0 +1,29 @@
+import { expect, test } from "@jest/globals";
+import { CreateBucketCommand, GetObjectCommand, ListBucketsCommand, PutObjectCommand } from "@aws-sdk/client-s3";
+import { binaryScript } from "../../../local-cluster/src/processes/binary-script.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+
+test(
+  "after the leader is killed, the gateway learns new keys and creates buckets, and doctor names the dead SuperNode",
+  async () => {
+    await using cluster = await S3Cluster.start({ superNodes: 3 });
+    const { superNodes, endpoints } = cluster.processes;
+    const leader = (await cluster.fs.superNodes.list()).find((one) => one.leader)?.address;
+    await superNodes.find(({ address }) => address === leader)?.kill();
+
+    const client = await cluster.clientThatMay("later", "all:*");
+    // The key may be created before the gateway has found the new leader.
+    await cluster.until("the gateway knows the new key", () => client.send(new ListBucketsCommand()).then(() => true));
+    const object = { Bucket: "later", Key: "a" };
+    await client.send(new CreateBucketCommand(object));
+    await client.send(new PutObjectCommand({ ...object, Body: "kept" }));
+    const { Body } = await client.send(new GetObjectCommand(object));
+    expect(await Body?.transformToString()).toBe("kept");
+
+    await using doctor = new Program(binaryScript("client"), ["doctor", "--no-disk", "--endpoint", endpoints.join()]);
+    await doctor.said(/\d+ passed/);
+    expect(doctor.stdout).toContain(`warning  supernode  the SuperNode at ${leader} is down`);
+  },
+  startTimeoutMs,
+);

@@ -1,0 +1,162 @@
+import { execFile, execFileSync, spawnSync } from "node:child_process";
+import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { connect } from "node:tls";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { systemClock } from "@quorumfs/platform";
+import { certificateFiles } from "@quorumfs/security";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { type Kind, type LossySuperNode, ready, startLossySuperNode } from "./lossy-supernode.js";
+
+let cluster: LossySuperNode;
+
+beforeAll(async () => {
+  buildOnce();
+  cluster = await startLossySuperNode();
+}, buildTimeoutMs);
+
+afterAll(() => cluster.close());
+
+const hasPython = spawnSync("python3.13", ["--version"]).status === 0;
+const authorityPath = () => join(cluster.directory, "authority/certificate.pem");
+const start = (kind: Kind, name: string, ...args: readonly string[]) =>
+  cluster.start(kind, name, "--join", cluster.token(kind), ...args);
+
+async function certificateAt(address: string): Promise<X509Certificate> {
+  const [host, port] = address.split(":");
+  const socket = connect({ host, port: Number(port), rejectUnauthorized: false });
+  await once(socket, "secureConnect");
+  const certificate = new X509Certificate(socket.getPeerCertificate().raw);
+  socket.destroy();
+  return certificate;
+}
+
+/** OpenSSL's verdict on a certificate. */
+function strictVerdict(pem: string): string {
+  const args = ["verify", "-x509_strict", "-purpose", "sslserver", "-CAfile", authorityPath()];
+  const { stdout, stderr } = spawnSync("openssl", args, { input: pem, encoding: "utf8" });
+  return `${stdout}${stderr}`.trim();
+}
+
+/** Replaces a stopped process's certificate by one without key identifiers, as earlier releases issued them. */
+async function downgradeCertificate(name: string): Promise<string> {
+  const files = certificateFiles(join(cluster.directory, name, "tls"));
+  const { chain = "", privateKey = "", authority = "" } = (await files.read()) ?? {};
+  const [key, extensions] = [join(files.directory, "key.pem"), join(files.directory, "extensions.txt")];
+  const uri = new X509Certificate(chain).subjectAltName?.split(", ")[0];
+  await writeFile(key, privateKey);
+  await writeFile(
+    extensions,
+    `subjectAltName=${uri},DNS:localhost\nsubjectKeyIdentifier=none\nauthorityKeyIdentifier=none\n`,
+  );
+  const input = execFileSync("openssl", ["req", "-new", "-key", key, "-subj", "/CN=old"]);
+  const signing = ["-CA", authorityPath(), "-CAkey", join(cluster.directory, "authority/private-key.pem")];
+  const old = execFileSync("openssl", ["x509", "-req", ...signing, "-extfile", extensions], {
+    input,
+    encoding: "utf8",
+    stdio: "pipe",
+  });
+  await files.write({ chain: `${old}${authority}`, privateKey, authority });
+  return old;
+}
+
+test.each(["datanode", "gateway"] as const)(
+  "after an upgrade, a %s replaces a certificate that OpenSSL's strict check rejects",
+  async (kind) => {
+    await using first = start(kind, `old-${kind}`);
+    expect(strictVerdict((await certificateAt(await ready(first))).toString())).toBe("stdin: OK");
+    await first[Symbol.asyncDispose]();
+    expect(strictVerdict(await downgradeCertificate(`old-${kind}`))).toContain("Missing Authority Key Identifier");
+    await using second = start(kind, `old-${kind}`);
+    expect(strictVerdict((await certificateAt(await ready(second))).toString())).toBe("stdin: OK");
+  },
+  60_000,
+);
+
+test("the certificates of the authority, the SuperNode and clients pass OpenSSL's strict check", async () => {
+  const { certificate, authority } = await cluster.admin.security.createCertificate("admin");
+  expect(strictVerdict(certificate?.chain ?? "")).toBe("stdin: OK");
+  expect(strictVerdict((await certificateAt(cluster.address)).toString())).toBe("stdin: OK");
+  const { stdout } = spawnSync("openssl", ["verify", "-x509_strict", "-CAfile", authorityPath()], { input: authority });
+  expect(String(stdout).trim()).toBe("stdin: OK");
+});
+
+(hasPython ? test : test.skip)(
+  "Python 3.13, with its default settings, accepts a gateway's certificate",
+  async () => {
+    await using gateway = start("gateway", "python");
+    const program = `
+import http.client, ssl, sys
+connection = http.client.HTTPSConnection(sys.argv[1], context=ssl.create_default_context(cafile=sys.argv[2]))
+connection.request("GET", "/files/a")
+print(connection.getresponse().status)`;
+    const { stdout } = await promisify(execFile)("python3.13", ["-c", program, await ready(gateway), authorityPath()]);
+    expect(stdout.trim()).toBe("403");
+  },
+  60_000,
+);
+
+test.each([
+  ["datanode", []],
+  ["gateway", ["--tls-name", "new.example"]],
+] as const)(
+  "a %s that is restarted with different host names serves a certificate for them",
+  async (kind, names) => {
+    await using first = start(
+      kind,
+      `moved-${kind}`,
+      "--host",
+      "127.0.0.3",
+      ...names.map((one) => one.replace("new", "old")),
+    );
+    await ready(first);
+    await first[Symbol.asyncDispose]();
+    await using second = start(kind, `moved-${kind}`, "--host", "127.0.0.2", ...names);
+    const { subjectAltName } = await certificateAt(await ready(second));
+    for (const host of ["127.0.0.2", ...names.slice(1)]) expect(subjectAltName).toContain(host);
+    expect(subjectAltName).not.toMatch(/old\.example|127\.0\.0\.3/);
+  },
+  60_000,
+);
+
+test("a gateway that cannot get a new certificate reports it, keeps serving the old one, and retries", async () => {
+  cluster.refused.add("IssueCertificate");
+  await using gateway = start("gateway", "moved-gateway", "--tls-name", "later.example");
+  const address = await ready(gateway);
+  await gateway.said("tls.certificate-not-renewed");
+  expect(gateway.stderr).toContain("tls.certificate-outdated");
+  cluster.refused.clear();
+  const condition = async () => (await certificateAt(address)).checkHost("later.example") !== undefined;
+  await waitUntil({ what: "the certificate has the new name", condition, timeoutMs: 50_000, clock: systemClock() });
+}, 90_000);
+
+test("a SuperNode's certificate names its --advertise and --tls-name", async () => {
+  const args = ["--tls", "required", "--advertise", "s1.example:7000", "--tls-name", "a.example,b.example"];
+  await using superNode = new Program(binary("supernode"), [
+    ...args,
+    "--port",
+    "0",
+    "--console-port",
+    "off",
+    "--data-dir",
+    join(cluster.directory, "named"),
+    "--log-dir",
+    join(cluster.directory, "logs"),
+  ]);
+  expect((await certificateAt(await ready(superNode))).subjectAltName).toMatch(/s1\.example.*a\.example.*b\.example/);
+}, 60_000);
+
+test.each(["supernode", "gateway"] as const)(
+  "a %s refuses a --tls-name that is not a host name",
+  async (kind) => {
+    await using program = start(kind, "misnamed", "--tls-name", "https://s3.example");
+    expect((await program.ended).code).toBe(2);
+    expect(program.stderr).toContain("is neither a host name nor an IP address");
+  },
+  60_000,
+);

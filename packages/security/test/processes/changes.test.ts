@@ -1,0 +1,229 @@
+import { execFileSync } from "node:child_process";
+import { cp, mkdir, rename, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { beforeAll, describe, expect, test } from "@jest/globals";
+import { connect, formatLogin, logIn } from "@quorumfs/client";
+import { QuorumError } from "@quorumfs/core";
+import { privateFile, systemClock } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { VerifiedWorkload } from "../../../local-cluster/test/support/workload.js";
+import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+
+beforeAll(buildOnce, buildTimeoutMs);
+
+async function codeOf(work: Promise<unknown>): Promise<string> {
+  return work.then(
+    () => "done",
+    (error: unknown) => QuorumError.from(error).code,
+  );
+}
+
+test("a reseed disables the keys that were withdrawn after the snapshot, but not the last operator's", async () => {
+  const until = (what, condition) => waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
+  await using cluster = await SecureCluster.start({ nodes: 1 });
+  const login = await cluster.login();
+  const store = join(cluster.directory, "supernode/control");
+  const admin = await cluster.client(login);
+  const deleted = await admin.keys.create("deleted", { allow: ["read:files"] });
+  for (const name of ["anonymous", "disabled", "kept", "limited", "rotated", "widened"]) {
+    await admin.keys.create(name, { allow: ["read:files"] });
+  }
+  await cluster.stop("supernode");
+  await cp(store, `${store}-copy`, { recursive: true });
+  await cluster.startSuperNode();
+  await cluster.ready();
+  const { keys } = await cluster.client(login);
+  const thief = await cluster.client({ ...login, key: deleted });
+  await keys.disable("disabled");
+  await keys.set("limited", { allow: ["read:files/public/"] });
+  await keys.set("widened", { allow: ["read,write:*"] });
+  for (const name of ["admin", "rotated"]) await keys.rotate(name, { graceMs: 3_600_000 });
+  for (const name of ["anonymous", "deleted"]) await keys.delete(name);
+  await until("the DataNode knows", async () => (await codeOf(thief.stat("files/a"))) === "permission_denied");
+
+  await cluster.stop("supernode");
+  await rm(store, { recursive: true });
+  await rename(`${store}-copy`, store);
+  await cluster.startSuperNode();
+  const operator = await cluster.client(login);
+  const warnings = (await operator.superNodes.reseed()).warnings.join("\n");
+  expect(warnings).toMatch(/key deleted .* is now disabled/);
+  expect(warnings).toMatch(/key admin .* WORKS AGAIN/);
+  const enabled = (await operator.keys.list()).filter((key) => key.enabled);
+  expect(enabled.map(({ name }) => name)).toEqual(["admin", "kept", "widened"]);
+}, 240_000);
+
+test("a running cluster moves to TLS, node by node, and no operation fails", async () => {
+  await using cluster = await SecureCluster.create();
+  await cluster.startSuperNode();
+  for (const node of [1, 2, 3]) await cluster.startNode(node);
+  await cluster.ready(false);
+  const load = ["--concurrency", "8", "--rate", "100", "--files", "50"];
+  await using plaintext = new VerifiedWorkload(cluster.endpoint, load, { XDG_CONFIG_HOME: cluster.directory });
+  await plaintext.performed(50);
+
+  await cluster.stop("supernode");
+  await cluster.startSuperNode("--tls", "optional");
+  const { joinToken } = cluster;
+  for (const node of [1, 2, 3]) {
+    await cluster.stop(node);
+    await cluster.startNode(node, "--join", joinToken);
+    await cluster.ready(false);
+    // Otherwise one operation could wait through all three restarts, and time out.
+    await plaintext.performed(20);
+  }
+  const login = await cluster.login();
+  const admin = await cluster.client(login);
+  const callers = await admin.security.plaintextCallers();
+  expect(callers.some(({ node }) => node === 0)).toBe(true);
+  await plaintext.expectNoFailure();
+
+  const loginFile = join(cluster.directory, "login.json");
+  await privateFile(loginFile).write(formatLogin(login));
+  await using secured = new VerifiedWorkload(cluster.endpoint, load, { QUORUMFS_LOGIN: loginFile });
+  await secured.performed(50);
+  await cluster.stop("supernode");
+  await cluster.startSuperNode("--tls", "required");
+  await cluster.ready();
+  await secured.performed(200);
+  await secured.expectNoFailure();
+  expect(await codeOf(connect({ endpoints: [cluster.endpoint], login: false }))).toBe("permission_denied");
+  // Nodes keep their settings and certificates across a restart without the flags.
+  await cluster.stop(1);
+  await cluster.startNode(1);
+  await cluster.ready();
+  await admin.put("files/afterwards", "x");
+}, 300_000);
+
+describe("a revoked key", () => {
+  test("is refused everywhere, also while no SuperNode is up", async () => {
+    await using cluster = await SecureCluster.start();
+    const login = await cluster.login();
+    const admin = await cluster.client(login);
+    const key = await admin.keys.create("leaked", { allow: ["all:files"] });
+    const thief = await cluster.client(await logIn(cluster.endpoint, key));
+    await cluster.client(await admin.security.createCertificate("leaked"));
+    await thief.put("files/a", "mine");
+    await cluster.stop("supernode", "SIGKILL");
+    await thief.put("files/a", "still mine");
+    await cluster.stop(3);
+    expect(await admin.keys.revoke("leaked")).toEqual({ unreached: [0, 3] });
+    await cluster.startNode(3);
+    await cluster.program(3).said("access.revoked");
+    while ((await codeOf(thief.put("files/a", "again", { timeoutMs: 2_000 }))) === "done");
+    expect(await codeOf(thief.get("files/a"))).toBe("permission_denied");
+    // The SuperNode learns of the revocation when it returns, and stops distributing the key.
+    await cluster.startSuperNode();
+    const listed = async () => (await admin.keys.list()).find(({ name }) => name === "leaked")?.pairs.length;
+    while ((await listed()) !== 0) await new Promise((resolve) => setTimeout(resolve, 100));
+    const { accessKey, secretKey } = await admin.keys.rotate("leaked");
+    const owner = await cluster.client(await logIn(cluster.endpoint, { accessKey, secretKey }));
+    await owner.put("files/a", "mine again");
+    expect(await codeOf(thief.get("files/a"))).toBe("permission_denied");
+  }, 120_000);
+
+  test("reaches the SuperNode later in a cluster without TLS too", async () => {
+    await using cluster = await SecureCluster.create({ nodes: 1 });
+    await cluster.startSuperNode("--replicas", "1");
+    await cluster.startNode(1);
+    await cluster.ready(false);
+    const { keys } = await cluster.client(false);
+    await keys.create("leaked", { allow: ["all:files"] });
+    await cluster.stop("supernode", "SIGKILL");
+    await keys.revoke("leaked");
+    expect([...(await keys.revocations()).keys()]).toEqual(["leaked"]);
+    await cluster.startSuperNode();
+    while ((await keys.list())[0]?.pairs.length !== 0) await new Promise((resolve) => setTimeout(resolve, 100));
+  }, 120_000);
+});
+
+describe("the certificate authority", () => {
+  test("can be an intermediate signed by a company's CA", async () => {
+    await using cluster = await SecureCluster.create({ nodes: 1 });
+    const directory = join(cluster.directory, "supernode/authority");
+    await mkdir(directory, { recursive: true });
+    const openssl = (...args: readonly string[]) => execFileSync("openssl", args, { cwd: directory, stdio: "ignore" });
+    const key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
+    openssl(
+      "req",
+      "-x509",
+      ...key,
+      "-keyout",
+      "root-key.pem",
+      "-out",
+      "root.pem",
+      "-subj",
+      "/CN=Company",
+      "-days",
+      "9",
+    );
+    openssl("req", "-new", ...key, "-keyout", "private-key.pem", "-out", "request.pem", "-subj", "/CN=Files");
+    const signing = ["-CA", "root.pem", "-CAkey", "root-key.pem", "-CAcreateserial", "-days", "5"];
+    openssl("x509", "-req", "-in", "request.pem", ...signing, "-copy_extensions", "none", "-out", "leaf.pem");
+    // Make a CA certificate, which may sign others.
+    const extensions = privateFile(join(directory, "extensions.txt"));
+    await extensions.write("basicConstraints=critical,CA:true\nkeyUsage=critical,keyCertSign\n");
+    openssl("x509", "-req", "-in", "request.pem", ...signing, "-extfile", "extensions.txt", "-out", "certificate.pem");
+    await cluster.startSuperNode("--tls", "required", "--replicas", "1");
+    await cluster.startNode(1, "--join", cluster.joinToken);
+    await cluster.ready();
+    const client = await cluster.client(await cluster.login());
+    await client.put("files/a", "x");
+  }, 120_000);
+
+  test("can be replaced, and TLS can be turned off again", async () => {
+    await using cluster = await SecureCluster.start({ nodes: 1 });
+    const { key = { accessKey: "", secretKey: "" }, ...rest } = await cluster.login();
+    const before = await cluster.client({ ...rest, key });
+    await before.put("files/kept", "for ever");
+    await cluster.stop("supernode");
+    const directory = join(cluster.directory, "supernode/authority");
+    await rename(directory, `${directory}-stolen`);
+    await cluster.startSuperNode("--tls", "required");
+    // The key is still valid, and authenticates the cluster's new authority.
+    const login = await logIn(cluster.endpoint, key);
+    const { token: joinToken } = await (await cluster.client(login)).security.createJoinToken();
+    const token = `${joinToken}@${cluster.endpoint}`;
+    await cluster.stop(1);
+    await cluster.startNode(1, "--join", token);
+    await cluster.ready(login);
+    const after = await cluster.client(login);
+    expect((await after.get("files/kept")).content.length).toBe(8);
+    expect(await codeOf(before.status({ timeoutMs: 2_000 }))).not.toBe("done");
+
+    await cluster.stop("supernode");
+    await cluster.startSuperNode("--tls", "off");
+    await cluster.ready(false);
+    const open = await cluster.client(false);
+    await open.put("files/kept", "still");
+    await after.put("files/kept", "by key");
+  }, 180_000);
+
+  test("outlives a SuperNode's lost store; if both are lost, DataNodes can restart with --insecure", async () => {
+    await using cluster = await SecureCluster.start({ nodes: 1 });
+    const before = await cluster.client(await cluster.login());
+    await before.put("files/kept", "for ever");
+    const directory = join(cluster.directory, "supernode");
+    const reseed = ["--reseed-from", cluster.addressOf(1)];
+
+    await cluster.stop("supernode", "SIGKILL");
+    await rm(join(directory, "control"), { recursive: true });
+    await cluster.startSuperNode(...reseed);
+    await cluster.ready();
+    const after = await cluster.client(await cluster.login());
+    // The administrator's key is new, so wait until the DataNode has fetched the keys, just after it has joined.
+    while ((await codeOf(after.stat("files/kept"))) === "permission_denied");
+    expect((await after.get("files/kept")).content.length).toBe(8);
+
+    await cluster.stop("supernode", "SIGKILL");
+    await rename(directory, `${directory}-lost`);
+    await cluster.stop(1);
+    // The DataNode can start without a SuperNode, since it has the layout.
+    await cluster.startNode(1, "--insecure");
+    await cluster.startSuperNode(...reseed);
+    await cluster.ready(false);
+    const open = await cluster.client(false);
+    expect((await open.get("files/kept")).content.length).toBe(8);
+  }, 180_000);
+});

@@ -1,0 +1,279 @@
+/** What keys with few rights can do, and what happens when a key or a right is taken away. */
+import { once } from "node:events";
+import { writeFile } from "node:fs/promises";
+import type { IncomingMessage } from "node:http";
+import { request } from "node:https";
+import { join } from "node:path";
+import { finished } from "node:stream/promises";
+import { S3Client } from "@aws-sdk/client-s3";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { logIn, type NewAccessKey, type QuorumFs } from "@quorumfs/client";
+import { systemClock } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { send } from "../../../s3-gateway/test/support/sdk-model.js";
+import { ready } from "./lossy-supernode.js";
+import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+
+let cluster: SecureCluster;
+let admin: QuorumFs;
+let gateway: Program;
+let url: string;
+let joinToken: string;
+
+beforeAll(async () => {
+  buildOnce();
+  cluster = await SecureCluster.start({ nodes: 1 });
+  admin = await cluster.client(await cluster.login());
+  joinToken = cluster.joinToken;
+  await startGateway();
+  await quorumfs("login", "--file", join(cluster.directory, "supernode/admin-login.json"));
+}, buildTimeoutMs);
+
+afterAll(async () => {
+  await gateway[Symbol.asyncDispose]();
+  await cluster[Symbol.asyncDispose]();
+});
+
+async function startGateway(): Promise<void> {
+  const directory = join(cluster.directory, "s3");
+  const places = ["--port", "0", "--metrics-port", "off", "--data-dir", directory, "--log-dir", directory];
+  gateway = new Program(`${clone}packages/s3-gateway/bin/quorumfs-s3.js`, ["--join", joinToken, ...places]);
+  url = `http://${await ready(gateway)}`;
+}
+
+/** Runs the command as the administrator. @returns its output */
+async function quorumfs(...args: readonly string[]): Promise<string> {
+  const home = { XDG_CONFIG_HOME: join(cluster.directory, "config"), XDG_CACHE_HOME: join(cluster.directory, "cache") };
+  const program = new Program(`${clone}packages/cli/bin/quorumfs.js`, ["-e", cluster.endpoint, ...args], home);
+  if ((await program.ended).code !== 0) throw new Error(program.stderr);
+  return program.stdout;
+}
+
+/** @returns `ok`, or the S3 error code */
+function s3({ accessKey, secretKey }: NewAccessKey, operation: string, input: object): Promise<string> {
+  const credentials = { accessKeyId: accessKey, secretAccessKey: secretKey };
+  const client = new S3Client({ endpoint: url, region: "us-east-1", forcePathStyle: true, credentials });
+  return send(client, operation, input)
+    .then(
+      () => "ok",
+      ({ name }) => name,
+    )
+    .finally(() => client.destroy());
+}
+
+const until = (what: string, condition: () => Promise<boolean>) =>
+  waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
+
+const untilGatewaySays = (key: NewAccessKey, code: string) =>
+  until(`the gateway says ${code}`, async () => (await s3(key, "ListBuckets", {})) === code);
+
+const untilStatus = (name: string, status: number) =>
+  until(
+    `${name} has status ${status}`,
+    async () => (await fetch(`${url}/${name}`, { method: "HEAD" })).status === status,
+  );
+
+/** Waits until the bucket's log has this many different entries of the key. */
+async function audited(query: { bucket: string; key: string }, count: number): Promise<readonly string[]> {
+  const entries = new Set<string>();
+  await until("the entries are recorded", async () => {
+    for await (const { operation, outcome } of admin.audit.entries(query)) {
+      if (operation !== "note") entries.add(`${operation} ${outcome}`);
+    }
+    return entries.size >= count;
+  });
+  return [...entries].sort();
+}
+
+const denied = { code: "permission_denied" };
+const mebibyte = 1024 * 1024;
+
+async function clientOf(name: string, ...allow: readonly string[]): Promise<QuorumFs> {
+  return cluster.client(await logIn(cluster.endpoint, await admin.keys.create(name, { allow })));
+}
+
+describe("a key that may only write", () => {
+  let writer: QuorumFs;
+
+  beforeAll(async () => {
+    await admin.buckets.create("drop", { objectLock: {} });
+    writer = await clientOf("writer", "write:drop");
+  });
+
+  test("learns nothing about a version by locking it", async () => {
+    const { versionId } = (await admin.put("drop/held", "private", { attributes: { owner: "ada" } })).file;
+    const { file } = await writer.lock("drop/held", { legalHold: true });
+    expect(file).toMatchObject({ versionId, etag: "", size: 0, lock: { legalHold: true } });
+    expect(file.attributes).toEqual({});
+  });
+
+  test("uploads a large file on a condition", async () => {
+    const put = () => writer.put("drop/large", new Uint8Array(9 * mebibyte), { ifAbsent: true });
+    await put();
+    await expect(put()).rejects.toMatchObject({ code: "precondition_failed" });
+  });
+
+  test("completes a small upload in parts, unless it does not know their content", async () => {
+    const uploadId = "01".repeat(16);
+    const first = await writer.uploads.part("drop/parts", { uploadId, number: 1, content: "one" });
+    const second = await writer.uploads.part("drop/parts", { uploadId, number: 2, content: "two" });
+    for (const proof of [undefined, second.proof]) {
+      const parts = [{ ...first, proof }];
+      await expect(writer.uploads.complete("drop/parts", { uploadId, parts })).rejects.toMatchObject(denied);
+    }
+    await writer.uploads.complete("drop/parts", { uploadId, parts: [first, second] });
+    expect(Buffer.from((await admin.get("drop/parts")).content).toString()).toBe("onetwo");
+  });
+});
+
+test("the transfers of a revoked key are refused, not unavailable", async () => {
+  const client = await clientOf("transfers", "read,write:files");
+  const content = new Uint8Array(mebibyte);
+  await client.put("files/large", content);
+  const handle = await client.open("files/large");
+  const uploadId = "02".repeat(16);
+  const parts = [await client.uploads.part("files/parts", { uploadId, number: 1, content })];
+  await admin.keys.revoke("transfers");
+  await expect(handle.read({ offset: 0, length: 1 })).rejects.toMatchObject(denied);
+  await expect(client.uploads.renew("files/parts", { uploadId })).rejects.toMatchObject(denied);
+  await expect(client.uploads.complete("files/parts", { uploadId, parts })).rejects.toMatchObject(denied);
+  handle.close();
+});
+
+test.each([
+  ["revoked", (name: string) => admin.keys.revoke(name)],
+  ["limited", (name: string) => admin.keys.set(name, { allow: ["list:files"] })],
+])("running S3 transfers end when their key is %s", async (name, change) => {
+  await admin.buckets.create(name, { audit: "writes" });
+  // More than the sockets can buffer.
+  await admin.put(`${name}/down`, new Uint8Array(24 * mebibyte));
+  const key = await admin.keys.create(name, { allow: [`read,write:${name}`] });
+  await untilGatewaySays(key, "ok");
+  const client = await cluster.client(await logIn(cluster.endpoint, key));
+  const link = async (path: string, upload: boolean) => (await client.share(`${name}/${path}`, { upload })).url;
+  const tls = { ca: (await cluster.login()).authority };
+  const [download]: IncomingMessage[] = await once(request(await link("down", false), tls).end(), "response");
+  const headers = { "Content-Length": 2, Expect: "100-continue" };
+  const upload = request(await link("up", true), { ...tls, method: "PUT", headers });
+  const endings = Promise.allSettled([finished(download), once(upload, "response")]);
+  await once(upload, "continue");
+  upload.write("1");
+  await change(name);
+  expect(await audited({ bucket: name, key: name }, 2)).toEqual(["get permission_denied", "put permission_denied"]);
+  upload.end("2");
+  download.resume();
+  expect(await endings).toMatchObject([{ status: "rejected" }, { status: "rejected" }]);
+  await expect(admin.stat(`${name}/up`)).rejects.toMatchObject({ code: "not_found" });
+});
+
+test("a certificate does not work for a later key of its name, and one from just after a revocation works", async () => {
+  await admin.keys.create("robot", { allow: ["read:files"] });
+  const old = await admin.security.createCertificate("robot");
+  await admin.keys.delete("robot");
+  await admin.keys.create("robot", { allow: ["all:*"] });
+  await expect(cluster.client(old)).rejects.toMatchObject(denied);
+  await admin.keys.revoke("robot");
+  await admin.keys.rotate("robot");
+  await cluster.client(await admin.security.createCertificate("robot"));
+});
+
+test("a bucket that the key anonymous has opened is closed by --public none, apply and key revoke", async () => {
+  const names = ["site", "blog", "wiki"];
+  for (const name of names) {
+    await admin.buckets.create(name);
+    await admin.put(`${name}/a`, "x");
+  }
+  await admin.keys.create("anonymous", { allow: names.map((name) => `read:${name}`) });
+  expect(await quorumfs("bucket", "settings", "site")).toContain("everybody, by key anonymous: read:site");
+  const reader = await clientOf("reader", "read:site");
+  await expect(reader.keys.removeAnonymousRules("site")).rejects.toMatchObject(denied);
+  const file = join(cluster.directory, "closed.yaml");
+  await writeFile(file, "buckets: [{ name: blog, public: none }]");
+  for (const [name, ...command] of [
+    ["site", "bucket", "set", "site", "--public", "none"],
+    ["blog", "apply", file],
+    ["wiki", "key", "revoke", "anonymous"],
+  ]) {
+    await untilStatus(`${name}/a`, 200);
+    await quorumfs(...command);
+    await untilStatus(`${name}/a`, 403);
+  }
+});
+
+test("a bucket that was closed while the key anonymous was disabled stays closed when that is enabled", async () => {
+  await admin.keys.set("anonymous", { allow: ["read:site", "read:wiki"] });
+  await admin.keys.disable("anonymous");
+  await quorumfs("bucket", "set", "site", "--public", "none");
+  await admin.keys.enable("anonymous");
+  await untilStatus("wiki/a", 200);
+  expect((await fetch(`${url}/site/a`, { method: "HEAD" })).status).toBe(403);
+  await admin.keys.delete("anonymous");
+});
+
+test("the last operator cannot be locked out, even if another one remains for a while", async () => {
+  const { keys } = admin;
+  const expiresAt = new Date(Date.now() + 3_600_000);
+  await keys.create("visitor", { allow: ["operate:*"], expiresAt });
+  for (const change of [
+    () => keys.disable("admin"),
+    () => keys.delete("admin"),
+    () => keys.revoke("admin"),
+    () => keys.set("admin", { allow: ["all:*"] }),
+    () => keys.set("admin", { expiresAt }),
+  ]) {
+    await expect(change()).rejects.toThrow("nobody could operate this cluster");
+  }
+  await admin.put("files/still", "mine");
+  const deputy = await clientOf("deputy", "operate:*");
+  expect(await deputy.keys.revoke("deputy")).toEqual({ unreached: [] });
+});
+
+describe("the audit log", () => {
+  test("names locks, and refused purges and changes of settings", async () => {
+    const bucket = "vault";
+    await admin.buckets.create(bucket, { audit: "writes", objectLock: {} });
+    const { versionId } = (await admin.put("vault/a", "x")).file;
+    const app = await clientOf("app", "read,write,delete:vault");
+    await app.lock("vault/a", { legalHold: true });
+    await expect(app.lock("vault/a", { legalHold: false })).rejects.toMatchObject(denied);
+    await expect(app.buckets.setSettings(bucket, { quotaBytes: 1 })).rejects.toMatchObject(denied);
+    await expect(app.buckets.setAudit(bucket, "off")).rejects.toMatchObject(denied);
+    const refused = (...operations: string[]) => operations.map((operation) => `${operation} permission_denied`);
+    const expected = ["legal-hold ok", ...refused("legal-hold-off", "set-audit", "set-settings")];
+    expect(await audited({ bucket, key: "app" }, 4)).toEqual(expected);
+
+    const key = await admin.keys.create("s3-app", { allow: ["read,write,delete:vault"] });
+    await untilGatewaySays(key, "ok");
+    await s3(key, "DeleteObject", { Bucket: bucket, Key: "a", VersionId: versionId });
+    await s3(key, "PutObjectLegalHold", { Bucket: bucket, Key: "a", LegalHold: { Status: "OFF" } });
+    await s3(key, "DeleteBucketPolicy", { Bucket: bucket });
+    expect(await audited({ bucket, key: "s3-app" }, 3)).toEqual(refused("legal-hold", "purge", "set-settings"));
+  });
+
+  test("stays on when a bucket is created again, unless an operator says otherwise", async () => {
+    await admin.buckets.create("again", { audit: "all" });
+    const { buckets } = await clientOf("owner", "all:again");
+    await buckets.delete("again");
+    await expect(buckets.create("again", { audit: "off" })).rejects.toMatchObject(denied);
+    expect(await buckets.create("again")).toMatchObject({ audit: "all" });
+    await buckets.delete("again");
+    expect(await admin.buckets.create("again", { audit: "off" })).toMatchObject({ audit: "off" });
+  });
+});
+
+// Last, because it stops the SuperNode.
+test("while no SuperNode is up, the command revokes a key, also at a gateway that restarts", async () => {
+  const key = await admin.keys.create("leaked", { allow: ["all:files"] });
+  await (await cluster.client(await logIn(cluster.endpoint, key))).put("files/leaked", "x");
+  await untilGatewaySays(key, "ok");
+  await cluster.stop("supernode", "SIGKILL");
+  await expect(admin.keys.revoke("laeked")).rejects.toMatchObject({ code: "not_found" });
+  await expect(admin.keys.revoke("admin")).rejects.toThrow("nobody could operate this cluster");
+  expect(await quorumfs("key", "revoke", "leaked")).toContain("revoked");
+  await untilGatewaySays(key, "InvalidAccessKeyId");
+  await gateway[Symbol.asyncDispose]();
+  await startGateway();
+  expect(await s3(key, "ListBuckets", {})).toBe("InvalidAccessKeyId");
+});

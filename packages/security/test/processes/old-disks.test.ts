@@ -1,0 +1,68 @@
+import { cp, rename, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import type { QuorumFs } from "@quorumfs/client";
+import { systemClock } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+
+let cluster: SecureCluster;
+let admin: QuorumFs;
+
+beforeAll(async () => {
+  buildOnce();
+  cluster = await SecureCluster.start();
+  admin = await cluster.client(await cluster.login());
+}, buildTimeoutMs);
+
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+const ids = async () => (await admin.status()).nodes.map(({ id }) => id);
+
+test("a node that was declared lost cannot rejoin with its old disk", async () => {
+  await cluster.startNode(9, "--join", cluster.joinToken);
+  await cluster.stop(9);
+  await admin.layout.apply([{ node: 9, role: "lost" }]);
+  const condition = async () => !(await ids()).includes(9);
+  await waitUntil({ what: "node 9 has left", condition, timeoutMs: 60_000, clock: systemClock() });
+  await cluster.stop("supernode");
+  await cluster.startSuperNode();
+  await expect(cluster.startNode(9)).rejects.toThrow("certificate of node 9, which was declared lost");
+  expect(await ids()).toEqual([1, 2, 3]);
+}, 120_000);
+
+test("a node that starts on an old copy of its disk joins as a new one, without a token", async () => {
+  const directory = join(cluster.directory, "node-3");
+  await cluster.stop(3);
+  await cp(directory, `${directory}-copy`, { recursive: true });
+  await cluster.startNode(3);
+  await cluster.ready();
+  await cluster.stop(3);
+  await rm(directory, { recursive: true });
+  await rename(`${directory}-copy`, directory);
+  await cluster.startNode(3);
+  const condition = async () => (await admin.status()).nodes.some(({ id, state }) => id === 4 && state === "up");
+  await waitUntil({ what: "the node is up as node 4", condition, timeoutMs: 60_000, clock: systemClock() });
+  expect(cluster.program(3).stderr).toContain("datanode.store-set-aside");
+}, 120_000);
+
+test("so does one whose old copy only its peers recognize", async () => {
+  const until = (what, condition) => waitUntil({ what, condition, timeoutMs: 120_000, clock: systemClock() });
+  const directory = join(cluster.directory, "node-2");
+  await until("node 3 is replaced", async () => {
+    const { number, change } = await admin.layout.show();
+    return number > 1 && !change;
+  });
+  await cluster.stop("supernode");
+  await cluster.stop(2);
+  await cp(directory, `${directory}-copy`, { recursive: true });
+  await cluster.startNode(2);
+  await until("node 2 votes", async () => (await admin.put("files/a", "new")).acknowledged.includes(2));
+  await cluster.stop(2);
+  await rm(directory, { recursive: true });
+  await rename(`${directory}-copy`, directory);
+  await cluster.startSuperNode();
+  await cluster.startNode(2);
+  await until("the node has joined as node 5", async () => (await ids()).includes(5));
+}, 240_000);

@@ -1,0 +1,80 @@
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { logIn, type SuperNodeInfo } from "@quorumfs/client";
+import { systemClock } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+
+let cluster: SecureCluster;
+
+beforeAll(async () => {
+  buildOnce();
+  cluster = await SecureCluster.create();
+  await cluster.startSuperNode("--tls", "required", "--replicas", "1");
+  await cluster.startNode(1, "--join", cluster.joinToken);
+}, buildTimeoutMs);
+
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+function superNode(name: string, ...args: readonly string[]): Program {
+  const directories = ["--data-dir", join(cluster.directory, name), "--log-dir", join(cluster.directory, name, "logs")];
+  return new Program(binary("supernode"), ["--port", "0", "--console-port", "off", ...directories, ...args]);
+}
+
+async function addressOf(program: Program): Promise<string> {
+  await program.said(/^ready \S+/m);
+  return /^ready (\S+)/m.exec(program.stdout)?.[1] ?? "";
+}
+
+async function command(endpoint: string, ...args: readonly string[]): Promise<string> {
+  const login = { QUORUMFS_LOGIN: join(cluster.directory, "supernode/admin-login.json") };
+  const program = new Program(binary("client"), ["supernode", ...args, "--endpoint", endpoint], login);
+  expect({ ...(await program.ended), stderr: program.stderr }).toMatchObject({ code: 0 });
+  return program.stdout.trim();
+}
+
+test("a SuperNode cannot join with a DataNode's token or without a token", async () => {
+  await using wrong = superNode("wrong", "--join", cluster.joinToken);
+  await using plain = superNode("plain", "--join", cluster.endpoint);
+  expect([(await wrong.ended).code, (await plain.ended).code]).toEqual([8, 8]);
+  expect(wrong.stderr).toContain("quorumfs supernode token");
+});
+
+test("with TLS, SuperNodes can join, take over, admit nodes and users, and be replaced and removed", async () => {
+  const admin = await cluster.client(await cluster.login());
+  const token = await command(cluster.endpoint, "token");
+  await using second = superNode("second", "--join", token);
+  await using third = superNode("third", "--join", token);
+  await using spare = superNode("spare", "--join", token, "--spare");
+  const addresses = await Promise.all([addressOf(second), addressOf(third), addressOf(spare)]);
+  const [, , follower] = addresses;
+  const key = await admin.keys.create("reader", { allow: ["read:files"] });
+
+  await cluster.stop("supernode", "SIGKILL");
+  await waitUntil({
+    what: "another SuperNode leads",
+    condition: async () => (await admin.status()).ready,
+    timeoutMs: 60_000,
+    clock: systemClock(),
+  });
+  await admin.buckets.create("later");
+  await admin.put("later/file", "the DataNode has found the new leader");
+  expect(await logIn(follower, key)).toMatchObject({ clusterId: (await cluster.login()).clusterId });
+  await cluster.startNode(2, "--join", `${(await admin.security.createJoinToken()).token}@${follower}`);
+
+  const listed = JSON.parse(
+    await command(follower, "replace", cluster.endpoint, follower, "-o", "json"),
+  ) as SuperNodeInfo[];
+  expect(listed.map(({ address, role }) => `${address} ${role}`).sort()).toEqual(
+    addresses.map((one) => `${one} voter`).sort(),
+  );
+  expect(listed.filter(({ leader }) => leader)).toHaveLength(1);
+
+  await command(follower, "remove", addresses[0]);
+  expect(await second.ended).toMatchObject({ code: 0 });
+  await using removed = superNode("second");
+  expect(await removed.ended).toMatchObject({ code: 4 });
+  expect(removed.stderr).toContain("was removed");
+}, 180_000);

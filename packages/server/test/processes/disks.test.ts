@@ -1,0 +1,145 @@
+/**
+ * `quorumfs-datanode --disks` with real processes, TLS and encryption. Each test continues where the last one ended.
+ */
+import { randomBytes } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import type { QuorumFs } from "@quorumfs/client";
+import { systemRandom } from "@quorumfs/platform";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+
+jest.setTimeout(180_000);
+
+const files = Array.from({ length: 20 }, (_, index) => ({
+  name: `files/${index}`,
+  content: Buffer.alloc(index < 2 ? 200_000 : 100, index),
+}));
+const programs: Program[] = [];
+let cluster: SecureCluster;
+let client: QuorumFs;
+let basePort: number;
+let service: Program;
+
+const pathOf = (...names: string[]) => join(cluster.directory, ...names);
+const disks = (...names: string[]) => ["--disks", names.map((name) => pathOf(name)).join(",")];
+
+beforeAll(async () => {
+  buildOnce();
+  cluster = await SecureCluster.create();
+  writeFileSync(pathOf("key"), randomBytes(32).toString("hex"), { mode: 0o600 });
+  basePort = await freePorts({ host: "127.0.0.1", count: 3, random: systemRandom() });
+  await cluster.startSuperNode("--tls", "required", "--dead-after", "5s");
+  await Promise.all([11, 12].map((id) => cluster.startNode(id, "--join", cluster.joinToken, "--machine", `n${id}`)));
+  client = await cluster.client(await cluster.login());
+}, buildTimeoutMs);
+
+afterAll(async () => {
+  await Promise.all(programs.map((program) => program[Symbol.asyncDispose]()));
+  await cluster[Symbol.asyncDispose]();
+});
+
+function launch(...flags: readonly string[]): Program {
+  const program = new Program(binary("datanode"), flags, {
+    QUORUMFS_SUPERNODE: cluster.endpoint,
+    QUORUMFS_MACHINE: "n1",
+    QUORUMFS_PORT: String(basePort),
+    QUORUMFS_METRICS_PORT: "off",
+    QUORUMFS_ENCRYPT_WITH: pathOf("key"),
+    QUORUMFS_DATA_DIR: pathOf("n1"),
+    QUORUMFS_LOG_DIR: pathOf("logs"),
+  });
+  programs.push(program);
+  return program;
+}
+
+async function quorumfs(...args: readonly string[]): Promise<string> {
+  const login = { QUORUMFS_LOGIN: pathOf("supernode/admin-login.json") };
+  await using program = new Program(binary("client"), ["-e", cluster.endpoint, ...args], login);
+  if ((await program.ended).code !== 0) throw new Error(program.stderr);
+  return program.stdout;
+}
+
+async function nodesOn(disk: string) {
+  return (await client.nodes()).filter((node) => node.disk === pathOf(disk));
+}
+
+/** The number of partitions of each node on a disk; undefined while partitions are moving. */
+async function sharesOn(disk: string): Promise<number[] | undefined> {
+  const ids = (await nodesOn(disk)).map(({ id }) => id);
+  const { change, shares } = await client.layout.show();
+  return change ? undefined : shares.filter(({ node }) => ids.includes(node)).map(({ partitions }) => partitions);
+}
+
+test("a cluster forms although one disk is missing, and the nodes show their disks", async () => {
+  for (const disk of ["a", "b"]) {
+    mkdirSync(pathOf(disk));
+    writeFileSync(pathOf(disk, "join"), "");
+  }
+  service = launch("--join", cluster.joinToken, "--capacity", "2GiB", ...disks("a", "b", "missing"));
+  await service.said(/^ready /m);
+  await service.said(/machine\.process-exited .*cannot use \S+missing/);
+  while (!(await client.status()).ready) await setTimeout(100);
+  client = await cluster.client(await cluster.login());
+  for (const { name, content } of files) await client.put(name, content);
+
+  // The two directories are on one volume.
+  expect(await nodesOn("b")).toMatchObject([{ address: `127.0.0.1:${basePort + 1}`, capacityBytes: 2 ** 30 }]);
+  expect(await sharesOn("b")).toEqual([512]);
+  expect(await quorumfs("node", "list")).toMatch(new RegExp(`^\\d +n1 +\\S+/b +127.0.0.1:${basePort + 1} `, "m"));
+  expect(existsSync(pathOf("missing"))).toBe(false);
+});
+
+test("the service refuses to start without its disks", async () => {
+  await service[Symbol.asyncDispose]();
+  const without = launch();
+  expect(await without.ended).toMatchObject({ code: 2 });
+  expect(without.stderr).toContain("last ran with --disks");
+});
+
+test("the data of a wiped disk is rebuilt on the other disk, which keeps its port although --disks is reordered", async () => {
+  rmSync(pathOf("a"), { recursive: true });
+  mkdirSync(pathOf("a"));
+  service = launch(...disks("b", "a"));
+  await service.said("a had a store and has none now");
+  while ((await sharesOn("b"))?.[0] !== 1024) await setTimeout(200);
+
+  expect(readdirSync(pathOf("a"))).not.toContain("records");
+  expect(await nodesOn("a")).toMatchObject([{ state: "down" }]);
+  expect(await nodesOn("b")).toMatchObject([{ address: `127.0.0.1:${basePort + 1}`, incarnation: 2 }]);
+});
+
+test("one command swaps the disk: the new node gets a share, and the old one leaves", async () => {
+  const [old] = await nodesOn("a");
+  writeFileSync(pathOf("a", "join"), await quorumfs("token"));
+  while ((await client.nodes()).some(({ id }) => id === old.id) || !(await sharesOn("a"))) await setTimeout(200);
+
+  expect(await nodesOn("a")).toMatchObject([{ address: `127.0.0.1:${basePort}` }]);
+  expect((await sharesOn("a"))?.[0]).toBeGreaterThan(0);
+  expect(readdirSync(pathOf("a"))).toContain("data-keys.json");
+  expect(readdirSync(pathOf("a"))).not.toContain("join");
+  for (const { name, content } of files) expect(content.equals((await client.get(name)).content)).toBe(true);
+});
+
+test("the records of both disks move to a metadata directory, and the service then needs it", async () => {
+  const nodes = async () => [...(await nodesOn("a")), ...(await nodesOn("b"))];
+  const ids = (await nodes()).map(({ id }) => id);
+  await service[Symbol.asyncDispose]();
+  mkdirSync(pathOf("ssd"));
+  service = launch(...disks("a", "b"), "--metadata-dir", pathOf("ssd"));
+  while (!(await nodes()).every(({ state, load }) => state === "up" && load?.metadata)) await setTimeout(200);
+
+  expect((await nodes()).map(({ id }) => id)).toEqual(ids);
+  expect(readdirSync(pathOf("ssd"))).toHaveLength(2);
+  expect(statSync(pathOf("a", "records")).isFile()).toBe(true);
+  for (const { name, content } of files) expect(content.equals((await client.get(name)).content)).toBe(true);
+
+  await service[Symbol.asyncDispose]();
+  const without = launch(...disks("a", "b"));
+  expect(await without.ended).toMatchObject({ code: 2 });
+  expect(without.stderr).toContain(`start with --metadata-dir ${pathOf("ssd")}`);
+});

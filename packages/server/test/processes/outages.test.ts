@@ -1,0 +1,96 @@
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { connect, type QuorumFs } from "@quorumfs/client";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import {
+  temporaryDirectory,
+  type TemporaryDirectory,
+} from "../../../local-cluster/src/adapters/temporary-directory.js";
+import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
+import { type ProcessCluster, startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
+import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { VerifiedWorkload } from "../../../local-cluster/test/support/workload.js";
+
+const host = "127.0.0.1";
+let directory: TemporaryDirectory;
+let cluster: ProcessCluster;
+let client: QuorumFs;
+
+beforeAll(buildOnce, buildTimeoutMs);
+
+beforeAll(async () => {
+  directory = await temporaryDirectory("quorumfs-test-");
+  const port = await freePorts({ host, count: 4, random: systemRandom() });
+  cluster = await startProcessCluster({ nodes: 3, replicas: 3, host, port, dataDir: directory.path });
+  client = await connect({ endpoints: cluster.endpoints });
+});
+
+afterAll(async () => {
+  await client.close();
+  await cluster.close();
+  await directory.remove();
+});
+
+const until = (what: string, condition: () => boolean | Promise<boolean>, timeoutMs = 15_000) =>
+  waitUntil({ what, condition, timeoutMs, clock: systemClock() });
+
+const memberOf = (victim: number | "supernode") => {
+  const member = cluster.members.find(({ party }) => party === victim);
+  if (!member) throw new Error(`no member ${victim}`);
+  return member;
+};
+
+// Runs only in `npm run test:soak`, to save time. In CI, the nemesis test kills both kinds of process under a verified
+// load.
+(isSoak ? describe : describe.skip)("kill -9 during a verified workload", () => {
+  test.each([[1], ["supernode" as const]])(
+    "killing %s causes no failed operation and no consistency violation",
+    async (victim) => {
+      await using workload = new VerifiedWorkload(cluster.endpoints.join(), ["--concurrency", "32", "--files", "64"]);
+      await workload.performed(200);
+      const member = memberOf(victim);
+      await member.kill();
+      await cluster.start(member);
+      if (typeof victim === "number") {
+        await until("the node votes again", async () =>
+          (await client.put(`files/votes-again-${performance.now()}`, "x")).acknowledged.includes(victim),
+        );
+      }
+      await cluster.ready(30_000);
+      await workload.performed(500);
+      await workload.expectNoFailure();
+    },
+    60_000,
+  );
+});
+
+describe("kill -9 of all four processes", () => {
+  test("every acknowledged write survives the restart", async () => {
+    const acknowledged = new Map<string, string>();
+    const writing = Array.from({ length: 32 }, async (_, index) => {
+      for (let round = 0; ; round += 1) {
+        const name = `files/crash-${index}-${round % 4}`;
+        const content = `${index} ${round}`;
+        try {
+          await client.put(name, content, { timeoutMs: 3_000 });
+          acknowledged.set(name, content);
+        } catch {
+          // The outcome is unknown, so the file may have either content.
+          acknowledged.delete(name);
+          return;
+        }
+      }
+    });
+    await until("writes are acknowledged", () => acknowledged.size >= 120, 30_000);
+    await Promise.all(cluster.members.map((member) => member.kill()));
+    await Promise.all(writing);
+    await Promise.all(cluster.members.map((member) => cluster.start(member)));
+    await cluster.ready(20_000);
+    expect(acknowledged.size).toBeGreaterThan(60);
+    for (const [name, content] of acknowledged) {
+      const got = await client.get(name);
+      expect([name, new TextDecoder().decode(got.content)]).toEqual([name, content]);
+    }
+  }, 60_000);
+});

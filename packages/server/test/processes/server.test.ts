@@ -1,0 +1,106 @@
+/** `quorumfs-server` on one machine, as a CI job starts it. */
+import { execFileSync } from "node:child_process";
+import { chmod, mkdtemp, open, rm, stat } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
+import { connect, logIn } from "@quorumfs/client";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { ClusterSecret } from "@quorumfs/security";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+
+const credentials = { accessKeyId: "app", secretAccessKey: "change-this-secret" };
+let directory: string;
+let secretFile: string;
+let secretMode: number;
+let port: number;
+let server: Program;
+
+beforeAll(async () => {
+  buildOnce();
+  directory = await mkdtemp(join(tmpdir(), "quorumfs-server-"));
+  secretFile = join(directory, "secret");
+  await using file = await open(secretFile, "w");
+  await file.chmod(0o644);
+  execFileSync(process.execPath, [`${clone}packages/cli/bin/quorumfs.js`, "secret"], { stdio: ["ignore", file.fd] });
+  secretMode = (await stat(secretFile)).mode & 0o777;
+  await chmod(secretFile, 0o644);
+  port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
+  const args = [
+    `--port=${port}`,
+    `--s3-port=${port + 181}`,
+    `--data-dir=${directory}/data`,
+    `--secret-file=${secretFile}`,
+  ];
+  server = new Program(`${clone}packages/server/bin/quorumfs-server.js`, args, {
+    QUORUMFS_ACCESS_KEY: credentials.accessKeyId,
+    QUORUMFS_SECRET_KEY: credentials.secretAccessKey,
+    QUORUMFS_BUCKETS: "uploads",
+  });
+}, buildTimeoutMs);
+
+afterAll(async () => {
+  await server[Symbol.asyncDispose]();
+  await rm(directory, { recursive: true, force: true });
+});
+
+test("the first request after the gateway's health check succeeds", async () => {
+  const endpoint = `http://127.0.0.1:${port + 181}`;
+  const condition = () =>
+    fetch(`${endpoint}/minio/health/live`).then(
+      ({ ok }) => ok,
+      () => false,
+    );
+  await waitUntil({ what: "the gateway is live", condition, timeoutMs: 150_000, clock: systemClock() });
+  const client = new S3Client({ endpoint, region: "us-east-1", forcePathStyle: true, credentials, maxAttempts: 1 });
+  const put = client.send(new PutObjectCommand({ Bucket: "uploads", Key: "a", Body: "x" }));
+  await expect(put.finally(() => client.destroy())).resolves.toHaveProperty("ETag");
+}, 180_000);
+
+test("a new secret file is private, and the server warns of one that is not", async () => {
+  expect(secretMode).toBe(0o600);
+  await server.said("every user of this machine can read the secret");
+});
+
+test("the machines keep their key, even if there is another operator", async () => {
+  await server.said(/^ready /m);
+  const login = await logIn(`127.0.0.1:${port}`, ClusterSecret.read(secretFile).key);
+  await using admin = await connect({ endpoints: login.endpoints, login });
+  await admin.keys.create("ada", { allow: ["all,operate:*"] });
+  for (const change of ["disable", "delete", "revoke", "rotate"] as const) {
+    await expect(admin.keys[change]("admin")).rejects.toThrow("the machines log in with access key admin");
+  }
+});
+
+test("a SuperNode that starts without any operator enables the key of its secret", async () => {
+  await using cluster = await SecureCluster.create();
+  const { key: pair } = ClusterSecret.read(secretFile);
+  await cluster.startSuperNode();
+  const { keys } = await cluster.client(false);
+  await keys.create("admin", { allow: ["all,operate:*"], pair });
+  await keys.disable("admin");
+  await cluster.stop("supernode");
+  await cluster.startSuperNode("--tls", "required", "--secret-file", secretFile);
+  const admin = await cluster.client(await logIn(cluster.endpoint, pair));
+  expect(await admin.keys.list()).toMatchObject([{ name: "admin", enabled: true }]);
+});
+
+test("the machines keep their key while no SuperNode is up", async () => {
+  await using cluster = await SecureCluster.create({ nodes: 1 });
+  await cluster.startSuperNode("--tls", "required", "--replicas", "1", "--secret-file", secretFile);
+  const login = await logIn(cluster.endpoint, ClusterSecret.read(secretFile).key);
+  const { keys } = await cluster.client(login);
+  await keys.create("ada", { allow: ["all,operate:*"] });
+  await cluster.startNode(1, "--join", cluster.joinToken);
+  await cluster.ready(login);
+  const admin = await cluster.client(login);
+  await admin.put("files/a", "the DataNode knows the keys");
+  await cluster.stop("supernode", "SIGKILL");
+  await expect(admin.keys.revoke("admin")).rejects.toThrow("the machines log in with access key admin");
+  expect(await admin.keys.revoke("ada")).toEqual({ unreached: [0] });
+}, 180_000);

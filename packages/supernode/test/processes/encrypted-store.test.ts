@@ -1,0 +1,66 @@
+/**
+ * The first formats of encrypted data, the audit log, access keys and files in parts must stay readable. The sample is
+ * a cluster of one DataNode, which was killed while its last write was only in the journal. Never regenerate it; add
+ * another sample instead.
+ */
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { connect, type QuorumFs } from "@quorumfs/client";
+import { systemRandom } from "@quorumfs/platform";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import {
+  temporaryDirectory,
+  type TemporaryDirectory,
+} from "../../../local-cluster/src/adapters/temporary-directory.js";
+import { type ProcessCluster, startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
+import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+
+const host = "127.0.0.1";
+let directory: TemporaryDirectory;
+let cluster: ProcessCluster;
+let client: QuorumFs;
+
+beforeAll(async () => {
+  buildOnce();
+  directory = await temporaryDirectory("quorumfs-test-");
+  execFileSync("tar", ["xzf", fileURLToPath(new URL("encrypted-store.tar.gz", import.meta.url)), "-C", directory.path]);
+  cluster = await startProcessCluster({
+    nodes: 1,
+    replicas: 1,
+    host,
+    port: await freePorts({ host, count: 2, random: systemRandom() }),
+    dataDir: join(directory.path, "cluster"),
+    dataNodeArgs: ["--encrypt-with", join(directory.path, "key"), "--audit-keep", "3650d"],
+  });
+  client = await connect({ endpoints: cluster.endpoints });
+}, buildTimeoutMs);
+
+afterAll(async () => {
+  await client.close();
+  await cluster.close();
+  await directory.remove();
+});
+
+test.each([
+  ["kept/dir//small", "small"],
+  ["kept/medium", "m".repeat(5000)],
+  ["kept/parts", "a".repeat(70_000) + "b".repeat(70_000)],
+  ["files/in-journal", "last"],
+])("%s can still be read from a store in the first format", async (name, content) => {
+  expect(Buffer.from((await client.get(name)).content).toString()).toBe(content);
+});
+
+test("the access key can still be read from a store in the first format", async () => {
+  expect(await client.keys.list()).toMatchObject([{ name: "reader" }]);
+});
+
+test("an audit log in the first format can still be read and verified", async () => {
+  const paths = [];
+  for await (const { operation, path } of client.audit.entries({ bucket: "kept" })) {
+    if (operation === "put") paths.push(path);
+  }
+  expect(paths).toEqual(["dir//small", "medium", "parts"]);
+  expect(await client.audit.verify()).toMatchObject([{ findings: [] }]);
+});
