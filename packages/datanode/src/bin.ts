@@ -22,7 +22,6 @@ import { store } from "./machine/adapters/machine-directory.js";
 import { locateStore } from "./machine/adapters/metadata-directory.js";
 import type { Slot } from "./machine/adapters/node-process.js";
 import { startMachine } from "./machine/adapters/start-machine.js";
-import { Reencryption } from "./maintain/scrub/reencryption.js";
 import { voteRowChecks } from "./store/records/row-checks.js";
 import { type EarlierRuns, type NodeRun, type RunEnd, superviseNode } from "./supervisor.js";
 import { type MetricsPage, openMetricsPage } from "./metrics-page.js";
@@ -163,13 +162,9 @@ async function startRun(
     directIo: config.directIo,
     keys: keyRing?.keys,
   });
-  const reencryption =
-    keyRing &&
-    new Reencryption({ records: disk, chunks: content, keyRing, meter: storeMeter, clock: systemClock(), log });
   const probe = processProbe();
   const closeStores = async (): Promise<void> => {
     probe.close();
-    await reencryption?.close();
     await Promise.all([disk.close(), content.close()]);
   };
   try {
@@ -179,6 +174,7 @@ async function startRun(
       certificateId: certificate?.id,
       insecure: config.insecure,
       encrypts: keyRing !== undefined,
+      encryption: keyRing && { records: disk, chunks: content, keyRing, meter: storeMeter },
       disk,
       content,
       setAsideStores: setAsideStoresIn(config.dataDirectory, storesDirectory),
@@ -202,7 +198,6 @@ async function startRun(
     });
     onStarted(node);
     page.requiresTls = () => node.tlsMode === "required";
-    reencryption?.start(node);
     let closing: Promise<void> | undefined;
     return { address: node.address, ended, close: () => (closing ??= node.close().then(closeStores)) };
   } catch (error) {

@@ -91,9 +91,9 @@ const quarantineMsDefault = 7 * dayMs;
 /** Leaves room for records, repairs, and writes that arrive before others learn that this node is full. */
 const fullBelowDefault = 0.05;
 
-/** At this rate, a node that was down for an hour on a busy day catches up within minutes, using a third of a core. */
-const catchUpRecordsPerSecondDefault = 4000;
-const catchUpBytesPerSecondDefault = 64 * 1024 * 1024;
+/** The highest values: the throttle of the background jobs decides. */
+const catchUpRecordsPerSecondDefault = 1_000_000;
+const catchUpBytesPerSecondDefault = 2 ** 40;
 
 // PCI DSS requires three months of logs to be immediately available.
 const auditKeepMsDefault = 90 * dayMs;

@@ -12,6 +12,7 @@ import type {
 import type { Metrics } from "@quorumfs/service/metrics";
 import type { SetAsideStores } from "@quorumfs/storage";
 import type { DataNodeConfig } from "./config.js";
+import type { ReencryptionOptions } from "./maintain/scrub/reencryption.js";
 import type { AuditFiles } from "./observe/audit/audit-files.js";
 import type { Checkup } from "./maintain/checkup-routes.js";
 import type { EarlierEvent } from "./observe/event-outbox.js";
@@ -28,6 +29,8 @@ export interface DataNodeOptions {
   readonly insecure?: boolean;
   /** Whether `disk` and `content` encrypt, which the node reports to the cluster. Default: false. */
   readonly encrypts?: boolean;
+  /** The stores whose data is to be encrypted with the current key; undefined without a key. */
+  readonly encryption?: Pick<ReencryptionOptions, "records" | "chunks" | "keyRing" | "meter"> | undefined;
   /** The caller closes it; closing the node does not. */
   readonly disk: Disk;
   /** Chunk files, on any volume. The caller closes them, like `disk`. */

@@ -13,9 +13,11 @@ import { openLocalState } from "./cluster/local-state.js";
 import { clockPrecisionMs } from "./cluster/time/clock-round.js";
 import { Timekeeper } from "./cluster/time/timekeeper.js";
 import type { DataNodeOptions } from "./datanode-options.js";
+import { Jobs } from "./jobs/jobs.js";
 import { TombstoneWatch } from "./maintain/gc/tombstone-collector.js";
 import { Maintenance } from "./maintain/maintain.js";
 import { Digests } from "./maintain/resync/digests.js";
+import { Reencryption } from "./maintain/scrub/reencryption.js";
 import { checkupRoutes } from "./maintain/checkup-routes.js";
 import { dataNodeMetrics, type DataNodeSources } from "./metrics.js";
 import { AuditHeads } from "./observe/audit/audit-heads.js";
@@ -72,7 +74,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const onFatal = once(options.onFatal);
   // The parts depend on each other, so these callbacks refer to parts that are created further down.
   const isFull = () => store.chunks.isFull;
-  const isBusy = () => serve.isBusy();
+  const isBusy = () => serve.loadMeter.isBusy;
   const sync = () => maintain.resync.status;
   const hasCaughtUp = () => maintain.resync.hasCaughtUp;
   const shareOfVolume = (volumeBytes: number) =>
@@ -97,7 +99,10 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const time = new Timekeeper({ clock, local, peers, events, disk, log });
   const context = replicaContext({ ...local, clock, refresh: () => fetchNewerLayout().catch(noop) });
   const partitions = () => partitionCountOf(local.store.view.layout);
-  const digests = new Digests({ disk, run: local.identity.incarnation, isBusy, partitions, ...ports });
+  const jobs = new Jobs({ isBusy, clock, log });
+  const catchUpLimit = { itemsPerSecond: config.catchUpRecordsPerSecond, bytesPerSecond: config.catchUpBytesPerSecond };
+  for (const name of ["catch-up", "chunks"] as const) jobs.get(name).limit = () => catchUpLimit;
+  const digests = new Digests({ disk, run: local.identity.incarnation, jobs, partitions, ...ports });
   const onTombstone = (modifiedAtMs: number) => maintain.tombstones.onTombstone(modifiedAtMs);
   const changeLog = new ChangeLog({ disk, clock, feedOf: (bucket) => local.store.view.feedOf(bucket) });
   const conflicts = new Conflicts({ disk, log });
@@ -165,7 +170,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   if (audit) noteAuditChanges(local.store, audit);
   const auditHeads =
     audit && new AuditHeads({ audit, node: () => local.self.id, record: cluster.recordAuditHead, ...ports });
-  const shared = { ...config, ...ports, disk, tracer, observe, local, store, cluster, audit, fileAudit };
+  const shared = { ...config, ...ports, jobs, disk, tracer, observe, local, store, cluster, audit, fileAudit };
   const vote = new Voting({ ...shared, context, replica, hasCaughtUp });
   const serve: Serving = new Serving({
     ...shared,
@@ -188,8 +193,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     conflicts,
     digests,
     setAsideStores: options.setAsideStores,
-    rates: { recordsPerSecond: config.catchUpRecordsPerSecond, bytesPerSecond: config.catchUpBytesPerSecond },
   });
+  const reencryption =
+    options.encryption && new Reencryption({ ...options.encryption, node: store.chunks, jobs, clock, log });
 
   let sources: DataNodeSources | undefined = {
     ...observe.metrics,
@@ -209,7 +215,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     time.close();
     await cluster.stop();
     serve.close();
-    const backgroundEnded = Promise.all([feed.close(), maintain.close()]);
+    const backgroundEnded = Promise.all([feed.close(), maintain.close(), reencryption?.close()]);
     // Drain clients first, because their requests still need this node's votes.
     await Promise.all([listener?.close(closeGraceMs), serve.drain().then(() => vote.drain())]);
     vote.stop();
@@ -291,6 +297,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     maintain.start();
     log.info("datanode.serving", { node: nodeId, address, incarnation });
   });
+  reencryption?.start();
   await clocksRead;
   return {
     nodeId,

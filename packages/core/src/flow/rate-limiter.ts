@@ -5,27 +5,39 @@ import { pause } from "./pause.js";
 /** Shorter waits are accumulated: timers are no more precise than this, and each costs a wake-up. */
 const waitMinMs = 10;
 
-export interface Rates {
-  /** With `Infinity`, only the bytes are limited. */
-  readonly recordsPerSecond: number;
-  readonly bytesPerSecond: number;
-}
+/** A longer wait is taken in parts, so that a new rate also applies to those who are waiting. */
+const waitPartMs = 1000;
 
-/** Limits work to a rate of records and of bytes per second. Idle time earns no credit, so there are no bursts. */
+/** Limits work to a rate that may change. Idle time earns no credit, so there are no bursts. */
 export class RateLimiter {
   readonly #clock: Clock;
-  /** When the work done so far would have finished, had it run at exactly the allowed rates. */
-  #caughtUpAtMs = 0;
+  readonly #perSecond: () => number;
+  #spent = 0;
+  /** How much of what was spent the rate has covered by `#coveredAtMs`. */
+  #covered = 0;
+  #coveredAtMs = 0;
 
-  constructor(clock: Clock) {
+  /** @param perSecond above 0; with Infinity, nothing waits */
+  constructor(clock: Clock, perSecond: () => number) {
     this.#clock = clock;
+    this.#perSecond = perSecond;
   }
 
-  /** Accounts for one record of `bytes`, and waits as long as the rates require, or until `signal` is aborted. */
-  async spend(bytes: number, { recordsPerSecond, bytesPerSecond }: Rates, signal: CancelSignal): Promise<void> {
+  /** Waits until the rate has covered `units` and everything spent before them, or until `signal` is aborted. */
+  async spend(units: number, signal: CancelSignal): Promise<void> {
+    this.#waitMsFor(this.#spent);
+    const total = (this.#spent += units);
+    for (let waitMs = this.#waitMsFor(total); waitMs >= waitMinMs && !signal.aborted; waitMs = this.#waitMsFor(total)) {
+      await pause(this.#clock, Math.min(waitMs, Math.max(waitPartMs, waitMs / 8)), signal);
+    }
+  }
+
+  #waitMsFor(total: number): number {
     const nowMs = this.#clock.nowMs();
-    const costMs = 1000 * Math.max(1 / recordsPerSecond, bytes / bytesPerSecond);
-    this.#caughtUpAtMs = Math.max(this.#caughtUpAtMs, nowMs) + costMs;
-    if (this.#caughtUpAtMs - nowMs >= waitMinMs) await pause(this.#clock, this.#caughtUpAtMs - nowMs, signal);
+    const perMs = this.#perSecond() / 1000;
+    const earned = perMs === Infinity ? Infinity : (nowMs - this.#coveredAtMs) * perMs;
+    this.#covered = Math.min(this.#spent, this.#covered + earned);
+    this.#coveredAtMs = nowMs;
+    return (total - this.#covered) / perMs;
   }
 }

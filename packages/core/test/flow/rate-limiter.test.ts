@@ -18,36 +18,32 @@ function skippingClock(): Clock & { nowMs: () => number; pass: (ms: number) => v
 }
 
 const never = new AbortController().signal;
-const rates = { recordsPerSecond: 100, bytesPerSecond: 1_000_000 };
 
 describe("rate limiter", () => {
-  it("enforces the stricter of the record rate and the byte rate", async () => {
-    const clock = skippingClock();
-    const limiter = new RateLimiter(clock);
-    for (let record = 0; record < 100; record += 1) await limiter.spend(1, rates, never);
-    expect(clock.nowMs()).toBeCloseTo(2000);
-    for (let record = 0; record < 10; record += 1) await limiter.spend(100_000, rates, never);
-    expect(clock.nowMs()).toBeCloseTo(3000);
-  });
-
   it("accumulates waits that are too short for a timer", async () => {
     const clock = skippingClock();
-    const limiter = new RateLimiter(clock);
-    const quick = { recordsPerSecond: 1000, bytesPerSecond: Infinity };
-    for (let record = 0; record < 9; record += 1) await limiter.spend(0, quick, never);
+    const limiter = new RateLimiter(clock, () => 1000);
+    for (let record = 0; record < 9; record += 1) await limiter.spend(1, never);
     expect(clock.nowMs()).toBe(1000);
-    await limiter.spend(0, quick, never);
+    await limiter.spend(1, never);
     expect(clock.nowMs()).toBe(1010);
   });
 
   it("idle time earns no credit", async () => {
     const clock = skippingClock();
-    const limiter = new RateLimiter(clock);
-    await limiter.spend(0, rates, never);
+    const limiter = new RateLimiter(clock, () => 100);
+    await limiter.spend(1, never);
     clock.pass(60_000);
     const startMs = clock.nowMs();
-    for (let record = 0; record < 10; record += 1) await limiter.spend(0, rates, never);
+    for (let record = 0; record < 10; record += 1) await limiter.spend(1, never);
     expect(clock.nowMs() - startMs).toBeCloseTo(100);
+  });
+
+  it("a new rate ends a wait that began under the old one", async () => {
+    const clock = skippingClock();
+    const limiter = new RateLimiter(clock, () => (clock.nowMs() < 2000 ? 1 : Infinity));
+    await limiter.spend(8, never);
+    expect(clock.nowMs()).toBe(2000);
   });
 });
 

@@ -1,7 +1,8 @@
-import { type Clock, type Disk, type Log, noop, type Random, type Rates, type Route } from "@quorumfs/core";
+import { type Clock, type Disk, type Log, noop, type Random, type Route } from "@quorumfs/core";
 import type { SetAsideStores } from "@quorumfs/storage";
 import type { Cluster } from "../cluster/cluster.js";
 import type { LocalState } from "../cluster/local-state.js";
+import type { Jobs } from "../jobs/jobs.js";
 import type { Observability } from "../observe/observe.js";
 import type { Serving } from "../serve/serve.js";
 import type { Conflicts } from "../store/records/conflicts.js";
@@ -41,8 +42,7 @@ export interface MaintenanceOptions extends Pick<ConflictRoutesOptions, "fileAud
   readonly scrubPeriodMs: number;
   readonly tombstoneGraceMs: number;
   readonly compareEveryMs: number;
-  /** Rate limits for catching up with other replicas. */
-  readonly rates: Rates;
+  readonly jobs: Jobs;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -62,14 +62,14 @@ export class Maintenance {
   readonly #deletedBuckets: DeletedBuckets;
 
   constructor(options: MaintenanceOptions) {
-    const { disk, digests, observe, scrubPeriodMs, compareEveryMs, rates, clock, random, log } = options;
+    const { disk, digests, observe, scrubPeriodMs, compareEveryMs, jobs, clock, random, log } = options;
     // `store` holds the cluster view; `options.store` holds the node's chunks.
     const { self, store, localPartitions } = options.local;
     const { chunks } = options.store;
     const { cluster } = options;
     const { peers, refresh } = cluster;
     const { context, replica, links, coordinator, isLocal, onPeerConnected } = options.vote;
-    const { large, lister, history, isBusy } = options.serve;
+    const { large, lister, history } = options.serve;
     const { conditions, events } = observe;
 
     const integrity = (this.integrity = new DataIntegrity({
@@ -82,7 +82,7 @@ export class Maintenance {
       random,
       log,
       scrubPeriodMs,
-      isBusy,
+      jobs,
       conditions,
       events,
       onScrubbed: () => {
@@ -91,7 +91,7 @@ export class Maintenance {
         coding.rescan();
       },
     }));
-    const coding = (this.coding = new CodingLoop({ self, store, chunks, large, clock, log, isBusy }));
+    const coding = (this.coding = new CodingLoop({ self, store, chunks, large, clock, log, jobs }));
     const reconciler = (this.reconciler = new Reconciler({
       ...options,
       self,
@@ -100,11 +100,11 @@ export class Maintenance {
       large,
       context,
       isLocal,
-      isBusy,
+      jobs,
       run: options.local.identity.incarnation,
     }));
     const gate = new PartitionGate(context);
-    const chunkSource = new ChunkSource({ chunks, context, gate, clock, isBusy });
+    const chunkSource = new ChunkSource({ chunks, context, gate, clock, jobs });
     const rebalance = (this.rebalance = new Rebalance({
       self,
       store,
@@ -119,7 +119,7 @@ export class Maintenance {
       peers,
       clock,
       log,
-      isBusy,
+      jobs,
       refresh,
       disk,
       conflicts: options.conflicts,
@@ -150,8 +150,7 @@ export class Maintenance {
       clock,
       random,
       log,
-      isBusy,
-      rates,
+      jobs,
       compareEveryMs,
       conditions,
     }));
@@ -162,10 +161,10 @@ export class Maintenance {
       isLocal,
       clock,
       log,
-      isBusy,
+      jobs,
       graceMs: options.tombstoneGraceMs,
     }));
-    this.#deletedBuckets = new DeletedBuckets({ buckets: replica.buckets, store, clock, log, isBusy });
+    this.#deletedBuckets = new DeletedBuckets({ buckets: replica.buckets, store, clock, log, jobs });
     const quarantine = (this.quarantine = new Quarantine({
       store,
       chunks,
@@ -173,7 +172,7 @@ export class Maintenance {
       events,
       clock,
       log,
-      isBusy,
+      jobs,
       setAsideStores: options.setAsideStores,
       periodMs: options.quarantineMs,
     }));

@@ -2,6 +2,7 @@ import type { Clock, Log, Random, Route, Tracer } from "@quorumfs/core";
 import type { Cluster } from "../cluster/cluster.js";
 import type { LocalState } from "../cluster/local-state.js";
 import type { Timekeeper } from "../cluster/time/timekeeper.js";
+import type { Jobs } from "../jobs/jobs.js";
 import type { AuditLog } from "../observe/audit/audit-log.js";
 import type { Observability } from "../observe/observe.js";
 import type { Store } from "../store/store.js";
@@ -35,6 +36,7 @@ export interface ServingOptions
   /** Undefined if the node has no audit log. */
   readonly audit: AuditLog | undefined;
   readonly fileAudit: FileAudit;
+  readonly jobs: Jobs;
   readonly limits: AdmissionLimits;
   readonly ownersPerSecond: number;
   /** If false, operations are not counted. */
@@ -83,7 +85,7 @@ export class Serving {
       clock,
       random,
       log,
-      isBusy: this.isBusy,
+      jobs: options.jobs,
       refresh,
       ownersPerSecond,
     }));
@@ -135,9 +137,6 @@ export class Serving {
     ];
     this.metrics = { admission, loadMeter };
   }
-
-  /** Whether background work should yield to client traffic. */
-  readonly isBusy = (): boolean => this.loadMeter.isBusy;
 
   /** Finishes pending requests, then ends client sessions and the other nodes' chunk lanes. Idempotent. */
   async drain(): Promise<void> {

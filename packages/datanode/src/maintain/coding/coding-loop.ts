@@ -7,12 +7,12 @@ import type { CodingStatus } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { LocalNode } from "../../cluster/local-node.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import { findChunksMax } from "../../serve/coding/piece-peers.js";
 import type { LargeContent } from "../../serve/large-files/large-content.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import { BackgroundThrottle } from "../background-throttle.js";
-import { Worker } from "../rebalance/worker.js";
+import type { Worker } from "../../jobs/worker.js";
 import { Backlog, type Task } from "./backlog.js";
 import { ChunkReview } from "./chunk-review.js";
 import { PieceDelivery } from "./piece-delivery.js";
@@ -42,8 +42,7 @@ export interface CodingLoopOptions {
   readonly large: LargeContent;
   readonly clock: Clock;
   readonly log: Log;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
 }
 
 export class CodingLoop {
@@ -65,12 +64,12 @@ export class CodingLoop {
   #rateSamples: { readonly atMs: number; readonly doneBytes: number }[] = [];
 
   constructor(options: CodingLoopOptions) {
-    const { store, chunks, large, clock, log } = options;
+    const { store, chunks, large } = options;
     this.#options = options;
     const survey = new Survey({ ...options, pieces: large.pieces });
     const delivery = new PieceDelivery({ ...options, onDelivered: (bytes) => (this.#doneBytes += bytes) });
     this.#review = new ChunkReview({ ...options, survey, delivery });
-    this.#worker = new Worker({ clock, log, name: "coding", work: (signal) => this.#work(signal) });
+    this.#worker = options.jobs.get("coding").worker({ work: (signal) => this.#work(signal) });
     this.#unsubscribe = store.onInstalled((view) => this.#onViewChange(view));
     this.#onViewChange(store.view);
     chunks.pieces.onChange((chunk) => {
@@ -146,20 +145,20 @@ export class CodingLoop {
   }
 
   async #work(signal: AbortSignal): Promise<boolean> {
-    const { chunks, clock, isBusy } = this.#options;
+    const { chunks, clock } = this.#options;
     const backlog = this.#backlog;
-    const throttle = new BackgroundThrottle({ clock, isBusy });
     this.#cancelTick?.();
     for (let promotedAtMs = -Infinity; !signal.aborted;) {
       const nowMs = clock.nowMs();
-      if (this.#shouldScan(nowMs)) await this.#scan(throttle, signal);
+      if (this.#shouldScan(nowMs)) await this.#scan(signal);
       await this.#admitChanged();
       if (nowMs - promotedAtMs >= tickMs) backlog.promote((promotedAtMs = nowMs), chunks.isLowOnSpace);
       const tasks = backlog.take(batchChunks);
       if (tasks.length === 0) break;
       await this.#advance(tasks, signal);
       // Yield to clients, unless this is a repair or the disk is filling up.
-      if (tasks[0]?.spare === undefined && !chunks.isLowOnSpace) await throttle.yieldToClients(signal);
+      if (tasks[0]?.spare === undefined && !chunks.isLowOnSpace)
+        await this.#options.jobs.get("coding").yieldToClients(signal);
     }
     if (this.#isScanDue || !backlog.isEmpty) this.#cancelTick = clock.after(tickMs, () => this.#worker.wake());
     // Tells the worker not to retry: if work is left, the timer above wakes it.
@@ -199,7 +198,7 @@ export class CodingLoop {
     }
   }
 
-  async #scan(throttle: BackgroundThrottle, signal: AbortSignal): Promise<void> {
+  async #scan(signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#options;
     const startedAtMs = clock.nowMs();
     this.#isScanDue = false;
@@ -217,7 +216,7 @@ export class CodingLoop {
         for (const chunk of batch) this.#backlog.remove(chunk);
         this.#putAll(neededTasks);
         chunks += batch.length;
-        await throttle.yieldToClients(signal);
+        await this.#options.jobs.get("coding").yieldToClients(signal);
       }
     } catch (thrown) {
       this.#isScanDue = true;

@@ -6,17 +6,16 @@
 import { type BucketId, bucketOfTwin, type Clock, isTwinBucketId, type Log } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { ReplicaBuckets } from "../../vote/replica/replica-buckets.js";
-import { BackgroundThrottle } from "../background-throttle.js";
-import { Worker } from "../rebalance/worker.js";
+import type { Worker } from "../../jobs/worker.js";
 
 export interface DeletedBucketsOptions {
   readonly buckets: ReplicaBuckets;
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
   readonly clock: Clock;
   readonly log: Log;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
 }
 
 export class DeletedBuckets {
@@ -27,9 +26,9 @@ export class DeletedBuckets {
   #unknown: readonly BucketId[] = [];
 
   constructor(options: DeletedBucketsOptions) {
-    const { store, clock, log } = options;
+    const { store, jobs } = options;
     this.#options = options;
-    this.#worker = new Worker({ name: "deleted-buckets", clock, log, work: (signal) => this.#dropAll(signal) });
+    this.#worker = jobs.get("deleted-buckets").worker({ work: (signal) => this.#dropAll(signal) });
     this.#unsubscribe = store.onInstalled((view, previous) => {
       const hasLostBucket = [...previous.buckets.keys()].some((id) => !view.buckets.has(id));
       if (hasLostBucket || this.#unknown.some((id) => isDeleted(view, id))) this.#worker.wake();
@@ -52,13 +51,12 @@ export class DeletedBuckets {
     const { view } = store;
     const absent = [...buckets.stored()].filter((id) => !view.buckets.has(id));
     this.#unknown = absent.filter((id) => !isDeleted(view, id));
-    const throttle = new BackgroundThrottle(this.#options);
     for (const bucket of absent.filter((id) => isDeleted(view, id))) {
       let rows = 0;
       for await (const removed of buckets.drop(bucket)) {
         rows += removed;
         await new Promise<void>((resolve) => clock.endOfTurn(resolve));
-        await throttle.yieldToClients(signal);
+        await this.#options.jobs.get("deleted-buckets").yieldToClients(signal);
         if (signal.aborted) return false;
       }
       if (rows > 0) log.info("deleted-buckets.rows-removed", { bucket, rows });

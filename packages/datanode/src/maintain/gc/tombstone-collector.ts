@@ -24,6 +24,7 @@ import {
   Semaphore,
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import { asPromise } from "../../serve/large-files/current-file.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CollectResult } from "../../vote/coordinator/operations.js";
@@ -32,7 +33,6 @@ import type { SurveyedRecord } from "../../store/records/messages.js";
 import type { FileState } from "../../store/records/file-state.js";
 import type { RecordChanges } from "../../store/records/record-changes.js";
 import type { StoredRecord } from "../../store/records/record.js";
-import { TransferPace } from "../resync/transfer-pace.js";
 
 /** Default minimum age of a tombstone before it is collected. By then the delete has reached every replica. */
 export const tombstoneGraceMsDefault = 300_000;
@@ -61,15 +61,13 @@ export interface TombstoneCollectorOptions {
   readonly isLocal: (node: NodeId) => boolean;
   readonly clock: Clock;
   readonly log: Log;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
   readonly graceMs: number;
 }
 
 export class TombstoneCollector {
   readonly #options: TombstoneCollectorOptions;
   readonly #stop = new AbortController();
-  readonly #pace: TransferPace;
   #timer: CancelTimer | undefined;
   #pass: Promise<void> | undefined;
   #isStarted = false;
@@ -82,8 +80,7 @@ export class TombstoneCollector {
 
   constructor(options: TombstoneCollectorOptions) {
     this.#options = options;
-    const rates = { recordsPerSecond: collectionsPerSecond, bytesPerSecond: Infinity };
-    this.#pace = new TransferPace({ ...options, rates });
+    options.jobs.get("tombstones").limit = () => ({ itemsPerSecond: collectionsPerSecond });
   }
 
   get counts(): CollectorCounts {
@@ -178,14 +175,14 @@ export class TombstoneCollector {
         // A versioned tombstone, such as a delete marker, belongs to the file's history and must stay.
         if (record.kind !== "record" || !record.isTombstone || record.isVersioned || !this.#isDue(record)) continue;
         const release = await inFlight.acquire();
-        await this.#pace.spend(0, signal);
+        await this.#options.jobs.get("tombstones").spend(0, signal);
         if (signal.aborted) {
           release();
           break;
         }
         void this.#collect(record, signal).finally(release);
       }
-      await this.#pace.yieldToClients(signal);
+      await this.#options.jobs.get("tombstones").yieldToClients(signal);
       if (signal.aborted) break;
       scanSinceMs = clock.nowMs();
     }

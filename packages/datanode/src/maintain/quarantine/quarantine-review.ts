@@ -6,6 +6,7 @@
 import { Buffer } from "node:buffer";
 import { type Clock, isRecovering, type Log, type NodeId, QuorumError } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import { findChunksMax, type ReportedPiece } from "../../serve/coding/piece-peers.js";
 import { isReadable, matchesContent } from "../../serve/coding/piece-search.js";
 import type { LargeContent } from "../../serve/large-files/large-content.js";
@@ -16,7 +17,6 @@ import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { InspectedFile } from "../../store/chunks/quarantine/chunk-quarantine.js";
 import type { QuarantinedFile } from "../../store/chunks/quarantine/quarantine-row.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
-import { BackgroundThrottle } from "../background-throttle.js";
 
 /** A few MiB of memory. The pieces of one owner in a batch share a read. */
 const filesPerBatch = 8192;
@@ -29,7 +29,7 @@ export interface QuarantineReviewOptions {
   readonly large: Pick<LargeContent, "needed" | "pieces" | "ownerWalks">;
   readonly clock: Clock;
   readonly log: Log;
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
 }
 
 /** What a review may delete, besides duplicates and the leftovers of a crash. */
@@ -89,7 +89,6 @@ export class QuarantineReview {
   }
 
   async #reviewBatch(batch: readonly InspectedFile[]): Promise<void> {
-    const throttle = new BackgroundThrottle(this.#options);
     const groups = new Map<string, { readonly owner: FileOwner; readonly pieces: Piece[] }>();
     for (const { piece, ...file } of batch) {
       if (!piece) {
@@ -109,7 +108,7 @@ export class QuarantineReview {
         if (lacksPages(thrown)) this.#counts.stranded += pieces.length;
         else this.#failure ??= QuorumError.from(thrown);
       }
-      await throttle.yieldToClients(this.#signal);
+      await this.#options.jobs.get("quarantine").yieldToClients(this.#signal);
     }
   }
 

@@ -13,7 +13,7 @@ import type { SetAsideStores } from "@quorumfs/storage";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { groupsOf } from "../../cluster/witness/cover.js";
 import type { EventOutbox } from "../../observe/event-outbox.js";
-import { Worker } from "../rebalance/worker.js";
+import type { Worker } from "../../jobs/worker.js";
 import { type Disposal, QuarantineReview, type QuarantineReviewOptions } from "./quarantine-review.js";
 
 /** With the default period, the time advances every ten minutes, and files are reviewed every seventeen hours. */
@@ -51,9 +51,9 @@ export class Quarantine {
   #cancelTick: CancelTimer | undefined;
 
   constructor(options: QuarantineOptions) {
-    const { store, clock, log } = options;
+    const { store } = options;
     this.#options = options;
-    this.#worker = new Worker({ clock, log, name: "quarantine", retryLongestMs, work: () => this.#work() });
+    this.#worker = options.jobs.get("quarantine").worker({ retryLongestMs, work: () => this.#work() });
     this.#unsubscribe = store.onInstalled((view, before) => {
       // A bucket that was unknown may have come back, or a quorum that the last review lacked.
       if (this.#isReviewOwed || view.buckets.size > before.buckets.size) this.#worker.wake();

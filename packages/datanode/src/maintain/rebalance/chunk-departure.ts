@@ -13,6 +13,8 @@ import {
   type PartitionId,
   QuorumError,
 } from "@quorumfs/core";
+import type { Job } from "../../jobs/job.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent, ChunkEntry } from "../../store/chunks/chunk.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
@@ -20,8 +22,6 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ChunkPeers } from "../../serve/large-files/chunk-peers.js";
 import type { Conflicts } from "../../store/records/conflicts.js";
 import type { Peers } from "../../cluster/peers.js";
-import { BackgroundThrottle } from "../background-throttle.js";
-import type { MovePace } from "./move-pace.js";
 import { pushChunk } from "../../serve/chunks/chunk-push.js";
 
 /** Chunks that are checked and dropped together, usually those of one file. */
@@ -37,9 +37,8 @@ export interface ChunkDepartureOptions {
   readonly conflicts: Pick<Conflicts, "has">;
   readonly peers: Pick<Peers, "find">;
   readonly clock: Clock;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
-  readonly pace: Pick<MovePace, "spend">;
+  readonly jobs: Jobs;
+  readonly pace: Pick<Job, "spend">;
 }
 
 interface OutgoingChunk {
@@ -63,12 +62,10 @@ export class ChunkDeparture {
    * @throws QuorumError `unavailable`: this node's disk failed
    */
   async run(partitions: ReadonlySet<PartitionId>, signal: AbortSignal): Promise<ReadonlyMap<PartitionId, string>> {
-    const { clock, isBusy } = this.#options;
-    const throttle = new BackgroundThrottle({ clock, isBusy });
     const blocked = new Map<PartitionId, string>();
     for await (const batch of this.#batches(partitions, signal)) {
       await this.#handOverAndDrop(batch, blocked, signal);
-      await throttle.yieldToClients(signal);
+      await this.#options.jobs.get("leaving").yieldToClients(signal);
     }
     return blocked;
   }

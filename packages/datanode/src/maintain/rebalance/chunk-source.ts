@@ -8,10 +8,10 @@ import {
   serverStreamRoute,
 } from "@quorumfs/core";
 import { type PulledChunk, type PullChunksRequest, type PullChunksResponse, SyncServiceService } from "@quorumfs/proto";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { votingCaller } from "../../vote/replica/caller.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
-import { BackgroundThrottle } from "../background-throttle.js";
 import type { PartitionGate } from "../resync/partition-gate.js";
 
 /** Maximum concurrent scans: one for each node of a large cluster. Each holds a page of rows in memory. */
@@ -31,8 +31,7 @@ export interface ChunkSourceOptions {
   readonly context: ReplicaContext;
   readonly gate: PartitionGate;
   readonly clock: Clock;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
 }
 
 export class ChunkSource {
@@ -72,9 +71,8 @@ export class ChunkSource {
   }
 
   async *#scan(partitions: ReadonlySet<number>, signal: CancelSignal): AsyncGenerator<PullChunksResponse> {
-    const { chunks: store, context, clock, isBusy } = this.#options;
+    const { chunks: store, context, clock, jobs } = this.#options;
     const layout = context.layout();
-    const throttle = new BackgroundThrottle({ clock, isBusy });
     let chunks: PulledChunk[] = [];
     let sentAtMs = clock.nowMs();
     let rows = 0;
@@ -94,7 +92,7 @@ export class ChunkSource {
       rows += 1;
       if (rows % rowsPerTurn === 0) {
         await new Promise<void>((resolve) => clock.endOfTurn(resolve));
-        await throttle.yieldToClients(signal);
+        await jobs.get("takeover").yieldToClients(signal);
       }
       if (chunks.length < messageChunksMax && clock.nowMs() - sentAtMs < keepAliveMs) continue;
       yield { chunks };

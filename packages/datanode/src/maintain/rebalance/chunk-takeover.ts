@@ -4,13 +4,13 @@
  * deletes them.
  */
 import { assignmentAt, chunkPartition, type Clock, type NodeId, type PartitionId, QuorumError } from "@quorumfs/core";
+import type { Job } from "../../jobs/job.js";
 import { chunkKeyBytes } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ChunkFetch } from "../../serve/large-files/fetch/chunk-fetch.js";
 import type { Peers } from "../../cluster/peers.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
-import type { MovePace } from "./move-pace.js";
 import { type PulledChunk, pullChunks } from "./pull-chunks.js";
 import type { PassResult } from "./record-takeover.js";
 
@@ -27,7 +27,7 @@ export interface ChunkTakeoverOptions {
   readonly fetch: Pick<ChunkFetch, "fetch">;
   readonly peers: Pick<Peers, "find">;
   readonly clock: Clock;
-  readonly pace: Pick<MovePace, "spend">;
+  readonly pace: Pick<Job, "spend">;
   readonly onFetched: (bytes: number) => void;
 }
 

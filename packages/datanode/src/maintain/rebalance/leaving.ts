@@ -5,11 +5,11 @@
 import { assignmentAt, type Clock, type Log, type PartitionId } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { LocalNode } from "../../cluster/local-node.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import { BackgroundThrottle } from "../background-throttle.js";
 import type { ChunkDeparture } from "./chunk-departure.js";
 import type { LocalPartitions, PartitionVersion } from "../../cluster/local-partitions.js";
-import { Worker } from "./worker.js";
+import type { Worker } from "../../jobs/worker.js";
 
 export interface PartitionCleanupOptions {
   readonly self: Pick<LocalNode, "member">;
@@ -21,8 +21,7 @@ export interface PartitionCleanupOptions {
   readonly keepConflicts: (partitions: ReadonlySet<PartitionId>, signal: AbortSignal) => Promise<void>;
   readonly clock: Clock;
   readonly log: Log;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
 }
 
 export class PartitionCleanup {
@@ -36,9 +35,9 @@ export class PartitionCleanup {
   #obstacle = "";
 
   constructor(options: PartitionCleanupOptions) {
-    const { store, clock, log } = options;
+    const { store } = options;
     this.#options = options;
-    this.#worker = new Worker({ clock, log, name: "leaving", work: (signal) => this.#pass(signal) });
+    this.#worker = options.jobs.get("leaving").worker({ work: (signal) => this.#pass(signal) });
     this.#unsubscribe = store.onInstalled(() => this.#worker.wake());
   }
 
@@ -110,12 +109,11 @@ export class PartitionCleanup {
   }
 
   async #dropRecords(dropping: readonly PartitionId[], signal: AbortSignal): Promise<void> {
-    const { replica, clock, isBusy } = this.#options;
+    const { replica, jobs } = this.#options;
     const uncleared = new Set(dropping.filter((partition) => !this.#clearedOfRecords.has(partition)));
     if (uncleared.size === 0) return;
     await this.#options.keepConflicts(uncleared, signal);
-    const throttle = new BackgroundThrottle({ clock, isBusy });
-    await replica.partitions.drop(uncleared, { signal, pause: () => throttle.yieldToClients(signal) });
+    await replica.partitions.drop(uncleared, { signal, pause: () => jobs.get("leaving").yieldToClients(signal) });
     if (!signal.aborted) for (const partition of uncleared) this.#clearedOfRecords.add(partition);
   }
 

@@ -1,4 +1,5 @@
 import { chunkPartition, type Clock, type Log } from "@quorumfs/core";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { LocalNode } from "../../cluster/local-node.js";
@@ -15,7 +16,6 @@ import { ChunkTakeover } from "./chunk-takeover.js";
 import { FileTakeover } from "./file-takeover.js";
 import type { LocalPartitions, PartitionVersion } from "../../cluster/local-partitions.js";
 import { PartitionCleanup } from "./leaving.js";
-import { MovePace } from "./move-pace.js";
 import { keepMovedConflicts, type MovedConflictsOptions } from "./moved-conflicts.js";
 import { RecordTakeover } from "./record-takeover.js";
 import { RecordWindows } from "./record-windows.js";
@@ -51,8 +51,7 @@ export interface RebalanceOptions extends Pick<MovedConflictsOptions, "whenWitne
   readonly peers: Peers;
   readonly clock: Clock;
   readonly log: Log;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
   /** Asks the SuperNode for the newest view. */
   readonly refresh: () => Promise<void>;
   /** Whether this node may hold shards that belong elsewhere. */
@@ -73,10 +72,10 @@ export class Rebalance {
   #joinedBytes = 0;
 
   constructor(options: RebalanceOptions) {
-    const { self, clock, isBusy } = options;
+    const { self, jobs } = options;
     this.#hasPiecesToHandOver = options.hasPiecesToHandOver;
     const files = new FileTakeover(options);
-    const pace = new MovePace({ clock, isBusy });
+    const pace = jobs.get("takeover");
     const onFileCopied = (bytes: number): void => {
       this.#joinedRecords += 1;
       this.#joinedBytes += bytes;

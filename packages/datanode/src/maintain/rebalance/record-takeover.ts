@@ -16,10 +16,10 @@ import {
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
+import type { Job } from "../../jobs/job.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { TakeoverResult, FileTakeover } from "./file-takeover.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
-import type { MovePace } from "./move-pace.js";
 import type { FileName, RecordWindow, RecordWindows, WindowFile, WindowPartition } from "./record-windows.js";
 
 /**
@@ -34,7 +34,7 @@ export interface RecordTakeoverOptions {
   readonly windows: Pick<RecordWindows, "read">;
   readonly files: Pick<FileTakeover, "ask" | "take">;
   readonly replica: Pick<LocalReplica, "partitions">;
-  readonly pace: Pick<MovePace, "spend">;
+  readonly pace: Pick<Job, "spend">;
   /** Asks the SuperNode for the newest view. */
   readonly refresh: () => Promise<void>;
   /** Called when a file has been copied or settled. */

@@ -8,7 +8,8 @@ import type { LocalNode } from "../../cluster/local-node.js";
 import type { ChunkTakeover } from "./chunk-takeover.js";
 import type { LocalPartitions, PartitionVersion } from "../../cluster/local-partitions.js";
 import type { PassResult, RecordTakeover } from "./record-takeover.js";
-import { Worker } from "./worker.js";
+import type { Jobs } from "../../jobs/jobs.js";
+import type { Worker } from "../../jobs/worker.js";
 
 /**
  * Partitions whose chunks are fetched together. Each batch costs one scan on the sources, and is one step of progress.
@@ -23,6 +24,7 @@ export interface TakeoverOptions {
   readonly chunks: Pick<ChunkTakeover, "run">;
   readonly clock: Clock;
   readonly log: Log;
+  readonly jobs: Jobs;
   /**
    * Called when partitions are fully copied. At that point this node does not know which versions reference their
    * chunks.
@@ -41,9 +43,9 @@ export class Takeover {
   #progress: { readonly sinceMs: number; done: number } | undefined;
 
   constructor(options: TakeoverOptions) {
-    const { store, localPartitions, clock, log } = options;
+    const { store, localPartitions } = options;
     this.#options = options;
-    this.#worker = new Worker({ clock, log, name: "takeover", work: (signal) => this.#pass(signal) });
+    this.#worker = options.jobs.get("takeover").worker({ work: (signal) => this.#pass(signal) });
     this.#unsubscribes = [
       store.onInstalled((view, before) => {
         // The obstacle may be gone, for example because a node is back.

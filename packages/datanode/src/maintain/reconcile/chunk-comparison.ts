@@ -23,6 +23,7 @@ import {
 } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import { type ChunkKey, chunkKeyBytes } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { chunkKeyFromWire } from "../../store/chunks/chunk-wire.js";
@@ -31,7 +32,6 @@ import { digestBytes, groupOf } from "../../store/chunks/kept-digests.js";
 import { votingCaller } from "../../vote/replica/caller.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { malformed } from "../../vote/replica/wire-check.js";
-import { BackgroundThrottle } from "../background-throttle.js";
 import { pullChunks } from "../rebalance/pull-chunks.js";
 import type { DigestDifference } from "../resync/compare-digests.js";
 import { SeenDifferences } from "../resync/seen-differences.js";
@@ -55,8 +55,7 @@ export interface ChunkComparisonOptions {
   /** Whether the digests match the store. */
   readonly isReady: () => boolean;
   readonly clock: Clock;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
 }
 
 /** What earlier comparisons with one peer have shown. */
@@ -190,7 +189,6 @@ export class ChunkComparison {
     signal: AbortSignal,
   ): Promise<void> {
     const { chunks } = this.#options;
-    const throttle = new BackgroundThrottle(this.#options);
     const all = differences.flatMap(({ partition: group, subRanges }) =>
       [...subRanges].map((subRange) => ({ group, subRange })),
     );
@@ -211,7 +209,7 @@ export class ChunkComparison {
       }
       await this.#record(onlyTheirs, onlyOurs);
       done += lists.length;
-      await throttle.yieldToClients(signal);
+      await this.#options.jobs.get("chunks").yieldToClients(signal);
     }
   }
 

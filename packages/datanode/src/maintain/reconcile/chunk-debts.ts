@@ -5,9 +5,11 @@
  * each time, the holders say how many pieces each chunk has, and those with more to spare are left for the next time.
  */
 import { setMaxListeners } from "node:events";
-import { type Clock, type Log, noop, QuorumError, type Rates, Semaphore } from "@quorumfs/core";
+import { type Clock, type Log, noop, QuorumError, Semaphore } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { LocalNode } from "../../cluster/local-node.js";
+import type { Job } from "../../jobs/job.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import { findChunksMax } from "../../serve/coding/piece-peers.js";
 import type { LargeContent } from "../../serve/large-files/large-content.js";
 import { lacksPages } from "../../serve/large-files/manifest-pages.js";
@@ -17,8 +19,7 @@ import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { isRecent } from "../../store/chunks/debts/debt-row.js";
 import type { DebtKind } from "../../store/chunks/debts/owed-chunks.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
-import { Worker } from "../rebalance/worker.js";
-import { TransferPace } from "../resync/transfer-pace.js";
+import type { Worker } from "../../jobs/worker.js";
 import { findLacks, type Lack } from "./chunk-search.js";
 import { byFile, filesAtOnce, lostRetryMs, retryLongestMs } from "./file-duties.js";
 
@@ -34,15 +35,12 @@ export interface ChunkDebtsOptions {
   readonly store: Pick<ClusterStore, "view">;
   readonly chunks: Pick<ChunkStore, "owed" | "begin" | "isFull">;
   readonly large: Pick<LargeContent, "pieces" | "fetch" | "ownerWalks" | "owedFiles">;
-  readonly rates: Rates;
   readonly clock: Clock;
   readonly log: Log;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
 }
 
 interface Pass {
-  readonly pace: TransferPace;
   readonly signal: AbortSignal;
   /** The chunks of the current page that are here or not needed, and those that nobody has. */
   readonly settled: ChunkKey[];
@@ -55,15 +53,16 @@ export class ChunkDebts {
   readonly #workers: Readonly<Record<DebtKind, Worker>>;
   readonly #fileSlots = new Semaphore({ unitsMax: filesAtOnce });
   readonly #inFlight = new Semaphore({ unitsMax: inFlightBytesMax });
-  /** The pace measures the work between two calls, so they must not overlap. */
-  readonly #paceTurns = new Semaphore({ unitsMax: 1 });
+  readonly #job: Job;
   #failure = "";
 
   constructor(options: ChunkDebtsOptions) {
-    const { chunks, clock, log } = options;
+    const { chunks, jobs } = options;
+    this.#job = jobs.get("chunks");
+    this.#job.watch(() => ({ items: chunks.owed.count("owed") + chunks.owed.count("unfound") }));
     this.#options = options;
     const workerOf = (kind: DebtKind) =>
-      new Worker({ clock, log, name: `${kind}-chunks`, retryLongestMs, work: (signal) => this.#pass(kind, signal) });
+      this.#job.worker({ name: `${kind}-chunks`, retryLongestMs, work: (signal) => this.#pass(kind, signal) });
     this.#workers = { owed: workerOf("owed"), unfound: workerOf("unfound") };
     chunks.owed.onOwed(() => this.#workers.owed.wakeWithin(arrivalMs));
   }
@@ -92,11 +91,12 @@ export class ChunkDebts {
   async #pass(kind: DebtKind, signal: AbortSignal): Promise<boolean> {
     const { chunks } = this.#options;
     setMaxListeners(0, signal);
-    const pass: Pass = { pace: new TransferPace(this.#options), signal, settled: [], unfound: [], failure: "" };
+    const pass: Pass = { signal, settled: [], unfound: [], failure: "" };
     let spareMax: number | undefined = chunks.owed.count(kind) > findChunksMax ? 0 : Infinity;
     while (spareMax !== undefined && !signal.aborted) spareMax = await this.#fetchAll(kind, spareMax, pass);
     if (kind === "owed") this.#failure = pass.failure;
     if (chunks.owed.count("unfound") > 0) this.#workers.unfound.wakeWithin(lostRetryMs);
+    this.#job.fail(this.obstacle);
     return pass.failure === "";
   }
 
@@ -120,7 +120,7 @@ export class ChunkDebts {
       const files = byFile(urgent, ({ chunk }) => chunk.owner);
       await Promise.all(files.map(({ owner, items }) => this.#fileSlots.run(() => this.#fetchOf(owner, items, pass))));
       await Promise.all([chunks.owed.forgive(pass.settled.splice(0)), chunks.owed.markUnfound(pass.unfound.splice(0))]);
-      await pass.pace.yieldToClients(signal);
+      await this.#job.yieldToClients(signal);
     }
     return nextSpare;
   }
@@ -174,7 +174,7 @@ export class ChunkDebts {
     try {
       await large.fetch.restore(key, {
         into: async (content, writeSignal) => {
-          await this.#paceTurns.run(() => pass.pace.spend(content.size, signal));
+          await this.#job.spend(content.size, signal);
           return chunks.begin(key, content, writeSignal);
         },
         ...(source && { from: source.node, expected: { size: source.size, checksum: source.crc32c } }),

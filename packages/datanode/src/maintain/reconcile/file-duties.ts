@@ -1,14 +1,14 @@
 /** Works off the files that are owed a check or a notice (`owed-files.ts`). A duty ends only when it has succeeded. */
 import { setMaxListeners } from "node:events";
 import { type Clock, type Log, QuorumError, Semaphore } from "@quorumfs/core";
+import type { Jobs } from "../../jobs/jobs.js";
 import { lacksPages } from "../../serve/large-files/manifest-pages.js";
 import { wasOvertaken } from "../../serve/large-files/retention/needed-chunks.js";
 import type { OwnerWalks } from "../../serve/large-files/retention/owner-walks.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import { isRecent } from "../../store/chunks/debts/debt-row.js";
 import type { Duty, DutyKind, DutyReason, OwedFiles } from "../../store/chunks/debts/owed-files.js";
-import { BackgroundThrottle } from "../background-throttle.js";
-import { Worker } from "../rebalance/worker.js";
+import type { Worker } from "../../jobs/worker.js";
 
 /**
  * The replicas of a file leave its notice to the coordinator for a while. A removal waits for the next ones, because
@@ -32,8 +32,7 @@ export interface FileDutiesOptions {
   readonly walks: Pick<OwnerWalks, "check" | "announce">;
   readonly clock: Clock;
   readonly log: Log;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
 }
 
 export class FileDuties {
@@ -44,10 +43,12 @@ export class FileDuties {
   readonly #checks = { added: 1, done: 0 };
 
   constructor(options: FileDutiesOptions) {
-    const { owedFiles, clock, log } = options;
+    const { owedFiles, jobs } = options;
     this.#options = options;
     const workerOf = (kind: DutyKind) =>
-      new Worker({ clock, log, name: `owed-${kind}s`, retryLongestMs, work: (signal) => this.#pass(kind, signal) });
+      jobs
+        .get("owner-checks")
+        .worker({ name: `owed-${kind}s`, retryLongestMs, work: (signal) => this.#pass(kind, signal) });
     this.#workers = { check: workerOf("check"), notice: workerOf("notice") };
     owedFiles.onOwed((reason, isRoutine) => {
       if (reason !== "check") return this.#workers.notice.wakeWithin(delaysMs[reason]);
@@ -85,7 +86,6 @@ export class FileDuties {
     setMaxListeners(0, signal);
     const worker = this.#workers[kind];
     const checksAdded = this.#checks.added;
-    const throttle = new BackgroundThrottle(this.#options);
     const slots = new Semaphore({ unitsMax: filesAtOnce });
     let failure = "";
     for await (const page of owedFiles.pages(kind, pageDuties)) {
@@ -111,7 +111,7 @@ export class FileDuties {
       });
       await Promise.all(tasks);
       await owedFiles.finish(finished);
-      await throttle.yieldToClients(signal);
+      await this.#options.jobs.get("owner-checks").yieldToClients(signal);
     }
     this.#failures[kind] = failure;
     if (kind === "check" && failure === "") this.#checks.done = checksAdded;

@@ -1,8 +1,9 @@
 /** Schedules the walks of `owner-walks.ts`. Each has a worker of its own, so a long one does not hold up the other. */
-import { type Clock, isRecovering, type Log } from "@quorumfs/core";
+import { isRecovering } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { OwnerWalks } from "../../serve/large-files/retention/owner-walks.js";
-import { Worker } from "../rebalance/worker.js";
+import type { Worker } from "../../jobs/worker.js";
 
 /** Each file takes a read or an identity round, so this rate uses a few percent of one core. */
 export const ownersPerSecondDefault = 20;
@@ -15,8 +16,7 @@ export interface OwnerChecksOptions {
   readonly walks: Pick<OwnerWalks, "lapsed" | "owners">;
   readonly store: Pick<ClusterStore, "onInstalled">;
   readonly uploadLeaseMs: number;
-  readonly clock: Clock;
-  readonly log: Log;
+  readonly jobs: Jobs;
 }
 
 export class OwnerChecks {
@@ -24,7 +24,7 @@ export class OwnerChecks {
   readonly #owners: Worker;
   readonly #unsubscribe: () => void;
 
-  constructor({ walks, store, uploadLeaseMs, clock, log }: OwnerChecksOptions) {
+  constructor({ walks, store, uploadLeaseMs, jobs }: OwnerChecksOptions) {
     const walkLapsed = async (signal: AbortSignal) => {
       this.#lapsed.wakeWithin(Math.min(lapsedEveryMsMax, uploadLeaseMs));
       // The next walk finds the uploads again that this one fails to settle.
@@ -35,8 +35,8 @@ export class OwnerChecks {
       await walks.owners(signal);
       return true;
     };
-    this.#lapsed = new Worker({ clock, log, name: "lapsed-uploads", work: walkLapsed });
-    this.#owners = new Worker({ clock, log, name: "owner-checks", work: walkOwners });
+    this.#lapsed = jobs.get("owner-checks").worker({ name: "lapsed-uploads", work: walkLapsed });
+    this.#owners = jobs.get("owner-checks").worker({ name: "owner-checks", work: walkOwners });
     this.#unsubscribe = store.onInstalled((view, before) => {
       // No check retires anything of the files at risk until a recovery is finished.
       if (isRecovering(before.layout) && !isRecovering(view.layout)) this.checkAll();

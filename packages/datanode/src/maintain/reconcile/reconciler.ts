@@ -10,7 +10,7 @@ import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { ownerFromWire } from "../../store/chunks/chunk-wire.js";
 import { votingCaller } from "../../vote/replica/caller.js";
-import { Worker } from "../rebalance/worker.js";
+import type { Worker } from "../../jobs/worker.js";
 import { IntegrityRow } from "../scrub/integrity-row.js";
 import { ChunkComparison, type ChunkComparisonOptions } from "./chunk-comparison.js";
 import { ChunkDebts, type ChunkDebtsOptions } from "./chunk-debts.js";
@@ -47,14 +47,16 @@ export class Reconciler {
   #areDigestsReady = false;
 
   constructor(options: ReconcilerOptions) {
-    const { store, context, clock, log } = options;
+    const { store, context, jobs } = options;
     const { owedFiles, ownerWalks: walks } = options.large;
     this.#options = options;
     this.comparison = new ChunkComparison({ ...options, owedFiles, isReady: () => this.#areDigestsReady });
     this.#debts = new ChunkDebts(options);
     this.#duties = new FileDuties({ ...options, owedFiles, walks });
     this.#ownerChecks = new OwnerChecks({ ...options, walks });
-    this.#digestRebuilds = new Worker({ clock, log, name: "chunk-digests", work: (signal) => this.#rebuild(signal) });
+    this.#digestRebuilds = jobs
+      .get("digests")
+      .worker({ name: "chunk-digests", work: (signal) => this.#rebuild(signal) });
     this.#unsubscribe = store.onInstalled((view, before) => {
       if (!isWorthRetrying(view, before)) return;
       this.#debts.retryNow();

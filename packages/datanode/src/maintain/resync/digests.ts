@@ -33,6 +33,7 @@ import {
   type Table,
 } from "@quorumfs/core";
 import type { BucketCount } from "@quorumfs/proto";
+import type { Jobs } from "../../jobs/jobs.js";
 import { asBuffer } from "../../store/records/as-buffer.js";
 import type { FileState } from "../../store/records/file-state.js";
 import type { RecordChanges } from "../../store/records/record-changes.js";
@@ -46,7 +47,6 @@ import {
 } from "../../store/records/record-key.js";
 import { openRecord, type StoredRecord } from "../../store/records/record.js";
 import type { WindowRequest } from "../../store/records/window.js";
-import { BackgroundThrottle } from "../background-throttle.js";
 import { BucketTotals } from "./bucket-totals.js";
 import { DigestLog } from "./digest-log.js";
 import { RecentRecords } from "./recent-records.js";
@@ -66,8 +66,7 @@ export interface DigestsOptions {
   readonly run: number;
   readonly clock: Clock;
   readonly log: Log;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
   /** How many partitions the layout has; undefined if there is no layout yet, and so no records either. */
   readonly partitions: () => number | undefined;
   /** Records scanned per step. */
@@ -233,8 +232,7 @@ export class Digests implements RecordChanges {
   }
 
   async #rebuildAll(): Promise<void> {
-    const { clock, log, isBusy } = this.#options;
-    const throttle = new BackgroundThrottle({ clock, isBusy });
+    const { clock, log, jobs } = this.#options;
     const startedAtMs = clock.nowMs();
     this.#needsRebuild = false;
     const rebuild: Rebuild = {
@@ -247,7 +245,7 @@ export class Digests implements RecordChanges {
     while (rebuild.position !== "end") {
       records += this.#step(rebuild);
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
-      await throttle.yieldToClients(this.#stop.signal);
+      await jobs.get("digests").yieldToClients(this.#stop.signal);
       if (this.#stop.signal.aborted) return;
     }
     this.#rebuild = undefined;

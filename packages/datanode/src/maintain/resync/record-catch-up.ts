@@ -19,6 +19,7 @@ import {
   reasonOf,
   Semaphore,
 } from "@quorumfs/core";
+import type { Job } from "../../jobs/job.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { asPromise } from "../../serve/large-files/current-file.js";
@@ -28,7 +29,6 @@ import type { SettleResult } from "../../vote/coordinator/operations.js";
 import type { Vote, VoteLinks } from "../../vote/coordinator/vote-links.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { MissingRecord } from "./missing-records.js";
-import type { TransferPace } from "./transfer-pace.js";
 
 /**
  * Enough concurrent fetches to hide a round trip and a commit. Each fetch is one read vote, and the peer handles
@@ -67,7 +67,7 @@ export interface RecordCatchUpOptions {
   readonly coordinator: Pick<Coordinator, "settle">;
   readonly store: Pick<ClusterStore, "view">;
   readonly chunks: Pick<ChunkStore, "isFull">;
-  readonly pace: TransferPace;
+  readonly pace: Pick<Job, "spend">;
   readonly clock: Clock;
   readonly log: Log;
 }

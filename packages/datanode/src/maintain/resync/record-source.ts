@@ -23,11 +23,11 @@ import type {
   PullRecordsRequest,
   PullRecordsResponse,
 } from "@quorumfs/proto";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { SurveyedRecord, SurveyRequest } from "../../store/records/messages.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { checkAfter, checkBucketId, malformed } from "../../vote/replica/wire-check.js";
-import { BackgroundThrottle } from "../background-throttle.js";
 import type { PartitionGate } from "./partition-gate.js";
 import type { RecentRecords } from "./recent-records.js";
 
@@ -55,8 +55,7 @@ export interface RecordSourceOptions {
   readonly gate: PartitionGate;
   readonly recent: Pick<RecentRecords, "namesIn" | "summaryOf">;
   readonly clock: Clock;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
 }
 
 export class RecordSource {
@@ -122,8 +121,7 @@ export class RecordSource {
   }
 
   async *#listAll(request: SurveyRequest, signal: CancelSignal): AsyncGenerator<PullRecordsResponse> {
-    const { replica, clock, isBusy } = this.#options;
-    const throttle = new BackgroundThrottle({ clock, isBusy });
+    const { replica, clock, jobs } = this.#options;
     let records: PulledRecord[] = [];
     let bytes = 0;
     let sentAtMs = clock.nowMs();
@@ -140,7 +138,7 @@ export class RecordSource {
         bytes = 0;
         sentAtMs = clock.nowMs();
       }
-      await throttle.yieldToClients(signal);
+      await jobs.get("catch-up").yieldToClients(signal);
     }
     if (records.length > 0) yield { records, floors: [], last: false };
   }

@@ -3,7 +3,6 @@ import {
   type Log,
   type NodeId,
   type Random,
-  type Rates,
   type Route,
   serverStreamRoute,
   unaryRoute,
@@ -11,6 +10,7 @@ import {
 import { SyncServiceService, SyncState, type SyncStatus } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { Peers } from "../../cluster/peers.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { ConditionWatch } from "../../observe/condition-watch.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
@@ -26,7 +26,6 @@ import type { Digests } from "./digests.js";
 import type { PartitionGate } from "./partition-gate.js";
 import { type FetchOutcome, RecordCatchUp } from "./record-catch-up.js";
 import { RecordSource } from "./record-source.js";
-import { TransferPace } from "./transfer-pace.js";
 
 interface ResyncRoutesOptions {
   readonly context: ReplicaContext;
@@ -54,9 +53,7 @@ export interface ResyncOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
-  readonly rates: Rates;
+  readonly jobs: Jobs;
   readonly compareEveryMs: number;
   /** Notified of fetched records. */
   readonly conditions: Pick<ConditionWatch, "fetching" | "fetched">;
@@ -70,12 +67,11 @@ export class Resync {
   readonly #records: RecordCatchUp;
 
   constructor(options: ResyncOptions) {
-    const { digests, context, gate, replica, clock, isBusy, rates, refresh } = options;
+    const { digests, context, gate, replica, clock, jobs, refresh } = options;
     this.#options = options;
-    const records = new RecordSource({ replica, context, gate, recent: digests.recent, clock, isBusy });
+    const records = new RecordSource({ replica, context, gate, recent: digests.recent, clock, jobs });
     this.routes = resyncRoutes({ context, gate, digests, records });
-    const pace = new TransferPace({ clock, rates, isBusy });
-    this.#records = new RecordCatchUp({ ...options, pace });
+    this.#records = new RecordCatchUp({ ...options, pace: jobs.get("catch-up") });
     this.#catchUp = new CatchUp({
       ...options,
       records: this.#records,

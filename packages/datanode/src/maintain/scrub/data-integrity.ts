@@ -1,6 +1,7 @@
 /** Protects a DataNode's stored data: scrubs it in the background and repairs any damage. */
 import type { Clock, Disk, Log, LogFields, Random, Route } from "@quorumfs/core";
 import type { DamageCounts } from "@quorumfs/proto";
+import type { Jobs } from "../../jobs/jobs.js";
 import { type ChunkKey, chunkKeyBytes, chunkKeyOf } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
@@ -8,7 +9,7 @@ import type { ConditionWatch, DamagedKind } from "../../observe/condition-watch.
 import type { EventOutbox } from "../../observe/event-outbox.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
 import { recordKey } from "../../store/records/record-key.js";
-import type { Worker } from "../rebalance/worker.js";
+import type { Worker } from "../../jobs/worker.js";
 import { isWorthRetrying } from "../reconcile/reconciler.js";
 import type { ChunkRepair } from "./chunk-repair.js";
 import { ChunkWalk } from "./chunk-walk.js";
@@ -38,8 +39,7 @@ export interface DataIntegrityOptions {
   readonly random: Random;
   readonly log: Log;
   readonly scrubPeriodMs: number;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
   /** Notified of damage and repairs. */
   readonly conditions: Pick<ConditionWatch, "found" | "repaired">;
   readonly events: Pick<EventOutbox, "notice">;
@@ -106,7 +106,7 @@ export class DataIntegrity {
       clock,
       log,
       periodMs: options.scrubPeriodMs,
-      isBusy: options.isBusy,
+      jobs: options.jobs,
       isCongested: () => this.#recordRepairs.isCongested || this.#chunkRepairs.isCongested,
       onStarted: (bytes, by) => {
         if (by === undefined) options.events.notice("scrub.started", `checking ${bytes} bytes`, { bytes });

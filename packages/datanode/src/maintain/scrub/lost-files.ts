@@ -1,7 +1,8 @@
-import { type Clock, type Log, pause } from "@quorumfs/core";
+import { type Clock, pause } from "@quorumfs/core";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { EventOutbox } from "../../observe/event-outbox.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import { Worker } from "../rebalance/worker.js";
+import type { Worker } from "../../jobs/worker.js";
 
 const congestedPauseMs = 1000;
 
@@ -14,11 +15,11 @@ export interface LostFilesOptions {
   readonly isCongested: () => boolean;
   readonly events: Pick<EventOutbox, "notice">;
   readonly clock: Clock;
-  readonly log: Log;
+  readonly jobs: Jobs;
 }
 
 /** Feeds the chunks whose files were missing at the start to the repair, which can queue only a part of a whole disk. */
-export function lostFilesWorker({ chunks, isCongested, events, clock, log }: LostFilesOptions): Worker {
+export function lostFilesWorker({ chunks, isCongested, events, clock, jobs }: LostFilesOptions): Worker {
   const count = chunks.lostChunks;
   if (count > 0)
     events.notice("node.chunks-lost", `chunk files are missing from the disk: ${count}`, { chunks: count });
@@ -29,5 +30,5 @@ export function lostFilesWorker({ chunks, isCongested, events, clock, log }: Los
     }
     return chunks.lostChunks === 0;
   };
-  return new Worker({ clock, log, name: "lost-files", retryLongestMs, work });
+  return jobs.get("damage").worker({ name: "lost-files", retryLongestMs, work });
 }

@@ -2,82 +2,77 @@
  * While the node serves, encrypts data that was stored in plaintext or with an earlier key. The stores keep the
  * progress, so a restart resumes where the previous process stopped.
  */
-import { type Clock, type Log, pause, QuorumError } from "@quorumfs/core";
+import { type Clock, type Log, QuorumError } from "@quorumfs/core";
 import type { KeyRing, Rewritable } from "@quorumfs/storage";
+import type { Job } from "../../jobs/job.js";
+import type { Jobs } from "../../jobs/jobs.js";
+import type { Worker } from "../../jobs/worker.js";
 import type { StoreMeter } from "../../observe/store-meter.js";
-import { BackgroundThrottle } from "../background-throttle.js";
 
 /** Encrypts a TiB in nine hours, using a twentieth of a core and of the disk's time. */
 const bytesPerSecond = 32 * 1024 * 1024;
 
 const reportEveryMs = 60_000;
 
-// Pause after a failure such as a full disk.
-const failurePauseMs = 60_000;
+// A failure such as a full disk lasts.
+const retryLongestMs = 60_000;
 
 export interface ReencryptionOptions {
   readonly records: Rewritable;
   readonly chunks: Rewritable;
   readonly keyRing: Pick<KeyRing, "isComplete" | "complete" | "plainStores">;
   readonly meter: StoreMeter;
+  /** Knows which chunk files are missing. They need their old key if their volume returns. */
+  readonly node: { readonly lostChunks: number };
+  readonly jobs: Jobs;
   readonly clock: Clock;
   readonly log: Log;
 }
 
 export class Reencryption {
   readonly #options: ReencryptionOptions;
-  readonly #closing = new AbortController();
-  readonly #throttle: BackgroundThrottle;
+  readonly #job: Job;
+  readonly #worker: Worker;
+  readonly #startedAtMs: number;
   #bytes = 0;
   #reportedAtMs: number;
-  #running: Promise<void> = Promise.resolve();
 
   constructor(options: ReencryptionOptions) {
     this.#options = options;
-    this.#throttle = new BackgroundThrottle({ clock: options.clock, isBusy: () => false });
-    this.#reportedAtMs = options.clock.nowMs();
+    this.#job = options.jobs.get("encryption");
+    this.#job.limit = () => ({ bytesPerSecond });
+    this.#worker = this.#job.worker({ retryLongestMs, work: (signal) => this.#run(signal) });
+    this.#startedAtMs = this.#reportedAtMs = options.clock.nowMs();
   }
 
-  /** @param node knows which chunk files are missing. They need their old key if their volume returns. */
-  start(node: { readonly lostChunks: number }): void {
+  start(): void {
     const { keyRing, meter } = this.#options;
     // These are the fractions of each store that are done, not counts.
     meter.encrypted = keyRing.isComplete ? { records: 1, chunks: 1 } : { records: 0, chunks: 0 };
-    if (!keyRing.isComplete) this.#running = this.#run(node);
+    if (!keyRing.isComplete) this.#worker.start();
   }
 
   /** Waits for the current step to end. Idempotent. */
-  async close(): Promise<void> {
-    this.#closing.abort();
-    await this.#running;
+  close(): Promise<void> {
+    return this.#worker.close();
   }
 
-  async #run(node: { readonly lostChunks: number }): Promise<void> {
-    const { clock, keyRing, log } = this.#options;
-    const startedAtMs = clock.nowMs();
-    while (!this.#closing.signal.aborted) {
-      try {
-        if (!(await this.#encrypt("records")) || !(await this.#encrypt("chunks"))) return;
-        if (node.lostChunks > 0) {
-          const message = `chunk files are missing: ${node.lostChunks}; waiting until they are repaired, or their files are deleted`;
-          throw new QuorumError({ code: "unavailable", message });
-        }
-        keyRing.complete();
-        log.info("encryption.completed", { bytes: this.#bytes, elapsedMs: clock.nowMs() - startedAtMs });
-        const directories = keyRing.plainStores();
-        if (directories.length > 0) log.warn("encryption.delete-plain-stores", { directories });
-        return;
-      } catch (thrown) {
-        if (this.#closing.signal.aborted) return;
-        log.error("encryption.step-failed", { error: QuorumError.from(thrown) });
-        await pause(clock, failurePauseMs, this.#closing.signal);
-      }
+  async #run(signal: AbortSignal): Promise<boolean> {
+    const { clock, keyRing, node, log } = this.#options;
+    if (!(await this.#encrypt("records", signal)) || !(await this.#encrypt("chunks", signal))) return false;
+    if (node.lostChunks > 0) {
+      const message = `chunk files are missing: ${node.lostChunks}; waiting until they are repaired, or their files are deleted`;
+      throw new QuorumError({ code: "unavailable", message });
     }
+    keyRing.complete();
+    log.info("encryption.completed", { bytes: this.#bytes, elapsedMs: clock.nowMs() - this.#startedAtMs });
+    const directories = keyRing.plainStores();
+    if (directories.length > 0) log.warn("encryption.delete-plain-stores", { directories });
+    return true;
   }
 
   /** @returns false if the node is closed before everything is encrypted */
-  async #encrypt(what: "records" | "chunks"): Promise<boolean> {
-    const { signal } = this.#closing;
+  async #encrypt(what: "records" | "chunks", signal: AbortSignal): Promise<boolean> {
     const { clock, log, meter } = this.#options;
     while (!signal.aborted) {
       // Undefined once nothing is left; otherwise `share` is the fraction of the store that is done.
@@ -90,7 +85,8 @@ export class Reencryption {
         this.#reportedAtMs = clock.nowMs();
         log.info("encryption.progress", { what, percent: Math.floor(step.share * 100), bytes: this.#bytes });
       }
-      await this.#throttle.spendBytes(step.bytes, bytesPerSecond, signal);
+      await this.#job.spend(step.bytes, signal);
+      await new Promise<void>((resolve) => clock.endOfTurn(resolve));
     }
     return false;
   }

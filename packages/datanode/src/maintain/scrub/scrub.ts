@@ -6,7 +6,7 @@
  * Damage is handed to the repair queues; the pass does not wait for repairs.
  */
 import { type CancelTimer, type Clock, type Disk, invalidArgument, type Log, pause, QuorumError } from "@quorumfs/core";
-import { BackgroundThrottle } from "../background-throttle.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import { decodeProgress, encodeProgress, type ScrubProgress } from "./scrub-progress.js";
 import type { ScrubWalk } from "./scrub-walk.js";
 import { IntegrityRow } from "./integrity-row.js";
@@ -45,8 +45,7 @@ export interface ScrubOptions {
   readonly log: Log;
   /** Interval between the starts of two passes; 0 disables automatic passes. */
   readonly periodMs: number;
-  /** Whether the node is currently busy with clients. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
   /** Whether the repair queues are nearly full, so that the scrub should wait. */
   readonly isCongested: () => boolean;
   /** Called when a pass starts. @param by who requested it; undefined if it was scheduled */
@@ -86,6 +85,7 @@ export class Scrub {
   constructor(options: ScrubOptions) {
     const { disk, clock, log } = options;
     this.#options = options;
+    options.jobs.get("scrub").limit = () => ({ bytesPerSecond: this.#bytesPerSecond() });
     this.#row = new IntegrityRow({ disk, log, name: "scrub" });
     const row = this.#row.read();
     const stored = row && decodeProgress(row);
@@ -209,14 +209,11 @@ export class Scrub {
   }
 
   #launchPass(): void {
-    const { clock, isBusy } = this.#options;
     const abort = new AbortController();
-    // Use a new throttle, so that delays accrued at an earlier rate are dropped.
-    const throttle = new BackgroundThrottle({ clock, isBusy });
-    this.#runningPass = { abort, done: this.#runPass(throttle, abort.signal) };
+    this.#runningPass = { abort, done: this.#runPass(abort.signal) };
   }
 
-  async #runPass(throttle: BackgroundThrottle, signal: AbortSignal): Promise<void> {
+  async #runPass(signal: AbortSignal): Promise<void> {
     const { clock, log, isCongested } = this.#options;
     while (!signal.aborted) {
       if (isCongested()) {
@@ -224,7 +221,7 @@ export class Scrub {
         continue;
       }
       try {
-        if (await this.#step(throttle, signal)) {
+        if (await this.#step(signal)) {
           if (!signal.aborted) await this.#complete();
           return;
         }
@@ -237,7 +234,7 @@ export class Scrub {
   }
 
   /** @returns whether the pass is complete */
-  async #step(throttle: BackgroundThrottle, signal: AbortSignal): Promise<boolean> {
+  async #step(signal: AbortSignal): Promise<boolean> {
     const { walk: walkIndex, after } = this.#progress;
     const walk = this.#options.walks[walkIndex];
     if (!walk) return true;
@@ -255,7 +252,8 @@ export class Scrub {
     const bytesPerSecond = this.#bytesPerSecond();
     const waitMs = (step.bytes / bytesPerSecond) * 1000;
     if (this.#options.clock.nowMs() + waitMs - this.#savedAtMs >= saveEveryMs) await this.#save();
-    if (step.bytes > 0) await throttle.spendBytes(step.bytes, bytesPerSecond, signal);
+    await this.#options.jobs.get("scrub").spend(step.bytes, signal, step.records + step.chunks);
+    await new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
     return false;
   }
 

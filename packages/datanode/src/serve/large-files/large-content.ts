@@ -1,4 +1,5 @@
 import { type Clock, type Log, type NodeId, noop, type Random } from "@quorumfs/core";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
@@ -35,8 +36,7 @@ export interface LargeContentOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** Whether background work should yield to client traffic. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
   /** Asks the SuperNode for the newest view. */
   readonly refresh: () => Promise<void>;
   /** Rate of the background scans (`ownerWalks`), in files per second. */

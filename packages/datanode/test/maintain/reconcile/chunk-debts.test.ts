@@ -1,5 +1,6 @@
 import { afterEach, expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
+import { Jobs } from "../../../src/jobs/jobs.js";
 import { ChunkDebts } from "../../../src/maintain/reconcile/chunk-debts.js";
 import { clusterOf } from "../../serve/large-files/fixture.js";
 import { keyOf, range, TestStore } from "../../store/chunks/fixture.js";
@@ -33,10 +34,9 @@ async function owe(count: number, restore: (index: number) => void) {
       ownerWalks: { check: async () => (calls.reads += 1) && [range(1, 0, count)] },
       fetch: { restore: async ({ index }) => restore(index) },
     },
-    rates: { recordsPerSecond: Infinity, bytesPerSecond: Infinity },
     clock: node.clock,
     log: silentLog,
-    isBusy: () => false,
+    jobs: new Jobs({ clock: node.clock, log: silentLog }),
   });
   debts.start();
   await node.store.owed.owe(Array.from({ length: count }, (_, index) => keyOf(1, index)));

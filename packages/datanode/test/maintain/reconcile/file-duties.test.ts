@@ -1,5 +1,6 @@
 import { afterEach, expect, test } from "@jest/globals";
 import { QuorumError, silentLog, zeroBallot } from "@quorumfs/core";
+import { Jobs } from "../../../src/jobs/jobs.js";
 import { FileDuties } from "../../../src/maintain/reconcile/file-duties.js";
 import { applyNotice } from "../../../src/serve/large-files/chunk-peers.js";
 import { OwedFiles } from "../../../src/store/chunks/debts/owed-files.js";
@@ -21,7 +22,13 @@ test("a check that a KEEP asks for keeps the node out of sync only after it has 
     await new Promise((resolve) => clock.after(1000, resolve));
     if (isFailing) throw new QuorumError({ code: "unavailable", message: "no quorum" });
   };
-  duties = new FileDuties({ owedFiles, walks: { check }, clock, log: silentLog, isBusy: () => false });
+  duties = new FileDuties({
+    owedFiles,
+    walks: { check },
+    clock,
+    log: silentLog,
+    jobs: new Jobs({ clock, log: silentLog }),
+  });
   duties.start();
   const notice = { owner, version: { ...zeroBallot, counter: 1 }, ranges: [range(1, 0, 1)], adds: true, check: true };
   await applyNotice(notice, { chunks, owedFiles });

@@ -1,5 +1,6 @@
 import { afterEach, expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
+import { Jobs } from "../../../src/jobs/jobs.js";
 import { OwnerChecks } from "../../../src/maintain/reconcile/owner-checks.js";
 import { StepClock } from "../../support/step-clock.js";
 
@@ -18,8 +19,7 @@ function start(ownersMs = 0) {
       owners: () => new Promise((resolve) => walked.push("owners") && clock.after(ownersMs, resolve)),
     },
     store: { onInstalled: () => () => undefined },
-    clock,
-    log: silentLog,
+    jobs: new Jobs({ clock, log: silentLog }),
   });
   checks.start();
   return { clock, walked };

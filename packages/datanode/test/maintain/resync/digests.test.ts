@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { firstLayout, nodeId, partitionOf, silentLog } from "@quorumfs/core";
 import { isSoak } from "../../../../../scripts/test-suite.mjs";
+import { Jobs } from "../../../src/jobs/jobs.js";
 import type { LocalReplica } from "../../../src/vote/replica/local-replica.js";
 import { Digests } from "../../../src/maintain/resync/digests.js";
 import type { WindowRequest } from "../../../src/store/records/window.js";
@@ -41,13 +42,12 @@ class Subject {
   constructor(disk: MemoryDisk = new MemoryDisk(), partitions = partitionCount, run = 1000) {
     this.disk = disk;
     this.#partitions = partitions;
-    const isBusy = () => this.busy;
     this.digests = new Digests({
       disk,
       run,
       clock: this.clock,
       log: silentLog,
-      isBusy,
+      jobs: new Jobs({ clock: this.clock, log: silentLog, isBusy: () => this.busy }),
       partitions: () => partitions,
       stepRecords: 8,
       rowsMax: 3,

@@ -10,11 +10,11 @@ import {
   type Value,
   zeroBallot,
 } from "@quorumfs/core";
+import { Jobs } from "../../../src/jobs/jobs.js";
 import type { SettleResult } from "../../../src/vote/coordinator/operations.js";
 import type { OnAnswer } from "../../../src/vote/coordinator/vote-links.js";
 import type { MissingRecord } from "../../../src/maintain/resync/missing-records.js";
 import { type CatchUpResult, RecordCatchUp } from "../../../src/maintain/resync/record-catch-up.js";
-import { TransferPace } from "../../../src/maintain/resync/transfer-pace.js";
 import { clusterOf } from "../../serve/large-files/fixture.js";
 import {
   accept,
@@ -48,7 +48,7 @@ class Subject {
   #inFlight = 0;
   readonly #catchUp: RecordCatchUp;
 
-  constructor(rates = { recordsPerSecond: 100_000, bytesPerSecond: 1e9 }) {
+  constructor(rates = { itemsPerSecond: 100_000, bytesPerSecond: 1e9 }) {
     const { clock, replica } = this;
     this.#catchUp = new RecordCatchUp({
       replica,
@@ -68,7 +68,7 @@ class Subject {
       },
       store: { view: clusterOf(3).view },
       chunks: this,
-      pace: new TransferPace({ clock, rates, isBusy: () => false }),
+      pace: Object.assign(new Jobs({ clock, log: silentLog }).get("catch-up"), { limit: () => rates }),
       clock,
       log: silentLog,
     });
@@ -210,7 +210,7 @@ test("a node with a full disk fetches no content, but still applies deletes", as
 });
 
 test("fetches run concurrently within the rate limit, and fewer run at once if they are large", async () => {
-  const subject = new Subject({ recordsPerSecond: 1000, bytesPerSecond: 1e9 });
+  const subject = new Subject({ itemsPerSecond: 1000, bytesPerSecond: 1e9 });
   const small = Array.from({ length: 500 }, (_, index) => subject.has(`small-${index}`, ballot(1), valueOf(1)));
   const startedAtMs = subject.clock.nowMs();
   expect(await subject.fetch(...small)).toMatchObject({ held: 500 });
@@ -226,7 +226,7 @@ test("fetches run concurrently within the rate limit, and fewer run at once if t
 });
 
 test("an abort lets running fetches finish and starts no more", async () => {
-  const subject = new Subject({ recordsPerSecond: 100, bytesPerSecond: 1e9 });
+  const subject = new Subject({ itemsPerSecond: 100, bytesPerSecond: 1e9 });
   const records = Array.from({ length: 100 }, (_, index) => subject.has(`file-${index}`, ballot(1), valueOf(1)));
   subject.clock.after(200, () => subject.stop.abort());
   const { done } = await subject.fetch(...records);

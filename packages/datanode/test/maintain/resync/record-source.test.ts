@@ -10,6 +10,7 @@ import {
   SubRangeSet,
 } from "@quorumfs/core";
 import { SyncServiceService } from "@quorumfs/proto";
+import { Jobs } from "../../../src/jobs/jobs.js";
 import { recordKey } from "../../../src/store/records/record-key.js";
 import type { ReplicaContext } from "../../../src/vote/replica/replica-context.js";
 import { Digests } from "../../../src/maintain/resync/digests.js";
@@ -33,12 +34,13 @@ const everything: readonly PullSelection[] = layout.partitions.map((_, partition
 class Subject {
   readonly clock = new StepClock();
   readonly disk = new MemoryDisk();
+  readonly jobs = new Jobs({ clock: this.clock, log: silentLog, isBusy: () => this.busy });
   readonly digests = new Digests({
     disk: this.disk,
     run: 1,
     clock: this.clock,
     log: silentLog,
-    isBusy: () => this.busy,
+    jobs: this.jobs,
     partitions: () => undefined,
   });
   readonly replica = openReplica(this.disk, { clock: this.clock, changes: this.digests }).replica;
@@ -61,9 +63,8 @@ class Subject {
     };
     const { clock, replica } = this;
     const gate = new PartitionGate(own);
-    const isBusy = () => this.busy;
-    const { digests } = this;
-    const records = new RecordSource({ replica, context: own, gate, recent: digests.recent, clock, isBusy });
+    const { digests, jobs } = this;
+    const records = new RecordSource({ replica, context: own, gate, recent: digests.recent, clock, jobs });
     const routes = resyncRoutes({ context: own, gate, digests, records });
     await this.#network.listen({ host: "source", port: 1, routes });
     return this;

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { bucketId, type Channel, silentLog } from "@quorumfs/core";
 import { type Cluster, MaintenanceServiceService, NodeRole, NodeState, ScrubState } from "@quorumfs/proto";
+import { Jobs } from "../../../src/jobs/jobs.js";
 import type { ChunkKey } from "../../../src/store/chunks/chunk-key.js";
 import type { ChunkEntry } from "../../../src/store/chunks/chunk.js";
 import { ClusterStore } from "../../../src/cluster/cluster-store.js";
@@ -96,7 +97,7 @@ async function open(): Promise<void> {
     random: new CountingRandom(),
     log: silentLog,
     scrubPeriodMs: 86_400_000,
-    isBusy: () => false,
+    jobs: new Jobs({ clock, log: silentLog }),
     conditions: {
       found: (kind, what) => void reported.push(`found ${kind}: ${what}`),
       repaired: (kind, what) => void reported.push(`repaired ${kind}: ${what}`),

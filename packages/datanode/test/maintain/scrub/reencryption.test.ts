@@ -1,6 +1,7 @@
 import { expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
 import type { Rewritable } from "@quorumfs/storage";
+import { Jobs } from "../../../src/jobs/jobs.js";
 import { Reencryption } from "../../../src/maintain/scrub/reencryption.js";
 import { StoreMeter } from "../../../src/observe/store-meter.js";
 import { settle, StepClock } from "../../support/step-clock.js";
@@ -25,6 +26,10 @@ function storeOf(steps: number, failingStep?: number): Rewritable & { done: numb
   return store;
 }
 
+function portsOf(clock: StepClock) {
+  return { clock, log: silentLog, jobs: new Jobs({ clock, log: silentLog }), node: { lostChunks: 0 } };
+}
+
 function keyRing(isComplete = false) {
   const ring = { isComplete, completed: 0, complete: () => void (ring.completed += 1), plainStores: () => [] };
   return ring;
@@ -33,12 +38,12 @@ function keyRing(isComplete = false) {
 test("encrypts older records, then chunks, at 32 MiB a second, and retries after a failure", async () => {
   const clock = new StepClock();
   const [records, chunks, ring, meter] = [storeOf(4), storeOf(8, 4), keyRing(), new StoreMeter()];
-  const reencryption = new Reencryption({ records, chunks, keyRing: ring, meter, clock, log: silentLog });
-  reencryption.start({ lostChunks: 0 });
+  const reencryption = new Reencryption({ records, chunks, keyRing: ring, meter, ...portsOf(clock) });
+  reencryption.start();
   await clock.pass(900);
   expect([records.done, chunks.done]).toEqual([4, 0]);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 0 });
-  await clock.pass(1000);
+  await clock.pass(1400);
   expect([chunks.done, ring.completed]).toEqual([4, 0]);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 0.5 });
   await clock.pass(62_000);
@@ -56,10 +61,9 @@ test("a node closed during re-encryption keeps the keys that it still needs", as
     chunks: storeOf(0),
     keyRing: ring,
     meter: new StoreMeter(),
-    clock,
-    log: silentLog,
+    ...portsOf(clock),
   });
-  reencryption.start({ lostChunks: 0 });
+  reencryption.start();
   await settle();
   await reencryption.close();
   expect(records.done).toBeLessThan(4);
@@ -70,8 +74,8 @@ test("the old keys stay while chunk files are missing, since their volume may re
   const clock = new StepClock();
   const [store, ring, node] = [storeOf(0), keyRing(), { lostChunks: 2 }];
   const stores = { records: store, chunks: store };
-  const reencryption = new Reencryption({ ...stores, keyRing: ring, meter: new StoreMeter(), clock, log: silentLog });
-  reencryption.start(node);
+  const reencryption = new Reencryption({ ...stores, keyRing: ring, meter: new StoreMeter(), ...portsOf(clock), node });
+  reencryption.start();
   await clock.pass(61_000);
   expect(ring.completed).toBe(0);
   node.lostChunks = 0;
@@ -88,10 +92,9 @@ test("scans nothing if all data is already encrypted", async () => {
     chunks: records,
     keyRing: keyRing(true),
     meter,
-    clock,
-    log: silentLog,
+    ...portsOf(clock),
   });
-  reencryption.start({ lostChunks: 0 });
+  reencryption.start();
   await clock.pass(10_000);
   expect(records.done).toBe(0);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 1 });

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
+import { Jobs } from "../../../src/jobs/jobs.js";
 import type { ScrubWalk, WalkStep } from "../../../src/maintain/scrub/scrub-walk.js";
 import { bytesPerSecondFloor, bytesPerSecondMin, Scrub } from "../../../src/maintain/scrub/scrub.js";
 import { MemoryDisk } from "../../support/memory-disk.js";
@@ -76,7 +77,8 @@ function open(
   const completed: number[] = [];
   const onCompleted = () => completed.push(clock.nowMs());
   const ports = { disk, clock, log: silentLog };
-  const scrub = new Scrub({ walks: [walk], ...ports, periodMs, isBusy, isCongested, onCompleted });
+  const jobs = new Jobs({ ...ports, isBusy });
+  const scrub = new Scrub({ walks: [walk], ...ports, periodMs, jobs, isCongested, onCompleted });
   opened.push(scrub);
   scrub.resume();
   return { scrub, walk, clock, disk, completed };

@@ -6,7 +6,8 @@
  *   owner, and keeps or retires the local chunks accordingly.
  * - `owners` checks every file that has chunks on this node.
  */
-import { type ChunkRange, type Clock, type Log, pause, QuorumError, zeroBallot } from "@quorumfs/core";
+import { type ChunkRange, type Clock, type Log, QuorumError, zeroBallot } from "@quorumfs/core";
+import type { Jobs } from "../../../jobs/jobs.js";
 import type { FileOwner } from "../../../store/chunks/chunk-key.js";
 import type { KeepOptions } from "../../../store/chunks/chunk.js";
 import type { ChunkStore } from "../../../store/chunks/chunk-store.js";
@@ -17,9 +18,6 @@ import type { FileChunks, NeededChunks } from "./needed-chunks.js";
 import { type KeepNotices, noticeRangesMax } from "./keep-notices.js";
 
 const operationTimeoutMs = 10_000;
-// Clients have priority: a busy node pauses this long before checking again, a limited number of times.
-const busyPauseMs = 50;
-const busyPausesMax = 20;
 // The checks that are recorded in one commit.
 const ownersPerCommit = 1024;
 
@@ -35,8 +33,7 @@ export interface OwnerWalksOptions {
   readonly store: Pick<ClusterStore, "view">;
   readonly clock: Clock;
   readonly log: Log;
-  /** Whether background work should yield to client traffic. */
-  readonly isBusy: () => boolean;
+  readonly jobs: Jobs;
   /** Asks the SuperNode for the newest view. */
   readonly refresh: () => Promise<void>;
   readonly ownersPerSecond: number;
@@ -52,6 +49,7 @@ export class OwnerWalks {
 
   constructor(options: OwnerWalksOptions) {
     this.#options = options;
+    options.jobs.get("owner-checks").limit = () => ({ itemsPerSecond: options.ownersPerSecond });
   }
 
   lapsed(signal: AbortSignal): Promise<WalkResult> {
@@ -179,11 +177,11 @@ export class OwnerWalks {
     signal: AbortSignal,
     check: (owner: FileOwner) => Promise<void>,
   ): Promise<WalkResult> {
-    const { log } = this.#options;
+    const { jobs, log } = this.#options;
     let checked = 0;
     let failed = 0;
     for await (const owner of owners) {
-      await this.#pace(signal);
+      await jobs.get("owner-checks").spend(0, signal);
       if (signal.aborted) break;
       checked += 1;
       try {
@@ -191,18 +189,11 @@ export class OwnerWalks {
       } catch (thrown) {
         failed += 1;
         const { code, message: reason } = QuorumError.from(thrown);
+        jobs.get("owner-checks").fail(reason);
         log.debug("owner.check-failed", { bucket: owner.bucket, path: owner.path, code, reason });
       }
     }
     return { checked, failed };
-  }
-
-  async #pace(signal: AbortSignal): Promise<void> {
-    const { clock, isBusy, ownersPerSecond } = this.#options;
-    await pause(clock, 1000 / ownersPerSecond, signal);
-    for (let pauses = 0; pauses < busyPausesMax && isBusy() && !signal.aborted; pauses += 1) {
-      await pause(clock, busyPauseMs, signal);
-    }
   }
 
   /** @returns `deleted` or `unknown` if that is true of the bucket */

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import { bucketId, inlineBytesMax, QuorumError, silentLog, type Value } from "@quorumfs/core";
+import { Jobs } from "../../../../src/jobs/jobs.js";
 import type { FileOwner } from "../../../../src/store/chunks/chunk-key.js";
 import type { CurrentFile } from "../../../../src/serve/large-files/current-file.js";
 import { OwnerWalks, type WalkResult } from "../../../../src/serve/large-files/retention/owner-walks.js";
@@ -70,7 +71,7 @@ class Subject {
       },
       clock: this.clock,
       log: silentLog,
-      isBusy: () => this.busy,
+      jobs: new Jobs({ clock: this.clock, log: silentLog, isBusy: () => this.busy }),
       refresh: async () => void (this.refreshed += 1),
       ownersPerSecond,
     });
@@ -206,14 +207,14 @@ describe("the walk over files with local chunks", () => {
     expect(await walking).toEqual({ checked: 30, failed: 0 });
   });
 
-  test("pauses while the node is busy, but not forever", async () => {
+  test("runs at a fifth of its rate while the node is busy", async () => {
     const subject = new Subject();
     subject.owners = [file("a")];
     subject.busy = true;
     const walking = subject.begin("owners");
-    await subject.clock.pass(900);
+    await subject.clock.pass(200);
     expect(subject.asked).toEqual([]);
-    await subject.clock.pass(300);
+    await subject.clock.pass(100);
     expect(subject.asked).toEqual(["read a"]);
     await walking;
   });

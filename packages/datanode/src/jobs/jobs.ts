@@ -1,0 +1,46 @@
+import type { Log } from "@quorumfs/core";
+import { Job, type JobStatus } from "./job.js";
+import { type Priority, Throttle, type ThrottleOptions } from "./throttle.js";
+
+/** All kinds of background work, in the order in which the operator sees them. */
+const priorities = {
+  "catch-up": "repair",
+  chunks: "repair",
+  takeover: "repair",
+  damage: "repair",
+  digests: "repair",
+  leaving: "upkeep",
+  coding: "upkeep",
+  "owner-checks": "upkeep",
+  tombstones: "upkeep",
+  "deleted-buckets": "upkeep",
+  quarantine: "upkeep",
+  scrub: "upkeep",
+  encryption: "upkeep",
+} as const satisfies Record<string, Priority>;
+
+export type JobName = keyof typeof priorities;
+
+/** A node's background jobs, and the one throttle that they share. */
+export class Jobs {
+  readonly throttle: Throttle;
+  readonly #jobs: Readonly<Record<JobName, Job>>;
+
+  constructor(options: ThrottleOptions & { readonly log: Log }) {
+    const throttle = (this.throttle = new Throttle(options));
+    const { clock, log } = options;
+    const jobs = Object.entries(priorities).map(([name, priority]) => [
+      name,
+      new Job({ name, priority, throttle, clock, log }),
+    ]);
+    this.#jobs = Object.fromEntries(jobs) as Record<JobName, Job>;
+  }
+
+  get status(): readonly JobStatus[] {
+    return Object.values(this.#jobs).map((job) => job.status);
+  }
+
+  get(name: JobName): Job {
+    return this.#jobs[name];
+  }
+}
