@@ -8,9 +8,9 @@ import {
   QuorumError,
 } from "@quorumfs/core";
 import { FileServiceService, MaintenanceServiceService } from "@quorumfs/proto";
-import { MemoryDisk } from "./support/memory-disk.js";
+import { MemoryDisk } from "../../storage/test/disk/memory-disk.js";
 import { SmallCluster } from "./support/small-cluster.js";
-import { settle } from "./support/step-clock.js";
+import { settle } from "../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster.close());
@@ -107,9 +107,9 @@ describe("a DataNode", () => {
       "has never joined a cluster",
     );
     cluster.superNode.refusal = undefined;
-    await cluster.clock.pass(1000);
+    await cluster.clock.advance(1000);
     await starting;
-    await cluster.clock.pass(1000);
+    await cluster.clock.advance(1000);
     await expect(channel.unary(FileServiceService.stat, stat, call)).rejects.toMatchObject({ code: "not_found" });
   });
 

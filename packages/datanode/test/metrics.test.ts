@@ -3,7 +3,7 @@ import { Metrics } from "@quorumfs/service/metrics";
 import { dataNodeMetrics, StoreMeter } from "../src/index.js";
 import { metricsAddressFor, metricsSettings } from "../src/metrics-settings.js";
 import { SmallCluster } from "./support/small-cluster.js";
-import { settle } from "./support/step-clock.js";
+import { settle } from "../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster | undefined;
 
@@ -81,11 +81,11 @@ describe("metrics (N=3 R=2 W=2)", () => {
     expect(values.get('admission_refused_total{kind="write"}')).toBe(1);
     expect(values.get('operations_total{kind="put",bucket="files",outcome="refused"}')).toBe(1);
     expect(values.get('peer_in_flight{peer="2"}')).toBe(1);
-    await cluster.clock.pass(1_500);
+    await cluster.clock.advance(1_500);
     const later = await valuesOf(cluster.metrics[0]);
     expect(later.get('votes_answered_total{operation="write",answer="lost"}')).toBeGreaterThanOrEqual(2);
     cluster.network.release();
-    await cluster.clock.pass(10_000);
+    await cluster.clock.advance(10_000);
     await first;
   });
 
@@ -100,7 +100,7 @@ describe("metrics (N=3 R=2 W=2)", () => {
       return to !== silent;
     };
     const reading = cluster.files(0).get("a");
-    await cluster.clock.pass(150);
+    await cluster.clock.advance(150);
     await reading;
     const values = await valuesOf(cluster.metrics[0]);
     expect(values.get('vote_hedges_total{operation="read"}')).toBe(1);
@@ -117,7 +117,7 @@ describe("metrics (N=3 R=2 W=2)", () => {
     const writing = Promise.allSettled(nodes.map((index) => started.files(index).put("a", String(index))));
     let done = false;
     void writing.then(() => (done = true));
-    while (!done) await cluster.clock.pass(10);
+    while (!done) await cluster.clock.advance(10);
     const values = await Promise.all(cluster.metrics.map(valuesOf));
     const sum = (name: string) => values.reduce((total, of) => total + (of.get(name) ?? 0), 0);
     expect(sum('votes_answered_total{operation="write",answer="nack"}')).toBeGreaterThan(0);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
 import { TestAuthority } from "../../rpc/test/support/certificates.js";
-import { VirtualClock } from "../../supernode/test/support/virtual-clock.js";
+import { VirtualClock } from "../../platform/test/virtual-clock.js";
 import {
   CertificateKeeper,
   checkJoinToken,

@@ -16,7 +16,7 @@ import {
   FileServiceService,
   ReplicaServiceService,
 } from "@quorumfs/proto";
-import { VirtualClock } from "../../supernode/test/support/virtual-clock.js";
+import { VirtualClock } from "../../platform/test/virtual-clock.js";
 import { Callers, dayKeyOf, dayOf, Guard, proveAccess } from "../src/index.js";
 
 const server = "datanode/n1";

@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "@jest/globals";
-import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { bench, run, useFreshBench } from "../fakes/each-bench.js";
 
 useFreshBench();
 
 it("--status computes the lag from the oldest pending work in the state file", async () => {
   await bench.write({ state: readFileSync(new URL("../samples/replication.json", import.meta.url)) });
-  const clock = new VirtualClock();
+  const clock = new VirtualClock({ wallMs: 0 });
   await clock.advance(10_000);
   const { out } = await run("replicate files copy --state-file ~/state --status -o json", { clock });
   expect(JSON.parse(out)).toEqual({ lagSeconds: 6, pending: 1, comparing: true });

@@ -3,7 +3,7 @@ import type { LayoutChange, SyncInfo } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
 import { changeOf } from "../../../client/test/fakes/memory-layout.js";
-import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { CliBench, type Outcome } from "../fakes/cli.js";
 
 type Spot = Partial<Pick<SyncInfo, "state" | "joiningPartitions">> & { readonly up?: boolean };

@@ -7,7 +7,7 @@ import { commands } from "../../src/commands/index.js";
 import { runCommandLine } from "../../src/run.js";
 import { OutputClosed, type Terminal } from "../../src/terminal.js";
 import type { QuorumFs } from "@quorumfs/client";
-import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 /** Standard streams in memory. */
 export class TestTerminal implements Terminal {
@@ -132,7 +132,7 @@ export class CliBench {
       args,
       environment: { XDG_CONFIG_HOME: this.path("config"), ...options.environment },
       terminal,
-      clock: options.clock ?? new VirtualClock(),
+      clock: options.clock ?? new VirtualClock({ wallMs: 0 }),
       checkpoints: uploadCheckpoints({ XDG_STATE_HOME: this.path("state") }),
       connectTo: options.connectTo ?? (async () => this.#cluster),
       filesMax: options.filesMax,

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { CliBench } from "../fakes/cli.js";
-import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { startCluster } from "@quorumfs/local-cluster";
 
 jest.setTimeout(120_000);
@@ -23,7 +23,7 @@ afterAll(async () => {
 });
 
 function run(args, environment = { APP_SECRET: "secret of app" }) {
-  const clock = Object.assign(new VirtualClock(), { wallMs: () => Date.now() });
+  const clock = Object.assign(new VirtualClock({ wallMs: 0 }), { wallMs: () => Date.now() });
   return bench.run(args, { clock, environment, connectTo: () => cluster.client() });
 }
 

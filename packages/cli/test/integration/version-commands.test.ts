@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { publicAccessBlock } from "@quorumfs/core";
 import { CliBench } from "../fakes/cli.js";
-import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { startCluster } from "@quorumfs/local-cluster";
 
 jest.setTimeout(120_000);
@@ -21,7 +21,7 @@ afterAll(async () => {
 });
 
 function attempt(line: string) {
-  const clock = Object.assign(new VirtualClock(), { wallMs: () => Date.now() });
+  const clock = Object.assign(new VirtualClock({ wallMs: 0 }), { wallMs: () => Date.now() });
   return bench.run(line.split(" "), { clock, connectTo: () => cluster.client() });
 }
 

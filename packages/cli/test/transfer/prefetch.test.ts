@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@jest/globals";
-import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { prefetch } from "../../src/transfer/prefetch.js";
 
 describe("prefetch", () => {

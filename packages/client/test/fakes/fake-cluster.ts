@@ -19,7 +19,7 @@ import {
 import { connect, type QuorumFs } from "../../src/index.js";
 import { FakeChunks } from "./fake-chunks.js";
 import { FakeNetwork, type FakeServer, type ServerEnd } from "./fake-network.js";
-import { VirtualClock } from "./virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 type Result = NonNullable<FileResponse["result"]>;
 
@@ -39,7 +39,7 @@ export const superNodeAddress = "super:7000";
 /** Three fake DataNodes that run no protocol and answer as the test says. */
 export class FakeCluster {
   readonly network = new FakeNetwork();
-  readonly clock = new VirtualClock();
+  readonly clock = new VirtualClock({ wallMs: 0 });
   /** Every request that a DataNode got, in order; cancellations as well. */
   readonly seen: Seen[] = [];
   react: (node: number, request: FileRequest) => Reaction;

@@ -3,7 +3,7 @@ import { silentLog } from "@quorumfs/core";
 import { Lifetime } from "../../src/transfer/lifetime.js";
 import { StagedChunk, type SpillFile, Staging } from "../../src/transfer/write/staging.js";
 import { pattern } from "../fakes/pattern.js";
-import { VirtualClock } from "../fakes/virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const mebibyte = 1024 * 1024;
 const content = pattern(3 * mebibyte);

@@ -9,7 +9,7 @@ import { AccessKeys, noop, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { CliBench } from "../../../cli/test/fakes/cli.js";
-import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { startCluster } from "@quorumfs/local-cluster";
 import { send } from "../../../s3-gateway/test/support/sdk-model.js";
 
@@ -53,7 +53,7 @@ test("bucket set shows the cost, and converts nothing without confirmation", asy
     err: expect.stringContaining("these would fit: 2+1, 2x"),
   });
   // The clock is frozen, so counting the files never times out.
-  const unasked = await cli("bucket set files --store 2+1", { clock: new VirtualClock() });
+  const unasked = await cli("bucket set files --store 2+1", { clock: new VirtualClock({ wallMs: 0 }) });
   expect(unasked.out).toContain("store 2+1: 1.5x the size on disk; survives losing 1 disk, but not a machine");
   expect(unasked.out).toContain("will take about 450 KiB on the disks instead of 900 KiB");
   expect(unasked.err).toContain("add --yes");

@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, jest, tes
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { CliBench } from "../../../cli/test/fakes/cli.js";
-import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 
 jest.setTimeout(180_000);
@@ -55,7 +55,7 @@ interface RunOptions {
 async function backup(command: string, args: readonly string[] = [], options: RunOptions = {}) {
   const { on = source, before, beforeDelete } = options;
   nowMs += 1000;
-  const clock = Object.assign(new VirtualClock(), { wallMs: () => nowMs });
+  const clock = Object.assign(new VirtualClock({ wallMs: 0 }), { wallMs: () => nowMs });
   const connectTo = async (): Promise<QuorumFs> => {
     const client = await on.client();
     const [read, put, remove] = [client.read.bind(client), client.put.bind(client), client.delete.bind(client)];

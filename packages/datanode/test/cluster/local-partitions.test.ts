@@ -2,9 +2,9 @@ import { describe, expect, test } from "@jest/globals";
 import { nodeId, type PartitionId, silentLog } from "@quorumfs/core";
 import { ClusterStore } from "../../src/cluster/cluster-store.js";
 import { LocalPartitions } from "../../src/cluster/local-partitions.js";
-import { MemoryDisk } from "../support/memory-disk.js";
+import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { FakeSuperNode } from "../support/fake-super-node.js";
-import { settle } from "../support/step-clock.js";
+import { settle } from "../../../platform/test/virtual-clock.js";
 
 interface Assigned {
   readonly nodes: readonly number[];

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, it } from "@jest/globals";
 import { QuorumError, serverStreamRoute } from "@quorumfs/core";
 import { AccessServiceService } from "@quorumfs/proto";
-import { MemoryDisk } from "../support/memory-disk.js";
+import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { filesBucket } from "../support/fake-super-node.js";
 import { SmallCluster } from "../support/small-cluster.js";
-import { settle } from "../support/step-clock.js";
+import { settle } from "../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster.close());
@@ -24,7 +24,7 @@ describe("membership", () => {
   it("sends a heartbeat with its load every half second", async () => {
     cluster = await SmallCluster.start();
     cluster.superNode.beats.length = 0;
-    await cluster.clock.pass(2000);
+    await cluster.clock.advance(2000);
     const beats = cluster.superNode.beats.filter((beat) => beat.nodeId === 2);
     expect(beats).toHaveLength(4);
     expect(beats[0]).toMatchObject({ incarnation: 1, load: { eventLoopDelayMs: 1, cpuFraction: 0.5 } });
@@ -37,9 +37,9 @@ describe("membership", () => {
     await cluster.files(0).put("a", "1");
     expect(await content(1, "a")).toBe("1");
     cluster.superNode.joins.length = 0;
-    await cluster.clock.pass(5000);
+    await cluster.clock.advance(5000);
     await cluster.network.listen({ host: "super", port: 1, routes: cluster.superNode.routes });
-    await cluster.clock.pass(2500);
+    await cluster.clock.advance(2500);
     expect(cluster.superNode.joins.map((join) => join.nodeId).sort()).toEqual([1, 2, 3]);
   });
 
@@ -53,11 +53,11 @@ describe("membership", () => {
     });
     for (const awayMs of [20_000, 31_000, 42_000]) {
       cluster.network.kill("super:1");
-      await cluster.clock.pass(awayMs);
+      await cluster.clock.advance(awayMs);
       cluster.superNode.joins.length = 0;
       asked = 0;
       await cluster.network.listen({ host: "super", port: 1, routes: [...cluster.superNode.routes, keys] });
-      while (!cluster.superNode.joins.some(({ nodeId }) => nodeId === 3)) await cluster.clock.pass(10);
+      while (!cluster.superNode.joins.some(({ nodeId }) => nodeId === 3)) await cluster.clock.advance(10);
       await settle();
       expect(asked).toBeGreaterThan(0);
     }
@@ -96,7 +96,7 @@ describe("membership", () => {
     cluster.superNode.refusal = new QuorumError({ code: "permission_denied", message: "another cluster" });
     cluster.network.kill("super:1");
     await cluster.network.listen({ host: "super", port: 1, routes: cluster.superNode.routes });
-    await cluster.clock.pass(5000);
+    await cluster.clock.advance(5000);
     expect(cluster.fatal.map((error) => error.code)).toEqual(Array(3).fill("permission_denied"));
   });
 
@@ -107,7 +107,7 @@ describe("membership", () => {
     cluster.superNode.cluster = { ...ours, clusterId: "made-anew", nodes: [], layout: undefined };
     cluster.network.kill("super:1");
     await cluster.network.listen({ host: "super", port: 1, routes: cluster.superNode.routes });
-    await cluster.clock.pass(5000);
+    await cluster.clock.advance(5000);
     expect(cluster.fatal).toEqual([]);
     await cluster.files(0).put("a", "1");
     expect(await content(1, "a")).toBe("1");
@@ -115,7 +115,7 @@ describe("membership", () => {
     cluster.superNode.refusal = undefined;
     cluster.superNode.cluster = ours;
     cluster.superNode.joins.length = 0;
-    await cluster.clock.pass(2500);
+    await cluster.clock.advance(2500);
     expect(cluster.superNode.joins.map((join) => join.nodeId).sort()).toEqual([1, 2, 3]);
   });
 

@@ -3,9 +3,9 @@ import { nodeId, QuorumError, silentLog } from "@quorumfs/core";
 import { NodeRole, NodeState } from "@quorumfs/proto";
 import { ClusterStore } from "../../src/cluster/cluster-store.js";
 import { PeerViews, type PeerViewsOptions } from "../../src/cluster/peer-views.js";
-import { MemoryDisk } from "../support/memory-disk.js";
+import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { FakeSuperNode } from "../support/fake-super-node.js";
-import { settle, StepClock } from "../support/step-clock.js";
+import { settle, VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const away = new QuorumError({ code: "unavailable", message: "could not reach the SuperNode" });
 
@@ -28,7 +28,7 @@ type PeerView = ReturnType<typeof clusterOf> | undefined;
 
 /** Node 1 at revision 4. Its peers 2 and 3 return the given views, or do not answer. */
 async function subject(refresh: () => Promise<void>, ...peerViews: readonly PeerView[]) {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const store = new ClusterStore({ disk: new MemoryDisk(), log: silentLog });
   await store.install(clusterOf(4));
   const channelTo = (node: number) => ({
@@ -66,7 +66,7 @@ describe("fetching the newest view", () => {
     const following = views.follow();
     await settle();
     expect(store.view.revision).toBe(4);
-    await clock.pass(100);
+    await clock.advance(100);
     await following;
     expect(store.view.revision).toBe(5);
   });

@@ -3,9 +3,9 @@ import { QuorumError, type StoreFault } from "@quorumfs/core";
 import { MaintenanceServiceService, NodeRole, NodeState } from "@quorumfs/proto";
 import { openIdentity } from "../../src/cluster/identity.js";
 import { type DataNode, isStoreUseless } from "../../src/index.js";
-import { MemoryDisk } from "../support/memory-disk.js";
+import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { CountingRandom, SmallCluster } from "../support/small-cluster.js";
-import { settle } from "../support/step-clock.js";
+import { settle } from "../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 
@@ -77,7 +77,7 @@ describe.each(["rolled_back", "retired"] as const)("a store that is %s", (fault)
     setState(2, NodeState.NODE_STATE_SUSPECT);
     cluster.superNode.refusal = refusal(fault);
     const start = restart(0);
-    await cluster.clock.pass(5000);
+    await cluster.clock.advance(5000);
     expect(start.ended).toBe("pending");
     const { address = "" } = cluster.superNode.joins.at(-1) ?? {};
     expect(cluster.network.host(address)).toBeDefined();
@@ -86,7 +86,7 @@ describe.each(["rolled_back", "retired"] as const)("a store that is %s", (fault)
       code: "unavailable",
     });
     setState(2, NodeState.NODE_STATE_UP);
-    await cluster.clock.pass(2000);
+    await cluster.clock.advance(2000);
     expect(isStoreUseless(start.error)).toBe(true);
   });
 
@@ -99,10 +99,10 @@ describe.each(["rolled_back", "retired"] as const)("a store that is %s", (fault)
     const ours = cluster.superNode.cluster;
     cluster.superNode.cluster = { ...ours, ...change };
     const start = restart(0);
-    await cluster.clock.pass(5000);
+    await cluster.clock.advance(5000);
     expect(start.ended).toBe("pending");
     cluster.superNode.cluster = ours;
-    await cluster.clock.pass(2000);
+    await cluster.clock.advance(2000);
     expect(start.ended).toBe("refused");
   });
 
@@ -110,7 +110,7 @@ describe.each(["rolled_back", "retired"] as const)("a store that is %s", (fault)
     cluster.superNode.refusal = refusal(fault);
     cluster.network.kill("super:1");
     await cluster.network.listen({ host: "super", port: 1, routes: cluster.superNode.routes });
-    await cluster.clock.pass(5000);
+    await cluster.clock.advance(5000);
     expect(cluster.fatal.map(({ details }) => details.storeFault)).toEqual([fault, fault, fault]);
   });
 });
@@ -121,10 +121,10 @@ it("an old store that had to wait is reported again, so that a reseeded SuperNod
   setState(2, NodeState.NODE_STATE_SUSPECT);
   superNode.refusal = refusal("rolled_back");
   const refused = cluster.startNode(0, cluster.disks[0], { certificateId: "n1" }).catch(isStoreUseless);
-  await clock.pass(5000);
+  await clock.advance(5000);
   superNode.joins.length = 0;
   setState(2, NodeState.NODE_STATE_UP);
-  await clock.pass(2000);
+  await clock.advance(2000);
   expect(await refused).toBe(true);
   expect(superNode.joins).toMatchObject([{ nodeId: 1, wentBack: true }]);
 });
@@ -138,7 +138,7 @@ it("a node that was asked to leave shuts down cleanly when its store is refused 
   superNode.refusal = refusal("retired");
   cluster.network.kill("super:1");
   await cluster.network.listen({ host: "super", port: 1, routes: superNode.routes });
-  await cluster.clock.pass(5000);
+  await cluster.clock.advance(5000);
   expect(cluster.left).toEqual([0]);
   expect(cluster.fatal).toHaveLength(2);
 });
@@ -158,7 +158,7 @@ describe("a node id that belongs to another store", () => {
     await stopNode(0);
     cluster.superNode.refusal = refusal("number_taken");
     const start = restart(0);
-    await cluster.clock.pass(5000);
+    await cluster.clock.advance(5000);
     expect(start.ended).toBe("serves");
     expect(cluster.fatal).toEqual([]);
   });
@@ -168,10 +168,10 @@ it("a copy of a store in use waits without voting until the original is gone", a
   await stopNode(0);
   cluster.superNode.refusal = refusal("in_use", "unavailable");
   const start = restart(0);
-  await cluster.clock.pass(5000);
+  await cluster.clock.advance(5000);
   expect(start.ended).toBe("pending");
   cluster.superNode.refusal = undefined;
-  await cluster.clock.pass(2000);
+  await cluster.clock.advance(2000);
   expect(start.ended).toBe("serves");
 });
 

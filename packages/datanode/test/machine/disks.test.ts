@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { waitForDiskFailure } from "../../src/machine/adapters/own-disk.js";
 import { type DiskFacts, Disks, parseDisks, type RosterEntry, rosterFor } from "../../src/machine/disks.js";
-import { StepClock } from "../support/step-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 describe("the --disks list", () => {
   const elsewhere = { "--data-dir": "/var/lib/quorumfs" };
@@ -37,7 +37,7 @@ describe("which disks may start", () => {
         { path: "/a", number: 1 },
         { path: "/b", number: 2, usedAs },
       ],
-      new StepClock(),
+      new VirtualClock(),
     );
     return Promise.all([disks.admit(2, facts), disks.admit(1, used)]).then(([siblings]) => siblings);
   }
@@ -64,14 +64,14 @@ describe("which disks may start", () => {
   });
 
   test("if one disk hangs, the others start after a few seconds and do not count it", async () => {
-    const clock = new StepClock();
+    const clock = new VirtualClock();
     const admitted = new Disks(rosterFor(["/a", "/b"], []), clock).admit(1, used);
-    await clock.pass(5000);
+    await clock.advance(5000);
     expect(await admitted).toEqual({ count: 1, onVolume: 1 });
   });
 
   test("an empty mount point needs a join file only if it has had a store before", async () => {
-    const disks = new Disks(rosterFor(["/a"], []), new StepClock());
+    const disks = new Disks(rosterFor(["/a"], []), new VirtualClock());
     await disks.admit(1, empty);
     await disks.admit(1, empty);
     expect([disks.markServing(1), disks.markServing(1)]).toEqual([true, false]);
@@ -83,13 +83,13 @@ test.each([
   ["fails", () => Promise.resolve("EIO"), "EIO"],
   ["hangs", () => new Promise<undefined>(() => undefined), "it has not answered for 60 s"],
 ])("a disk that %s is noticed while its node runs", async (_what, broken, reason) => {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   let probe: () => Promise<string | undefined> = () => Promise.resolve(undefined);
   let noticed: string | undefined;
   void waitForDiskFailure(() => probe(), clock).then((found) => (noticed = found));
-  await clock.pass(120_000);
+  await clock.advance(120_000);
   expect(noticed).toBeUndefined();
   probe = broken;
-  await clock.pass(70_000);
+  await clock.advance(70_000);
   expect(noticed).toBe(reason);
 });

@@ -2,7 +2,7 @@ import { expect, test } from "@jest/globals";
 import { type ErrorCode, noop, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { type Supervised, Supervisor } from "@quorumfs/service/process";
-import { StepClock } from "../support/step-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 type Attempt = "serves" | "hangs" | ErrorCode;
 
@@ -17,7 +17,7 @@ function fakeProcess(attempt: Attempt, address: string): Supervised {
 
 /** Each disk plays its scripted start attempts in order, and then repeats the last one. */
 function groupOf(...disks: Attempt[][]) {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const starts = disks.map(() => 0);
   const spawners = disks.map((attempts, index) => () => {
     const attempt = attempts[Math.min(starts[index], attempts.length - 1)];
@@ -34,7 +34,7 @@ test("one disk starts while others hang or fail, and a failed one is retried unt
     ["serves"],
   );
   const started = supervisor.startAny(spawners);
-  await clock.pass(60_000);
+  await clock.advance(60_000);
   expect(await started).toBe("node-2");
   expect(starts).toEqual([1, 3, 1]);
 });
@@ -42,14 +42,14 @@ test("one disk starts while others hang or fail, and a failed one is retried unt
 test("the service starts once one disk serves on its second attempt, even if another hangs", async () => {
   const { supervisor, spawners, clock } = groupOf(["hangs"], ["unavailable", "serves"]);
   const started = supervisor.startAny(spawners);
-  await clock.pass(60_000);
+  await clock.advance(60_000);
   expect(await started).toBe("node-1");
 });
 
 test("if all disks fail, the start fails with an error that allows a restart, and nothing is retried", async () => {
   const { supervisor, spawners, clock, starts } = groupOf(["corrupt"], ["unavailable"]);
   await expect(supervisor.startAny(spawners)).rejects.toMatchObject({ code: "unavailable" });
-  await clock.pass(60_000);
+  await clock.advance(60_000);
   expect(starts).toEqual([1, 1]);
 });
 

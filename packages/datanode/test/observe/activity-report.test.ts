@@ -4,11 +4,11 @@ import { ActivityReport } from "../../src/observe/activity-report.js";
 import { ChunkTraffic } from "../../src/observe/chunk-traffic.js";
 import { HotFiles } from "../../src/observe/hot-files.js";
 import { OperationMeter } from "../../src/observe/operation-meter.js";
-import { StepClock } from "../support/step-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const get = { kind: "get", bucket: "files", outcome: "answered", ms: 3, bytesRead: 100, bytesWritten: 0 } as const;
 
-let clock: StepClock;
+let clock: VirtualClock;
 let meter: OperationMeter;
 let hotFiles: HotFiles;
 let chunkTraffic: ChunkTraffic;
@@ -16,7 +16,7 @@ let buckets: Set<string>;
 let report: ActivityReport;
 
 beforeEach(() => {
-  clock = new StepClock();
+  clock = new VirtualClock();
   meter = new OperationMeter();
   hotFiles = new HotFiles();
   chunkTraffic = new ChunkTraffic();
@@ -26,7 +26,7 @@ beforeEach(() => {
 
 describe("activity report", () => {
   test("contains only the time span if nothing happened", async () => {
-    await clock.pass(500);
+    await clock.advance(500);
     const activity = report.take();
     expect(activity).toEqual(Activity.fromPartial({ spanMs: 500 }));
     expect(Activity.encode(activity).finish().length).toBeLessThanOrEqual(4);
@@ -41,7 +41,7 @@ describe("activity report", () => {
     meter.ended({ ...get, ms: 0.01 });
     meter.ended({ ...get, outcome: "failed" });
     chunkTraffic.clients.bytesRead += 10;
-    await clock.pass(500);
+    await clock.advance(500);
     const { operations, buckets: busy, chunkBytesRead } = report.take();
     expect(operations).toEqual([
       { kind: OperationKind.OPERATION_KIND_GET, answered: 1, failed: 1, refused: 0, latencyCounts: [1] },
@@ -55,10 +55,10 @@ describe("activity report", () => {
 
   test("skip() discards the activity that built up while the node was disconnected", async () => {
     for (let count = 0; count < 1000; count += 1) meter.ended(get);
-    await clock.pass(600_000);
+    await clock.advance(600_000);
     report.skip();
     meter.ended(get);
-    await clock.pass(500);
+    await clock.advance(500);
     expect(report.take()).toMatchObject({ spanMs: 500, operations: [{ answered: 1 }] });
   });
 
@@ -66,7 +66,7 @@ describe("activity report", () => {
     for (let count = 0; count < 30; count += 1) hotFiles.touched("files", "busy", "read");
     for (let count = 0; count < 10; count += 1) hotFiles.touched("files", "busier than most", "write");
     hotFiles.touched("files", "once", "read");
-    await clock.pass(500);
+    await clock.advance(500);
     expect(report.take().hotFiles.map(({ path }) => path)).toEqual(["busy", "busier than most"]);
   });
 
@@ -85,7 +85,7 @@ describe("activity report", () => {
       meter.ended({ ...get, kind, bucket: `bucket-${index % 120}`, ms: 2 ** ((index % 40) / 3) });
       hotFiles.touched("files", `a rather long path of a file/that is asked for/${index % 20}`, "read");
     }
-    await clock.pass(500);
+    await clock.advance(500);
     expect(Activity.encode(report.take()).finish().length).toBeLessThan(10_240);
   });
 });

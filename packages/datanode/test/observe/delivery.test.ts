@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
-import { MemoryDisk } from "../support/memory-disk.js";
+import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { SmallCluster } from "../support/small-cluster.js";
-import { settle } from "../support/step-clock.js";
+import { settle } from "../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster.close());
@@ -33,10 +33,10 @@ describe("event delivery", () => {
     cluster = await SmallCluster.start();
     cluster.superNode.acknowledgesEvents = false;
     await restart(1, { earlierEvents });
-    await cluster.clock.pass(1600);
+    await cluster.clock.advance(1600);
     expect(arrived()).toEqual(Array(4).fill("1 node.set-aside"));
     cluster.superNode.acknowledgesEvents = true;
-    await cluster.clock.pass(5000);
+    await cluster.clock.advance(5000);
     expect(arrived()).toHaveLength(5);
   });
 
@@ -55,10 +55,10 @@ describe("event delivery", () => {
     cluster = await SmallCluster.start();
     cluster.network.kill("super:1");
     await restart(1, { earlierEvents });
-    await cluster.clock.pass(5000);
+    await cluster.clock.advance(5000);
     expect(arrived()).toEqual([]);
     await cluster.network.listen({ host: "super", port: 1, routes: cluster.superNode.routes });
-    await cluster.clock.pass(3000);
+    await cluster.clock.advance(3000);
     expect(arrived()).toEqual(["1 node.set-aside"]);
   });
 
@@ -81,7 +81,7 @@ describe("event delivery", () => {
     cluster.superNode.acknowledgesEvents = false;
     await restart(0, { earlierEvents });
     const closing = cluster.nodes[0]?.close();
-    await cluster.clock.pass(5000);
+    await cluster.clock.advance(5000);
     await closing;
     expect(arrived().length).toBeGreaterThan(1);
   });

@@ -2,13 +2,13 @@ import { beforeEach, describe, expect, test } from "@jest/globals";
 import { Severity } from "@quorumfs/proto";
 import { silentLog } from "@quorumfs/core";
 import { EventOutbox } from "../../src/observe/event-outbox.js";
-import { StepClock } from "../support/step-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
-let clock: StepClock;
+let clock: VirtualClock;
 let events: EventOutbox;
 
 beforeEach(() => {
-  clock = new StepClock();
+  clock = new VirtualClock();
   events = new EventOutbox({ clock, log: silentLog });
 });
 
@@ -51,13 +51,13 @@ describe("event outbox", () => {
     notice(2);
     const outcomes: string[] = [];
     const first = events.allDelivered(500).then(() => outcomes.push("delivered"));
-    await clock.pass(100);
+    await clock.advance(100);
     expect(outcomes).toEqual([]);
     events.delivered(2);
     await first;
     notice(1);
     const second = events.allDelivered(500).then(() => outcomes.push("waited"));
-    await clock.pass(500);
+    await clock.advance(500);
     await second;
     expect(outcomes).toEqual(["delivered", "waited"]);
   });

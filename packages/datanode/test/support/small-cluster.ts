@@ -8,11 +8,11 @@ import {
   type DataNodeOptions,
   startDataNode,
 } from "../../src/index.js";
-import { MemoryDisk } from "./memory-disk.js";
+import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { FakeSuperNode } from "./fake-super-node.js";
 import { MemoryContentFiles } from "./memory-content-files.js";
-import { MemoryNetwork } from "./memory-network.js";
-import { settle, StepClock } from "./step-clock.js";
+import { MemoryNetwork } from "../../../rpc/test/support/memory-network.js";
+import { settle, VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 /** Deterministic randomness, good enough for ids that need not be secret. */
 export class CountingRandom implements Random {
@@ -40,7 +40,7 @@ export interface SmallClusterOptions {
 
 /** In-process DataNodes whose clock, disks and network the test controls. */
 export class SmallCluster {
-  readonly clock = new StepClock();
+  readonly clock = new VirtualClock();
   readonly network = new MemoryNetwork();
   readonly superNode: FakeSuperNode;
   readonly nodes: DataNode[] = [];

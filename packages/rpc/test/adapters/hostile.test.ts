@@ -10,6 +10,7 @@ import { connect as connectTcp, type Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { duplexRoute, type Listener, unaryRoute } from "@quorumfs/core";
+import { systemClock } from "@quorumfs/platform";
 import { grpcNetwork, serveLane } from "../../src/index.js";
 import {
   concurrentStreamsMax,
@@ -20,7 +21,7 @@ import {
 } from "../../src/adapters/limits.js";
 import { deferred } from "../support/deferred.js";
 import { echo, exchange, jsonMethod, type Text } from "../support/echo.js";
-import { recordingLog, systemClock } from "../support/systems.js";
+import { recordingLog } from "../support/systems.js";
 
 const log = recordingLog();
 const network = grpcNetwork({ log });
@@ -61,7 +62,7 @@ beforeEach(async () => {
             reply({ id, text: "x".repeat(64 * 1024) });
           },
           refuse: ({ id }) => ({ id, text: "refused" }),
-          clock: systemClock,
+          clock: systemClock(),
           log,
           stallTimeoutMs: 200,
         });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import type { QuorumError } from "@quorumfs/core";
 import { Lane, type LaneOptions } from "../../src/index.js";
-import { FakeClock } from "../support/fake-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { FakeDuplex } from "../support/fake-duplex.js";
 import { evenRandom } from "../support/systems.js";
 
@@ -14,7 +14,7 @@ type Options = Partial<LaneOptions<Message, Message, Message[], Message[]>>;
 
 /** A lane whose peer is the test. */
 class Harness {
-  readonly clock = new FakeClock();
+  readonly clock = new VirtualClock({ manualTurns: true });
   readonly streams: Stream[] = [];
   readonly ups: boolean[] = [];
   /** How calls ended: `text: reply`, or `text: code sent|unsent`. */
@@ -59,12 +59,12 @@ class Harness {
   /** Makes the calls, then ends the event loop turn. */
   send(...texts: string[]): void {
     for (const text of texts) this.call(text);
-    this.clock.endTurn();
+    this.clock.endTurns();
   }
 
   answerProbe(): void {
     this.stream.receive([]);
-    this.clock.endTurn();
+    this.clock.endTurns();
   }
 
   /** Answers the n-th request of the current stream. */
@@ -72,7 +72,7 @@ class Harness {
     const request = this.stream.written.flat()[index];
     if (request === undefined) throw new Error(`request ${index} was not sent`);
     this.stream.receive([{ id: request.id, text }]);
-    this.clock.endTurn();
+    this.clock.endTurns();
   }
 }
 
@@ -118,7 +118,7 @@ describe("waiting for a larger batch", () => {
 
   test("queued calls are sent after 5 ms at the latest", () => {
     const harness = busyHarness();
-    harness.clock.advance(5);
+    harness.clock.advanceSync(5);
     expect(harness.frames.at(-1)).toEqual(["e", "f"]);
   });
 });
@@ -143,7 +143,7 @@ describe("batching", () => {
     harness.send("c");
     expect(harness.frames).toEqual([["a"]]);
     harness.stream.drain();
-    harness.clock.endTurn();
+    harness.clock.endTurns();
     expect(harness.frames).toEqual([["a"], ["b", "c"]]);
   });
 
@@ -158,7 +158,7 @@ describe("batching", () => {
     harness.call("a");
     expect(harness.lane.post({ id: 5, text: "post" })).toBe(true);
     harness.call("b");
-    harness.clock.endTurn();
+    harness.clock.endTurns();
     expect(harness.frames).toEqual([["a", "post", "b"]]);
     expect(harness.stream.written.flat()[1]?.id).toBe(0);
     expect(harness.lane.pending).toBe(2);
@@ -194,7 +194,7 @@ describe("bounds", () => {
     harness.call("d");
     expect(harness.ended).toEqual([]);
     expect(harness.lane.post({ id: 0, text: "e" })).toBe(false);
-    harness.clock.endTurn();
+    harness.clock.endTurns();
     expect(harness.ended).toEqual(["d: resource_exhausted unsent"]);
   });
 
@@ -214,17 +214,17 @@ describe("deadlines and cancelling", () => {
     const harness = connectedHarness();
     harness.call("slow", 300);
     harness.call("slower", 400);
-    harness.clock.endTurn();
-    harness.clock.advance(299);
+    harness.clock.endTurns();
+    harness.clock.advanceSync(299);
     expect(harness.ended).toEqual([]);
-    harness.clock.advance(6);
+    harness.clock.advanceSync(6);
     expect(harness.ended).toEqual(["slow: unavailable sent"]);
     harness.reply(0, "late");
-    harness.clock.advance(100);
+    harness.clock.advanceSync(100);
     expect(harness.ended).toEqual(["slow: unavailable sent", "slower: unavailable sent"]);
-    harness.clock.advance(2000);
+    harness.clock.advanceSync(2000);
     harness.answerProbe();
-    harness.clock.advance(1000);
+    harness.clock.advanceSync(1000);
     expect(harness.clock.timers).toBe(0);
   });
 
@@ -232,7 +232,7 @@ describe("deadlines and cancelling", () => {
     const harness = connectedHarness({ inFlightMax: 1 });
     harness.call("a", 1000);
     harness.call("b", 100);
-    harness.clock.advance(106);
+    harness.clock.advanceSync(106);
     expect(harness.ended).toEqual(["b: unavailable unsent"]);
     harness.reply(0, "A");
     expect(harness.frames).toEqual([["a"]]);
@@ -242,7 +242,7 @@ describe("deadlines and cancelling", () => {
     const harness = connectedHarness();
     harness.call("long", 10_000);
     harness.call("short", 50);
-    harness.clock.advance(56);
+    harness.clock.advanceSync(56);
     expect(harness.ended).toEqual(["short: unavailable sent"]);
   });
 
@@ -251,13 +251,13 @@ describe("deadlines and cancelling", () => {
     const cancelFirst = harness.call("first");
     const cancelSecond = harness.call("second");
     cancelFirst();
-    harness.clock.endTurn();
+    harness.clock.endTurns();
     expect(harness.frames).toEqual([["second"]]);
     cancelSecond();
     cancelSecond();
-    harness.clock.endTurn();
+    harness.clock.endTurns();
     expect(harness.frames).toEqual([["second"], [`cancel ${harness.stream.written.flat()[0]?.id}`]]);
-    harness.clock.advance(2000);
+    harness.clock.advanceSync(2000);
     expect(harness.ended).toEqual([]);
   });
 });
@@ -297,13 +297,13 @@ describe("connecting", () => {
     const openedAtMs: number[] = [];
     for (let attempt = 0; attempt < 9; attempt += 1) {
       const before = harness.streams.length;
-      while (harness.streams.length === before) harness.clock.advance(1);
+      while (harness.streams.length === before) harness.clock.advanceSync(1);
       openedAtMs.push(harness.clock.nowMs());
       harness.stream.finish(new Error("connection refused"));
     }
     const pauses = openedAtMs.map((atMs, index) => atMs - (openedAtMs[index - 1] ?? 0));
     expect(pauses).toEqual([38, 75, 150, 300, 600, 750, 750, 750, 750]);
-    harness.clock.advance(750);
+    harness.clock.advanceSync(750);
     harness.answerProbe();
     harness.send("back");
     expect(harness.frames).toEqual([["back"]]);
@@ -313,24 +313,24 @@ describe("connecting", () => {
   test("abandons and reopens a stream that the peer accepts but never answers", () => {
     const harness = new Harness();
     harness.call("a", 10_000);
-    harness.clock.advance(3000);
+    harness.clock.advanceSync(3000);
     expect(harness.streams[0]?.cancelled).toBe(true);
     expect(harness.ended).toEqual(["a: unavailable unsent"]);
-    harness.clock.advance(50);
+    harness.clock.advanceSync(50);
     expect(harness.streams).toHaveLength(2);
   });
 
   test("probes a silent peer with calls outstanding, and drops it if it does not answer", () => {
     const harness = connectedHarness();
     harness.call("a", 60_000);
-    harness.clock.advance(999);
+    harness.clock.advanceSync(999);
     expect(harness.stream.written).toHaveLength(2);
-    harness.clock.advance(1);
+    harness.clock.advanceSync(1);
     expect(harness.stream.written.slice(2)).toEqual([[]]);
     harness.answerProbe();
-    harness.clock.advance(2999);
+    harness.clock.advanceSync(2999);
     expect(harness.lane.up).toBe(true);
-    harness.clock.advance(1);
+    harness.clock.advanceSync(1);
     expect(harness.streams[0]?.cancelled).toBe(true);
     expect(harness.ended).toEqual(["a: unavailable sent"]);
     expect(harness.ups).toEqual([true, false]);
@@ -341,7 +341,7 @@ describe("connecting", () => {
     for (let elapsedMs = 0; elapsedMs < 3000; elapsedMs += 500) {
       expect(harness.lane.up).toBe(true);
       harness.call("a", 200);
-      harness.clock.advance(500);
+      harness.clock.advanceSync(500);
     }
     expect(harness.lane.up).toBe(false);
   });
@@ -351,7 +351,7 @@ describe("connecting", () => {
     harness.call("a", 60_000);
     for (let elapsedMs = 0; elapsedMs < 30_000; elapsedMs += 100) {
       const frames = harness.stream.written.length;
-      harness.clock.advance(100);
+      harness.clock.advanceSync(100);
       if (harness.stream.written.length > frames) harness.answerProbe();
     }
     expect(harness.lane.up).toBe(true);
@@ -363,7 +363,7 @@ describe("connecting", () => {
     const harness = connectedHarness();
     harness.send("a");
     harness.reply(0, "A");
-    harness.clock.advance(60_000);
+    harness.clock.advanceSync(60_000);
     expect(harness.lane.up).toBe(true);
     expect(harness.stream.written).toHaveLength(2);
     expect(harness.clock.timers).toBe(0);
@@ -375,7 +375,7 @@ describe("connecting", () => {
     const [old] = harness.streams;
     const id = old?.written.flat()[0]?.id ?? 0;
     old?.finish(new Error("connection reset"));
-    harness.clock.advance(50);
+    harness.clock.advanceSync(50);
     harness.answerProbe();
     harness.send("b");
     old?.receive([{ id: id + 1, text: "from the past" }]);

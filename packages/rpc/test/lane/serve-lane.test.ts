@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { type CancelSignal, QuorumError } from "@quorumfs/core";
 import { type LaneCaller, serveLane, type ServedLane, type ServeLaneOptions } from "../../src/index.js";
-import { FakeClock } from "../support/fake-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { FakeDuplex } from "../support/fake-duplex.js";
 import { recordingLog } from "../support/systems.js";
 
@@ -14,7 +14,7 @@ type Options = Partial<ServeLaneOptions<Message, Message, Message[], Message[]>>
 
 /** A served lane whose peer is the test. */
 class Harness {
-  readonly clock = new FakeClock();
+  readonly clock = new VirtualClock({ manualTurns: true });
   readonly log = recordingLog();
   readonly stream = new FakeDuplex<Message[], Message[]>();
   readonly running: { readonly request: Message; readonly reply: Reply; readonly caller: LaneCaller }[] = [];
@@ -39,12 +39,12 @@ class Harness {
 
   receive(...ids: number[]): void {
     this.stream.receive(ids.map((id) => ({ id, text: "request" })));
-    this.clock.endTurn();
+    this.clock.endTurns();
   }
 
   replyAll(text = "ok"): void {
     for (const { request, reply } of this.running.splice(0)) reply({ id: request.id, text });
-    this.clock.endTurn();
+    this.clock.endTurns();
   }
 
   signalOf(index: number): CancelSignal {
@@ -110,10 +110,10 @@ describe("bounds", () => {
     expect(harness.stream.paused).toBe(true);
     const [first, ...others] = harness.running.splice(0);
     first?.reply({ id: 1, text: "ok" });
-    harness.clock.endTurn();
+    harness.clock.endTurns();
     expect(harness.stream.paused).toBe(true);
     for (const { request, reply } of others) reply({ id: request.id, text: "ok" });
-    harness.clock.endTurn();
+    harness.clock.endTurns();
     expect(harness.stream.paused).toBe(false);
   });
 
@@ -146,7 +146,7 @@ describe("bounds", () => {
     harness.replyAll();
     expect(harness.frames).toHaveLength(1);
     expect(harness.stream.paused).toBe(true);
-    harness.clock.advance(1000);
+    harness.clock.advanceSync(1000);
     expect(harness.stream.cancelled).toBe(true);
     expect(harness.log.events).toEqual(["lane.stalled"]);
   });

@@ -1,17 +1,4 @@
-import type { Clock, Log, Random } from "@quorumfs/core";
-
-/** Real time, for tests that run over real sockets. */
-export const systemClock: Clock = {
-  nowMs: () => performance.now(),
-  wallMs: () => Date.now(),
-  after: (delayMs, action) => {
-    const timer = setTimeout(action, delayMs);
-    return () => clearTimeout(timer);
-  },
-  endOfTurn: (action) => {
-    setImmediate(action);
-  },
-};
+import type { Log, Random } from "@quorumfs/core";
 
 /** Always returns 0.5, so that tests need not allow for jitter. */
 export const evenRandom: Random = { fraction: () => 0.5, bytes: (length) => new Uint8Array(length) };

@@ -1,7 +1,7 @@
 import { diskContract } from "./disk-contract.js";
-import { MemoryDisk, MemoryPlatter } from "./memory-disk.js";
+import { MemoryDisk } from "./memory-disk.js";
 
 diskContract("memory", async () => {
-  const platter = new MemoryPlatter();
-  return { open: async () => new MemoryDisk(platter), remove: async () => undefined };
+  let disk: MemoryDisk | undefined;
+  return { open: async () => (disk = new MemoryDisk(disk)), remove: async () => undefined };
 });

@@ -1,106 +1,146 @@
 import { type Disk, QuorumError, type Table, type TableRange, type TableWrite } from "@quorumfs/core";
 
-type Rows = Map<string, Map<string, Uint8Array>>;
-
-/** The data that remains after a disk is closed. Pass it to a new disk to simulate a reopening. */
-export class MemoryPlatter {
-  readonly rows: Rows = new Map();
-  commits = 0;
-}
-
-/** An in-memory Disk, for testing code that is built on one. */
-export class MemoryDisk implements Disk {
-  readonly #platter: MemoryPlatter;
-  readonly #rows: Rows;
-  #last: Promise<void> = Promise.resolve();
-  #closed = false;
-  #broken: QuorumError | undefined;
-
-  constructor(platter: MemoryPlatter = new MemoryPlatter()) {
-    this.#platter = platter;
-    this.#rows = platter.rows;
-  }
-
-  get commits(): number {
-    return this.#platter.commits;
-  }
-
-  table(name: string): Table {
-    let rows = this.#rows.get(name);
-    if (!rows) this.#rows.set(name, (rows = new Map<string, Uint8Array>()));
-    return new MemoryTable(name, rows);
-  }
-
-  commit(writes: readonly TableWrite[]): Promise<void> {
-    for (const { key } of writes) {
-      if (key.length < 1 || key.length > 1978) throw new RangeError("a key is 1 to 1978 bytes long");
-    }
-    if (this.#closed) {
-      return Promise.reject(new QuorumError({ code: "unavailable", message: "the store is closed" }));
-    }
-    this.#last = this.#last.then(() => this.#apply(writes));
-    return this.#last;
-  }
-
-  /** From now on every commit fails. */
-  break(): void {
-    this.#broken = new QuorumError({ code: "unavailable", message: "the disk refused a write" });
-  }
-
-  space(): { readonly freeBytes: number; readonly totalBytes: number } {
-    return { freeBytes: 2 ** 39, totalBytes: 2 ** 40 };
-  }
-
-  async close(): Promise<void> {
-    this.#closed = true;
-    await this.#last.catch(() => undefined);
-  }
-
-  #apply(writes: readonly TableWrite[]): void {
-    if (this.#broken) throw this.#broken;
-    this.#platter.commits += 1;
-    for (const { table, key, value } of writes) {
-      const rows = this.#rows.get(table.name);
-      if (value) rows?.set(hex(key), Uint8Array.from(value));
-      else rows?.delete(hex(key));
-    }
-  }
+interface Row {
+  readonly key: Buffer;
+  readonly value: Buffer;
 }
 
 class MemoryTable implements Table {
   readonly name: string;
-  readonly #rows: Map<string, Uint8Array>;
+  /** Sorted by key. Never changed in place, so that a scan sees a snapshot. */
+  rows: readonly Row[] = [];
 
-  constructor(name: string, rows: Map<string, Uint8Array>) {
+  constructor(name: string) {
     this.name = name;
-    this.#rows = rows;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return copyOf(this.#rows.get(hex(key)));
+    const row = this.rows[this.#from(key)];
+    return row && Buffer.compare(row.key, key) === 0 ? Buffer.from(row.value) : undefined;
   }
 
-  *range({ start, end, reverse }: TableRange): Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }> {
-    const keys = [...this.#rows.keys()]
-      .filter((key) => key >= hex(start) && (end === undefined || key < hex(end)))
-      .sort();
-    if (reverse) keys.reverse();
-    for (const key of keys) {
-      const value = this.#rows.get(key);
-      if (value) yield { key: Buffer.from(key, "hex"), value: Uint8Array.from(value) };
+  *range({ start, end, reverse, reuseBuffer }: TableRange): Generator<Row> {
+    const within = this.rows.slice(this.#from(start), end ? this.#from(end) : undefined);
+    for (const { key, value } of reverse === true ? within.reverse() : within) {
+      const copy = Buffer.from(value);
+      yield { key, value: copy };
+      if (reuseBuffer === true) copy.fill(0xdb);
     }
   }
 
   count(): number {
-    return this.#rows.size;
+    return this.rows.length;
+  }
+
+  put(key: Uint8Array, value: Uint8Array | undefined): void {
+    const at = this.#from(key);
+    const row = this.rows[at];
+    const behind = row && Buffer.compare(row.key, key) === 0 ? at + 1 : at;
+    const placed = value ? [{ key: Buffer.from(key), value: Buffer.from(value) }] : [];
+    this.rows = [...this.rows.slice(0, at), ...placed, ...this.rows.slice(behind)];
+  }
+
+  /** Index of the first row whose key is not below this one. */
+  #from(key: Uint8Array): number {
+    let low = 0;
+    let high = this.rows.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const row = this.rows[middle];
+      if (row && Buffer.compare(row.key, key) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 }
 
-// Not `slice`, which shares memory when called on a Buffer.
-function copyOf(value: Uint8Array | undefined): Uint8Array | undefined {
-  return value && Uint8Array.from(value);
+interface Commit {
+  readonly writes: readonly TableWrite[];
+  readonly resolve: () => void;
+  readonly reject: (error: Error) => void;
 }
 
-function hex(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("hex");
+/**
+ * The disk of all unit tests. A test can decide when commits become durable. As the port allows, a commit can be read
+ * before it is durable; {@link crash} discards it.
+ */
+export class MemoryDisk implements Disk {
+  readonly #tables = new Map<string, MemoryTable>();
+  readonly #durable = new Map<string, readonly Row[]>();
+  readonly #held: Commit[] = [];
+  #holding = false;
+  #failure: Error | undefined;
+  commits = 0;
+
+  /** Starts empty, or with a copy of what is durable on `earlier`. */
+  constructor(earlier?: MemoryDisk) {
+    if (!earlier) return;
+    this.commits = earlier.commits;
+    for (const [name, rows] of earlier.#durable) {
+      this.table(name).rows = rows;
+      this.#durable.set(name, rows);
+    }
+  }
+
+  table(name: string): MemoryTable {
+    const table = this.#tables.get(name) ?? new MemoryTable(name);
+    this.#tables.set(name, table);
+    return table;
+  }
+
+  commit(writes: readonly TableWrite[]): Promise<void> {
+    if (writes.some(({ key }) => key.length < 1 || key.length > 1978)) {
+      throw new RangeError("a key is 1 to 1978 bytes long");
+    }
+    if (this.#failure) return Promise.reject(this.#failure);
+    this.commits += 1;
+    for (const { table, key, value } of writes) this.table(table.name).put(key, value);
+    return new Promise((resolve, reject) => {
+      this.#held.push({ writes, resolve, reject });
+      if (!this.#holding) this.release();
+    });
+  }
+
+  /** From now on commits wait. */
+  hold(): void {
+    this.#holding = true;
+  }
+
+  get heldCommits(): number {
+    return this.#held.length;
+  }
+
+  /** Makes the oldest held commits durable, all of them by default. */
+  release(count = this.#held.length): void {
+    for (const { writes, resolve } of this.#held.splice(0, count)) {
+      for (const { table, key, value } of writes) {
+        const shadow = new MemoryTable(table.name);
+        shadow.rows = this.#durable.get(table.name) ?? [];
+        shadow.put(key, value);
+        this.#durable.set(table.name, shadow.rows);
+      }
+      resolve();
+    }
+    this.#holding = false;
+  }
+
+  /** Fails all pending and future commits. */
+  fail(reason = "the disk refused a write"): void {
+    this.#failure = new QuorumError({ code: "unavailable", message: reason });
+    for (const { reject } of this.#held.splice(0)) reject(this.#failure);
+  }
+
+  /** The disk after a power loss, with only the durable commits. */
+  crash(): MemoryDisk {
+    return new MemoryDisk(this);
+  }
+
+  space(): { freeBytes: number; totalBytes: number } {
+    return { freeBytes: 2 ** 39, totalBytes: 2 ** 40 };
+  }
+
+  close(): Promise<void> {
+    this.#failure ??= new QuorumError({ code: "unavailable", message: "the store is closed" });
+    return Promise.resolve();
+  }
 }

@@ -2,7 +2,7 @@ import { describe, expect, test } from "@jest/globals";
 import { type Disk, nodeId } from "@quorumfs/core";
 import { Bucket, Layout } from "@quorumfs/proto";
 import { systemRandom } from "@quorumfs/platform";
-import { MemoryDisk, MemoryPlatter } from "../../../storage/test/disk/memory-disk.js";
+import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { ClusterState } from "../../src/cluster/cluster-state.js";
 import { ControlStore } from "../../src/cluster/control-store.js";
 import type { Change } from "../../src/layout/change.js";
@@ -152,7 +152,7 @@ describe("control store", () => {
   test.each(["", "{", "[]", '{"format":2}', '{"format":1,"clusterId":"x","replicas":3,"starts":1,"bucketsMade":0}'])(
     "rejects the identity %j as corrupt",
     async (text) => {
-      const disk = new MemoryDisk(new MemoryPlatter());
+      const disk = new MemoryDisk();
       const table = disk.table("meta");
       await disk.commit([{ table, key: Buffer.from("identity"), value: Buffer.from(text) }]);
       await expect(open(disk)).rejects.toMatchObject({ code: "corrupt" });

@@ -1,33 +1,32 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { nodeId, silentLog } from "@quorumfs/core";
 import { type Event, NoticedEvent, Severity } from "@quorumfs/proto";
-import { MemoryDisk, MemoryPlatter } from "../../../storage/test/disk/memory-disk.js";
+import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { EventLog, eventsKept } from "../../src/events/event-log.js";
-import { settle, VirtualClock } from "../support/virtual-clock.js";
+import { settle, VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const all = (): boolean => true;
 const node = nodeId(7);
 
-let platter: MemoryPlatter;
 let disk: MemoryDisk;
 let clock: VirtualClock;
 let log: EventLog;
 
 beforeEach(() => {
-  platter = new MemoryPlatter();
+  disk = new MemoryDisk();
   clock = new VirtualClock();
   open();
 });
 afterEach(() => log.close());
 
 function open(): void {
-  disk = new MemoryDisk(platter);
+  disk = new MemoryDisk(disk);
   log = new EventLog({ disk, clock, log: silentLog });
 }
 
 /** Simulates a crash that loses all unwritten events, and reopens the log. */
 async function crash(): Promise<void> {
-  disk.break();
+  disk.fail();
   await log.close();
   open();
 }
@@ -71,11 +70,11 @@ describe("the SuperNode's own events", () => {
   });
 
   test("share one commit if they occur in one turn of the event loop", async () => {
-    const before = platter.commits;
+    const before = disk.commits;
     for (let count = 0; count < 20; count += 1) log.notice("bucket.created", `bucket ${count}`);
     await settle();
     expect(log.size).toBe(20);
-    expect(platter.commits).toBe(before + 1);
+    expect(disk.commits).toBe(before + 1);
   });
 
   test("get increasing ids across restarts", async () => {
@@ -125,7 +124,7 @@ describe("bounds", () => {
     }
     await settle();
     expect(log.size).toBe(eventsKept);
-    expect(platter.rows.get("events")?.size).toBe(eventsKept);
+    expect(disk.table("events").count()).toBe(eventsKept);
     await crash();
     expect(log.size).toBe(eventsKept);
     expect(log.newestId).toBe(count);
@@ -222,7 +221,7 @@ describe("a node's last reported health", () => {
     await settle();
     await crash();
     expect(log.reportedHealth(node)).toBe("up");
-    expect(platter.rows.get("event-trails")?.size).toBe(0);
+    expect(disk.table("event-trails").count()).toBe(0);
   });
 });
 
@@ -255,9 +254,9 @@ describe("reading", () => {
 
   test("skips a damaged row, and does not reuse any id", async () => {
     await log.close();
-    const rows = platter.rows.get("events") ?? new Map<string, Uint8Array>();
-    const newest = [...rows.keys()].sort().at(-2) ?? "";
-    rows.set(newest, new Uint8Array(40).fill(7));
+    const table = disk.table("events");
+    const key = table.rows.at(-2)?.key ?? new Uint8Array();
+    await disk.commit([{ table, key, value: new Uint8Array(40).fill(7) }]);
     open();
     expect(log.size).toBe(8);
     expect(log.newestId).toBe(9);

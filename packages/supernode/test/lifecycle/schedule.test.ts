@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from "@jest/globals";
 import { dayMs, Semaphore, silentLog } from "@quorumfs/core";
 import { LifecycleSchedule } from "../../src/lifecycle/schedule.js";
-import { VirtualClock } from "../support/virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const minuteMs = 60_000;
 let stop;

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { AdminServiceService } from "@quorumfs/proto";
-import { settle } from "../support/virtual-clock.js";
+import { settle } from "../../../platform/test/virtual-clock.js";
 import { Fixture } from "./fixture.js";
 
 let fixture: Fixture;
@@ -167,7 +167,7 @@ describe("delete", () => {
     deleted.catch(() => undefined);
     await settle();
     expect(await names()).toEqual(["files", "more deleting"]);
-    fixture.disk.break();
+    fixture.disk.fail();
     await fixture.stop();
     await expect(deleted).rejects.toMatchObject({ code: "unavailable" });
     await fixture.start();

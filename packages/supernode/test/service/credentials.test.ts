@@ -11,7 +11,7 @@ import { GatewayKeys } from "../../src/access/gateway-keys.js";
 import { KeyStore } from "../../src/access/key-store.js";
 import { authorityFiles } from "../../src/authority/adapters/authority-files.js";
 import { createAuthority } from "../../src/authority/adapters/certificates.js";
-import { VirtualClock } from "../support/virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 function keysOn(disk: MemoryDisk): AccessKeys {
   const changes = new Semaphore({ unitsMax: 1, waitingMax: 10, refusal: { message: "too many" } });

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { AdminServiceService, EventFilter, Severity } from "@quorumfs/proto";
-import { settle } from "../support/virtual-clock.js";
+import { settle } from "../../../platform/test/virtual-clock.js";
 import { Fixture } from "./fixture.js";
 
 let fixture: Fixture;
@@ -121,7 +121,7 @@ describe("node events", () => {
     await fixture.clock.advance(60_000);
     await fixture.node(4).kill();
     await fixture.clock.advance(1000);
-    expect(fixture.backUp().rows.get("event-trails")?.size).toBe(0);
+    expect(fixture.disk.table("event-trails").count()).toBe(0);
     expect((await eventLines({ kinds: ["layout", "node.left"] })).slice(-4)).toEqual([
       "layout.completed",
       "layout.started",

@@ -12,18 +12,18 @@ import {
   type StateSummary,
 } from "@quorumfs/proto";
 import { startSuperNode, type SuperNode, type SuperNodeConfig, superNodeConfig } from "@quorumfs/supernode";
-import { MemoryDisk, MemoryPlatter } from "../../../storage/test/disk/memory-disk.js";
+import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { roleToWire } from "../../src/cluster/member.js";
 import { FakeDataNode } from "../support/fake-data-node.js";
-import { MemoryNetwork } from "../support/memory-network.js";
-import { VirtualClock } from "../support/virtual-clock.js";
+import { MemoryNetwork } from "../../../rpc/test/support/memory-network.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 /** A disk that fails after a set number of commits. */
 class CrashingDisk extends MemoryDisk {
   commitsLeft = Infinity;
 
   override commit(writes: readonly TableWrite[]): Promise<void> {
-    if (this.commitsLeft <= 0) this.break();
+    if (this.commitsLeft <= 0) this.fail();
     this.commitsLeft -= 1;
     return super.commit(writes);
   }
@@ -38,7 +38,7 @@ export class Fixture {
   /** The metrics of the running SuperNode. */
   metrics = new Metrics();
   #config: SuperNodeConfig;
-  #platter = new MemoryPlatter();
+  #replacement: MemoryDisk | undefined;
   #running: SuperNode | undefined;
   #channel: Channel | undefined;
   #randomState = 1;
@@ -48,7 +48,8 @@ export class Fixture {
   }
 
   async start(log: Log = silentLog): Promise<void> {
-    this.disk = new CrashingDisk(this.#platter);
+    this.disk = new CrashingDisk(this.#replacement ?? this.disk);
+    this.#replacement = undefined;
     this.metrics = new Metrics();
     const { network, clock, disk, metrics } = this;
     const random = this.#random();
@@ -76,15 +77,13 @@ export class Fixture {
   }
 
   /** A copy of the SuperNode's disk. */
-  backUp(): MemoryPlatter {
-    const copy = new MemoryPlatter();
-    for (const [name, rows] of this.#platter.rows) copy.rows.set(name, new Map(rows));
-    return copy;
+  backUp(): MemoryDisk {
+    return new MemoryDisk(this.disk);
   }
 
   /** Sets the disk for the SuperNode's next start: an empty one, or a backup. */
-  replaceDisk(platter = new MemoryPlatter()): void {
-    this.#platter = platter;
+  replaceDisk(disk = new MemoryDisk()): void {
+    this.#replacement = disk;
   }
 
   get superNode(): SuperNode {

@@ -9,7 +9,7 @@ import {
   SyncState,
   type WatchLayoutResponse,
 } from "@quorumfs/proto";
-import { settle } from "../support/virtual-clock.js";
+import { settle } from "../../../platform/test/virtual-clock.js";
 import { Fixture } from "./fixture.js";
 
 let fixture: Fixture;
@@ -193,7 +193,7 @@ describe("restart of the SuperNode", () => {
   test("a join fails, and nothing is published, if the disk fails", async () => {
     await fixture.startNodes(2);
     const { revision } = await fixture.cluster();
-    fixture.disk.break();
+    fixture.disk.fail();
     await expect(fixture.newNode().start()).rejects.toMatchObject({ code: "unavailable" });
     expect((await fixture.cluster()).revision).toBe(revision);
   });

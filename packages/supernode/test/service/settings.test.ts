@@ -12,7 +12,7 @@ import {
 } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { ControlStore } from "../../src/cluster/control-store.js";
-import { settle } from "../support/virtual-clock.js";
+import { settle } from "../../../platform/test/virtual-clock.js";
 import { Fixture } from "./fixture.js";
 
 let fixture: Fixture;

@@ -27,7 +27,7 @@ import {
   type ScanWindowRequest,
   Value,
 } from "@quorumfs/proto";
-import type { VirtualClock } from "./virtual-clock.js";
+import type { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 export interface FakeFile {
   readonly bucket: number;

@@ -10,7 +10,7 @@ import {
   range,
   TestStore,
 } from "../../../datanode/test/store/chunks/fixture.js";
-import { settle } from "../../../datanode/test/support/step-clock.js";
+import { settle } from "../../../platform/test/virtual-clock.js";
 
 const bytes = bytesOf(1, 2000);
 const { checksum } = contentOf(bytes);

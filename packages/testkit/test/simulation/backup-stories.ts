@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { dayMs, noop, pause } from "@quorumfs/core";
-import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { withLock } from "../../../connectors/src/backup/lock.js";
 import { pruneSnapshots } from "../../../connectors/src/backup/prune.js";
 import { listSnapshots, Repository } from "../../../connectors/src/backup/repository.js";
@@ -11,7 +11,7 @@ const minuteMs = 60_000;
 
 function backup() {
   const objects = new Map<string, Buffer>();
-  const time = new VirtualClock();
+  const time = new VirtualClock({ wallMs: 0 });
   const place = {
     read: async (name) => objects.get(name),
     write: async (name, bytes) => void objects.set(name, bytes),

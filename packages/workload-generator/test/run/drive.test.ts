@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import { drive } from "../../src/run/drive.js";
-import { VirtualClock } from "../virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 interface Begun {
   readonly operation: number;

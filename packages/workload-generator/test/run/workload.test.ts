@@ -5,7 +5,7 @@ import { cleanUp } from "../../src/run/clean-up.js";
 import { FileSpace } from "../../src/run/file-space.js";
 import { LocalSession } from "../../src/run/local-session.js";
 import { Workload, type WorkloadResult } from "../../src/run/workload.js";
-import { VirtualClock } from "../virtual-clock.js";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { MemoryTarget, type Fault } from "./memory-target.js";
 
 const flags: SettingValues = {

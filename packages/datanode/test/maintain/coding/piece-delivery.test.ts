@@ -1,7 +1,7 @@
 import { expect, jest, test } from "@jest/globals";
 import { PieceDelivery } from "../../../src/maintain/coding/piece-delivery.js";
 import { owner, upload } from "../../serve/large-files/fixture.js";
-import { StepClock } from "../../support/step-clock.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 test.each([
   ["retires the receiver's other chunks of the file", false],
@@ -15,6 +15,6 @@ test.each([
   const view = { buckets: new Map([[owner.bucket, { id: owner.bucket }]]), isAnyVersionAtRisk: () => isAtRisk };
   // Node 2 has the piece already, but does not know that a version references it.
   const finding = { task: { chunk }, view, reported: [{ node: 2 }], step: { send: [{ node: 2 }] } };
-  await new PieceDelivery({ large, clock: new StepClock() }).deliver([finding], new AbortController().signal);
+  await new PieceDelivery({ large, clock: new VirtualClock() }).deliver([finding], new AbortController().signal);
   expect(keep.mock.calls).toEqual([[2, owner, version, ranges, { adds: isAtRisk }]]);
 });

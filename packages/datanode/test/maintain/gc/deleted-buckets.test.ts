@@ -18,7 +18,7 @@ beforeEach(async () => {
   const [bucket] = cluster.superNode.cluster.buckets;
   kept = Bucket.fromPartial({ ...bucket, id: other, name: "other" });
   cluster.superNode.publish({ buckets: [bucket, kept] });
-  await cluster.clock.pass(1000);
+  await cluster.clock.advance(1000);
   await cluster.files(0).put("kept", "x".repeat(5000), { bucket: "other" });
   await cluster.files(0).put("missed its delete", "x".repeat(5000));
   await askNode(cluster, 0, { path: "only promised", request: prepare(5) });
@@ -37,9 +37,9 @@ function rowsOf(bucket: number, index = 0): number {
 async function removeBucket(): Promise<void> {
   const buckets = cluster.superNode.cluster.buckets.map((bucket) => ({ ...bucket, deleting: bucket.id === files }));
   cluster.superNode.publish({ buckets });
-  await cluster.clock.pass(1000);
+  await cluster.clock.advance(1000);
   cluster.superNode.publish({ buckets: [kept] });
-  await cluster.clock.pass(1000);
+  await cluster.clock.advance(1000);
 }
 
 test("the rows of a bucket go once the view has its tombstone, and not for its absence", async () => {
@@ -51,7 +51,7 @@ test("the rows of a bucket go once the view has its tombstone, and not for its a
   expect(rowsOf(files)).toBe(rows);
 
   cluster.superNode.publish({ tombstones });
-  await cluster.clock.pass(1000);
+  await cluster.clock.advance(1000);
   expect([0, 1, 2].map((index) => rowsOf(files, index))).toEqual([0, 0, 0]);
   expect(rowsOf(other)).toBe(otherRows);
   expect(cluster.fatal).toEqual([]);
@@ -60,7 +60,7 @@ test("the rows of a bucket go once the view has its tombstone, and not for its a
 test("a start removes what an earlier run has left, also of older versions, but no row with a damaged key", async () => {
   const [disk, twin] = [cluster.disks[0], twinBucketId(files)];
   cluster.superNode.publish({ buckets: [kept], tombstones });
-  await cluster.clock.pass(1000);
+  await cluster.clock.advance(1000);
   await cluster.nodes[0].close();
   const promiseKey = recordKey(twin, "old version");
   const records = disk.table("records");
@@ -69,6 +69,6 @@ test("a start removes what an earlier run has left, also of older versions, but 
     { table: records, key: recordKey(files, "kept").bytes, value: records.get(recordKey(other, "kept").bytes) },
   ]);
   await cluster.startNode(0, disk);
-  await cluster.clock.pass(1000);
+  await cluster.clock.advance(1000);
   expect([rowsOf(twin), rowsOf(files)]).toEqual([0, 1]);
 });

@@ -6,7 +6,7 @@ import { LargeClient } from "../../serve/large-files/large-client.js";
 import { ballot, tombstoneOf } from "../../vote/replica/fixture.js";
 import { askNode, recordsOf } from "../../support/node-records.js";
 import { SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../support/step-clock.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 
 const graceMs = 10_000;
 /** The first replica collects after the grace period and the others later, each at its next pass. */
@@ -17,7 +17,7 @@ afterEach(() => cluster.close());
 
 async function start(): Promise<void> {
   cluster = await SmallCluster.start({ config: { tombstoneGraceMs: graceMs } });
-  await cluster.clock.pass(1000);
+  await cluster.clock.advance(1000);
 }
 
 function publishState(index: number, state: NodeState): void {
@@ -39,9 +39,9 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
     await start();
     for (let index = 0; index < 30; index += 1) await cluster.files(index % 3).put(`file-${index}`, "x");
     for (let index = 0; index < 20; index += 1) await cluster.files(index % 3).delete(`file-${index}`);
-    await cluster.clock.pass(graceMs - 2000);
+    await cluster.clock.advance(graceMs - 2000);
     expect(Object.keys(await recordsOf(cluster, 0))).toHaveLength(30);
-    await cluster.clock.pass(collectedMs);
+    await cluster.clock.advance(collectedMs);
     const left = Array.from({ length: 10 }, (_, index) => `file-${index + 20}`);
     for (const index of [0, 1, 2]) expect(Object.keys(await recordsOf(cluster, index)).sort()).toEqual(left);
     const page = await cluster.files(1).list();
@@ -53,7 +53,7 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
     await start();
     for (let version = 0; version < 5; version += 1) await cluster.files(0).put("a", "x");
     const deleted = await cluster.files(1).delete("a");
-    await cluster.clock.pass(collectedMs);
+    await cluster.clock.advance(collectedMs);
     expect(await recordsOf(cluster, 0)).toEqual({});
     for (const index of [2, 0]) {
       const { file } = await cluster.files(index).put("a", "new");
@@ -65,7 +65,7 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
     await start();
     await cluster.files(0).put("a", "x", { requestId: requestId(1) });
     await cluster.files(0).delete("a", { requestId: requestId(2) });
-    await cluster.clock.pass(collectedMs);
+    await cluster.clock.advance(collectedMs);
     expect(await recordsOf(cluster, 0)).toEqual({});
     const again = { requestId: requestId(1), mayHaveRun: true, seenVersion: 0 };
     await expect(cluster.files(1).put("a", "x", again)).rejects.toMatchObject({ code: "unknown_outcome" });
@@ -79,9 +79,9 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
     await settle();
     cluster.network.gate = ({ path }) => !path.endsWith("/KeepChunks");
     await cluster.files(0).delete("a");
-    await cluster.clock.pass(5000);
+    await cluster.clock.advance(5000);
     expect(await client.held(1, "a", 1, 4)).toEqual([0, 1, 2, 3]);
-    await cluster.clock.pass(2 * collectedMs);
+    await cluster.clock.advance(2 * collectedMs);
     expect(await client.held(1, "a", 1, 4)).toEqual([]);
     for (const index of [0, 1, 2]) expect(await recordsOf(cluster, index)).toEqual({});
   });
@@ -93,11 +93,11 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
     publishState(2, NodeState.NODE_STATE_DOWN);
     await settle();
     await cluster.files(0).delete("a");
-    await cluster.clock.pass(10 * graceMs);
+    await cluster.clock.advance(10 * graceMs);
     for (const index of [0, 1]) expect(Object.keys(await recordsOf(cluster, index))).toEqual(["a"]);
     const disk = cluster.disks[2];
     if (disk) await cluster.startNode(2, disk);
-    await cluster.clock.pass(collectedMs);
+    await cluster.clock.advance(collectedMs);
     for (const index of [0, 1, 2]) expect(await recordsOf(cluster, index)).toEqual({});
     await expect(cluster.files(2).get("a")).rejects.toMatchObject({ code: "not_found" });
   });
@@ -109,7 +109,7 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
     const { nodeId: node, address } = cluster.nodes[1] ?? {};
     cluster.network.gate = ({ from, to, path }) =>
       !path.endsWith("/Exchange") || (from !== String(node) && to !== address);
-    await cluster.clock.pass(collectedMs);
+    await cluster.clock.advance(collectedMs);
     for (const index of [0, 2]) expect(Object.keys(await recordsOf(cluster, index))).toEqual(["a"]);
   });
 
@@ -121,7 +121,7 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
     const number = (layout?.number ?? 0) + 1;
     const partitions = (layout?.partitions ?? []).map(({ nodes }) => ({ nodes, joining: nodes, layout: number }));
     cluster.superNode.publish({ layout: { number, replicas: 3, partitions } });
-    await cluster.clock.pass(collectedMs);
+    await cluster.clock.advance(collectedMs);
     for (const index of [0, 1, 2]) expect(Object.keys(await recordsOf(cluster, index))).toEqual(["a"]);
   });
 });
@@ -135,7 +135,7 @@ describe("a tombstone that others have erased already (N=3 R=2 W=2)", () => {
       await askNode(cluster, index, { path: "a", request: { kind: "erase", ballot: ballot(1) } });
     }
     expect(await recordsOf(cluster, left)).toEqual({ a: "-1.1" });
-    await cluster.clock.pass(collectedMs);
+    await cluster.clock.advance(collectedMs);
     for (const index of [0, 1, 2]) expect(await recordsOf(cluster, index)).toEqual({});
     expect(await floorOf(left, "a")).toBeGreaterThan(1);
   });

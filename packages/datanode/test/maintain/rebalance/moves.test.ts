@@ -101,7 +101,7 @@ describe("a partition that moves", () => {
       .files(0)
       .put("file", "second")
       .catch(() => undefined);
-    await cluster.clock.pass(100);
+    await cluster.clock.advance(100);
     await move.join(2, 3, 4);
     cluster.network.release();
     await move.synced(2, 3, 4);
@@ -229,7 +229,7 @@ describe("a partition that moves", () => {
     await fill(cluster);
     cluster.superNode.publish({ buckets: [{ ...filesBucket, deleting: true }] });
     await move.join(4, 5, 6);
-    await cluster.clock.pass(2000);
+    await cluster.clock.advance(2000);
     cluster.superNode.publish({ buckets: [filesBucket] });
     await move.synced(4, 5, 6);
     await move.complete();

@@ -1,7 +1,7 @@
 import type { HeartbeatRequest, SyncStatus } from "@quorumfs/proto";
 import { partitionCount } from "../../support/fake-super-node.js";
 import { type SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../support/step-clock.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 
 // Far more than any step of a move takes.
 const patienceMs = 60_000;
@@ -67,7 +67,7 @@ export class MovingCluster {
   async until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
     for (let passedMs = 0; passedMs < patienceMs; passedMs += stepMs) {
       if (await isSo()) return;
-      await this.#cluster.clock.pass(stepMs);
+      await this.#cluster.clock.advance(stepMs);
     }
     throw new Error(`it did not come to pass that ${what}`);
   }

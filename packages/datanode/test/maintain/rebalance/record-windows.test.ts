@@ -7,7 +7,7 @@ import {
   type RecordWindowsOptions,
 } from "../../../src/maintain/rebalance/record-windows.js";
 import { layout } from "../../vote/replica/fixture.js";
-import { StepClock } from "../../support/step-clock.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const files = bucketId(1);
 const never = new AbortController().signal;
@@ -45,7 +45,7 @@ class Subject {
       },
       context: { layout: () => layout },
       peers,
-      clock: new StepClock(),
+      clock: new VirtualClock(),
     });
   }
 

@@ -46,7 +46,7 @@ async function owe(count: number, restore: (index: number) => void) {
 test.each([10, 600])("of %d owed chunks, those with one copy are fetched first, in batches", async (count) => {
   const fetched: number[] = [];
   const calls = await owe(count, (index) => fetched.push(index));
-  await node.clock.pass(1000);
+  await node.clock.advance(1000);
   expect(fetched.map((index) => index % 2).join("")).toBe("1".repeat(count / 2) + "0".repeat(count / 2));
   expect(node.store.owed.count("owed")).toBe(0);
   expect(calls.finds + calls.reads).toBeLessThanOrEqual(20);
@@ -57,11 +57,11 @@ test("a chunk that cannot be fetched stays owed, says why, and does not hold up 
   await owe(3, (index) => {
     if (isFailing && index === 1) throw new QuorumError({ code: "unavailable", message: "no answer" });
   });
-  await node.clock.pass(30_000);
+  await node.clock.advance(30_000);
   expect(node.missing).toEqual([keyOf(1, 1)]);
   expect(debts.obstacle).toBe("cannot fetch a chunk: no answer");
   isFailing = false;
-  await node.clock.pass(10_000);
+  await node.clock.advance(10_000);
   expect(node.missing).toEqual([]);
   expect(debts.obstacle).toBe("");
 });

@@ -34,7 +34,7 @@ test("a check that a KEEP asks for keeps the node out of sync only after it has 
   await applyNotice(notice, { chunks, owedFiles });
   const pending: boolean[] = [];
   for (const ms of [500, 700, 5000]) {
-    await clock.pass(ms);
+    await clock.advance(ms);
     pending.push(duties.isPending);
     isFailing &&= !duties.isPending;
   }

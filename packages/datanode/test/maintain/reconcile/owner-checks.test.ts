@@ -2,7 +2,7 @@ import { afterEach, expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import { OwnerChecks } from "../../../src/maintain/reconcile/owner-checks.js";
-import { StepClock } from "../../support/step-clock.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const minuteMs = 60_000;
 let checks: OwnerChecks;
@@ -10,7 +10,7 @@ afterEach(() => checks.close());
 
 /** @param ownersMs how long a walk over all files takes */
 function start(ownersMs = 0) {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const walked: string[] = [];
   checks = new OwnerChecks({
     uploadLeaseMs: 24 * 60 * minuteMs,
@@ -27,14 +27,14 @@ function start(ownersMs = 0) {
 
 test("a start checks expired uploads, then and every minute, and no other files", async () => {
   const { clock, walked } = start();
-  await clock.pass(5000 + 2 * minuteMs);
+  await clock.advance(5000 + 2 * minuteMs);
   expect(walked).toEqual(["lapsed", "lapsed", "lapsed"]);
 });
 
 test("a long walk over all files does not hold up the expired uploads", async () => {
   const { clock, walked } = start(2 * minuteMs);
   checks.checkAll();
-  await clock.pass(2 * minuteMs);
+  await clock.advance(2 * minuteMs);
   expect(walked).toEqual(["owners", "lapsed", "lapsed"]);
 });
 
@@ -42,7 +42,7 @@ test("no walk runs after close", async () => {
   const { clock, walked } = start();
   await checks.close();
   checks.checkAll();
-  await clock.pass(2 * minuteMs);
+  await clock.advance(2 * minuteMs);
   expect(walked).toEqual([]);
   expect(clock.timers).toBe(0);
 });

@@ -4,14 +4,14 @@ import { ballot, tombstoneOf } from "../../vote/replica/fixture.js";
 import { askNode, recordsOf } from "../../support/node-records.js";
 import { filesBucket } from "../../support/fake-super-node.js";
 import { SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../support/step-clock.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster.close());
 
 async function start(): Promise<void> {
   cluster = await SmallCluster.start();
-  await cluster.clock.pass(2000);
+  await cluster.clock.advance(2000);
 }
 
 function publishState(index: number, state: NodeState): void {
@@ -55,7 +55,7 @@ describe("a node that was away (N=3 R=2 W=2)", () => {
     await takeAway(2);
     await change(60, "b");
     await bringBack(2);
-    await cluster.clock.pass(3000);
+    await cluster.clock.advance(3000);
     const records = await recordsOf(cluster, 0);
     expect(Object.keys(records)).toHaveLength(60);
     expect(await recordsOf(cluster, 2)).toEqual(records);
@@ -69,9 +69,9 @@ describe("a node that was away (N=3 R=2 W=2)", () => {
     await change(3, "a");
     cluster.superNode.publish({ buckets: [{ ...filesBucket, deleting: true }] });
     await bringBack(2);
-    await cluster.clock.pass(20_000);
+    await cluster.clock.advance(20_000);
     cluster.superNode.publish({ buckets: [filesBucket] });
-    await cluster.clock.pass(90_000);
+    await cluster.clock.advance(90_000);
     expect(await recordsOf(cluster, 2)).toEqual(await recordsOf(cluster, 0));
   });
 
@@ -83,10 +83,10 @@ describe("a node that was away (N=3 R=2 W=2)", () => {
     const third = String(cluster.nodes[2]?.nodeId);
     cluster.network.gate = ({ from, path }) => from !== third || !path.includes("SyncService");
     await bringBack(2);
-    await cluster.clock.pass(2000);
+    await cluster.clock.advance(2000);
     expect(statusOf(2)).toMatchObject({ state: SyncState.SYNC_STATE_COMPARING, inSyncAtMs: 0 });
     cluster.network.release();
-    await cluster.clock.pass(15_000);
+    await cluster.clock.advance(15_000);
     expect(statusOf(2)).toMatchObject({ state: SyncState.SYNC_STATE_IN_SYNC, behindRecords: 0, behindBytes: 0 });
     expect(statusOf(2)?.inSyncAtMs).toBeGreaterThan(0);
   });
@@ -99,7 +99,7 @@ describe("a node that was away (N=3 R=2 W=2)", () => {
     cluster.network.gate = ({ from, path }) => from !== third || !path.includes("SyncService");
     const before = cluster.superNode.beats.length;
     await bringBack(2);
-    await cluster.clock.pass(2000);
+    await cluster.clock.advance(2000);
     const said = cluster.superNode.beats.slice(before).filter(({ nodeId }) => String(nodeId) === third);
     const states = new Set(said.map(({ load }) => load?.sync?.state));
     expect(states).toEqual(new Set([SyncState.SYNC_STATE_COMPARING]));
@@ -112,11 +112,11 @@ describe("a node that was away (N=3 R=2 W=2)", () => {
     cluster.network.gate = ({ to, path }) => to !== third || !path.endsWith("/Exchange");
     await change(10, "a");
     publishState(2, NodeState.NODE_STATE_DOWN);
-    await cluster.clock.pass(5000);
+    await cluster.clock.advance(5000);
     expect(await recordsOf(cluster, 2)).toEqual({});
     cluster.network.gate = () => true;
     publishState(2, NodeState.NODE_STATE_UP);
-    await cluster.clock.pass(5000);
+    await cluster.clock.advance(5000);
     expect(await recordsOf(cluster, 2)).toEqual(await recordsOf(cluster, 0));
   });
 });
@@ -133,7 +133,7 @@ describe("votes that were lost (N=3 R=2 W=2)", () => {
     await start();
     await loseVotesTo(1);
     expect(await recordsOf(cluster, 1)).toEqual({});
-    await cluster.clock.pass(120_000);
+    await cluster.clock.advance(120_000);
     expect(await recordsOf(cluster, 1)).toEqual(await recordsOf(cluster, 0));
     expect(statusOf(1)).toMatchObject({ state: SyncState.SYNC_STATE_IN_SYNC });
   });
@@ -146,7 +146,7 @@ describe("votes that were lost (N=3 R=2 W=2)", () => {
       request: { kind: "prepare", ballot: { counter: 50, node: 1, incarnation: 9 } },
     });
     expect(reply).toMatchObject({ kind: "state" });
-    await cluster.clock.pass(150_000);
+    await cluster.clock.advance(150_000);
     const records = await recordsOf(cluster, 1);
     expect(records["file-0"]).toMatch(/^5\d\./);
     expect(await recordsOf(cluster, 0)).toEqual(records);
@@ -160,7 +160,7 @@ describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
   /** Waits until the startup comparisons are over, but well before the first periodic one. */
   async function startAndSettle(): Promise<void> {
     await start();
-    await cluster.clock.pass(12_000);
+    await cluster.clock.advance(12_000);
   }
 
   function countComparisons(options: { readonly by: number; readonly with: number }): { count: number } {
@@ -180,7 +180,7 @@ describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
     cluster.network.gate = () => true;
     cluster.network.interrupt(addressOf(1));
     expect(await recordsOf(cluster, 1)).toEqual({});
-    await cluster.clock.pass(6000);
+    await cluster.clock.advance(6000);
     expect(Object.keys(await recordsOf(cluster, 1))).toHaveLength(10);
     expect(await recordsOf(cluster, 1)).toEqual(await recordsOf(cluster, 0));
   });
@@ -190,7 +190,7 @@ describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
     const comparisons = countComparisons({ by: 1, with: 0 });
     for (let second = 0; second < 25; second += 1) {
       cluster.network.interrupt(addressOf(1));
-      await cluster.clock.pass(1000);
+      await cluster.clock.advance(1000);
     }
     expect(comparisons.count).toBe(3);
   });
@@ -200,12 +200,12 @@ describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
     await takeAway(2);
     await bringBack(2);
     const comparisons = countComparisons({ by: 0, with: 2 });
-    await cluster.clock.pass(2000);
+    await cluster.clock.advance(2000);
     // The peer's lane may connect before or after the SuperNode reports its return.
     cluster.network.interrupt(addressOf(0));
-    await cluster.clock.pass(6000);
+    await cluster.clock.advance(6000);
     expect(comparisons.count).toBe(0);
-    await cluster.clock.pass(4000);
+    await cluster.clock.advance(4000);
     expect(comparisons.count).toBe(1);
   });
 });
@@ -216,7 +216,7 @@ test("a tombstone left on a node that missed the ERASE is not fetched again (N=3
     await askNode(cluster, index, { path: "a", request: { kind: "accept", ballot: ballot(1), value: tombstoneOf(1) } });
     if (index < 2) await askNode(cluster, index, { path: "a", request: { kind: "erase", ballot: ballot(1) } });
   }
-  await cluster.clock.pass(150_000);
+  await cluster.clock.advance(150_000);
   expect(await recordsOf(cluster, 0)).toEqual({});
   expect(await recordsOf(cluster, 2)).toEqual({ a: "-1.1" });
   for (const index of [0, 1, 2]) expect(statusOf(index)).toMatchObject({ state: SyncState.SYNC_STATE_IN_SYNC });
@@ -224,7 +224,7 @@ test("a tombstone left on a node that missed the ERASE is not fetched again (N=3
 
 test("with five nodes, each partition is fetched from the nodes that hold it (N=3)", async () => {
   cluster = await SmallCluster.start({ nodes: 5, replicas: 3 });
-  await cluster.clock.pass(2000);
+  await cluster.clock.advance(2000);
   await takeAway(4);
   await change(60, "a");
   const holders = async (path: string) => {
@@ -232,6 +232,6 @@ test("with five nodes, each partition is fetched from the nodes that hold it (N=
     return found.filter((records) => records[path] !== undefined).length;
   };
   await bringBack(4);
-  await cluster.clock.pass(10_000);
+  await cluster.clock.advance(10_000);
   for (let index = 0; index < 60; index += 1) expect(await holders(`file-${index}`)).toBe(3);
 });

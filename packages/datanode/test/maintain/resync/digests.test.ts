@@ -16,8 +16,8 @@ import {
   tombstoneOf,
   valueOf,
 } from "../../vote/replica/fixture.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
-import { settle, StepClock } from "../../support/step-clock.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
+import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 /** Fewer than in a real cluster, because these tests compare the digests of all of them again and again. */
 const partitionCount = 64;
@@ -30,7 +30,7 @@ afterEach(async () => {
 
 /** A replica with digests that are not counted yet. */
 class Subject {
-  readonly clock = new StepClock();
+  readonly clock = new VirtualClock();
   readonly digests: Digests;
   readonly replica: LocalReplica;
   busy = false;
@@ -152,7 +152,7 @@ describe("the digests", () => {
     subject.busy = true;
     subject.count();
     expect(subject.digests.digestOf(0)).toBeUndefined();
-    while (!subject.digests.isReady) await subject.clock.pass(10);
+    while (!subject.digests.isReady) await subject.clock.advance(10);
     expect(all(subject.digests)).toEqual(await subject.fresh());
   });
 
@@ -166,7 +166,7 @@ describe("the digests", () => {
     expect(await ask(reopened.replica, "a", { kind: "read", withContent: false })).toEqual({ kind: "corrupt" });
     await ask(reopened.replica, "a", accept(100, valueOf(100)));
     expect(reopened.digests.talliesOf(wholeBucket)).toBeUndefined();
-    await reopened.clock.pass(60_000);
+    await reopened.clock.advance(60_000);
     await settle();
     expect(reopened.digests.talliesOf(wholeBucket)).toBeDefined();
     expect(all(reopened.digests)).toEqual(await reopened.fresh());
@@ -210,7 +210,7 @@ describe("stored digests", () => {
         await new Promise<void>((resolve) => setImmediate(resolve));
         if (pick(2) === 0) subject.disk.release(1 + pick(3));
         // A count that is running at the crash must not affect the result.
-        if (pick(20) === 0) await subject.clock.pass(60_000);
+        if (pick(20) === 0) await subject.clock.advance(60_000);
       }
       subject = new Subject(subject.disk.crash(), partitionCount, run);
       expect(subject.digests.isReady).toBe(true);
@@ -235,7 +235,7 @@ describe("stored digests", () => {
     before.digests.invalidated();
     await ask(before.replica, "a", accept(1));
     expect(new Subject(before.disk.crash(), partitionCount, 2).digests.isReady).toBe(false);
-    await before.clock.pass(60_000);
+    await before.clock.advance(60_000);
     await settle();
     expect(new Subject(before.disk.crash(), partitionCount, 2).digests.isReady).toBe(true);
   });
@@ -256,7 +256,7 @@ describe("stored digests", () => {
     after.count();
     const records = after.disk.table("records");
     for (const { key } of records.rows) records.put(key, undefined);
-    await after.clock.pass(5000);
+    await after.clock.advance(5000);
     await settle();
     expect(new Set(all(after.digests)).size).toBe(1);
   });

@@ -28,14 +28,14 @@ import {
   tombstoneOf,
   valueOf,
 } from "../../vote/replica/fixture.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
-import { StepClock } from "../../support/step-clock.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const source = nodeId(2);
 
 /** A node that lacks something, and another one that has it. */
 class Subject {
-  readonly clock = new StepClock();
+  readonly clock = new VirtualClock();
   readonly replica = openReplica(new MemoryDisk(), { clock: this.clock }).replica;
   /** The source node's answer for each path. */
   readonly answers = new Map<string, ReplicaReply | QuorumError>();
@@ -98,7 +98,7 @@ class Subject {
     const fetching = this.#catchUp.fetch(source, records, { signal, onDone: ({ path }) => void done.push(path) });
     let result: CatchUpResult | undefined;
     void fetching.then((ended) => (result = ended));
-    while (!result) await this.clock.pass(10);
+    while (!result) await this.clock.advance(10);
     return { ...result, done };
   }
 }

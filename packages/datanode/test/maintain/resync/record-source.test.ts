@@ -24,15 +24,15 @@ import {
 import { RecordSource } from "../../../src/maintain/resync/record-source.js";
 import { resyncRoutes } from "../../../src/maintain/resync/resync.js";
 import { accept, ask, ballot, context, files, layout, openReplica, tombstoneOf } from "../../vote/replica/fixture.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
-import { MemoryNetwork } from "../../support/memory-network.js";
-import { StepClock } from "../../support/step-clock.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
+import { MemoryNetwork } from "../../../../rpc/test/support/memory-network.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const everything: readonly PullSelection[] = layout.partitions.map((_, partition) => ({ partition, layout: 1 }));
 
 /** A node that lists its records, and another one that pulls them. */
 class Subject {
-  readonly clock = new StepClock();
+  readonly clock = new VirtualClock();
   readonly disk = new MemoryDisk();
   readonly jobs = new Jobs({ clock: this.clock, log: silentLog, isBusy: () => this.busy });
   readonly digests = new Digests({
@@ -228,7 +228,7 @@ describe("a listing", () => {
     subject.busy = true;
     let done = false;
     const pulled = subject.all().finally(() => (done = true));
-    while (!done) await subject.clock.pass(10);
+    while (!done) await subject.clock.advance(10);
     expect((await pulled).records).toHaveLength(3000);
   });
 });

@@ -7,7 +7,7 @@ import { recordKey } from "../../../src/store/records/record-key.js";
 import { noise, upload } from "../../serve/large-files/fixture.js";
 import { LargeClient } from "../../serve/large-files/large-client.js";
 import { SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../support/step-clock.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 
 const bucket = bucketId(1);
 const uploadNumber = 7;
@@ -121,7 +121,7 @@ function maintenance(index: number) {
 async function scrub(index: number) {
   const rate = { bytesPerSecond: 100 * 1024 * 1024, restart: true };
   await maintenance(index).unary(service.startScrub, rate, options);
-  await cluster.clock.pass(3000);
+  await cluster.clock.advance(3000);
   const { status } = await maintenance(index).unary(service.getScrub, {}, options);
   expect(status).toMatchObject({ state: ScrubState.SCRUB_STATE_IDLE, recordsChecked: 4, chunksChecked: 3 });
   return status?.damage;
@@ -237,11 +237,11 @@ describe("damaged copies", () => {
     const damaged = { ...none, chunksDamaged: 1 };
     expect(await scrub(0)).toEqual(damaged);
     expect(await scrub(1)).toEqual(damaged);
-    await cluster.clock.pass(retryMs);
+    await cluster.clock.advance(retryMs);
     expect([await chunkState(0, 1), await chunkState(1, 1)]).toEqual(["corrupt", "corrupt"]);
     const disk = cluster.disks[2];
     if (disk) await cluster.startNode(2, disk);
-    await cluster.clock.pass(retryMs);
+    await cluster.clock.advance(retryMs);
     expect([await chunkState(0, 1), await chunkState(1, 1)]).toEqual(["right", "right"]);
     expect(await scrub(0)).toEqual(oneChunk);
     expect(await scrub(1)).toEqual(oneChunk);
@@ -250,7 +250,7 @@ describe("damaged copies", () => {
   test("a chunk that is damaged on every node is neither served nor reported as repaired, and other chunks stay readable", async () => {
     for (const index of [0, 1, 2]) damageChunk(index);
     for (const index of [0, 1, 2]) expect(await scrub(index)).toEqual({ ...none, chunksDamaged: 1 });
-    await cluster.clock.pass(retryMs);
+    await cluster.clock.advance(retryMs);
     for (const index of [0, 1, 2]) {
       expect([await chunkState(index, 0), await chunkState(index, 1)]).toEqual(["right", "corrupt"]);
     }
@@ -265,7 +265,7 @@ describe("damaged copies", () => {
     await restartWith(1, () => undefined);
     const disk = cluster.disks[2];
     if (disk) await cluster.startNode(2, disk);
-    await cluster.clock.pass(retryMs);
+    await cluster.clock.advance(retryMs);
     expect(await chunkState(1, 1)).toBe("right");
     expect(await damageOf(1)).toEqual(oneChunk);
   });
@@ -276,7 +276,7 @@ describe("damaged copies", () => {
     damageChunk(1);
     expect(await scrub(1)).toMatchObject({ chunksDamaged: 1, chunksRepaired: 0 });
     await cluster.files(0).delete("large");
-    await cluster.clock.pass(20 * 60_000);
+    await cluster.clock.advance(20 * 60_000);
     expect(await chunkState(1, 1)).toBe("not_found");
     expect(await damageOf(1)).toEqual({ ...none, chunksDamaged: 1 });
   });
@@ -313,7 +313,7 @@ test("a node closes promptly during a repair that cannot succeed", async () => {
 test("heartbeats report stored data and damage counts", async () => {
   damageChunk(1);
   await scrub(1);
-  await cluster.clock.pass(1000);
+  await cluster.clock.advance(1000);
   const { load } = cluster.superNode.beats.findLast(({ nodeId }) => nodeId === cluster.nodes[1]?.nodeId) ?? {};
   expect(load).toMatchObject({
     chunks: 3,

@@ -8,10 +8,10 @@ import { ClusterStore } from "../../../src/cluster/cluster-store.js";
 import type { DamagedFile } from "../../../src/store/records/file-table.js";
 import type { RepairOutcome } from "../../../src/maintain/scrub/repair-queue.js";
 import { DataIntegrity } from "../../../src/maintain/scrub/data-integrity.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
-import { MemoryNetwork } from "../../support/memory-network.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
+import { MemoryNetwork } from "../../../../rpc/test/support/memory-network.js";
 import { CountingRandom } from "../../support/small-cluster.js";
-import { settle, StepClock } from "../../support/step-clock.js";
+import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const chunkKey: ChunkKey = {
   owner: { bucket: bucketId(1), path: "large" },
@@ -49,7 +49,7 @@ class FakeChunks {
   }
 }
 
-let clock: StepClock;
+let clock: VirtualClock;
 let disk: MemoryDisk;
 let chunks: FakeChunks;
 let cluster: ClusterStore;
@@ -63,7 +63,7 @@ let outcome: RepairOutcome;
 let reported: string[];
 
 beforeEach(async () => {
-  clock = new StepClock();
+  clock = new VirtualClock();
   disk = new MemoryDisk();
   chunks = new FakeChunks();
   cluster = new ClusterStore({ disk, log: silentLog });
@@ -127,10 +127,10 @@ describe("MaintenanceService", () => {
       bytesPerSecond: 1024 * 1024,
       bytesTotal: 10 * 1024 * 1024,
     });
-    await clock.pass(4500);
+    await clock.advance(4500);
     expect(await getScrub()).toMatchObject({ chunksChecked: 5, bytesChecked: 5 * 1024 * 1024, passEndedAtMs: 0 });
     expect(scrubbed).toBe(0);
-    await clock.pass(10_000);
+    await clock.advance(10_000);
     const status = await getScrub();
     expect(status).toMatchObject({ state: ScrubState.SCRUB_STATE_IDLE, chunksChecked: 10 });
     expect(status?.passEndedAtMs).toBeGreaterThan(status?.passStartedAtMs ?? Infinity);
@@ -142,32 +142,32 @@ describe("MaintenanceService", () => {
   test("a second pause or start changes nothing, and each chunk is still checked once", async () => {
     chunks.chunks = 10;
     await startScrub();
-    await clock.pass(2500);
+    await clock.advance(2500);
     for (const status of [await pauseScrub(), await pauseScrub()]) {
       expect(status).toMatchObject({ state: ScrubState.SCRUB_STATE_PAUSED, chunksChecked: 3 });
     }
-    await clock.pass(60_000);
+    await clock.advance(60_000);
     expect(chunks.verified).toHaveLength(3);
     await startScrub();
     expect(await startScrub()).toMatchObject({ state: ScrubState.SCRUB_STATE_RUNNING });
-    await clock.pass(60_000);
+    await clock.advance(60_000);
     expect(chunks.verified).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
   });
 
   test("pausing an idle scrub prevents scheduled passes", async () => {
     chunks.chunks = 1;
     expect(await pauseScrub()).toMatchObject({ state: ScrubState.SCRUB_STATE_PAUSED });
-    await clock.pass(10 * 86_400_000);
+    await clock.advance(10 * 86_400_000);
     expect(chunks.verified).toEqual([]);
   });
 
   test("a scrub changes rate without restarting; an invalid rate is refused and changes nothing", async () => {
     chunks.chunks = 100;
     await startScrub();
-    await clock.pass(1500);
+    await clock.advance(1500);
     expect(await startScrub({ bytesPerSecond: 10 * 1024 * 1024 })).toMatchObject({ bytesPerSecond: 10 * 1024 * 1024 });
     await expect(startScrub({ bytesPerSecond: 5 })).rejects.toMatchObject({ code: "invalid_argument" });
-    await clock.pass(1000);
+    await clock.advance(1000);
     const { length } = chunks.verified;
     expect(length).toBeGreaterThanOrEqual(11);
     expect(length).toBeLessThanOrEqual(14);
@@ -180,7 +180,7 @@ describe("repairs", () => {
     chunks.chunks = 3;
     chunks.damaged = new Set([1]);
     await startScrub();
-    await clock.pass(5000);
+    await clock.advance(5000);
     expect(triedChunks).toEqual([{ ...chunkKey, upload: new Uint8Array(chunkKey.upload), index: 1 }]);
     const damage = { recordsDamaged: 0, recordsRepaired: 0, chunksDamaged: 1, chunksRepaired: 1 };
     expect(await getScrub()).toMatchObject({ state: ScrubState.SCRUB_STATE_IDLE, damage });
@@ -192,7 +192,7 @@ describe("repairs", () => {
     chunks.damaged = new Set([1]);
     await startScrub();
     disk.hold();
-    await clock.pass(5000);
+    await clock.advance(5000);
     expect(await getScrub()).toMatchObject({ state: ScrubState.SCRUB_STATE_RUNNING, damage: { chunksDamaged: 0 } });
     disk.release();
     await settle();
@@ -234,7 +234,7 @@ describe("repairs", () => {
     outcome = "failed";
     chunks.report(chunkKey);
     integrity.onRecordDamage({ bucket: bucketId(1), path: "a" });
-    await clock.pass(3_600_000);
+    await clock.advance(3_600_000);
     const before = triedChunks.length;
     outcome = "repaired";
     await cluster.install({ ...clusterWith(NodeState.NODE_STATE_DOWN, 2), replicas: 2 });

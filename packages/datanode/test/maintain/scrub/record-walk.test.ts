@@ -7,8 +7,8 @@ import { RecordWalk } from "../../../src/maintain/scrub/record-walk.js";
 import type { ScrubWalk } from "../../../src/maintain/scrub/scrub-walk.js";
 import { accept, ask, files, openReplica, prepare, tombstoneOf, valueOf } from "../../vote/replica/fixture.js";
 import { TestStore } from "../../vote/replica/lmdb.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
-import { settle, StepClock } from "../../support/step-clock.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
+import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const store = new TestStore();
 
@@ -27,7 +27,7 @@ async function walkOver(disk: Disk, kind: "records" | "promises" = "records"): P
   const onDamage = ({ path }: { readonly bucket: BucketId; readonly path: string }) => damaged.push(path);
   const walk: ScrubWalk =
     kind === "records"
-      ? new RecordWalk({ disk, clock: new StepClock(), onDamage })
+      ? new RecordWalk({ disk, clock: new VirtualClock(), onDamage })
       : new PromiseWalk({ disk, onDamage });
   const found = { records: 0, bytes: 0, steps: 0, damaged };
   let after: Uint8Array | undefined = new Uint8Array(0);
@@ -120,7 +120,7 @@ test("a suspect record that is rewritten before the second check is not reported
 
 test("the walk takes short steps and estimates its total size", async () => {
   const disk = await diskWith(Object.fromEntries(Array.from({ length: 300 }, (_, index) => [`file ${index}`, 100])));
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const estimate = new RecordWalk({ disk, clock, onDamage: () => undefined }).bytes();
   const found = await walkOver(disk);
   expect(found).toMatchObject({ records: 300, steps: 3 });

@@ -4,7 +4,7 @@ import type { Rewritable } from "@quorumfs/storage";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import { Reencryption } from "../../../src/maintain/scrub/reencryption.js";
 import { StoreMeter } from "../../../src/observe/store-meter.js";
-import { settle, StepClock } from "../../support/step-clock.js";
+import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const mebibyte = 2 ** 20;
 
@@ -26,7 +26,7 @@ function storeOf(steps: number, failingStep?: number): Rewritable & { done: numb
   return store;
 }
 
-function portsOf(clock: StepClock) {
+function portsOf(clock: VirtualClock) {
   return { clock, log: silentLog, jobs: new Jobs({ clock, log: silentLog }), node: { lostChunks: 0 } };
 }
 
@@ -36,24 +36,24 @@ function keyRing(isComplete = false) {
 }
 
 test("encrypts older records, then chunks, at 32 MiB a second, and retries after a failure", async () => {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const [records, chunks, ring, meter] = [storeOf(4), storeOf(8, 4), keyRing(), new StoreMeter()];
   const reencryption = new Reencryption({ records, chunks, keyRing: ring, meter, ...portsOf(clock) });
   reencryption.start();
-  await clock.pass(900);
+  await clock.advance(900);
   expect([records.done, chunks.done]).toEqual([4, 0]);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 0 });
-  await clock.pass(1400);
+  await clock.advance(1400);
   expect([chunks.done, ring.completed]).toEqual([4, 0]);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 0.5 });
-  await clock.pass(62_000);
+  await clock.advance(62_000);
   expect([chunks.done, ring.completed]).toEqual([8, 1]);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 1 });
   await reencryption.close();
 });
 
 test("a node closed during re-encryption keeps the keys that it still needs", async () => {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const ring = keyRing();
   const records = storeOf(4);
   const reencryption = new Reencryption({
@@ -71,22 +71,22 @@ test("a node closed during re-encryption keeps the keys that it still needs", as
 });
 
 test("the old keys stay while chunk files are missing, since their volume may return", async () => {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const [store, ring, node] = [storeOf(0), keyRing(), { lostChunks: 2 }];
   const stores = { records: store, chunks: store };
   const reencryption = new Reencryption({ ...stores, keyRing: ring, meter: new StoreMeter(), ...portsOf(clock), node });
   reencryption.start();
-  await clock.pass(61_000);
+  await clock.advance(61_000);
   expect(ring.completed).toBe(0);
   node.lostChunks = 0;
-  await clock.pass(61_000);
+  await clock.advance(61_000);
   expect(ring.completed).toBe(1);
   await reencryption.close();
 });
 
 test("scans nothing if all data is already encrypted", async () => {
   const [records, meter] = [storeOf(4), new StoreMeter()];
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const reencryption = new Reencryption({
     records,
     chunks: records,
@@ -95,7 +95,7 @@ test("scans nothing if all data is already encrypted", async () => {
     ...portsOf(clock),
   });
   reencryption.start();
-  await clock.pass(10_000);
+  await clock.advance(10_000);
   expect(records.done).toBe(0);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 1 });
   await reencryption.close();

@@ -2,11 +2,11 @@ import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
 import { DamageLedger } from "../../../src/maintain/scrub/damage-ledger.js";
 import { type RepairOutcome, RepairQueue } from "../../../src/maintain/scrub/repair-queue.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 import { CountingRandom } from "../../support/small-cluster.js";
-import { settle, StepClock } from "../../support/step-clock.js";
+import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
-let clock: StepClock;
+let clock: VirtualClock;
 let disk: MemoryDisk;
 let ledger: DamageLedger;
 /** The attempts, in order. */
@@ -17,7 +17,7 @@ let outcomeOf: (item: string, signal: AbortSignal) => RepairOutcome | Promise<Re
 const opened: RepairQueue<string>[] = [];
 
 beforeEach(() => {
-  clock = new StepClock();
+  clock = new VirtualClock();
   disk = new MemoryDisk();
   ledger = new DamageLedger({ disk, log: silentLog });
   tried = [];
@@ -104,7 +104,7 @@ describe("repair queue", () => {
   test("retries with back-off of up to five minutes while there is no good copy", async () => {
     outcomeOf = () => "failed";
     open().add("a");
-    await clock.pass(3_600_000);
+    await clock.advance(3_600_000);
     const gaps = tried.slice(1).map(({ atMs }, index) => atMs - (tried[index]?.atMs ?? 0));
     expect(gaps[0]).toBeLessThanOrEqual(1000);
     expect(gaps[0]).toBeGreaterThanOrEqual(500);
@@ -120,7 +120,7 @@ describe("repair queue", () => {
     queue.add("a");
     await settle();
     outcomeOf = () => "repaired";
-    await clock.pass(1000);
+    await clock.advance(1000);
     expect(ledger.counts).toMatchObject({ chunksDamaged: 1, chunksRepaired: 1 });
     expect(queue.size).toBe(0);
   });
@@ -131,12 +131,12 @@ describe("repair queue", () => {
     const queue = open(1);
     queue.add("a");
     queue.add("b");
-    await clock.pass(119_000);
+    await clock.advance(119_000);
     expect(items()).toEqual(["a"]);
-    await clock.pass(2000);
+    await clock.advance(2000);
     expect(items()).toEqual(["a", "b"]);
     outcomeOf = () => "repaired";
-    await clock.pass(300_000);
+    await clock.advance(300_000);
     expect(ledger.counts).toMatchObject({ chunksDamaged: 2, chunksRepaired: 2 });
   });
 
@@ -155,7 +155,7 @@ describe("repair queue", () => {
     outcomeOf = () => "failed";
     const queue = open();
     queue.add("a");
-    await clock.pass(600_000);
+    await clock.advance(600_000);
     outcomeOf = () => "repaired";
     queue.retryNow();
     await settle();
@@ -177,7 +177,7 @@ describe("repair queue", () => {
     outcomeOf = () => "gone";
     const queue = open();
     queue.add("a");
-    await clock.pass(600_000);
+    await clock.advance(600_000);
     expect(items()).toEqual(["a"]);
     expect(ledger.counts).toMatchObject({ chunksDamaged: 1, chunksRepaired: 0 });
   });
@@ -216,11 +216,11 @@ describe("repair queue", () => {
     queue.add("good");
     await settle();
     expect(queue.isCongested).toBe(true);
-    await clock.pass(61_000);
+    await clock.advance(61_000);
     expect(queue.isCongested).toBe(false);
     outcomeOf = () => "repaired";
     queue.retryNow();
-    await clock.pass(1000);
+    await clock.advance(1000);
     expect(queue.size).toBe(0);
     expect(queue.isCongested).toBe(false);
   });
@@ -232,7 +232,7 @@ describe("repair queue", () => {
     await settle();
     await queue.close();
     queue.add("b");
-    await clock.pass(600_000);
+    await clock.advance(600_000);
     expect(items()).toEqual(["a"]);
     expect(clock.timers).toBe(0);
   });

@@ -3,10 +3,10 @@ import { silentLog } from "@quorumfs/core";
 import type { RecordAuditHeadRequest } from "@quorumfs/proto";
 import { AuditHeads } from "../../../src/observe/audit/audit-heads.js";
 import type { AuditLog } from "../../../src/observe/audit/audit-log.js";
-import { StepClock } from "../../support/step-clock.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 function fixture() {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const told: RecordAuditHeadRequest[] = [];
   const removed: number[] = [];
   const audit = {
@@ -27,11 +27,11 @@ function fixture() {
 test("the log's head is reported to the SuperNode every 10 seconds if it has changed", async () => {
   const { clock, told, audit, heads } = fixture();
   heads.start();
-  await clock.pass(30_000);
+  await clock.advance(30_000);
   expect(told).toHaveLength(1);
   expect(told[0]?.head).toMatchObject({ node: 2, entries: 5, hash: Buffer.alloc(32, 0x0b) });
   audit.position = { ...audit.position, entries: 6, hash: "0c".repeat(32) };
-  await clock.pass(10_000);
+  await clock.advance(10_000);
   expect(told.map(({ head }) => head?.entries)).toEqual([5, 6]);
   await heads.close();
   expect(clock.timers).toBe(0);
@@ -42,10 +42,10 @@ test("expired entries are deleted only once the SuperNode knows of the expiry", 
   audit.expired = 3;
   superNode.isUp = false;
   heads.start();
-  await clock.pass(30_000);
+  await clock.advance(30_000);
   expect(removed).toEqual([]);
   superNode.isUp = true;
-  await clock.pass(10_000);
+  await clock.advance(10_000);
   expect(removed).toEqual([3]);
   await heads.close();
 });

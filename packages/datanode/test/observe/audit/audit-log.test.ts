@@ -9,18 +9,18 @@ import { KeyRing } from "@quorumfs/storage";
 import { openAuditFiles } from "../../../src/observe/audit/adapters/open-audit-files.js";
 import type { AuditFiles } from "../../../src/observe/audit/audit-files.js";
 import { AuditLog, type AuditLogOptions } from "../../../src/observe/audit/audit-log.js";
-import { StepClock } from "../../support/step-clock.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const dayMs = 24 * 60 * 60 * 1000;
 
 let root: string;
 let directory: string;
-let clock: StepClock;
+let clock: VirtualClock;
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), "quorumfs-audit-"));
   directory = join(root, "audit");
-  clock = new StepClock();
+  clock = new VirtualClock();
 });
 
 afterEach(() => rmSync(root, { recursive: true, force: true }));
@@ -60,7 +60,7 @@ test("entries reach the disk promptly, and the chain continues after a restart",
   const first = await open();
   first.append(entry(1));
   first.append(entry(2));
-  await clock.pass(500);
+  await clock.advance(500);
   await first.flush();
   expect(first.position?.entries).toBe(2);
   expect(readFileSync(join(directory, "audit-000000000000000.log"), "utf8")).toContain(`${entry(1)}\n${entry(2)}\n`);
@@ -134,7 +134,7 @@ test("files expire by age and by size, except the last one", async () => {
   for (let day = 0; day < 6; day += 1) {
     audit.append(entry(day));
     await audit.flush();
-    await clock.pass(dayMs + 1);
+    await clock.advance(dayMs + 1);
   }
   expect(readdirSync(directory)).toHaveLength(6);
   clock.isInDoubt = true;
@@ -153,7 +153,7 @@ test("an idle log starts a new file, so that the old one can expire", async () =
   audit.append(entry(1));
   await audit.flush();
   for (let day = 0; day < 4; day += 1) {
-    await clock.pass(dayMs + 1);
+    await clock.advance(dayMs + 1);
     audit.rotateIfIdle();
     await audit.flush();
   }

@@ -13,7 +13,7 @@ import {
 import { OperationLog } from "../../../src/observe/tracing/operation-log.js";
 import { TraceSteps } from "../../../src/observe/tracing/trace-steps.js";
 import { putRequest, SmallCluster } from "../../support/small-cluster.js";
-import { settle, StepClock } from "../../support/step-clock.js";
+import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster?.close());
@@ -72,7 +72,7 @@ describe("operation trace", () => {
     await cluster.nodes[2]?.close();
     await settle();
     const asking = ask(0, { operation: get("a"), operationId: noId, trace: true });
-    await cluster.clock.pass(3000);
+    await cluster.clock.advance(3000);
     const { trace, result } = await asking;
     expect(result?.$case).toBe("error");
     expect(kinds(trace)).toEqual(expect.arrayContaining(["failed 2", "failed 3"]));
@@ -85,7 +85,7 @@ describe("operation trace", () => {
     await settle();
     cluster.holdVotesFrom(0);
     const asking = ask(0, { operation: get("a"), operationId: noId, trace: true });
-    await cluster.clock.pass(200);
+    await cluster.clock.advance(200);
     cluster.network.release();
     const { result, trace } = await asking;
     expect(result?.$case).toBe("get");
@@ -107,7 +107,7 @@ describe("operation trace", () => {
 
 describe("trace steps", () => {
   it("are recorded up to a limit, with a count of those omitted", () => {
-    const steps = new TraceSteps(new StepClock());
+    const steps = new TraceSteps(new VirtualClock());
     for (let index = 0; index < 300; index += 1) steps.add(TraceKind.TRACE_KIND_ASKED, { node: index });
     const { steps: recorded, leftOut } = steps.toMessage();
     expect([recorded.length, leftOut]).toEqual([256, 44]);
@@ -135,7 +135,7 @@ describe("operation log", () => {
 
   it("logs failures with their request id, and ordinary ones at debug level", () => {
     const log = new RecordingLog();
-    const operations = new OperationLog({ clock: new StepClock(), log });
+    const operations = new OperationLog({ clock: new VirtualClock(), log });
     operations.failed(about, error, 12.3);
     operations.failed(about, new QuorumError({ code: "not_found", message: "a does not exist" }), 1);
     operations.slow(about, 1500);
@@ -149,11 +149,11 @@ describe("operation log", () => {
 
   it("limits lines per second and reports how many were dropped", async () => {
     const log = new RecordingLog();
-    const clock = new StepClock();
+    const clock = new VirtualClock();
     const operations = new OperationLog({ clock, log });
     for (let index = 0; index < 1000; index += 1) operations.failed(about, error, 1);
     expect(log.lines).toHaveLength(20);
-    await clock.pass(1000);
+    await clock.advance(1000);
     operations.failed(about, error, 1);
     expect(log.lines.at(-1)?.fields).toMatchObject({ leftOut: 980 });
   });

@@ -1,11 +1,11 @@
 import { describe, expect, it } from "@jest/globals";
 import { Admission, Caller, type OperationKind } from "../../../src/serve/admission/admission.js";
-import { StepClock } from "../../support/step-clock.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const highLimits = { operationsMax: 4096, contentBytesMax: 1_000_000 };
 
 /** A caller that requests admission. */
-function at(admission: Admission, clock: StepClock, caller = new Caller()) {
+function at(admission: Admission, clock: VirtualClock, caller = new Caller()) {
   return {
     enter: (contentBytes = 1, kind: OperationKind = "write") => {
       const visit = { kind, contentBytes, caller, atMs: clock.nowMs() };
@@ -15,7 +15,7 @@ function at(admission: Admission, clock: StepClock, caller = new Caller()) {
 }
 
 function admissionWith(limits: { operationsMax: number; contentBytesMax: number }) {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const admission = new Admission(limits, clock);
   return { admission, clock, ...at(admission, clock) };
 }
@@ -61,7 +61,7 @@ async function run(options: { perMs: number; offeredPerMs: number; forMs: number
       if (refusal) hints.push(refusal.details.retryAfterMs ?? 0);
       else waiting.push({ leave, atMs: clock.nowMs() });
     }
-    await clock.pass(1);
+    await clock.advance(1);
     for (const { leave, atMs } of waiting.splice(0, perMs)) {
       leave();
       tookMs.push(clock.nowMs() - atMs);
@@ -95,7 +95,7 @@ describe("admission: overload", () => {
     const slow = Array.from({ length: 100 }, () => enter());
     for (let ms = 0; ms < 1000; ms += 1) {
       const { leave } = enter();
-      await clock.pass(1);
+      await clock.advance(1);
       leave();
     }
     for (const { leave } of slow) leave();
@@ -108,7 +108,7 @@ describe("admission: overload", () => {
     const load = async ({ rounds, writes, tookMs }: { rounds: number; writes: number; tookMs: number }) => {
       for (let round = 0; round < rounds; round += 1) {
         const entered = Array.from({ length: writes }, () => enter());
-        await clock.pass(tookMs);
+        await clock.advance(tookMs);
         for (const { refusal, leave } of entered) if (!refusal) leave();
       }
     };
@@ -122,7 +122,7 @@ describe("admission: overload", () => {
     const { admission, clock, enter } = admissionWith(highLimits);
     for (let round = 0; round < 20; round += 1) {
       const writes = Array.from({ length: 300 }, () => enter());
-      await clock.pass(200);
+      await clock.advance(200);
       for (const { refusal, leave } of writes) if (!refusal) leave();
     }
     expect(admission.limitOf("write")).toBeLessThan(64);

@@ -3,15 +3,15 @@ import { SyncStatus } from "@quorumfs/proto";
 import { Admission, Caller } from "../../../src/serve/admission/admission.js";
 import { LoadMeter } from "../../../src/serve/admission/load-meter.js";
 import { openReplica } from "../../vote/replica/fixture.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
-import { StepClock } from "../../support/step-clock.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const usage = { chunks: 3, bytes: 400, reclaimableBytes: 20, uploadingBytes: 10 };
 const damage = { recordsDamaged: 1, recordsRepaired: 0, chunksDamaged: 2, chunksRepaired: 2 };
 const sync = SyncStatus.fromPartial({ behindRecords: 7 });
 
 function subject() {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const admission = new Admission({ operationsMax: 100, contentBytesMax: 1000 }, clock);
   const disk = new MemoryDisk();
   const process = { eventLoopDelayMs: 1, cpuFraction: 0.25, residentBytes: 5 };

@@ -5,7 +5,7 @@ import { bucketView } from "../../../src/cluster/cluster-view.js";
 import type { AuditLog } from "../../../src/observe/audit/audit-log.js";
 import { AuditedCaller, FileAudit } from "../../../src/serve/audit/file-audit.js";
 import type { FileOperationMessage, FileResult } from "../../../src/serve/files/call.js";
-import { StepClock } from "../../support/step-clock.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const noBytes = new Uint8Array(0);
 const requestId = Buffer.alloc(16, 0xab);
@@ -32,7 +32,7 @@ function fixture(refusal?: string) {
           audit: modes[name],
         })
       : undefined;
-  return { entries, files: new FileAudit({ audit, view: () => ({ bucketNamed }), clock: new StepClock() }) };
+  return { entries, files: new FileAudit({ audit, view: () => ({ bucketNamed }), clock: new VirtualClock() }) };
 }
 
 const callerOf = (principal: Principal): AuditedCaller => new AuditedCaller({ principal, peer: "10.0.0.7:4711" });

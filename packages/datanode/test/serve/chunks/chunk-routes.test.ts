@@ -28,7 +28,7 @@ import { ChunkTraffic } from "../../../src/observe/chunk-traffic.js";
 import type { ReplicaContext } from "../../../src/vote/replica/replica-context.js";
 import { context, layout } from "../../vote/replica/fixture.js";
 import { MemoryContentFiles } from "../../support/memory-content-files.js";
-import { settle } from "../../support/step-clock.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 import { bytesOf, contentOf, keyOf, owner, range, TestStore, uploadId } from "../../store/chunks/fixture.js";
 
 const network = grpcNetwork({ log: silentLog });
@@ -362,10 +362,10 @@ describe.each([
     for (let second = 0; second < 29; second += 1) {
       slow.stream.write(dataOf(bytesOf(1, 1)));
       await settle();
-      await server.node.clock.pass(1000);
+      await server.node.clock.advance(1000);
     }
     expect([silent.hasEnded, slow.hasEnded]).toEqual([false, false]);
-    await server.node.clock.pass(2000);
+    await server.node.clock.advance(2000);
     expect(await silent.ended).toMatchObject({ code: "unavailable" });
     expect(await slow.ended).toMatchObject({ code: "unavailable" });
     await expectNothingLeft(server);
@@ -378,7 +378,7 @@ describe.each([
     writer.stream.write(headerOf(bytes));
     await writer.step();
     for (let at = 0; at < bytes.length; at += 64 * kib) {
-      await server.node.clock.pass(20_000);
+      await server.node.clock.advance(20_000);
       writer.stream.write(dataOf(bytes.subarray(at, at + 64 * kib)));
       await until("the block has arrived", () => server.node.files.space().freeBytes <= 2 ** 40 - at);
       await settle();
@@ -411,7 +411,7 @@ describe.each([
     writer.sendAll(bytes);
     await until("the first write waits", () => waiting.length === 1);
     // The wait must not count as a stall of the sender.
-    await server.node.clock.pass(60_000);
+    await server.node.clock.advance(60_000);
     expect([taken, writer.hasEnded]).toEqual([0, false]);
     while (!writer.hasEnded) {
       waiting.shift()?.();
@@ -430,7 +430,7 @@ describe.each([
     await writer.step();
     writer.sendAll(bytes);
     await until("the row waits for the disk", () => server.node.disk.heldCommits > 0);
-    await server.node.clock.pass(120_000);
+    await server.node.clock.advance(120_000);
     expect(writer.hasEnded).toBe(false);
     server.node.disk.release();
     expect(await writer.ended).toBeUndefined();
@@ -448,7 +448,7 @@ describe("stalled callers", () => {
     const idle = new Writer(channel);
     await read(channel);
     await until("the server is waiting for both callers", () => server.node.clock.timers >= 3);
-    await server.node.clock.pass(31_000);
+    await server.node.clock.advance(31_000);
     expect(await idle.ended).toMatchObject({ code: "unavailable" });
     expect(await new Promise((resolve) => mute.onEnd(resolve))).toMatchObject({ code: "unavailable" });
   });
@@ -483,7 +483,7 @@ describe("stalled callers", () => {
     // The server has read only what the connection buffers, plus the read-ahead.
     expect(readBytes).toBeLessThan(4 * size);
     const ended = streams.map((stream) => new Promise<Error | undefined>((resolve) => stream.onEnd(resolve)));
-    await server.node.clock.pass(31_000);
+    await server.node.clock.advance(31_000);
     for (const stream of streams) stream.resume();
     const errors = await Promise.all(ended);
     expect(errors.some((error) => error instanceof QuorumError && error.code === "unavailable")).toBe(true);
@@ -559,7 +559,7 @@ describe("stalled callers", () => {
     const slow = Array.from({ length: 8 }, () => new Writer(channel));
     for (const [index, writer] of slow.entries()) writer.stream.write(headerOf(bytes, { index }));
     for (const writer of slow) await writer.step();
-    await server.node.clock.pass(1000);
+    await server.node.clock.advance(1000);
     expect(await write(channel, bytesOf(1, 1000), { index: 8 })).toEqual(["proceed", "stored"]);
     slow[0].sendAll(bytes);
     expect(await slow[0].step(2)).toBe("stored");

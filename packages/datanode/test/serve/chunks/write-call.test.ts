@@ -3,7 +3,7 @@ import { blockBytes, noop } from "@quorumfs/core";
 import { SlowCalls } from "../../../src/serve/chunks/slow-calls.js";
 import { stallMs, WriteCall } from "../../../src/serve/chunks/write-call.js";
 import { keyOf, never, TestStore } from "../../store/chunks/fixture.js";
-import { settle } from "../../support/step-clock.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 
 test("a large piece may take minutes, as long as one of its blocks arrives every 30 s", async () => {
   const { store, clock } = await TestStore.open();
@@ -31,13 +31,13 @@ test("a large piece may take minutes, as long as one of its blocks arrives every
 
   for (let block = 0; block < 10; block += 1) {
     stream.partialBytes += blockBytes;
-    await clock.pass(stallMs);
+    await clock.advance(stallMs);
   }
   expect(stream.fail).not.toHaveBeenCalled();
   expect(stream.write).toHaveBeenLastCalledWith({ step: undefined, received: 10 * blockBytes });
 
   stream.partialBytes += blockBytes - 1;
-  await clock.pass(stallMs);
+  await clock.advance(stallMs);
   expect(stream.fail).toHaveBeenCalledWith(expect.objectContaining({ code: "unavailable" }));
   await store.close();
 });

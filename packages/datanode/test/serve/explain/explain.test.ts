@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from "@jest/globals";
 import { CopyState, FileServiceService, Verdict } from "@quorumfs/proto";
 import { SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../support/step-clock.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster.close());
@@ -102,7 +102,7 @@ describe("explain (N=3 R=2 W=2)", () => {
       expect(explanation.verdict).toBe(Verdict.VERDICT_UNSETTLED);
       expect(explanation.votes.filter(({ copy }) => copy?.version === explanation.version?.version)).toHaveLength(1);
     }
-    await cluster.clock.pass(15_000);
+    await cluster.clock.advance(15_000);
     await lost;
   });
 

@@ -17,7 +17,7 @@ import {
   tombstoneOf,
 } from "../../vote/replica/fixture.js";
 import { TestStore } from "../../vote/replica/lmdb.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 const store = new TestStore();
 const target = { bucket: files, path: "a", layout: 1 };

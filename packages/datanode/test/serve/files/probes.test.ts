@@ -21,7 +21,7 @@ async function lastWriteAgoMs(): Promise<number | undefined> {
 test("a probe reports the time since the node's last completed write, ignoring reads", async () => {
   expect(await lastWriteAgoMs()).toBeUndefined();
   await cluster.files(0).put("a", "1");
-  await cluster.clock.pass(40);
+  await cluster.clock.advance(40);
   await cluster.files(0).get("a");
   expect(await lastWriteAgoMs()).toBe(40);
 });
@@ -36,7 +36,7 @@ test("a probe counts a write whose condition failed as completed", async () => {
 test("a probe does not count a write that found no quorum as completed", async () => {
   cluster.holdVotesFrom(0);
   const failed = expect(cluster.files(0).put("a", "1")).rejects.toMatchObject({ code: "quorum_unavailable" });
-  await cluster.clock.pass(1500);
+  await cluster.clock.advance(1500);
   await failed;
   expect(await lastWriteAgoMs()).toBeUndefined();
 });

@@ -116,7 +116,7 @@ describe("a manifest with chunks that are not durable (N=3 R=2 W=2)", () => {
     cluster.network.gate = ({ path, from }) => from === "" || !path.endsWith("/StatChunks");
     const putting = client.put("a", 1, { extents: [extent] }, { bytes });
     const outcome = expect(putting).rejects.toMatchObject({ code: "unavailable" });
-    await cluster.clock.pass(11_000);
+    await cluster.clock.advance(11_000);
     await outcome;
   });
 });

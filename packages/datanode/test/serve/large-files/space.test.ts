@@ -19,12 +19,12 @@ async function start(): Promise<void> {
 /** Leaves less than a twentieth of a node's volume free. */
 async function fill(...nodes: readonly number[]): Promise<void> {
   for (const node of nodes) cluster.contents[node]?.replace("ballast", new Uint8Array(volumeBytes * 0.96));
-  await cluster.clock.pass(2000);
+  await cluster.clock.advance(2000);
 }
 
 async function makeRoom(...nodes: readonly number[]): Promise<void> {
   for (const node of nodes) await cluster.contents[node]?.remove(["ballast"]);
-  await cluster.clock.pass(4000);
+  await cluster.clock.advance(4000);
 }
 
 /** Advances the clock until the operation ends, since one that hits a lagging node waits briefly for the others. */
@@ -32,7 +32,7 @@ async function passing<Result>(operation: Promise<Result>): Promise<Result> {
   let ended = false;
   const end = () => (ended = true);
   operation.then(end, end);
-  while (!ended) await cluster.clock.pass(10);
+  while (!ended) await cluster.clock.advance(10);
   return operation;
 }
 
@@ -83,12 +83,12 @@ describe("DataNodes whose disks are nearly full (N=3 R=2 W=2)", () => {
     await start();
     await fill(0, 1);
     cluster.superNode.tellLoads();
-    await cluster.clock.pass(0);
+    await cluster.clock.advance(0);
     await expect(cluster.files(2).put("a", "1")).rejects.toMatchObject(outOfSpace);
     await expect(passing(cluster.files(2).stat("a"))).rejects.toMatchObject({ code: "not_found" });
     await makeRoom(0, 1);
     cluster.superNode.tellLoads();
-    await cluster.clock.pass(0);
+    await cluster.clock.advance(0);
     await passing(cluster.files(2).put("a", "2"));
   });
 

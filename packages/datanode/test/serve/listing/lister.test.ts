@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from "@jest/globals";
 import { SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../support/step-clock.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster.close());
@@ -125,7 +125,7 @@ describe("listing (N=3 R=2 W=2)", () => {
       return to !== silent;
     };
     const listing = cluster.files(0).list();
-    await cluster.clock.pass(500);
+    await cluster.clock.advance(500);
     expect(names(await listing)).toEqual(paths);
   });
 
@@ -135,7 +135,7 @@ describe("listing (N=3 R=2 W=2)", () => {
     cluster.disks[0]?.hold();
     await cluster.files(1).put("b/1", "longer");
     const listing = cluster.files(0).list();
-    await cluster.clock.pass(500);
+    await cluster.clock.advance(500);
     const page = await listing;
     cluster.disks[0]?.release();
     expect(names(page)).toEqual(paths);
@@ -150,7 +150,7 @@ describe("listing (N=3 R=2 W=2)", () => {
       const asked: string[] = [];
       cluster.network.gate = ({ to, path }) => !path.endsWith("/RangeRead") || asked.push(to) === 0;
       const listing = cluster.files(0).list();
-      await cluster.clock.pass(300);
+      await cluster.clock.advance(300);
       cluster.network.release();
       await listing;
       askedByPage.push(asked.length);
@@ -166,7 +166,7 @@ describe("listing (N=3 R=2 W=2)", () => {
     await settle();
     await publishLayout();
     cluster.network.release();
-    await cluster.clock.pass(10);
+    await cluster.clock.advance(10);
     expect(names(await listing)).toEqual(paths);
   });
 
@@ -188,7 +188,7 @@ describe("listing (N=3 R=2 W=2)", () => {
       await publishLayout();
       cluster.network.release();
       holdRanges();
-      await cluster.clock.pass(stepMs);
+      await cluster.clock.advance(stepMs);
     }
     expect(cluster.clock.nowMs()).toBeGreaterThan(9_000);
     expect(outcome).toMatchObject({ code: "unavailable", message: expect.stringContaining("kept moving") });

@@ -5,7 +5,7 @@ import { alignedBuffers } from "@quorumfs/platform";
 import { crc32c } from "@quorumfs/platform";
 import fc from "fast-check";
 import { bytesOf, contentOf, keyOf, never, owner, range, TestStore } from "./fixture.js";
-import { settle } from "../../support/step-clock.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 
 const open: TestStore[] = [];
 
@@ -285,12 +285,12 @@ describe("scans", () => {
       for await (const upload of node.store.lapsedUploads()) found.push(upload.owner);
       return found;
     };
-    await node.clock.pass(leaseMs - 2000);
+    await node.clock.advance(leaseMs - 2000);
     expect(await lapsed()).toEqual([]);
     await node.store.stat(owner, [range(1, 0, 1)], { renew: true });
-    await node.clock.pass(leaseMs - 2000);
+    await node.clock.advance(leaseMs - 2000);
     expect(await lapsed()).toEqual([]);
-    await node.clock.pass(42_000);
+    await node.clock.advance(42_000);
     expect(await lapsed()).toEqual([owner]);
     expect(node.store.usage()).toMatchObject({ uploadingBytes: 0, reclaimableBytes: 1000 });
     await node.store.keep(owner, { counter: 0, node: 0, incarnation: 0 }, [], { afterIdentityRound: true });

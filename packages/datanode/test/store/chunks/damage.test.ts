@@ -163,7 +163,7 @@ describe("damaged files", () => {
       if (what === "deleted") {
         await node.store.keep(owner, { counter: 1, node: 1, incarnation: 1 }, [range(1, 0, 1)]);
         await node.store.keep(owner, { counter: 2, node: 1, incarnation: 1 }, []);
-        await node.clock.pass(1_300_000);
+        await node.clock.advance(1_300_000);
       } else {
         await repair(node);
       }
@@ -210,7 +210,7 @@ describe("damaged rows", () => {
       expect(again.store.usage()).toMatchObject({ chunks: 1, bytes: size });
       const once = await again.restart();
       open.push(once);
-      await once.clock.pass(11_000);
+      await once.clock.advance(11_000);
       expect(once.files.places).toHaveLength(1);
       expect(await once.store.verify(key)).toBe("intact");
     }
@@ -221,7 +221,7 @@ describe("damaged rows", () => {
     const node = await start({ leaseMs });
     await node.put(key, bytes);
     await node.put(keyOf(1, 1), bytes);
-    await node.clock.pass(leaseMs);
+    await node.clock.advance(leaseMs);
     flipRow(node, "chunk-leases", uploadKeyBytes(owner, uploadId(1)), 5);
     // The unreadable lease counts as lapsed, but nothing is deleted early.
     const lapsed = [];
@@ -229,7 +229,7 @@ describe("damaged rows", () => {
     expect(lapsed).toEqual([owner]);
     await node.store.keep(owner, { counter: 1, node: 1, incarnation: 1 }, [], { afterIdentityRound: true });
     expect(await node.isHere(key)).toBe(true);
-    await node.clock.pass(leaseMs);
+    await node.clock.advance(leaseMs);
     await node.store.keep(owner, { counter: 1, node: 1, incarnation: 1 }, [], { afterIdentityRound: true });
     expect(await node.isHere(key)).toBe(false);
     expect(node.store.usage()).toMatchObject({ reclaimableBytes: 2 * size });
@@ -292,7 +292,7 @@ describe("damaged rows", () => {
     second.value[6] = (second.value[6] ?? 0) ^ 1;
     const again = await node.restart();
     open.push(again);
-    await again.clock.pass(11_000);
+    await again.clock.advance(11_000);
     expect(again.files.places).toHaveLength(3);
     for (const index of [0, 1, 2]) expect(await again.store.verify(keyOf(1, index))).toBe("intact");
     expect(again.store.quarantine.isEmpty).toBe(true);
@@ -306,7 +306,7 @@ describe("damaged rows", () => {
     node.disk.table("chunk-retired").rows = [];
     const again = await node.restart();
     open.push(again);
-    await again.clock.pass(601_000);
+    await again.clock.advance(601_000);
     expect(again.store.usage()).toEqual({ chunks: 0, bytes: 0, reclaimableBytes: 0, uploadingBytes: 0 });
     expect(again.files.places).toEqual([]);
   });

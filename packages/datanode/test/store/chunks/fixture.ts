@@ -3,9 +3,9 @@ import { crc32c } from "@quorumfs/platform";
 import { type ChunkKey, chunkKeyOf, type FileOwner } from "../../../src/store/chunks/chunk-key.js";
 import type { ChunkContent, StoredPiece } from "../../../src/store/chunks/chunk.js";
 import { ChunkStore, type ChunkStoreOptions } from "../../../src/store/chunks/chunk-store.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 import { MemoryContentFiles } from "../../support/memory-content-files.js";
-import { StepClock } from "../../support/step-clock.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const leaseMs = 24 * 3_600_000;
 export const retireAfterMs = 600_000;
@@ -55,7 +55,7 @@ class DeterministicRandom implements Random {
 
 /** A chunk store whose disks and clock the test controls. */
 export class TestStore {
-  readonly clock: StepClock;
+  readonly clock: VirtualClock;
   readonly disk: MemoryDisk;
   readonly files: MemoryContentFiles;
   readonly store: ChunkStore;
@@ -64,7 +64,7 @@ export class TestStore {
   readonly failures: Error[];
 
   private constructor(parts: {
-    readonly clock: StepClock;
+    readonly clock: VirtualClock;
     readonly disk: MemoryDisk;
     readonly files: MemoryContentFiles;
     readonly store: ChunkStore;
@@ -83,10 +83,10 @@ export class TestStore {
     given: Partial<ChunkStoreOptions> & {
       readonly disk?: MemoryDisk;
       readonly files?: MemoryContentFiles;
-      readonly clock?: StepClock;
+      readonly clock?: VirtualClock;
     } = {},
   ): Promise<TestStore> {
-    const clock = given.clock ?? new StepClock();
+    const clock = given.clock ?? new VirtualClock();
     const disk = given.disk ?? new MemoryDisk();
     const files = given.files ?? new MemoryContentFiles();
     const failures: Error[] = [];

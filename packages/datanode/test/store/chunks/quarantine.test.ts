@@ -20,7 +20,7 @@ async function loseRecords(options = {}): Promise<string> {
 
 test("opening commits nothing, so that a restored store does not look newer", async () => {
   await loseRecords();
-  await node.clock.pass(11_000);
+  await node.clock.advance(11_000);
   expect(node.disk.commits).toBe(0);
 });
 
@@ -83,7 +83,7 @@ test.each([
   await write.write(bytes);
   await write.commit();
   await node.store.stat(owner, [range(1, 0, 1)], { forVote });
-  await node.clock.pass(2000);
+  await node.clock.advance(2000);
   await node.store.keep(owner, { counter: 1, node: 1, incarnation: 1 }, [], {
     afterIdentityRound: true,
     quarantines: true,

@@ -2,7 +2,7 @@ import { expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import fc from "fast-check";
 import { MemoryContentFiles } from "../../support/memory-content-files.js";
-import { settle } from "../../support/step-clock.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 import { bytesOf, contentOf, keyOf, never, owner, range, TestStore } from "./fixture.js";
 
 const uploads = 3;
@@ -76,7 +76,7 @@ test("concurrent operations serve no wrong byte, report no false damage, and kee
       let version = 0;
       for (const step of history) {
         if (step.kind === "pass") {
-          await node.clock.pass(step.ms);
+          await node.clock.advance(step.ms);
           continue;
         }
         if (step.kind === "keep") {
@@ -105,7 +105,7 @@ test("concurrent operations serve no wrong byte, report no false damage, and kee
         }
       }
       await Promise.all(running);
-      await node.clock.pass(1);
+      await node.clock.advance(1);
       await settle();
       await node.store.close();
       expect(node.damaged).toEqual([]);

@@ -8,10 +8,10 @@ import { openContentFiles, openLmdbDisk } from "@quorumfs/storage";
 import { ChunkStore } from "../../../src/store/chunks/chunk-store.js";
 import { testKeys } from "../../../../storage/test/encryption/test-keys.js";
 import { cachedBytes, testCache } from "../../../../storage/test/page-cache.js";
-import { StepClock } from "../../support/step-clock.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 import { bytesOf, contentOf, keyOf, never, owner, range } from "./fixture.js";
 
-const clock = new StepClock();
+const clock = new VirtualClock();
 let directory = "";
 let opened: { readonly disk: Disk; readonly files: ContentFiles; readonly store: ChunkStore } | undefined;
 
@@ -69,7 +69,7 @@ async function put(store: ChunkStore, upload: number, index: number, bytes: Uint
 async function until(what: string, condition: () => boolean): Promise<void> {
   for (let attempt = 0; attempt < 2000; attempt += 1) {
     if (condition()) return;
-    await clock.pass(1000);
+    await clock.advance(1000);
   }
   throw new Error(`never: ${what}`);
 }

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import type { ChunkWrite } from "../../../src/store/chunks/chunk.js";
 import { MemoryContentFiles } from "../../support/memory-content-files.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
-import { settle } from "../../support/step-clock.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 import { bytesOf, contentOf, keyOf, never, owner, range, TestStore } from "./fixture.js";
 
 const open: TestStore[] = [];
@@ -37,7 +37,7 @@ describe("a nearly full disk", () => {
     const refused = async (): Promise<void> => {
       for (; index < 100; index += 1) {
         await node.put(keyOf(1, index), zeros(mib / 2));
-        await node.clock.pass(200);
+        await node.clock.advance(200);
       }
     };
     await expect(refused()).rejects.toMatchObject({ code: "resource_exhausted" });
@@ -47,7 +47,7 @@ describe("a nearly full disk", () => {
     expect((await node.bytes(keyOf(1, 3))).equals(zeros(mib / 2))).toBe(true);
     await node.store.keep(owner, version(1), [range(1, 0, 11)]);
     await node.store.keep(owner, version(2), []);
-    await node.clock.pass(2000);
+    await node.clock.advance(2000);
     expect(node.store.isFull).toBe(false);
     expect(await node.put(keyOf(2, 0), zeros(mib / 2))).toBe("stored");
   });
@@ -70,10 +70,10 @@ describe("a nearly full disk", () => {
     expect(node.store.isFull).toBe(false);
     const stranger = files.create("f");
     await stranger.write(zeros(9.8 * mib));
-    await node.clock.pass(200);
+    await node.clock.advance(200);
     expect(node.store.isFull).toBe(true);
     await stranger.discard();
-    await node.clock.pass(200);
+    await node.clock.advance(200);
     expect(node.store.isFull).toBe(false);
   });
 
@@ -113,7 +113,7 @@ describe("a nearly full disk", () => {
     await node.put(keyOf(1, 0), bytesOf(0, 1000));
     files.replace(files.places[0] ?? "", new Uint8Array(0));
     await files.create("f").write(zeros(9.8 * mib));
-    await node.clock.pass(200);
+    await node.clock.advance(200);
     expect(await node.store.verify(keyOf(1, 0))).toBe("damaged");
     const write = await node.store.replace(keyOf(1, 0), contentOf(bytesOf(0, 1000)), never);
     await write.write(bytesOf(0, 1000));

@@ -6,26 +6,19 @@ import { ChangeLog } from "../../../src/store/feed/change-log.js";
 import { changeKey, decodeChange } from "../../../src/store/feed/change-row.js";
 import { recordKey } from "../../../src/store/records/record-key.js";
 import { encodeRecord } from "../../../src/store/records/record.js";
-import { ManualClock } from "../../support/manual-clock.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
-
-class WallClock extends ManualClock {
-  ms = 1_000_000;
-  override wallMs(): number {
-    return this.ms;
-  }
-}
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 const bucket = bucketId(1);
 const feed = { bucket, epoch: 1 };
 let disk: MemoryDisk;
-let clock: WallClock;
+let clock: VirtualClock;
 let changeLog: ChangeLog;
 
 const reopen = () => (changeLog = new ChangeLog({ disk, clock, feedOf: (id) => (id === bucket ? feed : undefined) }));
 
 beforeEach(() => {
-  [disk, clock] = [new MemoryDisk(), new WallClock()];
+  [disk, clock] = [new MemoryDisk(), new VirtualClock({ wallMs: 1_000_000, manualTurns: true })];
   reopen();
 });
 
@@ -71,7 +64,7 @@ test("new attributes are marked, but not a put that is proposed again", () => {
 
 test("trimming leaves a gap only for readers that had not yet read the trimmed entries", async () => {
   const [first, second] = [await vote("a"), await vote("b")];
-  clock.ms += 2000;
+  clock.advanceSync(2000);
   await vote("c");
   await trim(1000);
   expect(read(first)).toEqual({ paths: ["c"], gap: true });
@@ -80,9 +73,9 @@ test("trimming leaves a gap only for readers that had not yet read the trimmed e
 
 test("an emptied log keeps its position across a restart, even if the clock goes back", async () => {
   const head = await vote("a");
-  clock.ms += 2000;
+  clock.advanceSync(2000);
   await trim(1000);
-  clock.ms = 5;
+  clock.setWallMs(5);
   reopen();
   expect(read(0)).toEqual({ paths: [], gap: true });
   await vote("b");

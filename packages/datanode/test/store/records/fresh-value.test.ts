@@ -2,10 +2,10 @@ import { describe, expect, test } from "@jest/globals";
 import { inlineBytesMax, type ReplicaRequest, type Value } from "@quorumfs/core";
 import { manifestAgeMaxMsDefault } from "../../../src/store/records/fresh-value.js";
 import { accept, ask, ballot, openReplica, prepare, read, tombstoneOf, valueOf } from "../../vote/replica/fixture.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
-import { StepClock } from "../../support/step-clock.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
-const clock = new StepClock();
+const clock = new VirtualClock();
 
 /** A manifest that was made `ageMs` ago by this replica's clock. */
 function manifestOf(counter: number, ageMs: number): Value {

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import type { ReplicaReply } from "@quorumfs/core";
 import { accept, ask, contentOf, read, readContent, tombstoneOf } from "../replica/fixture.js";
-import { settle } from "../../support/step-clock.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 import { VotingGroup, watch } from "./voting-group.js";
 
 const voters = [1, 2, 3];
@@ -56,9 +56,9 @@ describe("collecting a tombstone (N=3 R=2 W=2)", () => {
     await startDeleted();
     group.holdVotes();
     const watched = watch(group.collect("a", 1000));
-    await group.clock.pass(900);
+    await group.clock.advance(900);
     expect(watched.outcome).toBe("under way");
-    await group.clock.pass(200);
+    await group.clock.advance(200);
     expect(watched.outcome).toEqual({ kind: "postponed", reason: "the deadline passed" });
     expect(await states()).toMatchObject([deleted, deleted, deleted]);
   });

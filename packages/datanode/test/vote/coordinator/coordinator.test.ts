@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from "@jest/globals";
 import { SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../support/step-clock.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster.close());
@@ -28,7 +28,7 @@ describe("coordinator (N=3 R=2 W=2)", () => {
       code: "quorum_unavailable",
       details: { needed: 2, nodes: [{ node: 3 }, { node: 2 }] },
     });
-    await cluster.clock.pass(3000);
+    await cluster.clock.advance(3000);
     await expectation;
   });
 
@@ -36,7 +36,7 @@ describe("coordinator (N=3 R=2 W=2)", () => {
     cluster = await SmallCluster.start();
     cluster.holdVotesFrom(0);
     const expectation = expect(cluster.files(0).put("a", "1")).rejects.toMatchObject({ code: "quorum_unavailable" });
-    await cluster.clock.pass(1500);
+    await cluster.clock.advance(1500);
     await expectation;
     cluster.network.release();
     await settle();
@@ -51,7 +51,7 @@ describe("coordinator (N=3 R=2 W=2)", () => {
     // This node holds a promise from its last write, so the next write starts with ACCEPT.
     cluster.holdVotesFrom(0);
     const expectation = expect(files.put("a", "2")).rejects.toMatchObject({ code: "unknown_outcome" });
-    await cluster.clock.pass(15_000);
+    await cluster.clock.advance(15_000);
     await expectation;
   });
 
@@ -100,7 +100,7 @@ describe("coordinator (N=3 R=2 W=2)", () => {
     await settle();
     const frames = countFrames();
     await cluster.files(0).put("a", "2");
-    await cluster.clock.pass(200);
+    await cluster.clock.advance(200);
     expect(frames.sent).toBe(1);
     expect(await text(1, "a")).toBe("2");
   });
@@ -113,7 +113,7 @@ describe("coordinator (N=3 R=2 W=2)", () => {
     const frames = countFrames();
     await cluster.files(0).put("a", "2");
     const before = frames.sent;
-    await cluster.clock.pass(200);
+    await cluster.clock.advance(200);
     expect(frames.sent).toBe(before + 1);
   });
 
@@ -141,7 +141,7 @@ describe("coordinator (N=3 R=2 W=2)", () => {
       return to !== silent;
     };
     const reading = text(0, "a");
-    await cluster.clock.pass(150);
+    await cluster.clock.advance(150);
     expect(await reading).toBe("1");
   });
 
@@ -160,7 +160,7 @@ describe("coordinator (N=3 R=2 W=2)", () => {
     );
     let done = false;
     void writing.then(() => (done = true));
-    while (!done) await cluster.clock.pass(10);
+    while (!done) await cluster.clock.advance(10);
     const versions = await writing;
     expect(new Set(versions).size).toBe(30);
     const { file } = await cluster.files(0).stat("a");
@@ -184,7 +184,7 @@ describe("coordinator (N=3 R=2 W=2)", () => {
     cluster.holdVotesFrom(0);
     const puts = [cluster.files(0).put("a", "1"), cluster.files(0).put("a", "2")];
     const outcomes = Promise.allSettled(puts);
-    await cluster.clock.pass(10_100);
+    await cluster.clock.advance(10_100);
     expect(await outcomes).toMatchObject([
       { status: "rejected", reason: { code: "quorum_unavailable" } },
       { status: "rejected", reason: { retryable: true } },

@@ -1,7 +1,7 @@
 import { expect, test } from "@jest/globals";
 import { VoteMeter } from "../../../src/vote/coordinator/vote-meter.js";
 import { FileOperation } from "../../../src/vote/coordinator/file-operation.js";
-import { settle, StepClock } from "../../support/step-clock.js";
+import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 /** Cancels a write while it fetches a newer layout. Its second attempt, if there is one, succeeds. */
 async function cancelDuringLayoutChange({ mayHaveRun }) {
@@ -9,7 +9,7 @@ async function cancelDuringLayoutChange({ mayHaveRun }) {
   const ends = [];
   const context = {
     store: { view: { layoutNumber: 1, place: () => ({ layout: 1 }) } },
-    clock: new StepClock(),
+    clock: new VirtualClock(),
     votes: new VoteMeter(),
     refresh: async () => undefined,
   };

@@ -1,7 +1,7 @@
 import { expect, test } from "@jest/globals";
 import type { Channel, Network } from "@quorumfs/core";
 import { type ExchangeRequest, ReplicaServiceService } from "@quorumfs/proto";
-import { MemoryDisk } from "../../support/memory-disk.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 import { SmallCluster } from "../../support/small-cluster.js";
 
 const { exchange } = ReplicaServiceService;
@@ -33,7 +33,7 @@ test("a peer of an earlier release gets an ACCEPT in separate fields, and no pee
   };
   try {
     await cluster.startNode(2, new MemoryDisk(), { network });
-    await cluster.clock.pass(10_000);
+    await cluster.clock.advance(10_000);
     await cluster.files(2).put("a", "1");
     expect(forms).toEqual({ [earlier]: "fields", [current]: "record" });
   } finally {

@@ -1,13 +1,13 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
-import { MemoryDisk } from "../../support/memory-disk.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 import { SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../support/step-clock.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 beforeEach(async () => {
   cluster = await SmallCluster.start();
   // Wait until the nodes have compared their records.
-  await cluster.clock.pass(10_000);
+  await cluster.clock.advance(10_000);
 });
 afterEach(() => cluster.close());
 
@@ -29,7 +29,7 @@ describe("a new file (N=3 R=2 W=2)", () => {
   test.each([1, 5000])("of %i bytes takes one frame to each peer, and is stored on all three", async (size) => {
     const frames = countFrames();
     await cluster.files(0).put("a", "x".repeat(size), ifAbsent);
-    await cluster.clock.pass(200);
+    await cluster.clock.advance(200);
     expect(frames.sent).toBe(2);
     expect(rows("records")).toEqual([1, 1, 1]);
     expect(rows("promises")).toEqual([0, 0, 0]);
@@ -39,7 +39,7 @@ describe("a new file (N=3 R=2 W=2)", () => {
   test("takes one frame per peer even after tombstones were collected, and gets a version above theirs", async () => {
     await cluster.files(0).put("a", "1");
     await cluster.files(0).delete("a");
-    for (let minute = 0; minute < 20 && rows("records").includes(1); minute += 1) await cluster.clock.pass(60_000);
+    for (let minute = 0; minute < 20 && rows("records").includes(1); minute += 1) await cluster.clock.advance(60_000);
     expect(rows("records")).toEqual([0, 0, 0]);
     const frames = countFrames();
     const { file } = await cluster.files(0).put("a", "2");
@@ -53,7 +53,7 @@ describe("a new file (N=3 R=2 W=2)", () => {
     const putting = cluster.files(0).put("a", "1");
     await settle();
     const sentAtFirst = frames.sent;
-    await cluster.clock.pass(100);
+    await cluster.clock.advance(100);
     await putting;
     cluster.disks[0]?.release();
     expect(sentAtFirst).toBe(0);
@@ -67,7 +67,7 @@ describe("a new file (N=3 R=2 W=2)", () => {
     // Use a ballot above the file's, so that only the rule for CREATE can refuse it.
     const putting = cluster.files(0).put("a", "2", { ...ifAbsent, seenVersion: 50 });
     const refused = expect(putting).rejects.toMatchObject({ code: "precondition_failed" });
-    await cluster.clock.pass(500);
+    await cluster.clock.advance(500);
     await refused;
     expect(await text(0)).toBe("1");
   });
@@ -81,7 +81,7 @@ describe("a new file (N=3 R=2 W=2)", () => {
   test("has an unknown outcome if both peers are silent, and fails definitely once they count as down", async () => {
     cluster.holdVotesFrom(0);
     const unknown = expect(cluster.files(0).put("a", "1")).rejects.toMatchObject({ code: "unknown_outcome" });
-    await cluster.clock.pass(15_000);
+    await cluster.clock.advance(15_000);
     await unknown;
     await expect(cluster.files(0).put("b", "1")).rejects.toMatchObject({ code: "quorum_unavailable" });
   });
@@ -93,7 +93,7 @@ describe("a new file (N=3 R=2 W=2)", () => {
     cluster.network.gate = ({ path }) => !path.includes("SyncService");
     await cluster.startNode(0, cluster.disks[0] ?? new MemoryDisk());
     expect(rows("records")).toEqual([0, 1, 1]);
-    await Promise.all([cluster.files(0).put("a", "2"), cluster.clock.pass(500)]);
+    await Promise.all([cluster.files(0).put("a", "2"), cluster.clock.advance(500)]);
     expect(await text(0)).toBe("2");
   });
 });

@@ -6,7 +6,7 @@ import { KeptPromises } from "../../../src/vote/coordinator/kept-promises.js";
 import { PeerLatency } from "../../../src/cluster/peer-latency.js";
 import { Pauses } from "../../../src/vote/coordinator/pauses.js";
 import { CountingRandom } from "../../support/small-cluster.js";
-import { StepClock } from "../../support/step-clock.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const ballot = (counter: number, node = 1) => ({ counter, node, incarnation: 1 });
 const wrote = (counter: number) => ({ chosen: ballot(counter), next: ballot(counter + 1) });
@@ -57,7 +57,7 @@ describe("promises that a coordinator keeps for its next write of a file", () =>
 
 describe("deadlines", () => {
   it("expire the operations that are due, and leave no timer running when none is watched", async () => {
-    const clock = new StepClock();
+    const clock = new VirtualClock();
     const deadlines = new Deadlines(clock);
     const expired: string[] = [];
     const watch = (name: string, deadlineMs: number) => {
@@ -73,15 +73,15 @@ describe("deadlines", () => {
     watch("soon", 100);
     deadlines.forget(watch("forgotten", 100));
     watch("later", 500);
-    await clock.pass(200);
+    await clock.advance(200);
     expect(expired).toEqual(["soon"]);
-    await clock.pass(1000);
+    await clock.advance(1000);
     expect(expired).toEqual(["soon", "later"]);
     expect(clock.timers).toBe(0);
   });
 
   it("reuse a released slot", () => {
-    const deadlines = new Deadlines(new StepClock());
+    const deadlines = new Deadlines(new VirtualClock());
     const never = { deadlineMs: Infinity, expire: () => undefined };
     const [first, second] = [deadlines.watch(never), deadlines.watch(never)];
     deadlines.forget(first);
@@ -91,69 +91,69 @@ describe("deadlines", () => {
 
 describe("hedges", () => {
   it("fire in order and on time, using a single timer", async () => {
-    const clock = new StepClock();
+    const clock = new VirtualClock();
     const hedges = new Hedges(clock);
     const fired: string[] = [];
     hedges.add({ hedge: () => void fired.push(`a@${clock.nowMs()}`) }, 10);
-    await clock.pass(5);
+    await clock.advance(5);
     hedges.add({ hedge: () => void fired.push(`b@${clock.nowMs()}`) }, 10);
     expect(clock.timers).toBe(1);
-    await clock.pass(100);
+    await clock.advance(100);
     expect(fired).toEqual(["a@10", "b@15"]);
     expect(clock.timers).toBe(0);
   });
 
   it("do not let a long wait delay a short one", async () => {
-    const clock = new StepClock();
+    const clock = new VirtualClock();
     const hedges = new Hedges(clock);
     const fired: string[] = [];
     hedges.add({ hedge: () => void fired.push(`long@${clock.nowMs()}`) }, 100);
     hedges.add({ hedge: () => void fired.push(`short@${clock.nowMs()}`) }, 4);
-    await clock.pass(1000);
+    await clock.advance(1000);
     expect(fired).toEqual(["short@5", "long@160"]);
   });
 });
 
 describe("latency of a peer", () => {
-  const timed = (latency: PeerLatency, clock: StepClock) => latency.begin(clock) ?? -1;
+  const timed = (latency: PeerLatency, clock: VirtualClock) => latency.begin(clock) ?? -1;
 
   it("rises while a vote is pending, before the peer answers", async () => {
-    const clock = new StepClock();
+    const clock = new VirtualClock();
     const latency = new PeerLatency();
     const since = timed(latency, clock);
-    await clock.pass(300);
+    await clock.advance(300);
     expect(latency.expectedMs(clock.nowMs())).toBe(300);
     latency.end(since, clock.nowMs());
     expect(latency.expectedMs(clock.nowMs())).toBeGreaterThan(50);
   });
 
   it("is measured for only one vote in eight while another measurement is pending", () => {
-    const clock = new StepClock();
+    const clock = new VirtualClock();
     const latency = new PeerLatency();
     const begun = Array.from({ length: 81 }, () => latency.begin(clock));
     expect(begun.filter((since) => since !== undefined)).toHaveLength(11);
   });
 
   it("gives old samples less weight, so that a slow peer is asked again", async () => {
-    const clock = new StepClock();
+    const clock = new VirtualClock();
     const latency = new PeerLatency();
     for (let vote = 0; vote < 20; vote += 1) {
       const since = timed(latency, clock);
-      await clock.pass(500);
+      await clock.advance(500);
       latency.end(since, clock.nowMs());
     }
     const expectedMs = latency.expectedMs(clock.nowMs());
     expect(expectedMs).toBeGreaterThan(400);
     expect(latency.p95Ms).toBeGreaterThan(200);
-    await clock.pass(20_000);
+    await clock.advance(20_000);
     expect(latency.expectedMs(clock.nowMs())).toBeLessThan(1);
   });
 
   it("ignores a vote that was never sent", async () => {
-    const clock = new StepClock();
+    const clock = new VirtualClock();
     const latency = new PeerLatency();
     const since = timed(latency, clock);
-    await clock.pass(300);
+    await clock.advance(300);
     latency.drop(since);
     expect(latency.expectedMs(clock.nowMs())).toBeLessThanOrEqual(1);
   });

@@ -34,7 +34,7 @@ import {
   tombstoneOf,
   valueOf,
 } from "../replica/fixture.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 const file = { bucket: files, path: "a" };
 const corrupt = { kind: "corrupt" };

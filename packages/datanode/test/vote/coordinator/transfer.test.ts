@@ -35,7 +35,7 @@ describe("settling a file that is moving to another group", () => {
     await startMoving();
     group.kill(3);
     const ordinary = watch(group.settle("a", { bucket: "strict" }));
-    await group.clock.pass(10_000);
+    await group.clock.advance(10_000);
     expect(ordinary.outcome).toBeInstanceOf(QuorumError);
     const settled = await group.settle("a", { bucket: "strict", via: "transfer" });
     expect(settled).toMatchObject({ value: { kind: "live", version: { counter: 7 } }, place: { layout: 2 } });
@@ -50,7 +50,7 @@ describe("settling a file that is moving to another group", () => {
     await startMoving();
     group.kill(4);
     const settling = watch(group.settle("a", { bucket: "strict", via: "transfer" }));
-    await group.clock.pass(10_000);
+    await group.clock.advance(10_000);
     expect(settling.outcome).toBeInstanceOf(QuorumError);
   });
 

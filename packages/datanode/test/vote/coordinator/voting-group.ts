@@ -18,10 +18,10 @@ import type { LocalReplica } from "../../../src/vote/replica/local-replica.js";
 import type { ReplicaContext } from "../../../src/vote/replica/replica-context.js";
 import { replicaRoutes } from "../../../src/vote/replica/routes.js";
 import { openReplica } from "../replica/fixture.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 import { filesBucket } from "../../support/fake-super-node.js";
-import { MemoryNetwork } from "../../support/memory-network.js";
-import { settle, StepClock } from "../../support/step-clock.js";
+import { MemoryNetwork } from "../../../../rpc/test/support/memory-network.js";
+import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const nodes = [1, 2, 3, 4];
 const strict: Bucket = { ...filesBucket, id: 2, name: "strict", readQuorum: 1, writeQuorum: 3 };
@@ -43,7 +43,7 @@ interface GroupNode {
  * collects unless the test asks. All files are in one partition; bucket `strict` has W = N.
  */
 export class VotingGroup {
-  readonly clock = new StepClock();
+  readonly clock = new VirtualClock();
   readonly network = new MemoryNetwork();
   readonly votes = new VoteMeter();
   readonly coordinator: Coordinator;

@@ -16,8 +16,8 @@ import {
   tombstoneOf,
   valueOf,
 } from "./fixture.js";
-import { ManualClock } from "../../support/manual-clock.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 /** Votes whose answers are collected in the order in which they come. */
 class Ballots {
@@ -39,11 +39,11 @@ class Ballots {
 
 function start(disk = new MemoryDisk()): {
   disk: MemoryDisk;
-  clock: ManualClock;
+  clock: VirtualClock;
   ballots: Ballots;
   subject: ReturnType<typeof openReplica>;
 } {
-  const clock = new ManualClock();
+  const clock = new VirtualClock({ manualTurns: true });
   const subject = openReplica(disk, { clock });
   return { disk, clock, ballots: new Ballots(subject.replica), subject };
 }
@@ -66,10 +66,10 @@ describe("nothing that a crash could undo is exposed", () => {
     clock.endTurns();
     ballots.send(`${label}, later`, "a", request);
     clock.endTurns();
-    await clock.settle();
+    await clock.quiet();
     expect(ballots.labels).toEqual([]);
     disk.release();
-    await clock.settle();
+    await clock.quiet();
     expect(ballots.labels).toEqual(["accept", label, `${label}, later`]);
   });
 
@@ -81,7 +81,7 @@ describe("nothing that a crash could undo is exposed", () => {
     ballots.send("read of b", "b", read);
     expect(ballots.labels).toEqual(["read of b"]);
     disk.release();
-    await clock.settle();
+    await clock.quiet();
   });
 
   test("a prepare waits for its commit, and its ballot can be promised again after a crash before that", async () => {
@@ -89,7 +89,7 @@ describe("nothing that a crash could undo is exposed", () => {
     disk.hold();
     ballots.send("prepare", "a", prepare(5));
     clock.endTurns();
-    await clock.settle();
+    await clock.quiet();
     expect(ballots.labels).toEqual([]);
     const after = openReplica(disk.crash());
     expect(await ask(after.replica, "a", prepare(5))).toMatchObject({ kind: "state" });
@@ -99,7 +99,7 @@ describe("nothing that a crash could undo is exposed", () => {
     const { disk, clock, ballots } = start();
     ballots.send("accept", "a", accept(1));
     clock.endTurns();
-    await clock.settle();
+    await clock.quiet();
     disk.hold();
     ballots.send("prepare", "a", prepare(3));
     clock.endTurns();
@@ -107,7 +107,7 @@ describe("nothing that a crash could undo is exposed", () => {
     clock.endTurns();
     disk.release(1);
     disk.hold();
-    await clock.settle();
+    await clock.quiet();
     expect(ballots.labels).toEqual(["accept", "prepare"]);
     const { replica } = openReplica(disk.crash());
     expect(contentOf(await ask(replica, "a", readContent))).toBe("content 1");
@@ -118,7 +118,7 @@ describe("nothing that a crash could undo is exposed", () => {
     const { disk, clock, ballots, subject } = start();
     ballots.send("tombstone", "a", accept(9, tombstoneOf(9)));
     clock.endTurns();
-    await clock.settle();
+    await clock.quiet();
     disk.hold();
     ballots.send("erase", "a", { kind: "erase", ballot: ballot(9) });
     ballots.send("too low", "a", accept(9));
@@ -126,7 +126,7 @@ describe("nothing that a crash could undo is exposed", () => {
     const neighbour = sibling("a");
     expect(await ask(subject.replica, neighbour, read)).toMatchObject({ floor: 0 });
     disk.release();
-    await clock.settle();
+    await clock.quiet();
     expect(ballots.replies.at(-1)).toEqual(["too low", { kind: "nack", promised: expect.anything(), floor: 9 }]);
     expect(await ask(subject.replica, neighbour, read)).toMatchObject({ floor: 9 });
   });
@@ -137,11 +137,11 @@ describe("nothing that a crash could undo is exposed", () => {
     ballots.send("tombstone", "a", accept(9, tombstoneOf(9)));
     ballots.send("tombstone", neighbour, accept(3, tombstoneOf(3)));
     clock.endTurns();
-    await clock.settle();
+    await clock.quiet();
     ballots.send("erase", "a", { kind: "erase", ballot: ballot(9) });
     ballots.send("erase", neighbour, { kind: "erase", ballot: ballot(3) });
     clock.endTurns();
-    await clock.settle();
+    await clock.quiet();
     ballots.send("read", neighbour, read);
     expect(ballots.replies.at(-1)?.[1]).toMatchObject({ floor: 9 });
     expect(await ask(openReplica(disk.crash()).replica, neighbour, read)).toMatchObject({ floor: 9 });
@@ -156,7 +156,7 @@ describe("nothing that a crash could undo is exposed", () => {
     ballots.send("read", "a", read);
     expect(ballots.labels).toEqual([]);
     disk.release();
-    await clock.settle();
+    await clock.quiet();
     expect(ballots.labels).toEqual(["accept", "read"]);
   });
 
@@ -170,7 +170,7 @@ describe("nothing that a crash could undo is exposed", () => {
       shown = true;
       return result;
     });
-    await clock.settle();
+    await clock.quiet();
     expect(shown).toBe(false);
     disk.release();
     expect((await page).entries).toHaveLength(1);
@@ -182,7 +182,7 @@ describe("group commit", () => {
     const { disk, clock, ballots } = start();
     for (let index = 0; index < 50; index += 1) ballots.send("accept", `file-${index}`, accept(1));
     clock.endTurns();
-    await clock.settle();
+    await clock.quiet();
     expect(disk.commits).toBe(1);
     expect(ballots.replies).toHaveLength(50);
   });
@@ -194,7 +194,7 @@ describe("group commit", () => {
       clock.endTurn();
     }
     clock.endTurn();
-    await clock.settle();
+    await clock.quiet();
     expect(disk.commits).toBe(1);
     expect(ballots.labels).toEqual(["a", "b"]);
   });
@@ -205,7 +205,7 @@ describe("group commit", () => {
       ballots.send(path, path, accept(1));
       clock.endTurn();
     }
-    await clock.settle();
+    await clock.quiet();
     expect(ballots.labels).toEqual(["a", "b", "c", "d"]);
   });
 
@@ -216,7 +216,7 @@ describe("group commit", () => {
     ballots.send("accept again", "a", accept(2, valueOf(2)));
     ballots.send("too late", "a", accept(1));
     clock.endTurns();
-    await clock.settle();
+    await clock.quiet();
     expect(ballots.replies.map(([, reply]) => reply.kind)).toEqual(["state", "ok", "ok", "nack"]);
     const { replica } = openReplica(disk.crash());
     expect(contentOf(await ask(replica, "a", readContent))).toBe("content 2");
@@ -229,7 +229,7 @@ describe("group commit", () => {
     });
     ballots.send("accept", "b", accept(1));
     clock.endTurns();
-    await clock.settle();
+    await clock.quiet();
     expect(ballots.replies).toEqual([["accept", { kind: "ok" }]]);
   });
 });
@@ -249,15 +249,15 @@ describe("buckets with memory durability", () => {
     const { disk, clock, ballots } = start();
     ballots.send("accept", "a", accept(1, tombstoneOf(1)), scratch);
     clock.endTurns();
-    await clock.settle();
+    await clock.quiet();
     disk.hold();
     ballots.send("erase", "a", { kind: "erase", ballot: ballot(1) }, scratch);
     ballots.send("read", "a", read, scratch);
     clock.endTurns();
-    await clock.settle();
+    await clock.quiet();
     expect(ballots.labels).toEqual(["accept"]);
     disk.release();
-    await clock.settle();
+    await clock.quiet();
     expect(ballots.labels).toEqual(["accept", "erase", "read"]);
   });
 
@@ -279,7 +279,7 @@ describe("a disk that fails", () => {
     ballots.send("second", "b", accept(1));
     clock.endTurns();
     disk.fail("no space left");
-    await clock.settle();
+    await clock.quiet();
     ballots.send("third", "c", accept(1));
     ballots.send("read", "c", read);
     expect(ballots.replies.map(([label, reply]) => [label, reply.kind])).toEqual([
@@ -313,7 +313,7 @@ describe("close", () => {
       closed = true;
     });
     ballots.send("late", "a", read);
-    await clock.settle();
+    await clock.quiet();
     expect(closed).toBe(false);
     expect(ballots.replies).toEqual([
       ["late", { kind: "refused", code: "unavailable", reason: "the node is stopping" }],

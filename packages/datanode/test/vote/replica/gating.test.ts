@@ -18,8 +18,8 @@ import {
   sibling,
   valueOf,
 } from "./fixture.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
-import { settle } from "../../support/step-clock.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 
 const path = "a";
 const partition = partitionOf(files, path);

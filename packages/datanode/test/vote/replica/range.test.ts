@@ -17,7 +17,7 @@ import {
   valueOf,
 } from "./fixture.js";
 import { TestStore } from "./lmdb.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 const store = new TestStore();
 

@@ -38,7 +38,7 @@ import {
   readContent,
   valueOf,
 } from "./fixture.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 const network = grpcNetwork({ log: silentLog });
 const clock = systemClock();

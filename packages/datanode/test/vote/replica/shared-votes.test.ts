@@ -4,7 +4,7 @@ import { RangeReadResponse } from "@quorumfs/proto";
 import fc from "fast-check";
 import { rangePageFromWire, sharedPageToWire } from "../../../src/vote/replica/range-wire.js";
 import { paths } from "../../support/arbitraries.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 import { accept, ask, decoded, files, openReplica, plain, tombstoneOf, valueOf } from "./fixture.js";
 
 const partitions = 1024;

@@ -8,7 +8,7 @@ import type { Window, WindowRequest } from "../../../src/store/records/window.js
 import { paths } from "../../support/arbitraries.js";
 import { accept, ask, ballot, context, files, openReplica, scratch, tombstoneOf, valueOf } from "./fixture.js";
 import { TestStore } from "./lmdb.js";
-import { MemoryDisk } from "../../support/memory-disk.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 const partitions = 1024;
 const store = new TestStore();

@@ -4,7 +4,7 @@
  */
 import { expect, test } from "@jest/globals";
 import * as fixture from "../../../../datanode/test/store/chunks/fixture.js";
-import { settle } from "../../../../datanode/test/support/step-clock.js";
+import { settle } from "../../../../platform/test/virtual-clock.js";
 import { mutantLoader } from "../../patched-sources.js";
 
 const { bytesOf, contentOf, keyOf, never, owner, range, uploadId } = fixture;
@@ -25,7 +25,7 @@ const mutants: readonly { rule: string; find: string; schedule: Schedule }[] = [
     rule: "a second coordinator waits until the first one's change of the row is durable",
     find: "if (!index.isDurable(index.tables.leases, uploadKey)) return undefined;",
     schedule: async ({ disk, files, clock }, count) => {
-      await clock.pass(2000);
+      await clock.advance(2000);
       disk.hold();
       for (let coordinator = 0; coordinator < 2; coordinator += 1) {
         void count();
@@ -38,7 +38,7 @@ const mutants: readonly { rule: string; find: string; schedule: Schedule }[] = [
     rule: "counting an upload that is abortable on disk rewrites its row",
     find: "if (options.reliedOn && lease?.abortable) return undefined;",
     schedule: async ({ clock }, count) => {
-      await clock.pass(2000);
+      await clock.advance(2000);
       return count();
     },
   },

@@ -2,7 +2,7 @@ import { describe, expect, test } from "@jest/globals";
 import { type ChunkRange, type Extent, type NodeId, partitionOfChunk, QuorumError } from "@quorumfs/core";
 import type { ChunkContent } from "../../../../src/store/chunks/chunk.js";
 import { DurabilityCheck } from "../../../../src/serve/large-files/check/durability-check.js";
-import { StepClock } from "../../../support/step-clock.js";
+import { VirtualClock } from "../../../../../platform/test/virtual-clock.js";
 import { clusterOf, extent } from "../fixture.js";
 
 type States = readonly (ChunkContent | undefined)[];
@@ -41,7 +41,7 @@ function checkWith(extents: readonly Extent[], stat: Stat, signal: AbortSignal =
       },
     },
     store: { view },
-    clock: new StepClock(),
+    clock: new VirtualClock(),
   });
   return { asked, done: check.check({ bucket, path: "large" }, extents, signal) };
 }

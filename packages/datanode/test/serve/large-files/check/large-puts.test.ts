@@ -3,14 +3,14 @@ import { QuorumError } from "@quorumfs/core";
 import { LargePuts, type LargePutRequest } from "../../../../src/serve/large-files/check/large-puts.js";
 import type { UploadVerdict } from "../../../../src/serve/large-files/check/upload-check.js";
 import type { MutateResult, MutateRequest } from "../../../../src/vote/coordinator/operations.js";
-import { settle, StepClock } from "../../../support/step-clock.js";
+import { settle, VirtualClock } from "../../../../../platform/test/virtual-clock.js";
 import { clusterOf, extent, upload } from "../fixture.js";
 
 const { view, bucket } = clusterOf(3);
 const manifest = { extents: [extent(1)], hashState: new Uint8Array(0) };
 
 class Subject {
-  readonly clock = new StepClock();
+  readonly clock = new VirtualClock();
   readonly mutations: MutateRequest[] = [];
   /** Ends the check. */
   verdict: (verdict: UploadVerdict) => void = () => {};
@@ -88,7 +88,7 @@ describe("a large put", () => {
     const startedAtMs = subject.clock.wallMs();
     const { outcome } = subject.put();
     await settle();
-    await subject.clock.pass(9000);
+    await subject.clock.advance(9000);
     subject.verdict({ kind: "durable", ranges: [] });
     await outcome;
     expect(subject.mutations).toMatchObject([{ modifiedAtMs: startedAtMs }]);
@@ -98,7 +98,7 @@ describe("a large put", () => {
     const subject = new Subject();
     const { outcome } = subject.put();
     const expectation = expect(outcome).rejects.toMatchObject({ code: "unavailable" });
-    await subject.clock.pass(10_000);
+    await subject.clock.advance(10_000);
     await expectation;
     expect(subject.mutations).toEqual([]);
     expect(subject.clock.timers).toBe(0);

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { inlineBytesMax } from "@quorumfs/core";
 import { SmallCluster } from "../../../support/small-cluster.js";
-import { settle } from "../../../support/step-clock.js";
+import { settle } from "../../../../../platform/test/virtual-clock.js";
 import { noise } from "../fixture.js";
 import { LargeClient } from "../large-client.js";
 
@@ -18,7 +18,7 @@ const bytes = noise(inlineBytesMax + 70_000, 1);
 
 /** Waits until the retired chunks are deleted, and asserts that they are. */
 async function untilGone(number: number): Promise<void> {
-  await cluster.clock.pass(5000);
+  await cluster.clock.advance(5000);
   for (const node of cluster.nodes.keys()) expect(await client.held(node, "a", number, 4)).toEqual([]);
 }
 

@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from "@jest/globals";
 import { type ChunkRange, type NodeId, nodeId, QuorumError, silentLog } from "@quorumfs/core";
 import type { FileOwner } from "../../../../src/store/chunks/chunk-key.js";
 import { KeepNotices } from "../../../../src/serve/large-files/retention/keep-notices.js";
-import { settle, StepClock } from "../../../support/step-clock.js";
+import { settle, VirtualClock } from "../../../../../platform/test/virtual-clock.js";
 import { clusterOf, owner, upload } from "../fixture.js";
 
 interface Sent {
@@ -15,7 +15,7 @@ interface Sent {
 class Subject {
   readonly sent: Sent[] = [];
   readonly confirmed: NodeId[] = [];
-  readonly clock = new StepClock();
+  readonly clock = new VirtualClock();
   readonly notices: KeepNotices;
   readonly #open: (() => void)[] = [];
   held = false;
@@ -71,11 +71,11 @@ describe("KEEP notices", () => {
     subject = new Subject([2]);
     subject.failing = new QuorumError({ code: "unavailable", message: "no answer" });
     expect(await subject.notices.notifyAll(noticeOf(5))).toBe(false);
-    await subject.clock.pass(1000);
+    await subject.clock.advance(1000);
     expect(subject.confirmed).toEqual([]);
     subject.failing = undefined;
     expect(await subject.notices.notifyAll(noticeOf(6))).toBe(true);
-    await subject.clock.pass(1000);
+    await subject.clock.advance(1000);
     expect(subject.confirmed.toSorted((a, b) => a - b)).toEqual([1, 3]);
   });
 
@@ -104,9 +104,9 @@ describe("KEEP notices", () => {
     subject.tellFiles(0, 3);
     await settle();
     subject.tellFiles(3, 8);
-    await subject.clock.pass(199);
+    await subject.clock.advance(199);
     expect(subject.sent).toHaveLength(3);
-    await subject.clock.pass(1);
+    await subject.clock.advance(1);
     expect(subject.sent).toHaveLength(8);
   });
 

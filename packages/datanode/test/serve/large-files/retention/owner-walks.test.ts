@@ -5,7 +5,7 @@ import type { FileOwner } from "../../../../src/store/chunks/chunk-key.js";
 import type { CurrentFile } from "../../../../src/serve/large-files/current-file.js";
 import { OwnerWalks, type WalkResult } from "../../../../src/serve/large-files/retention/owner-walks.js";
 import type { SettleRequest } from "../../../../src/vote/coordinator/operations.js";
-import { StepClock } from "../../../support/step-clock.js";
+import { VirtualClock } from "../../../../../platform/test/virtual-clock.js";
 import { clusterOf, owner, upload } from "../fixture.js";
 
 const version = { counter: 7, node: 1, incarnation: 1 };
@@ -22,7 +22,7 @@ const deleted: CurrentFile = { value: valueOf("tombstone", 0), extents: [], rang
 
 /** Runs the walks over data that the test supplies. */
 class Subject {
-  readonly clock = new StepClock();
+  readonly clock = new VirtualClock();
   readonly kept: unknown[] = [];
   readonly released: string[] = [];
   readonly notified: unknown[] = [];
@@ -94,7 +94,7 @@ class Subject {
   /** Runs a walk while advancing the clock. */
   async walk(kind: "lapsed" | "owners"): Promise<WalkResult> {
     const walking = this.begin(kind);
-    await this.clock.pass(10_000);
+    await this.clock.advance(10_000);
     return walking;
   }
 }
@@ -201,9 +201,9 @@ describe("the walk over files with local chunks", () => {
     const subject = new Subject({ ownersPerSecond: 5 });
     subject.owners = Array.from({ length: 30 }, (_, index) => file(`${index}`));
     const walking = subject.begin("owners");
-    await subject.clock.pass(2000);
+    await subject.clock.advance(2000);
     expect(subject.asked).toHaveLength(10);
-    await subject.clock.pass(4000);
+    await subject.clock.advance(4000);
     expect(await walking).toEqual({ checked: 30, failed: 0 });
   });
 
@@ -212,9 +212,9 @@ describe("the walk over files with local chunks", () => {
     subject.owners = [file("a")];
     subject.busy = true;
     const walking = subject.begin("owners");
-    await subject.clock.pass(200);
+    await subject.clock.advance(200);
     expect(subject.asked).toEqual([]);
-    await subject.clock.pass(100);
+    await subject.clock.advance(100);
     expect(subject.asked).toEqual(["read a"]);
     await walking;
   });

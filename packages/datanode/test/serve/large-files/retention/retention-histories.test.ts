@@ -7,7 +7,7 @@ import { afterEach, describe, expect, test } from "@jest/globals";
 import { type Extent, inlineBytesMax, QuorumError } from "@quorumfs/core";
 import type { PutResponse } from "@quorumfs/proto";
 import { SmallCluster } from "../../../support/small-cluster.js";
-import { settle } from "../../../support/step-clock.js";
+import { settle } from "../../../../../platform/test/virtual-clock.js";
 import { noise, sha256 } from "../fixture.js";
 import { LargeClient, type PutLarge } from "../large-client.js";
 
@@ -87,7 +87,7 @@ class History {
       default: {
         const node = this.#draw(3);
         await restart(node);
-        await cluster.clock.pass(this.#draw(3) * 5000);
+        await cluster.clock.advance(this.#draw(3) * 5000);
         return `restart ${node}`;
       }
     }
@@ -221,7 +221,7 @@ async function passing<Result>(operation: Promise<Result>): Promise<Result> {
   let ended = false;
   const end = () => (ended = true);
   operation.then(end, end);
-  while (!ended) await cluster.clock.pass(10);
+  while (!ended) await cluster.clock.advance(10);
   return operation;
 }
 
@@ -239,7 +239,7 @@ describe("random histories of a large file (N=3 R=2 W=2)", () => {
         }
         cluster.network.release();
         for (const node of [0, 1, 2]) await restart(node);
-        await cluster.clock.pass(3 * leaseMs);
+        await cluster.clock.advance(3 * leaseMs);
         await settle();
         await history.check();
         await history.checkHeld();

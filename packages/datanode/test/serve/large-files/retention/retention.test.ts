@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from "@jest/globals";
 import { inlineBytesMax } from "@quorumfs/core";
 import { NodeState } from "@quorumfs/proto";
 import { SmallCluster, type SmallClusterOptions } from "../../../support/small-cluster.js";
-import { settle } from "../../../support/step-clock.js";
+import { settle } from "../../../../../platform/test/virtual-clock.js";
 import { noise, upload } from "../fixture.js";
 import { LargeClient } from "../large-client.js";
 
@@ -61,7 +61,7 @@ describe("only the chunks that the new version references are kept (N=3 R=2 W=2)
     await settle();
     // A download that has already begun can continue for a while.
     expect(await heldByEach(1)).toEqual([all, all, all]);
-    await cluster.clock.pass(goneMs);
+    await cluster.clock.advance(goneMs);
     expect(await heldByEach(1)).toEqual([[], [], []]);
   });
 
@@ -72,7 +72,7 @@ describe("only the chunks that the new version references are kept (N=3 R=2 W=2)
     const own = await client.upload("a", 2, bytes);
     const condition = { $case: "ifVersion", value: file?.version ?? 0 } as const;
     await client.put("a", 2, { extents: [base, own] }, { condition });
-    await cluster.clock.pass(goneMs);
+    await cluster.clock.advance(goneMs);
     expect(await heldByEach(1)).toEqual([all, all, all]);
     expect(await heldByEach(2)).toEqual([all, all, all]);
   });
@@ -80,7 +80,7 @@ describe("only the chunks that the new version references are kept (N=3 R=2 W=2)
   test("an upload that a put references is kept beyond its lease", async () => {
     await start();
     await client.write("a", 1, bytes);
-    await cluster.clock.pass(sweptMs);
+    await cluster.clock.advance(sweptMs);
     expect(await heldByEach(1)).toEqual([all, all, all]);
     expect((await client.read("a")).equals(bytes)).toBe(true);
   });
@@ -89,7 +89,7 @@ describe("only the chunks that the new version references are kept (N=3 R=2 W=2)
     await start();
     loseNotices();
     await client.write("a", 1, bytes);
-    await cluster.clock.pass(sweptMs);
+    await cluster.clock.advance(sweptMs);
     expect(await heldByEach(1)).toEqual([all, all, all]);
     expect((await client.read("a")).equals(bytes)).toBe(true);
   });
@@ -105,7 +105,7 @@ describe("a retry sends notices only for its own version (N=3 R=2 W=2)", () => {
     await cluster.files(0).put("a", "small", request);
     cluster.network.gate = () => true;
     await cluster.files(1).put("a", "small", { ...request, mayHaveRun: true });
-    await cluster.clock.pass(goneMs);
+    await cluster.clock.advance(goneMs);
     expect(await heldByEach(1)).toEqual([[], [], []]);
   });
 
@@ -115,7 +115,7 @@ describe("a retry sends notices only for its own version (N=3 R=2 W=2)", () => {
     await cluster.files(0).put("a", "small", request);
     await client.write("a", 1, bytes);
     await cluster.files(1).put("a", "small", { ...request, mayHaveRun: true });
-    await cluster.clock.pass(goneMs);
+    await cluster.clock.advance(goneMs);
     expect(await heldByEach(1)).toEqual([all, all, all]);
     expect((await client.read("a")).equals(bytes)).toBe(true);
   });
@@ -126,7 +126,7 @@ describe("a retry sends notices only for its own version (N=3 R=2 W=2)", () => {
     await client.put("a", 1, { extents: [extent] }, { bytes });
     await client.write("a", 2, bytes);
     await client.put("a", 1, { extents: [extent] }, { bytes, mayHaveRun: true, through: 1 });
-    await cluster.clock.pass(goneMs);
+    await cluster.clock.advance(goneMs);
     expect(await heldByEach(1)).toEqual([[], [], []]);
     expect(await heldByEach(2)).toEqual([all, all, all]);
   });
@@ -136,9 +136,9 @@ describe("abandoned uploads (N=3 R=2 W=2)", () => {
   test("are deleted after their lease expires", async () => {
     await start();
     await client.upload("a", 1, bytes);
-    await cluster.clock.pass(leaseMs - 5000);
+    await cluster.clock.advance(leaseMs - 5000);
     expect(await heldByEach(1)).toEqual([all, all, all]);
-    await cluster.clock.pass(sweptMs);
+    await cluster.clock.advance(sweptMs);
     expect(await heldByEach(1)).toEqual([[], [], []]);
   });
 
@@ -146,7 +146,7 @@ describe("abandoned uploads (N=3 R=2 W=2)", () => {
     await start();
     await client.write("a", 1, bytes);
     await client.upload("a", 2, bytes);
-    await cluster.clock.pass(sweptMs);
+    await cluster.clock.advance(sweptMs);
     expect(await heldByEach(1)).toEqual([all, all, all]);
     expect(await heldByEach(2)).toEqual([[], [], []]);
   });
@@ -157,9 +157,9 @@ describe("abandoned uploads (N=3 R=2 W=2)", () => {
     cluster.network.gate = ({ path, from }) => from === "" || !path.endsWith("/StatChunks");
     const putting = client.put("a", 1, { extents: [extent] }, { bytes });
     const outcome = expect(putting).rejects.toBeDefined();
-    await cluster.clock.pass(6000);
+    await cluster.clock.advance(6000);
     cluster.network.release();
-    await cluster.clock.pass(10_000);
+    await cluster.clock.advance(10_000);
     await outcome;
     await expect(client.get("a", { through: 1 })).rejects.toMatchObject({ code: "not_found" });
   });
@@ -169,7 +169,7 @@ describe("abandoned uploads (N=3 R=2 W=2)", () => {
     await client.upload("a", 1, bytes);
     await cluster.nodes[1]?.close();
     await cluster.nodes[2]?.close();
-    await cluster.clock.pass(sweptMs);
+    await cluster.clock.advance(sweptMs);
     expect(await client.held(0, "a", 1, chunks)).toEqual(all);
   });
 
@@ -190,13 +190,13 @@ describe("abandoned uploads (N=3 R=2 W=2)", () => {
       await cluster.nodes[0]?.close();
       await putting;
       cluster.network.gate = () => true;
-      await cluster.clock.pass(sweptMs);
+      await cluster.clock.advance(sweptMs);
       const found = await client.read("a", { through: 1 }).catch((error: unknown) => error);
       if (Buffer.isBuffer(found)) expect(found.equals(bytes)).toBe(true);
       else expect(found).toMatchObject({ code: "not_found" });
       // The outcome must not change when the coordinator returns with its vote.
       await restart(0);
-      await cluster.clock.pass(sweptMs);
+      await cluster.clock.advance(sweptMs);
       const later = await client.read("a", { through: 2 }).catch((error: unknown) => error);
       if (Buffer.isBuffer(found)) expect(later).toEqual(found);
       else expect(later).toMatchObject({ code: "not_found" });
@@ -212,10 +212,10 @@ describe("recovery from lost notices (N=3 R=2 W=2)", () => {
     await settle();
     loseNotices();
     await cluster.files(0).delete("a");
-    await cluster.clock.pass(goneMs);
+    await cluster.clock.advance(goneMs);
     expect((await heldByEach(1)).filter((held) => held.length > 0)).toHaveLength(2);
     await restart(1);
-    await cluster.clock.pass(10_000 + goneMs);
+    await cluster.clock.advance(10_000 + goneMs);
     expect(await client.held(1, "a", 1, chunks)).toEqual([]);
   });
 
@@ -228,7 +228,7 @@ describe("recovery from lost notices (N=3 R=2 W=2)", () => {
     publishState(2, NodeState.NODE_STATE_SUSPECT);
     await settle();
     publishState(2, NodeState.NODE_STATE_UP);
-    await cluster.clock.pass(goneMs);
+    await cluster.clock.advance(goneMs);
     expect(await client.held(2, "a", 1, chunks)).toEqual([]);
     expect(await client.held(1, "a", 1, chunks)).toEqual(all);
   });
@@ -242,7 +242,7 @@ describe("recovery from lost notices (N=3 R=2 W=2)", () => {
     const extent = await client.upload("a", 1, bytes, { to: () => [0, 1] });
     await client.put("a", 1, { extents: [extent] }, { bytes });
     if (disk) await cluster.startNode(2, disk);
-    await cluster.clock.pass(30_000);
+    await cluster.clock.advance(30_000);
     expect(await client.held(2, "a", 1, chunks)).toEqual(all);
   });
 
@@ -250,7 +250,7 @@ describe("recovery from lost notices (N=3 R=2 W=2)", () => {
     await start();
     const extent = await client.upload("a", 1, bytes, { to: (index) => (index === 2 ? [0, 1] : [0, 1, 2]) });
     await client.put("a", 1, { extents: [extent] }, { bytes });
-    await cluster.clock.pass(1000);
+    await cluster.clock.advance(1000);
     expect(await client.held(2, "a", 1, chunks)).toEqual(all);
   });
 });

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { bucketId } from "@quorumfs/core";
 import type { ChunkKey } from "../../../../src/store/chunks/chunk-key.js";
-import { settle } from "../../../support/step-clock.js";
+import { settle } from "../../../../../platform/test/virtual-clock.js";
 import { bytesOf, contentOf, keyOf, owner, range, TestStore, uploadId } from "../fixture.js";
 
 const bytes = bytesOf(1, 100);
@@ -51,14 +51,14 @@ describe("an abort", () => {
     await fromClient(keyOf(1, 0));
     const { commits } = node.disk;
     expect(await node.store.stat(owner, [range(1, 0, 1)], { renew: true, forVote: true })).toEqual([contentOf(bytes)]);
-    await node.clock.pass(2000);
+    await node.clock.advance(2000);
     expect(node.disk.commits).toBe(commits);
     expect(await abort()).toEqual({ freedBytes: 0, keptBytes: 100 });
   });
 
   test.each([0, 2000])("keeps a %i ms old chunk that a coordinator checked just before a crash", async (ageMs) => {
     await fromClient(keyOf(1, 0));
-    await node.clock.pass(ageMs);
+    await node.clock.advance(ageMs);
     expect(await countForVote(1)).toBe(1);
     node = await node.restart(node.disk.crash());
     expect(await abort()).toEqual({ freedBytes: 0, keptBytes: 100 });
@@ -67,7 +67,7 @@ describe("an abort", () => {
   test("keeps a chunk that a coordinator checks while its upload is being marked as abortable", async () => {
     await fromClient(keyOf(1, 0));
     node.disk.hold();
-    await node.clock.pass(1000);
+    await node.clock.advance(1000);
     const counting = countForVote(1);
     await settle();
     node.disk.release();
@@ -78,7 +78,7 @@ describe("an abort", () => {
 
   test("deletes an upload that no coordinator checked, even after a crash a second later", async () => {
     await fromClient(keyOf(1, 0));
-    await node.clock.pass(1000);
+    await node.clock.advance(1000);
     node = await node.restart(node.disk.crash());
     expect(await abort()).toEqual({ freedBytes: 100, keptBytes: 0 });
   });

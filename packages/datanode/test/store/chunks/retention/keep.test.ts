@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { type Ballot, type ChunkRange } from "@quorumfs/core";
 import fc from "fast-check";
-import { settle } from "../../../support/step-clock.js";
+import { settle } from "../../../../../platform/test/virtual-clock.js";
 import { bytesOf, keyOf, owner, range, retireAfterMs, TestStore } from "../fixture.js";
 
 const open: TestStore[] = [];
@@ -33,12 +33,12 @@ describe("KEEP", () => {
     await node.store.keep(owner, version(2), [range(2, 0, 2)]);
     expect(node.store.usage()).toEqual({ chunks: 5, bytes: 500, reclaimableBytes: 300, uploadingBytes: 0 });
     expect((await node.bytes(keyOf(1, 0))).equals(bytesOf(1, 100))).toBe(true);
-    await node.clock.pass(retireAfterMs + 2000);
+    await node.clock.advance(retireAfterMs + 2000);
     expect(node.store.usage()).toEqual({ chunks: 2, bytes: 200, reclaimableBytes: 0, uploadingBytes: 0 });
     await expect(node.bytes(keyOf(1, 0))).rejects.toMatchObject({ code: "not_found" });
     expect(node.files.places).toHaveLength(2);
     await node.store.keep(owner, version(3), []);
-    await node.clock.pass(retireAfterMs + 2000);
+    await node.clock.advance(retireAfterMs + 2000);
     expect(node.store.usage()).toEqual(nothing);
     expect(node.files.places).toEqual([]);
     for (const table of [
@@ -115,7 +115,7 @@ describe("KEEP", () => {
     await node.store.keep(owner, version(1), [range(1, 0, 3)]);
     await putAll(node, 2, 1);
     await node.store.keep(owner, version(2), [range(1, 0, 2), range(2, 0, 1)]);
-    await node.clock.pass(retireAfterMs + 2000);
+    await node.clock.advance(retireAfterMs + 2000);
     expect(await node.store.stat(owner, [range(1, 0, 3), range(2, 0, 1)])).toMatchObject([
       { size: 100 },
       { size: 100 },
@@ -132,7 +132,7 @@ describe("KEEP", () => {
     await putAll(node, 1, 1);
     await node.store.keep(owner, version(1), [range(1, 0, 1)]);
     await node.store.keep(owner, version(2), []);
-    await node.clock.pass(retireAfterMs + 2000);
+    await node.clock.advance(retireAfterMs + 2000);
     expect(node.store.usage()).toEqual({ chunks: 3, bytes: 300, reclaimableBytes: 0, uploadingBytes: 0 });
   });
 
@@ -187,7 +187,7 @@ describe("KEEP", () => {
     await node.store.keep(owner, version(2), [range(1, 0, 1)]);
     await node.store.keep(owner, version(3), [range(1, 0, 2)]);
     expect(node.store.usage()).toMatchObject({ chunks: 2, reclaimableBytes: 0 });
-    await node.clock.pass(retireAfterMs + 2000);
+    await node.clock.advance(retireAfterMs + 2000);
     expect(await node.store.verify(keyOf(1, 1))).toBe("intact");
   });
 
@@ -237,9 +237,9 @@ describe("KEEP", () => {
     await putAll(node, 2, 1);
     await node.store.release(owner);
     expect(node.store.usage()).toMatchObject({ reclaimableBytes: 200, uploadingBytes: 100 });
-    await node.clock.pass(leaseMs);
+    await node.clock.advance(leaseMs);
     await node.store.release(owner);
-    await node.clock.pass(retireAfterMs + 2000);
+    await node.clock.advance(retireAfterMs + 2000);
     expect(node.store.usage()).toEqual(nothing);
     expect(node.disk.table("chunk-owners").rows).toEqual([]);
   });
@@ -277,12 +277,12 @@ describe("leases", () => {
     await putAll(node, 1, 2);
     await node.store.keep(owner, version(1), [], { afterIdentityRound: true });
     expect(node.store.usage()).toMatchObject({ uploadingBytes: 200, reclaimableBytes: 0 });
-    await node.clock.pass(leaseMs);
+    await node.clock.advance(leaseMs);
     await node.store.keep(owner, version(2), []);
     expect(await node.isHere(keyOf(1, 0))).toBe(true);
     await node.store.keep(owner, version(3), [], { afterIdentityRound: true });
     expect(await node.isHere(keyOf(1, 0))).toBe(false);
-    await node.clock.pass(retireAfterMs + 2000);
+    await node.clock.advance(retireAfterMs + 2000);
     expect(node.store.usage()).toEqual(nothing);
   });
 
@@ -291,14 +291,14 @@ describe("leases", () => {
     async (what) => {
       const node = await start({ leaseMs });
       await putAll(node, 1, 2);
-      await node.clock.pass(leaseMs);
+      await node.clock.advance(leaseMs);
       await node.store.keep(owner, version(1), [], { afterIdentityRound: true });
       if (what === "a renewal") await node.store.stat(owner, [range(1, 0, 1)], { renew: true });
       else expect(await node.put(keyOf(1, 0), bytesOf(1, 100))).toBe("held");
       expect(await node.store.stat(owner, [range(1, 0, 2)])).toMatchObject([{ size: 100 }, undefined]);
       expect(node.store.usage()).toMatchObject({ uploadingBytes: 100, reclaimableBytes: 100 });
       await node.store.keep(owner, version(1), [], { afterIdentityRound: true });
-      await node.clock.pass(leaseMs - 1);
+      await node.clock.advance(leaseMs - 1);
       expect(await node.isHere(keyOf(1, 0))).toBe(true);
     },
   );
@@ -318,11 +318,11 @@ describe("leases", () => {
     await node.store.keep(owner, version(1), [range(1, 0, 2)]);
     await node.store.keep(owner, version(2), []);
     for (let minute = 0; minute < 15; minute += 1) {
-      await node.clock.pass(60_000);
+      await node.clock.advance(60_000);
       await node.bytes(keyOf(1, 1));
     }
     expect(await node.store.verify(keyOf(1, 0))).toBe("intact");
-    await node.clock.pass(retireAfterMs + 2000);
+    await node.clock.advance(retireAfterMs + 2000);
     expect(node.store.usage()).toEqual(nothing);
   });
 
@@ -331,9 +331,9 @@ describe("leases", () => {
     await putAll(node, 1, 300);
     await node.store.keep(owner, version(1), [range(1, 0, 300)]);
     await node.store.keep(owner, version(2), []);
-    await node.clock.pass(1001);
+    await node.clock.advance(1001);
     expect(node.store.usage().chunks).toBe(44);
-    await node.clock.pass(1001);
+    await node.clock.advance(1001);
     expect(node.store.usage()).toEqual(nothing);
     expect(node.files.places).toEqual([]);
   });
@@ -344,7 +344,7 @@ describe("leases", () => {
     await node.store.keep(owner, version(1), [range(1, 0, 3)]);
     await node.store.keep(owner, version(2), []);
     node.files.remove = () => Promise.reject(new Error("crashed here"));
-    await node.clock.pass(1001);
+    await node.clock.advance(1001);
     expect(node.store.usage()).toEqual(nothing);
     expect(node.files.places).toHaveLength(3);
     Reflect.deleteProperty(node.files, "remove");
@@ -432,7 +432,7 @@ describe("random sequences of operations", () => {
             const set = new Set(listed.map(([upload, index]) => `${upload}/${index}`));
             oracle.keep(step.counter, set, node.clock.wallMs(), step.settled);
           } else if (step.kind === "pass") {
-            await node.clock.pass(step.ms);
+            await node.clock.advance(step.ms);
           } else {
             await node.store.close();
             node = await TestStore.open({

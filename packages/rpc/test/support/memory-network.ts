@@ -19,7 +19,7 @@ import { ChunkServiceService } from "@quorumfs/proto";
 export type Gate = (message: { readonly from: string; readonly to: string; readonly path: string }) => boolean;
 
 /**
- * An in-process network. Messages are encoded and decoded as on the wire, and arrive in a later event loop turn.
+ * The network of unit tests whose parties are real. Messages are encoded and decoded as on the wire, and arrive in a later event loop turn.
  * Requests that the gate holds back are queued until {@link release}. A host that is down refuses connections, and its
  * open streams break.
  */
@@ -28,6 +28,8 @@ export class MemoryNetwork implements Network {
   readonly #held: (() => void)[] = [];
   #portsGiven = 0;
   gate: Gate = () => true;
+  /** Addresses that accept unary calls and server streams, but never answer them. */
+  readonly mute = new Set<string>();
 
   connect(options: ConnectOptions): Channel {
     return new MemoryChannel(this, options);
@@ -35,6 +37,7 @@ export class MemoryNetwork implements Network {
 
   async listen({ host, port, routes }: ListenOptions): Promise<Listener> {
     const address = `${host}:${port === 0 ? 20_000 + (this.#portsGiven += 1) : port}`;
+    if (this.#hosts.has(address)) throw new QuorumError({ code: "unavailable", message: `${address} is in use` });
     const opened: Host = { routes: new Map(routes.map((route) => [route.method.path, route])), open: new Set() };
     this.#hosts.set(address, opened);
     return {
@@ -87,6 +90,7 @@ class MemoryChannel implements Channel {
   readonly address: string;
   readonly #network: MemoryNetwork;
   readonly #identity: ReadonlyMap<string, string>;
+  readonly #open = new Set<() => void>();
 
   constructor(network: MemoryNetwork, options: ConnectOptions) {
     this.#network = network;
@@ -104,7 +108,7 @@ class MemoryChannel implements Channel {
     const { signal, end } = this.#callOf(options.signal);
     await new Promise<void>((resolve, reject) => {
       signal.addEventListener("abort", () => reject(lost(this.address)), { once: true });
-      this.#network.send(this.#message(method.path), resolve);
+      if (!this.#network.mute.has(this.address)) this.#network.send(this.#message(method.path), resolve);
     });
     try {
       const answer = await route.handle(route.method.requestDeserialize(bytes), this.#context(signal));
@@ -126,19 +130,25 @@ class MemoryChannel implements Channel {
       return;
     }
     const route = this.#route(method.path, "serverStream");
-    const { signal, end } = this.#callOf(options.signal);
+    const { signal, end, abort } = this.#callOf(options.signal);
+    const cut = new Promise<undefined>((resolve) => signal.addEventListener("abort", () => resolve(undefined)));
+    let answers: AsyncIterator<unknown> | undefined;
     try {
-      const answers = route.handle(
-        route.method.requestDeserialize(method.requestSerialize(request)),
-        this.#context(signal),
-      );
-      for await (const answer of answers) {
-        if (signal.aborted) throw lost(this.address);
-        yield method.responseDeserialize(route.method.responseSerialize(answer));
+      if (this.#network.mute.has(this.address)) await cut;
+      else {
+        const received = route.method.requestDeserialize(method.requestSerialize(request));
+        answers = route.handle(received, this.#context(signal))[Symbol.asyncIterator]();
       }
-      if (signal.aborted) throw lost(this.address);
+      for (;;) {
+        const next = await Promise.race([answers?.next(), cut]);
+        if (!next || signal.aborted) throw lost(this.address);
+        if (next.done) return;
+        yield method.responseDeserialize(route.method.responseSerialize(next.value));
+      }
     } finally {
+      abort();
       end();
+      answers?.return?.().catch(() => undefined);
     }
   }
 
@@ -212,7 +222,9 @@ class MemoryChannel implements Channel {
     return client;
   }
 
-  close(): void {}
+  close(): void {
+    for (const cut of [...this.#open]) cut();
+  }
 
   #message(path: string) {
     return { from: this.#identity.get("quorumfs-node") ?? "", to: this.address, path };
@@ -226,17 +238,19 @@ class MemoryChannel implements Channel {
     return route;
   }
 
-  #callOf(signal: CancelSignal | undefined): { readonly signal: CancelSignal; readonly end: () => void } {
+  #callOf(signal: CancelSignal | undefined) {
     const abort = new AbortController();
     const host = this.#network.host(this.address);
     const cut = () => abort.abort();
     host?.open.add(cut);
+    this.#open.add(cut);
     signal?.addEventListener("abort", cut, { once: true });
     const end = () => {
       host?.open.delete(cut);
+      this.#open.delete(cut);
       signal?.removeEventListener("abort", cut);
     };
-    return { signal: abort.signal, end };
+    return { signal: abort.signal, end, abort: cut };
   }
 
   #context(signal: CancelSignal): CallContext {
