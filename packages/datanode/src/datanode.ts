@@ -132,6 +132,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     dataVolume,
     opened: { storeId: local.identity.storeId, commits: commitsAtStart },
     storeMeter: options.storeMeter,
+    self: () => local.self.id,
     belongsHere: (upload, index) => holdsChunk(context, upload, index),
     partitionOf: (upload, index) => chunkPartition(local.store.view.layout, upload, index),
     hasStore: (bucket) => local.store.view.buckets.get(bucket)?.store !== undefined,

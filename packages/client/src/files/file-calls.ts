@@ -45,6 +45,8 @@ export interface PutCall {
   readonly attributes: Map<string, string>;
   readonly lock?: VersionLock | undefined;
   readonly keepModifiedAt?: boolean | undefined;
+  /** See `PutRequest.receipts`. */
+  readonly receipts?: Uint8Array | undefined;
   readonly mutation: Mutation;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -81,7 +83,7 @@ export class FileCalls {
   }
 
   put(name: string, call: PutCall): Promise<PutResult> {
-    const { body, attributes, lock, keepModifiedAt, mutation, timeoutMs, signal, repair, tracer } = call;
+    const { body, attributes, lock, keepModifiedAt, receipts, mutation, timeoutMs, signal, repair, tracer } = call;
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#locate(bucket, path);
     // The request's `size` is only set with a manifest.
@@ -94,7 +96,7 @@ export class FileCalls {
       name,
       request: {
         $case: "put",
-        value: { bucket, path, attributes, mutation, content, etag, manifest, size, lock, keepModifiedAt },
+        value: { bucket, path, attributes, mutation, content, etag, manifest, size, lock, keepModifiedAt, receipts },
       },
       replicas,
       requestId: toHex(mutation.requestId),

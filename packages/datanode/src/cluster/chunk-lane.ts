@@ -6,8 +6,10 @@ import {
   type ExchangeCallsRequest,
   type ExchangeCallsResponse,
   type KeepChunksRequest,
+  type ReceiptKey,
   type StatChunksRequest,
   type StatChunksResponse,
+  type WithdrawReceiptRequest,
 } from "@quorumfs/proto";
 import { errorFromDetail, Lane } from "@quorumfs/rpc";
 
@@ -48,6 +50,7 @@ interface CallOptions {
 export class ChunkLane {
   readonly #bulk: () => Channel;
   readonly #lane: Lane<ChunkCall, ChunkReply, ExchangeCallsRequest, ExchangeCallsResponse>;
+  #connection: object | undefined;
 
   constructor({ peer, channel, bulk, clock, random }: ChunkLaneOptions) {
     this.#bulk = bulk;
@@ -57,10 +60,31 @@ export class ChunkLane {
       pack: (calls) => ({ calls }),
       unpack: (frame) => frame.replies,
       bytesOf: ({ call }) =>
-        callBytes + (call?.value.owner?.path.length ?? 0) + (call?.value.ranges.length ?? 0) * rangeBytes,
+        call?.$case === "stat" || call?.$case === "keep"
+          ? callBytes + (call.value.owner?.path.length ?? 0) + call.value.ranges.length * rangeBytes
+          : callBytes,
+      onChange: (isUp) => (this.#connection = isUp ? {} : undefined),
       clock,
       random,
     });
+  }
+
+  /** Stands for the present stream, and so for one run of the peer. Undefined while the lane is down. */
+  get connection(): object | undefined {
+    return this.#connection;
+  }
+
+  async receiptKey(options: CallOptions): Promise<ReceiptKey> {
+    const reply = await this.#call({ $case: "receiptKey", value: {} }, options);
+    if (reply?.$case !== "receiptKey") throw failureOf(reply);
+    return reply.value;
+  }
+
+  /** @returns whether the peer has never used the receipt */
+  async withdrawReceipt(request: WithdrawReceiptRequest, options: CallOptions): Promise<boolean> {
+    const reply = await this.#call({ $case: "withdrawReceipt", value: request }, options);
+    if (reply?.$case !== "withdrawReceipt") throw failureOf(reply);
+    return reply.value.unused;
   }
 
   async stat(request: StatChunksRequest, options: CallOptions): Promise<StatChunksResponse> {

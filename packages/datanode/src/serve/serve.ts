@@ -118,7 +118,7 @@ export class Serving {
     });
     const inspector = new Inspector({ replica, context, localPartitions });
     const explainer = new Explainer({ self, store, buckets, inspector, peers, links, large, clock, follow });
-    const { fetch, assembler, pieces } = large;
+    const { fetch, assembler, pieces, receipts, withdraw } = large;
     this.#chunks = chunkRoutes({
       ...options,
       store: chunks,
@@ -128,6 +128,8 @@ export class Serving {
       fetch,
       assembler,
       pieces,
+      receipts,
+      withdraw,
     });
     this.routes = [
       ...this.#files.routes,

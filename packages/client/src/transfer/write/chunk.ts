@@ -18,6 +18,8 @@ export interface OutgoingChunk {
   readonly placement: () => ChunkPlacement;
   /** The longest time without progress. */
   readonly timeoutMs: number;
+  /** If set, the holders are asked for receipts, which it gets before the chunk counts as stored on them. */
+  readonly onReceipt?: ((receipt: Uint8Array) => void) | undefined;
   /** Called once, when the chunk has its quorum or has failed for good. */
   readonly onSettled: (error: QuorumError | undefined) => void;
   /** Called once, when the buffer has been given back. */

@@ -61,6 +61,7 @@ export async function commit(context: TransferContext, upload: Upload, options: 
     attributes,
     lock,
     keepModifiedAt: options.keepModifiedAt,
+    receipts: upload.receipts,
     mutation,
     timeoutMs,
     signal,

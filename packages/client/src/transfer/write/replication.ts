@@ -45,7 +45,8 @@ export class ChunkUpload implements ChunkStorage, Straggler {
     const { owner, upload, index, checksum, buffer } = options;
     this.#context = context;
     this.#options = options;
-    this.#header = { owner: { ...owner }, upload, index, size: buffer.size, crc32c: checksum };
+    const wantsReceipt = options.onReceipt && true;
+    this.#header = { owner: { ...owner }, upload, index, size: buffer.size, crc32c: checksum, wantsReceipt };
     this.#lastProgressAtMs = context.clock.nowMs();
   }
 
@@ -158,6 +159,7 @@ export class ChunkUpload implements ChunkStorage, Straggler {
       peer.recordFailure(clock.nowMs(), error.details.retryAfterMs);
       log.debug("chunk.refused", { chunk: this.#options.title, node: peer.id, code: error.code, error: error.message });
     } else {
+      if (write.receipt) this.#options.onReceipt?.(write.receipt);
       this.#storedOn.add(peer.id);
       this.#lastProgressAtMs = clock.nowMs();
       this.#storedWithinMs = this.#lastProgressAtMs - write.startedAtMs;

@@ -35,6 +35,8 @@ export class ChunkWrite {
   #acknowledgedBytes = 0;
   #ended = false;
   readonly startedAtMs: number;
+  /** The replica's receipt, if it has given one. */
+  receipt: Uint8Array | undefined;
   /** When the stream last accepted data, the replica answered, or the attempt began. */
   lastProgressAtMs: number;
 
@@ -83,6 +85,7 @@ export class ChunkWrite {
       case "stored":
         // A replica that already has the chunk says so without waiting for the content.
         if (this.#position < this.#options.bytes.length) this.#stream.end();
+        this.receipt = step.value.receipt;
         this.#end(undefined);
         return;
       case undefined:

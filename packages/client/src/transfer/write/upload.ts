@@ -39,6 +39,7 @@ export class Upload {
   readonly #pending = new Set<ChunkStorage>();
   /** Chunks whose buffers are still in use, with or without a quorum. */
   readonly #unreleased = new Set<ChunkStorage>();
+  readonly #receipts: Uint8Array[] = [];
   #wake: () => void = noop;
   #inventory: { readonly first: number; readonly inventory: ChunkInventory } | undefined;
 
@@ -53,6 +54,11 @@ export class Upload {
 
   get options(): UploadScope {
     return this.#options;
+  }
+
+  /** See `PutRequest.receipts`. */
+  get receipts(): Uint8Array | undefined {
+    return this.#receipts.length > 0 ? Buffer.concat(this.#receipts) : undefined;
   }
 
   /**
@@ -125,6 +131,8 @@ export class Upload {
     const { checksum, buffer, onQuorum } = chunkData;
     if (lifetime.ended) this.giveBack(buffer);
     lifetime.check();
+    // Only the last chunk is short, so the put follows at once.
+    const isOnlyChunk = index === 0 && buffer.size < chunkBytesMax;
     const chunk: ChunkStorage = storageOf(this.#context, {
       title: `chunk ${index} of ${name}`,
       owner,
@@ -134,6 +142,7 @@ export class Upload {
       buffer,
       placement: () => this.placement(index),
       timeoutMs,
+      onReceipt: isOnlyChunk ? (receipt) => this.#receipts.push(receipt) : undefined,
       onSettled: (error) => {
         this.#pending.delete(chunk);
         if (error) lifetime.end(error);

@@ -6,8 +6,11 @@ import type {
   ExchangeCallsResponse,
   KeepChunksRequest,
   KeepChunksResponse,
+  ReceiptKey,
   StatChunksRequest,
   StatChunksResponse,
+  WithdrawReceiptRequest,
+  WithdrawReceiptResponse,
 } from "@quorumfs/proto";
 import { errorToDetail, serveLane, type ServedLane } from "@quorumfs/rpc";
 import { fitsChunkLane } from "../../cluster/chunk-lane.js";
@@ -20,6 +23,8 @@ export interface ChunkExchangeOptions {
   readonly service: {
     statChunks(request: StatChunksRequest, call: CallContext): Promise<StatChunksResponse>;
     keepChunks(request: KeepChunksRequest, call: CallContext): Promise<KeepChunksResponse>;
+    receiptKey(call: CallContext): ReceiptKey;
+    withdrawReceipt(request: WithdrawReceiptRequest, call: CallContext): WithdrawReceiptResponse;
   };
   readonly clock: Clock;
   readonly log: Log;
@@ -69,6 +74,9 @@ export class ChunkExchange {
   async #answer({ id, call }: ChunkCall, context: CallContext): Promise<ChunkReply> {
     const { service } = this.#options;
     if (!call) throw invalidArgument("the call is empty");
+    if (call.$case === "receiptKey") return { id, reply: { $case: call.$case, value: service.receiptKey(context) } };
+    if (call.$case === "withdrawReceipt")
+      return { id, reply: { $case: call.$case, value: service.withdrawReceipt(call.value, context) } };
     if (!fitsChunkLane(call.value.ranges)) throw invalidArgument("the call names too many chunks; send it on its own");
     if (call.$case === "stat")
       return { id, reply: { $case: "stat", value: await service.statChunks(call.value, context) } };

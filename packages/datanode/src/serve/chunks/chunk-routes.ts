@@ -7,6 +7,7 @@ import {
   invalidArgument,
   type Log,
   mayAccess,
+  nodeId,
   notAllowed,
   QuorumError,
   type Right,
@@ -30,8 +31,11 @@ import {
   type ListUploadsResponse,
   type ReadChunkRequest,
   type ReadChunkResponse,
+  type ReceiptKey,
   type StatChunksRequest,
   type StatChunksResponse,
+  type WithdrawReceiptRequest,
+  type WithdrawReceiptResponse,
   type WriteChunkRequest,
   type WriteChunkResponse,
 } from "@quorumfs/proto";
@@ -62,6 +66,8 @@ import type { ChunkAssembler } from "../coding/chunk-assembler.js";
 import type { PiecePeers } from "../coding/piece-peers.js";
 import { matchesContent } from "../coding/piece-search.js";
 import type { ChunkContent, ChunkWrite, StoredPiece } from "../../store/chunks/chunk.js";
+import type { Withdraw } from "../../store/chunks/retention/receipt-issuer.js";
+import type { ReceiptCheck } from "../large-files/check/receipt-check.js";
 import { ChunkExchange } from "./chunk-exchange.js";
 
 /**
@@ -88,6 +94,8 @@ export interface ChunkRoutesOptions {
   readonly fetch: Pick<ChunkFetch, "copy">;
   readonly assembler: Pick<ChunkAssembler, "read" | "findAnyShard">;
   readonly pieces: Pick<PiecePeers, "findHere">;
+  readonly receipts: Pick<ReceiptCheck, "withdraw">;
+  readonly withdraw: Withdraw;
   readonly owedFiles: OwedFiles;
   /** Called when another node asks this one to check whether it has work to do on these chunks. */
   readonly onReview: (chunks: readonly ChunkKey[]) => void;
@@ -287,6 +295,17 @@ class ChunkService {
     return {};
   }
 
+  receiptKey(call: CallContext): ReceiptKey {
+    const { store, context } = this.#options;
+    requireNode(call, context);
+    return store.receipts.keyFor(nodeId(votingCaller(call, context)));
+  }
+
+  withdrawReceipt(request: WithdrawReceiptRequest, call: CallContext): WithdrawReceiptResponse {
+    const { receipts, context } = this.#options;
+    return { unused: receipts.withdraw(nodeId(votingCaller(call, context)), request) };
+  }
+
   listUploads({ owner, after }: ListUploadsRequest, call: CallContext): ListUploadsResponse {
     const prefix = prefixFromWire(owner);
     this.#requireAnyRight(call, prefix, ["list"]);
@@ -296,7 +315,7 @@ class ChunkService {
   async abortUpload({ owner, upload }: AbortUploadRequest, call: CallContext): Promise<AbortUploadResponse> {
     const file = ownerFromWire(owner);
     this.#requireAnyRight(call, file, ["write"]);
-    return this.#options.store.abortUpload(file, uploadFromWire(upload));
+    return this.#options.store.abortUpload(file, uploadFromWire(upload), this.#options.withdraw);
   }
 
   #hasAnyRight({ principal }: CallContext, { bucket, path }: FileOwner, rights: readonly Right[]): boolean {

@@ -97,7 +97,7 @@ export class WriteCall {
     const whole = header.whole && { size: header.whole.size, blocks: header.whole.blockCrc32c };
     const content = { size: header.size, checksum: header.crc32c, whole };
     const chunkWrite = await begin(keyOf(header), content);
-    if (chunkWrite === "held") return this.#finish();
+    if (chunkWrite === "held") return this.#finish(undefined);
     if (this.#ended || this.#halfClosed) {
       // Meanwhile the sender has disconnected, or closed its side without sending data.
       await chunkWrite.discard();
@@ -165,9 +165,9 @@ export class WriteCall {
       this.#unwrittenBytes -= data.length;
       this.#resumeIfCaughtUp();
       if (!isLast) return;
-      await chunk.commit();
+      const receipt = await chunk.commit({ wantsReceipt: this.#header?.wantsReceipt });
       counts.chunksWritten += 1;
-      this.#finish();
+      this.#finish(receipt);
     } catch (error) {
       this.#fail(error);
     }
@@ -200,11 +200,11 @@ export class WriteCall {
     else if (!this.#header) this.#fail(invalidArgument(reason));
   }
 
-  #finish(): void {
+  #finish(receipt: Uint8Array | undefined): void {
     if (this.#ended) return;
     this.#end();
     const { stream } = this.#options;
-    stream.write({ step: { $case: "stored", value: {} } });
+    stream.write({ step: { $case: "stored", value: { receipt } } });
     stream.end();
   }
 

@@ -20,7 +20,10 @@ import type { LargePuts } from "../large-files/check/large-puts.js";
 import type { VersionHistory } from "../versions/history.js";
 
 /** A put or a delete. `manifest` is the decoded content of a large file. */
-export type ChangeRequest = MutateRequest & { readonly manifest?: Manifest | undefined };
+export type ChangeRequest = MutateRequest & {
+  readonly manifest?: Manifest | undefined;
+  readonly receipts?: Uint8Array | undefined;
+};
 
 /** The result of the mutation, and all chunks that the new version references, if known. */
 type ChangeResult = MutateResult & { readonly ranges?: readonly ChunkRange[] | undefined };

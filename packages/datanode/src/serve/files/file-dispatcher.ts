@@ -121,6 +121,7 @@ export class FileDispatcher {
         tracer,
         intent: keepsModifiedAt ? { ...intent, keepsModifiedAt } : intent,
         manifest,
+        receipts: request.receipts,
         condition,
         requestId,
         mayHaveRun,

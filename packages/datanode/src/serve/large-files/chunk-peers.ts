@@ -1,5 +1,12 @@
 import { type Ballot, type CancelSignal, type ChunkRange, type NodeId, QuorumError } from "@quorumfs/core";
-import { type ChunkOwner, ChunkServiceService, type ReadChunkResponse, SyncServiceService } from "@quorumfs/proto";
+import {
+  type ChunkOwner,
+  ChunkServiceService,
+  type ReadChunkResponse,
+  type ReceiptKey,
+  type WithdrawReceiptRequest,
+  SyncServiceService,
+} from "@quorumfs/proto";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent, StoredPiece } from "../../store/chunks/chunk.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
@@ -12,6 +19,8 @@ const readTimeoutMs = 30_000;
 // A stat only reads rows, most of which are in memory.
 const statTimeoutMs = 5_000;
 const keepTimeoutMs = 10_000;
+// Half the time that a client waits for the abort of a failed upload.
+const withdrawTimeoutMs = 1000;
 
 /** Access to the chunks of every DataNode: local ones directly, the others over the network. */
 export class ChunkPeers {
@@ -71,6 +80,26 @@ export class ChunkPeers {
     if (this.#isLocal(node)) return applyNotice({ owner, version, ranges, adds, check }, this.#options);
     const request = { owner: ownerMessage(owner), version, ranges: [...ranges], adds, check };
     await this.#peer(node).chunks.keep(request, { timeoutMs: keepTimeoutMs });
+  }
+
+  /** The same object for as long as the node is known to have kept running. Undefined if it is not connected. */
+  connectionTo(node: NodeId): object | undefined {
+    return this.#isLocal(node) ? this : this.#options.peers.find(node)?.chunks.connection;
+  }
+
+  /** @throws QuorumError `unavailable`; `invalid_argument` if the node's release has no receipts */
+  async receiptKey(node: NodeId): Promise<ReceiptKey> {
+    if (this.#isLocal(node)) return this.#options.chunks.receipts.keyFor(node);
+    return this.#peer(node).chunks.receiptKey({ timeoutMs: statTimeoutMs });
+  }
+
+  /** For another node than this one. @returns whether it has never used the receipt; false without an answer */
+  async withdrawReceipt(node: NodeId, receipt: WithdrawReceiptRequest): Promise<boolean> {
+    try {
+      return await this.#peer(node).chunks.withdrawReceipt(receipt, { timeoutMs: withdrawTimeoutMs });
+    } catch {
+      return false;
+    }
   }
 
   /** Tells a replica of these files that their notices have been delivered. @throws QuorumError `unavailable` */

@@ -13,6 +13,8 @@ import { ChunkPeers } from "./chunk-peers.js";
 import { ChunkPlaces } from "./chunk-places.js";
 import { CurrentFiles } from "./current-file.js";
 import { DurabilityCheck } from "./check/durability-check.js";
+import { ReceiptCheck } from "./check/receipt-check.js";
+import type { Withdraw } from "../../store/chunks/retention/receipt-issuer.js";
 import { FileChanges } from "../files/file-changes.js";
 import { KeepNotices } from "./retention/keep-notices.js";
 import { LargePuts } from "./check/large-puts.js";
@@ -59,6 +61,9 @@ export class LargeContent {
   /** Reads files, and keeps or retires their chunks. */
   readonly ownerWalks: OwnerWalks;
   readonly notices: KeepNotices;
+  readonly receipts: ReceiptCheck;
+  /** Withdraws one of this node's own receipts. */
+  readonly withdraw: Withdraw;
 
   constructor(options: LargeContentOptions) {
     const { chunks, coordinator, store, isLocal, clock, log, owedFiles } = options;
@@ -68,7 +73,11 @@ export class LargeContent {
     const { peers, places } = this;
     const pages = (this.pages = new ManifestPages({ peers, places }));
     const current = new CurrentFiles({ coordinator, pages });
-    const durability = new DurabilityCheck({ peers, store, clock });
+    const receipts = new ReceiptCheck({ peers, store, clock, validityMs: chunks.receiptValidityMs });
+    this.receipts = receipts;
+    this.withdraw = async (node, receipt) =>
+      isLocal(node) ? receipts.withdraw(node, receipt) : peers.withdrawReceipt(node, receipt);
+    const durability = new DurabilityCheck({ peers, receipts, store, clock });
     const check = new UploadCheck({ durability, pages, current });
     const { history } = options;
     // A disk failure stops this node anyway.

@@ -187,9 +187,12 @@ export class ChunkIndex {
     return !this.#failure && this.#committingChange?.hasWritten(table, key) !== true;
   }
 
-  /** Persists {@link newUploads} in their lease rows, and clears the set. */
-  async persistNewUploads(): Promise<void> {
-    if (this.newUploads.size > 0 && !this.#failure) await this.change((change) => change.persistNewUploads());
+  /** Moves {@link newUploads} into their lease rows, except for those with a receipt, which a restart would forget. */
+  async persistNewUploads(receipts: { isOpen(uploadName: string): boolean }): Promise<void> {
+    if (this.newUploads.size === 0 || this.#failure) return;
+    await this.change((change) =>
+      change.persistNewUploads([...this.newUploads].filter((name) => !receipts.isOpen(name))),
+    );
   }
 
   /**

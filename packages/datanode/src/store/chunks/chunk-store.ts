@@ -35,6 +35,7 @@ import {
   type FileOwner,
   ownerKeyBytes,
   ownerKeyOf,
+  uploadKeyBytes,
   uploadKeyOf,
 } from "./chunk-key.js";
 import { ChunkFileReader } from "./read/chunk-file-reader.js";
@@ -44,6 +45,8 @@ import { newFileName, type StoreMoment } from "./chunk-name.js";
 import { ChunkQuarantine } from "./quarantine/chunk-quarantine.js";
 import { takeInventory } from "./quarantine/inventory.js";
 import { checkRanges } from "./retention/chunk-set.js";
+import { receiptValidityMs } from "./retention/receipt.js";
+import { ReceiptIssuer, type Withdraw } from "./retention/receipt-issuer.js";
 import { Reaper, type ReaperOptions } from "./retention/reaper.js";
 import { keyAfter, type KeyRange, pageOf, wholeTable } from "./row-range.js";
 import { ChunkReader } from "./read/chunk-reader.js";
@@ -64,6 +67,8 @@ export interface ChunkStoreOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
+  /** The number of this node, for its receipts. */
+  readonly self?: () => number;
   /** Whether this node is among the replicas of a chunk. */
   readonly belongsHere: (upload: Uint8Array, index: number) => boolean;
   /** A chunk's partition, which never changes. By default, the cluster has the usual number of them. */
@@ -85,6 +90,8 @@ export class ChunkStore {
   /** The copies and shards of erasure-coded buckets. */
   readonly pieces: LocalPieces;
   readonly quarantine: ChunkQuarantine;
+  readonly receipts: ReceiptIssuer;
+  readonly receiptValidityMs: number;
   readonly owed: OwedChunks;
   readonly digests: Pick<KeptDigests, "digestOf" | "subRangesOf" | "chunksIn">;
   readonly #options: ChunkStoreOptions;
@@ -104,7 +111,7 @@ export class ChunkStore {
 
   private constructor(options: ChunkStoreOptions) {
     const { disk, files, clock, random, log, fullBelow, leaseMs, retireAfterMs, belongsHere } = options;
-    const { opened, hasStore = () => false } = options;
+    const { opened, self = () => 0, hasStore = () => false } = options;
     const index = new ChunkIndex({
       disk,
       clock,
@@ -117,7 +124,19 @@ export class ChunkStore {
     const reader = new ChunkFileReader(files);
     const damage = new ChunkDamage(index, log);
     const diskSpace = new DiskSpace({ files, disk, clock, fullBelow });
-    const reaper = new Reaper({ isPinned: options.isPinned, index, files, reader, clock, log, retireAfterMs });
+    const validityMs = (this.receiptValidityMs = receiptValidityMs(options));
+    const receipts = new ReceiptIssuer({ self, newUploads: index.newUploads, validityMs, clock, random });
+    this.receipts = receipts;
+    const reaper = new Reaper({
+      isPinned: options.isPinned,
+      index,
+      receipts,
+      files,
+      reader,
+      clock,
+      log,
+      retireAfterMs,
+    });
     const onUse = (uploadKey: Buffer) => reaper.recordUse(uploadKey);
     const leases = new UploadLeases({ index, damage, clock, leaseMs, onUse });
     const onDiskError = (error: QuorumError) => this.#fail(error);
@@ -126,7 +145,7 @@ export class ChunkStore {
     const onChanged = (chunk: ChunkKey) => pieces.notifyChanged(chunk);
     const onFilesDeleted = () => diskSpace.onFilesDeleted();
     const quarantine = (this.quarantine = new ChunkQuarantine({ index, files, reader, opened, onFilesDeleted }));
-    const parts = { index, files, reader, damage, leases, diskSpace, quarantine };
+    const parts = { index, files, reader, damage, leases, receipts, diskSpace, quarantine };
     const writer = new ChunkWriter({
       ...parts,
       newFileName: (key) => newFileName(key, { ...opened, commits: disk.commits }, random),
@@ -144,7 +163,7 @@ export class ChunkStore {
     this.#fileReader = reader;
     this.#damage = damage;
     this.#leases = leases;
-    this.#unfinishedUploads = new UnfinishedUploads({ index, files, reader, leaseMs, clock });
+    this.#unfinishedUploads = new UnfinishedUploads({ index, receipts, files, reader, leaseMs, clock });
     this.#writer = writer;
     this.#chunkReader = new ChunkReader({ index, reader, damage, onUse, adopt });
     this.#keeper = new ChunkKeeper({
@@ -283,11 +302,13 @@ export class ChunkStore {
   /**
    * Deletes the chunks of an upload, unless another DataNode has relied on them. Resolves when their space is free.
    *
+   * @param withdraw without it, a chunk whose receipt another node can verify stays
    * @throws QuorumError `unavailable`: the disk failed
    */
-  async abortUpload(owner: FileOwner, upload: Uint8Array): Promise<AbortResult> {
+  async abortUpload(owner: FileOwner, upload: Uint8Array, withdraw?: Withdraw): Promise<AbortResult> {
     // Wait for chunks that are being committed, or the abort would miss them.
     await this.#writer.settled();
+    if (withdraw) await this.receipts.withdraw(uploadKeyBytes(owner, upload), withdraw);
     this.#checkOpen();
     const result = await this.#unfinishedUploads.abort(owner, upload);
     this.#diskSpace.onFilesDeleted();
@@ -505,7 +526,7 @@ export class ChunkStore {
     await this.#writer.close(reason);
     await this.#keeper.settled();
     // A failed commit has been reported through `onDiskFailure`.
-    await this.#index.persistNewUploads().catch(() => undefined);
+    await this.#index.persistNewUploads(this.receipts).catch(() => undefined);
     await this.#index.settled();
   }
 

@@ -43,6 +43,10 @@ export interface StoredPiece {
   readonly chunkChecksums?: Uint32Array;
 }
 
+export interface CommitOptions {
+  readonly wantsReceipt?: boolean | undefined;
+}
+
 /** A chunk being written. The caller must end it with `commit` or `discard`. */
 export interface ChunkWrite {
   /**
@@ -55,10 +59,11 @@ export interface ChunkWrite {
   /**
    * Makes the chunk durable: first its bytes, then the row that points to them.
    *
+   * @returns a receipt, if one is wanted and this is the first piece of its upload here
    * @throws QuorumError `corrupt`: the size or checksum is not as announced; `unavailable`: the disk failed. The chunk
    * is then discarded
    */
-  commit(): Promise<void>;
+  commit(options?: CommitOptions): Promise<Uint8Array | undefined>;
   /** Lets another write begin. The caller accounts for the memory of this one from now on. Idempotent. */
   releaseBufferSpace(): void;
   /** Drops what was written. Does nothing after `commit`. Never throws. */

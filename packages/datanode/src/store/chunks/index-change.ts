@@ -162,14 +162,14 @@ export class IndexChange {
   }
 
   /** Records in their rows that the new uploads are abortable, so that they still are after a restart. */
-  persistNewUploads(): void {
+  persistNewUploads(names: readonly string[]): void {
     const { newUploads } = this.#options;
-    for (const name of newUploads) {
+    for (const name of names) {
+      newUploads.delete(name);
       const uploadKey = Buffer.from(name, "latin1");
       const lease = this.#lease(uploadKey);
       if (lease) this.#putLease(uploadKey, { ...lease, abortable: true });
     }
-    newUploads.clear();
   }
 
   /** Adds a chunk. Its upload must already have a row. */

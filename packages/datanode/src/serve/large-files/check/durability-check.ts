@@ -20,6 +20,8 @@ import type { ClusterStore } from "../../../cluster/cluster-store.js";
 import type { BucketView, ClusterView } from "../../../cluster/cluster-view.js";
 import type { ChunkPeers } from "../chunk-peers.js";
 import { chunkVoters } from "../chunk-places.js";
+import type { Receipt } from "../../../store/chunks/retention/receipt.js";
+import type { ReceiptCheck } from "./receipt-check.js";
 import { uploadName } from "../upload-name.js";
 
 // 32 GiB of a file. Placing and counting a batch takes a few milliseconds, after which other work can run.
@@ -51,6 +53,18 @@ export class DurabilityCheck {
       if (batch.length < batchChunks) return;
       await new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
     }
+  }
+
+  /** Whether receipts prove for an extent of one chunk what {@link check} would find. */
+  isProved({ bucket, path }: CheckedFile, extent: Extent, receipts: readonly Receipt[]): boolean {
+    const { store, receipts: check } = this.#options;
+    const { upload, first: index, lastBytes: size, checksums } = extent;
+    const [checksum] = checksums;
+    if (checksum === undefined || checksums.length > 1) return false;
+    const key = { owner: { bucket: bucket.id, path }, upload, index };
+    const voters = chunkVoters(store.view, bucket, key);
+    const holders = voters.members.filter((node) => check.redeem(receipts, node, key, { size, checksum }));
+    return hasQuorum(voters, "write", (node) => holders.includes(node));
   }
 
   #checkBatch(file: CheckedFile, pieces: readonly ChunkPiece[], signal: CancelSignal): Promise<void> {
@@ -92,6 +106,7 @@ export class DurabilityCheck {
 
 export interface DurabilityCheckOptions {
   readonly peers: Pick<ChunkPeers, "stat">;
+  readonly receipts: Pick<ReceiptCheck, "redeem">;
   readonly store: Pick<ClusterStore, "view">;
   readonly clock: Clock;
 }

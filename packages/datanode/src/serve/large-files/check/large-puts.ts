@@ -31,6 +31,8 @@ import type { UploadCheck, UploadVerdict } from "./upload-check.js";
 export interface LargePutRequest extends MutateRequest {
   readonly intent: Extract<MutateRequest["intent"], { kind: "put" }>;
   readonly manifest: Manifest;
+  /** See `PutRequest.receipts`. */
+  readonly receipts?: Uint8Array | undefined;
 }
 
 export interface LargePut extends MutateResult {
@@ -49,7 +51,17 @@ export class LargePuts {
   }
 
   put(request: LargePutRequest, done: Done<LargePut>): CancelOperation {
-    return start((signal) => this.#put(request, signal), done);
+    const { check, mutate, clock } = this.#options;
+    const { receipts, mayHaveRun } = request;
+    // Take the version's timestamp before the chunks' leases are checked. Replicas then reject the version long before
+    // the leases expire, however long this process is paused in between.
+    const modifiedAtMs = clock.wallMs();
+    // Only the holders know whether a version has referenced the chunk since they gave their receipts.
+    const ranges = receipts && !mayHaveRun && check.checkReceipts(request, receipts);
+    if (!ranges) return start((signal) => this.#put(request, modifiedAtMs, signal), done);
+    return mutate({ ...request, modifiedAtMs }, (error, result) =>
+      result ? done(undefined, { ...result, ranges }) : done(error, undefined),
+    );
   }
 
   /** For a put of any size that must not run now: reports the outcome of an earlier attempt, or else `error`. */
@@ -57,10 +69,7 @@ export class LargePuts {
     return start((signal) => this.#outcomeOfOtherAttempt(request, error, signal), done);
   }
 
-  async #put(request: LargePutRequest, signal: CancelSignal): Promise<LargePut> {
-    // Take the version's timestamp before renewing the chunks' leases. Replicas then reject the version long before the
-    // leases expire, however long this process is paused in between.
-    const modifiedAtMs = this.#options.clock.wallMs();
+  async #put(request: LargePutRequest, modifiedAtMs: number, signal: CancelSignal): Promise<LargePut> {
     const sinceMs = this.#options.clock.nowMs();
     let verdict: UploadVerdict;
     try {
@@ -136,7 +145,7 @@ export class LargePuts {
 export interface LargePutsOptions {
   readonly coordinator: Pick<Coordinator, "settle">;
   readonly mutate: Coordinator["mutate"];
-  readonly check: Pick<UploadCheck, "check">;
+  readonly check: Pick<UploadCheck, "check" | "checkReceipts">;
   readonly clock: Clock;
 }
 

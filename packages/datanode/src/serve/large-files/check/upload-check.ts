@@ -22,6 +22,7 @@ import { foreignExtentIn } from "./foreign-extent.js";
 import type { CurrentFiles } from "../current-file.js";
 import type { DurabilityCheck } from "./durability-check.js";
 import type { ManifestPages } from "../manifest-pages.js";
+import { receiptsIn } from "../../../store/chunks/retention/receipt.js";
 import { checkUploads } from "./manifest-uploads.js";
 import { uploadName } from "../upload-name.js";
 
@@ -62,6 +63,21 @@ export class UploadCheck {
   check(request: UploadCheckRequest, signal: CancelSignal): Promise<UploadVerdict> {
     const checks = request.manifest.pages ? this.#pagedChecks : this.#checks;
     return checks.run(() => this.#check(request, signal), signal);
+  }
+
+  /**
+   * Checks a file of one new chunk by its receipts, without asking anybody.
+   *
+   * @returns its chunk; undefined if {@link check} has to decide
+   */
+  checkReceipts(request: Omit<UploadCheckRequest, "size">, receipts: Uint8Array): readonly ChunkRange[] | undefined {
+    const { manifest, requestId } = request;
+    const [extent] = manifest.extents;
+    if (!extent || manifest.extents.length > 1 || manifest.pages || !sameBytes(extent.upload, requestId))
+      return undefined;
+    return this.#options.durability.isProved(request, extent, receiptsIn(receipts))
+      ? chunkRangesOf(manifest)
+      : undefined;
   }
 
   async #check(request: UploadCheckRequest, signal: CancelSignal): Promise<UploadVerdict> {

@@ -5,6 +5,7 @@ import { ownerPartOf, uploadPartOf } from "../chunk-key.js";
 import type { ChunkFileReader } from "../read/chunk-file-reader.js";
 import { openLeaseRow, openRetiredKey, retiredKey } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
+import type { ReceiptIssuer } from "./receipt-issuer.js";
 import { keyAfter, type KeyRange, pageOf, wholeTable } from "../row-range.js";
 
 const tickMs = 1000;
@@ -22,6 +23,7 @@ const ticksPerLeaseScan = 30;
 
 export interface ReaperOptions {
   readonly index: ChunkIndex;
+  readonly receipts: ReceiptIssuer;
   readonly files: ContentFiles;
   readonly reader: ChunkFileReader;
   readonly clock: Clock;
@@ -83,7 +85,9 @@ export class Reaper {
 
   async #tick(): Promise<void> {
     try {
-      await this.#options.index.persistNewUploads();
+      const { index, receipts } = this.#options;
+      receipts.forgetOld();
+      await index.persistNewUploads(receipts);
       await this.#redateFutureEntries();
       await this.#reap();
       if (this.#ticks % ticksPerLeaseScan === 0) await this.#countLapsedBytes();

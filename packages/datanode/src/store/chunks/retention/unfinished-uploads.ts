@@ -6,6 +6,7 @@ import { type FileOwner, ownerKeyBytes, uploadKeyBytes, uploadKeyOf } from "../c
 import type { ChunkFileReader } from "../read/chunk-file-reader.js";
 import { openLeaseRow } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
+import type { ReceiptIssuer } from "./receipt-issuer.js";
 import { keyAfter, pageOf, prefixRange } from "../row-range.js";
 
 /** With the longest paths, a page is about 1 MiB. */
@@ -16,6 +17,7 @@ const chunksPerCommit = 256;
 
 export interface UnfinishedUploadsOptions {
   readonly index: ChunkIndex;
+  readonly receipts: ReceiptIssuer;
   readonly files: ContentFiles;
   readonly reader: ChunkFileReader;
   readonly leaseMs: number;
@@ -88,8 +90,9 @@ export class UnfinishedUploads {
     change: IndexChange,
     uploadKey: Buffer,
   ): { readonly places: readonly string[]; readonly bytes: number } | undefined {
-    const { index, clock } = this.#options;
+    const { index, receipts, clock } = this.#options;
     if (!isAbortable(change.upload(uploadKey))) return undefined;
+    if (receipts.isOpen(uploadKey.toString("latin1"))) return undefined;
     const rows = change.rows(index.tables.chunks, prefixRange(uploadKey), chunksPerCommit);
     if (rows.length === 0) return undefined;
     const nowMs = Math.floor(clock.wallMs());

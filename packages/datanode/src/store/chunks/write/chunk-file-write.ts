@@ -9,7 +9,7 @@ import {
 } from "@quorumfs/core";
 import { crc32c } from "@quorumfs/platform";
 import { encodeFooter } from "../chunk-file.js";
-import type { ChunkContent, ChunkWrite } from "../chunk.js";
+import type { ChunkContent, ChunkWrite, CommitOptions } from "../chunk.js";
 
 export interface ChunkFileWriteOptions {
   readonly draft: ContentDraft;
@@ -19,8 +19,8 @@ export interface ChunkFileWriteOptions {
    * Waits until this chunk may be made durable, since only a few may at once. @returns a function that frees the slot
    */
   readonly acquirePublishSlot: () => Promise<() => void>;
-  /** Adds the file, which is durable at this place, to the index. */
-  readonly addToIndex: (place: string) => Promise<void>;
+  /** Adds the file, which is durable at this place, to the index. @returns its receipt, if it gets one */
+  readonly addToIndex: (place: string, options: CommitOptions) => Promise<Uint8Array | undefined>;
   /** Called if the file cannot be written, or may not be durable. */
   readonly onDiskError: (error: QuorumError) => void;
   /** Called, possibly more than once, when the memory that was reserved for arriving bytes can be released. */
@@ -32,7 +32,7 @@ export interface ChunkFileWriteOptions {
 export class ChunkFileWrite implements ChunkWrite {
   readonly #options: ChunkFileWriteOptions;
   #state: "open" | "committing" | "discarding" | "ended" = "open";
-  #committing: Promise<void> | undefined;
+  #committing: Promise<Uint8Array | undefined> | undefined;
   #writing: Promise<void> | undefined;
   #size = 0;
   /** The CRC-32C of each block so far; the last block may be incomplete. */
@@ -67,8 +67,8 @@ export class ChunkFileWrite implements ChunkWrite {
     this.#options.onReceived();
   }
 
-  commit(): Promise<void> {
-    this.#committing ??= this.#commit();
+  commit(options: CommitOptions = {}): Promise<Uint8Array | undefined> {
+    this.#committing ??= this.#commit(options);
     return this.#committing;
   }
 
@@ -95,7 +95,7 @@ export class ChunkFileWrite implements ChunkWrite {
     }
   }
 
-  async #commit(): Promise<void> {
+  async #commit(options: CommitOptions): Promise<Uint8Array | undefined> {
     this.#checkOpen();
     const { draft, keyBytes, expected, addToIndex, acquirePublishSlot, onReceived } = this.#options;
     const size = this.#size;
@@ -113,7 +113,7 @@ export class ChunkFileWrite implements ChunkWrite {
       releaseSlot = await acquirePublishSlot();
       onReceived();
       await draft.write(encodeFooter(keyBytes, { size, checksum, blocks }));
-      await addToIndex(await draft.publish());
+      return await addToIndex(await draft.publish(), options);
     } catch (error) {
       throw await this.#handleFailure(error);
     } finally {

@@ -13,14 +13,15 @@ import {
 import { type ChunkDamage, logFieldsOf } from "../chunk-damage.js";
 import { blocksIn, footerBytes } from "../chunk-file.js";
 import type { ChunkIndex } from "../chunk-index.js";
-import { ChunkFileWrite } from "./chunk-file-write.js";
+import { ChunkFileWrite, type ChunkFileWriteOptions } from "./chunk-file-write.js";
 import { type ChunkKey, chunkKeyBytes, uploadPartOf } from "../chunk-key.js";
 import type { ChunkFileReader } from "../read/chunk-file-reader.js";
 import type { ChunkRow } from "../chunk-rows.js";
-import type { ChunkContent, ChunkWrite } from "../chunk.js";
+import type { ChunkContent, ChunkWrite, CommitOptions } from "../chunk.js";
 import type { DiskSpace } from "./disk-space.js";
 import type { ChunkQuarantine } from "../quarantine/chunk-quarantine.js";
 import { queueFullRefusal } from "../queue-full-refusal.js";
+import type { ReceiptIssuer } from "../retention/receipt-issuer.js";
 import type { UploadLeases } from "../retention/upload-leases.js";
 
 /**
@@ -42,6 +43,7 @@ export interface ChunkWriterOptions {
   readonly reader: ChunkFileReader;
   readonly damage: ChunkDamage;
   readonly leases: UploadLeases;
+  readonly receipts: ReceiptIssuer;
   readonly diskSpace: DiskSpace;
   readonly quarantine: ChunkQuarantine;
   readonly newFileName: (chunkKey: Buffer) => string;
@@ -103,7 +105,7 @@ export class ChunkWriter {
         return this.#openWrite(chunk, {
           releaseBuffer,
           releaseSpace: diskSpace.reserve(bytes, isShard),
-          addToIndex: (place) => this.#addToIndex(chunk, place),
+          addToIndex: (place, options) => this.#addToIndex(chunk, place, options),
         });
       }
     } catch (error) {
@@ -184,7 +186,7 @@ export class ChunkWriter {
     callbacks: {
       readonly releaseBuffer: () => void;
       readonly releaseSpace: () => void;
-      readonly addToIndex: (place: string) => Promise<void>;
+      readonly addToIndex: ChunkFileWriteOptions["addToIndex"];
     },
   ): ChunkWrite {
     const { files, newFileName, onDiskError } = this.#options;
@@ -206,15 +208,18 @@ export class ChunkWriter {
     return write;
   }
 
-  /** Adds a chunk to the index once its file is durable. */
-  async #addToIndex(chunk: IncomingChunk, place: string): Promise<void> {
-    const { index, damage, leases, onStored } = this.#options;
+  /** Adds a chunk to the index once its file is durable. @returns its receipt, if it gets one */
+  async #addToIndex(chunk: IncomingChunk, place: string, options: CommitOptions): Promise<Uint8Array | undefined> {
+    const { index, damage, leases, receipts, onStored } = this.#options;
     const { key, keyBytes, content } = chunk;
     // Read a shard back before adding its row, because other nodes drop their copies once they see the row.
     if (key.shard) await this.#readBack(chunk, place);
     const wasDamaged = damage.has(keyBytes);
+    let receipt: Uint8Array | undefined;
     const previousRow = await index.change((change): ChunkRow | "damaged" | undefined => {
       const row = change.chunk(keyBytes);
+      // An upload that is known here may be abortable on disk, or may have had its vote already.
+      if (options.wantsReceipt && !change.upload(uploadPartOf(keyBytes))) receipt = receipts.issue(chunk);
       leases.extend(change, uploadPartOf(keyBytes));
       if (!chunk.fromClient) leases.protect(change, uploadPartOf(keyBytes));
       if (row === undefined) change.addChunk(keyBytes, { ...content, retiredAtMs: 0, place });
@@ -223,14 +228,13 @@ export class ChunkWriter {
       if (row !== undefined) leases.renew(change, uploadPartOf(keyBytes), [keyBytes]);
       return row;
     });
-    if (previousRow === undefined) return onStored(key);
-    if (previousRow !== "damaged" && !(wasDamaged && isSameContent(previousRow, content))) {
+    if (previousRow === undefined) onStored(key);
+    else if (previousRow !== "damaged" && !(wasDamaged && isSameContent(previousRow, content))) {
       // Two callers sent the same chunk at the same time, and this one was slower.
       await this.#removeFile(place);
       checkSameContent(previousRow, content);
-      return;
-    }
-    await this.#onReplaced(chunk, previousRow);
+    } else await this.#onReplaced(chunk, previousRow);
+    return receipt;
   }
 
   async #adoptFile(chunk: IncomingChunk, place: string): Promise<boolean> {
@@ -262,7 +266,7 @@ export class ChunkWriter {
     throw new QuorumError({ code: "corrupt", message: "the new copy of a chunk could not be read back correctly" });
   }
 
-  async #replaceInIndex(chunk: IncomingChunk, place: string): Promise<void> {
+  async #replaceInIndex(chunk: IncomingChunk, place: string): Promise<undefined> {
     const { index } = this.#options;
     const { keyBytes, content } = chunk;
     await this.#readBack(chunk, place);

@@ -49,7 +49,11 @@ export interface ChunkHeader {
     | Shard
     | undefined;
   /** If `shard` is set, the digest of the whole chunk that it belongs to. */
-  whole?: ChunkDigest | undefined;
+  whole?:
+    | ChunkDigest
+    | undefined;
+  /** Asks for a receipt. Set it only if the put follows at once, since a receipt limits how long an abort frees the chunk. */
+  wantsReceipt?: boolean | undefined;
 }
 
 export interface Shard {
@@ -94,6 +98,8 @@ export interface ChunkProceed {
 }
 
 export interface ChunkStored {
+  /** For PutRequest.receipts. A node gives one only for the first piece that it gets of an upload. */
+  receipt?: Uint8Array | undefined;
 }
 
 export interface ReadChunkRequest {
@@ -252,7 +258,34 @@ export interface ExchangeCallsRequest {
 export interface ChunkCall {
   /** Matches the reply to the call; never 0. */
   id: number;
-  call: { $case: "stat"; value: StatChunksRequest } | { $case: "keep"; value: KeepChunksRequest } | undefined;
+  call:
+    | { $case: "stat"; value: StatChunksRequest }
+    | { $case: "keep"; value: KeepChunksRequest }
+    | { $case: "receiptKey"; value: ReceiptKeyRequest }
+    | { $case: "withdrawReceipt"; value: WithdrawReceiptRequest }
+    | undefined;
+}
+
+export interface ReceiptKeyRequest {
+}
+
+/** The key with which a node signs its receipts at present. */
+export interface ReceiptKey {
+  id: number;
+  secret: Uint8Array;
+  /** The caller may accept receipts from this serial number on. */
+  firstSerial: number;
+}
+
+/** Tells a node that has the caller's key to accept this receipt no more. */
+export interface WithdrawReceiptRequest {
+  keyId: number;
+  serial: number;
+}
+
+export interface WithdrawReceiptResponse {
+  /** The node has never accepted the receipt. False if it has, or cannot tell. */
+  unused: boolean;
 }
 
 export interface ExchangeCallsResponse {
@@ -261,10 +294,13 @@ export interface ExchangeCallsResponse {
 
 export interface ChunkReply {
   id: number;
-  reply: { $case: "stat"; value: StatChunksResponse } | { $case: "keep"; value: KeepChunksResponse } | {
-    $case: "refused";
-    value: ErrorDetail;
-  } | undefined;
+  reply:
+    | { $case: "stat"; value: StatChunksResponse }
+    | { $case: "keep"; value: KeepChunksResponse }
+    | { $case: "refused"; value: ErrorDetail }
+    | { $case: "receiptKey"; value: ReceiptKey }
+    | { $case: "withdrawReceipt"; value: WithdrawReceiptResponse }
+    | undefined;
 }
 
 export interface ListUploadsRequest {
@@ -383,6 +419,7 @@ function createBaseChunkHeader(): ChunkHeader {
     eager: undefined,
     shard: undefined,
     whole: undefined,
+    wantsReceipt: undefined,
   };
 }
 
@@ -411,6 +448,9 @@ export const ChunkHeader: MessageFns<ChunkHeader> = {
     }
     if (message.whole !== undefined) {
       ChunkDigest.encode(message.whole, writer.uint32(66).fork()).join();
+    }
+    if (message.wantsReceipt !== undefined) {
+      writer.uint32(72).bool(message.wantsReceipt);
     }
     return writer;
   },
@@ -492,6 +532,14 @@ export const ChunkHeader: MessageFns<ChunkHeader> = {
             message.whole = ChunkDigest.decode(reader, reader.uint32());
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.wantsReceipt = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -521,6 +569,7 @@ export const ChunkHeader: MessageFns<ChunkHeader> = {
     message.whole = (object.whole !== undefined && object.whole !== null)
       ? ChunkDigest.fromPartial(object.whole)
       : undefined;
+    message.wantsReceipt = object.wantsReceipt ?? undefined;
     return message;
   },
 };
@@ -903,11 +952,14 @@ export const ChunkProceed: MessageFns<ChunkProceed> = {
 };
 
 function createBaseChunkStored(): ChunkStored {
-  return {};
+  return { receipt: undefined };
 }
 
 export const ChunkStored: MessageFns<ChunkStored> = {
-  encode(_: ChunkStored, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+  encode(message: ChunkStored, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.receipt !== undefined) {
+      writer.uint32(10).bytes(message.receipt);
+    }
     return writer;
   },
 
@@ -924,6 +976,14 @@ export const ChunkStored: MessageFns<ChunkStored> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.receipt = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -939,8 +999,9 @@ export const ChunkStored: MessageFns<ChunkStored> = {
   create<I extends Exact<DeepPartial<ChunkStored>, I>>(base?: I): ChunkStored {
     return ChunkStored.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkStored>, I>>(_: I): ChunkStored {
+  fromPartial<I extends Exact<DeepPartial<ChunkStored>, I>>(object: I): ChunkStored {
     const message = createBaseChunkStored();
+    message.receipt = object.receipt ?? undefined;
     return message;
   },
 };
@@ -2236,6 +2297,12 @@ export const ChunkCall: MessageFns<ChunkCall> = {
       case "keep":
         KeepChunksRequest.encode(message.call.value, writer.uint32(26).fork()).join();
         break;
+      case "receiptKey":
+        ReceiptKeyRequest.encode(message.call.value, writer.uint32(34).fork()).join();
+        break;
+      case "withdrawReceipt":
+        WithdrawReceiptRequest.encode(message.call.value, writer.uint32(42).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2277,6 +2344,22 @@ export const ChunkCall: MessageFns<ChunkCall> = {
             message.call = { $case: "keep", value: KeepChunksRequest.decode(reader, reader.uint32()) };
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.call = { $case: "receiptKey", value: ReceiptKeyRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.call = { $case: "withdrawReceipt", value: WithdrawReceiptRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2308,7 +2391,263 @@ export const ChunkCall: MessageFns<ChunkCall> = {
         }
         break;
       }
+      case "receiptKey": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "receiptKey", value: ReceiptKeyRequest.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "withdrawReceipt": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "withdrawReceipt", value: WithdrawReceiptRequest.fromPartial(object.call.value) };
+        }
+        break;
+      }
     }
+    return message;
+  },
+};
+
+function createBaseReceiptKeyRequest(): ReceiptKeyRequest {
+  return {};
+}
+
+export const ReceiptKeyRequest: MessageFns<ReceiptKeyRequest> = {
+  encode(_: ReceiptKeyRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReceiptKeyRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReceiptKeyRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReceiptKeyRequest>, I>>(base?: I): ReceiptKeyRequest {
+    return ReceiptKeyRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReceiptKeyRequest>, I>>(_: I): ReceiptKeyRequest {
+    const message = createBaseReceiptKeyRequest();
+    return message;
+  },
+};
+
+function createBaseReceiptKey(): ReceiptKey {
+  return { id: 0, secret: noBytes, firstSerial: 0 };
+}
+
+export const ReceiptKey: MessageFns<ReceiptKey> = {
+  encode(message: ReceiptKey, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.id !== 0) {
+      writer.uint32(8).uint64(message.id);
+    }
+    if (message.secret.length !== 0) {
+      writer.uint32(18).bytes(message.secret);
+    }
+    if (message.firstSerial !== 0) {
+      writer.uint32(24).uint32(message.firstSerial);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReceiptKey {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReceiptKey();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.secret = reader.bytes();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.firstSerial = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReceiptKey>, I>>(base?: I): ReceiptKey {
+    return ReceiptKey.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReceiptKey>, I>>(object: I): ReceiptKey {
+    const message = createBaseReceiptKey();
+    message.id = object.id ?? 0;
+    message.secret = object.secret ?? noBytes;
+    message.firstSerial = object.firstSerial ?? 0;
+    return message;
+  },
+};
+
+function createBaseWithdrawReceiptRequest(): WithdrawReceiptRequest {
+  return { keyId: 0, serial: 0 };
+}
+
+export const WithdrawReceiptRequest: MessageFns<WithdrawReceiptRequest> = {
+  encode(message: WithdrawReceiptRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.keyId !== 0) {
+      writer.uint32(8).uint64(message.keyId);
+    }
+    if (message.serial !== 0) {
+      writer.uint32(16).uint32(message.serial);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WithdrawReceiptRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWithdrawReceiptRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.keyId = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.serial = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<WithdrawReceiptRequest>, I>>(base?: I): WithdrawReceiptRequest {
+    return WithdrawReceiptRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<WithdrawReceiptRequest>, I>>(object: I): WithdrawReceiptRequest {
+    const message = createBaseWithdrawReceiptRequest();
+    message.keyId = object.keyId ?? 0;
+    message.serial = object.serial ?? 0;
+    return message;
+  },
+};
+
+function createBaseWithdrawReceiptResponse(): WithdrawReceiptResponse {
+  return { unused: false };
+}
+
+export const WithdrawReceiptResponse: MessageFns<WithdrawReceiptResponse> = {
+  encode(message: WithdrawReceiptResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.unused !== false) {
+      writer.uint32(8).bool(message.unused);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WithdrawReceiptResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWithdrawReceiptResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.unused = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<WithdrawReceiptResponse>, I>>(base?: I): WithdrawReceiptResponse {
+    return WithdrawReceiptResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<WithdrawReceiptResponse>, I>>(object: I): WithdrawReceiptResponse {
+    const message = createBaseWithdrawReceiptResponse();
+    message.unused = object.unused ?? false;
     return message;
   },
 };
@@ -2387,6 +2726,12 @@ export const ChunkReply: MessageFns<ChunkReply> = {
       case "refused":
         ErrorDetail.encode(message.reply.value, writer.uint32(34).fork()).join();
         break;
+      case "receiptKey":
+        ReceiptKey.encode(message.reply.value, writer.uint32(42).fork()).join();
+        break;
+      case "withdrawReceipt":
+        WithdrawReceiptResponse.encode(message.reply.value, writer.uint32(50).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2436,6 +2781,25 @@ export const ChunkReply: MessageFns<ChunkReply> = {
             message.reply = { $case: "refused", value: ErrorDetail.decode(reader, reader.uint32()) };
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.reply = { $case: "receiptKey", value: ReceiptKey.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.reply = {
+              $case: "withdrawReceipt",
+              value: WithdrawReceiptResponse.decode(reader, reader.uint32()),
+            };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2470,6 +2834,18 @@ export const ChunkReply: MessageFns<ChunkReply> = {
       case "refused": {
         if (object.reply?.value !== undefined && object.reply?.value !== null) {
           message.reply = { $case: "refused", value: ErrorDetail.fromPartial(object.reply.value) };
+        }
+        break;
+      }
+      case "receiptKey": {
+        if (object.reply?.value !== undefined && object.reply?.value !== null) {
+          message.reply = { $case: "receiptKey", value: ReceiptKey.fromPartial(object.reply.value) };
+        }
+        break;
+      }
+      case "withdrawReceipt": {
+        if (object.reply?.value !== undefined && object.reply?.value !== null) {
+          message.reply = { $case: "withdrawReceipt", value: WithdrawReceiptResponse.fromPartial(object.reply.value) };
         }
         break;
       }
@@ -2912,8 +3288,8 @@ export const ChunkServiceService = {
     responseDeserialize: (value: Buffer): KeepChunksResponse => KeepChunksResponse.decode(value),
   },
   /**
-   * Batches of StatChunks and KeepChunks on one stream; replies come in any order and are matched by id. For DataNodes
-   * only.
+   * Batches of StatChunks, KeepChunks and the calls about receipts on one stream; replies come in any order and are
+   * matched by id. For DataNodes only.
    */
   exchangeCalls: {
     path: "/quorumfs.v1.ChunkService/ExchangeCalls" as const,
@@ -2984,8 +3360,8 @@ export interface ChunkServiceServer extends UntypedServiceImplementation {
    */
   keepChunks: handleUnaryCall<KeepChunksRequest, KeepChunksResponse>;
   /**
-   * Batches of StatChunks and KeepChunks on one stream; replies come in any order and are matched by id. For DataNodes
-   * only.
+   * Batches of StatChunks, KeepChunks and the calls about receipts on one stream; replies come in any order and are
+   * matched by id. For DataNodes only.
    */
   exchangeCalls: handleBidiStreamingCall<ExchangeCallsRequest, ExchangeCallsResponse>;
   /** Reports the copies and shards of chunks that are durable on this node. For DataNodes only. */
@@ -3075,8 +3451,8 @@ export interface ChunkServiceClient extends Client {
     callback: (error: ServiceError | null, response: KeepChunksResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Batches of StatChunks and KeepChunks on one stream; replies come in any order and are matched by id. For DataNodes
-   * only.
+   * Batches of StatChunks, KeepChunks and the calls about receipts on one stream; replies come in any order and are
+   * matched by id. For DataNodes only.
    */
   exchangeCalls(): ClientDuplexStream<ExchangeCallsRequest, ExchangeCallsResponse>;
   exchangeCalls(options: Partial<CallOptions>): ClientDuplexStream<ExchangeCallsRequest, ExchangeCallsResponse>;

@@ -220,6 +220,13 @@ export interface PutRequest {
     | VersionLock
     | undefined;
   /**
+   * The receipts for a file of one chunk, one after the other, in any order (see ChunkStored). They spare the node
+   * asking the chunk's replicas. It ignores those that it cannot verify.
+   */
+  receipts?:
+    | Uint8Array
+    | undefined;
+  /**
    * If the file already has this content, it keeps its modification time. Not in a versioned bucket, where each version
    * has its own time; for a manifest, only once all DataNodes have file rules 4.
    */
@@ -1802,6 +1809,7 @@ function createBasePutRequest(): PutRequest {
     manifest: noBytes,
     size: 0,
     lock: undefined,
+    receipts: undefined,
     keepModifiedAt: undefined,
   };
 }
@@ -1834,6 +1842,9 @@ export const PutRequest: MessageFns<PutRequest> = {
     }
     if (message.lock !== undefined) {
       VersionLock.encode(message.lock, writer.uint32(74).fork()).join();
+    }
+    if (message.receipts !== undefined) {
+      writer.uint32(82).bytes(message.receipts);
     }
     if (message.keepModifiedAt !== undefined) {
       writer.uint32(720).bool(message.keepModifiedAt);
@@ -1929,6 +1940,14 @@ export const PutRequest: MessageFns<PutRequest> = {
             message.lock = VersionLock.decode(reader, reader.uint32());
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.receipts = reader.bytes();
+            continue;
+          }
           case 90: {
             if (tag !== 720) {
               break;
@@ -1975,6 +1994,7 @@ export const PutRequest: MessageFns<PutRequest> = {
     message.lock = (object.lock !== undefined && object.lock !== null)
       ? VersionLock.fromPartial(object.lock)
       : undefined;
+    message.receipts = object.receipts ?? undefined;
     message.keepModifiedAt = object.keepModifiedAt ?? undefined;
     return message;
   },
