@@ -76,7 +76,7 @@ async function pair() {
   const startCoordinator = async () => {
     const check = new ReceiptCheck({ peers, store, clock, validityMs: 3000 });
     check.redeem(issue(), 2, piece, content);
-    for (let step = 0; step < 5; step += 1) await undefined;
+    for (let step = 0; step < 5; step += 1) await Promise.resolve();
     return check;
   };
   const check = await startCoordinator();
