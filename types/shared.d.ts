@@ -1198,6 +1198,14 @@ interface FileHandle extends Disposable {
 }
 /** Takes the next bytes of a file. Their memory is reused once it has returned or resolved, so copy what you keep. */
 type ByteSink = (bytes: Uint8Array) => void | Promise<void>;
+/** Content that pushes its bytes, which costs less than iterating over them. The result of `read` is one. */
+interface ByteSource {
+  /**
+   * Called once. Passes the bytes to `sink` in order, and resolves after the last. If `sink` returns a promise, the
+   * source must wait for it. If `sink` throws or rejects, the source must stop and reject.
+   */
+  writeTo(sink: ByteSink): Promise<void>;
+}
 interface DeleteResult extends VoteInfo, Traced {
   /**
    * The version number of the delete itself, which is higher than any that it deleted. For a purge, the number of the
@@ -1358,7 +1366,7 @@ interface UploadPartOptions extends UploadOptions {
   /** 1 to 10,000. */
   readonly number: number;
   /** Up to 5 GiB; may be empty. */
-  readonly content: FileContent;
+  readonly content: FileContent | ByteSource;
   /** The content's length in bytes, for streams. If the actual length differs, the part fails. */
   readonly size?: number;
 }
@@ -3081,7 +3089,7 @@ interface QuorumFs extends AsyncDisposable {
    *   (also: DataNodes are full), `unknown_outcome`, `cancelled`. If reading the content throws, its error is the
    *   `cause`, and nothing was stored.
    */
-  put(name: string, content: FileContent, options?: PutOptions): Promise<PutResult>;
+  put(name: string, content: FileContent | ByteSource, options?: PutOptions): Promise<PutResult>;
   /**
    * Appends to a file, or creates it. Concurrent appends by any clients all succeed, without interleaving; those of one
    * client to one file take effect in call order. Keeps the file's attributes.
@@ -3092,7 +3100,7 @@ interface QuorumFs extends AsyncDisposable {
    *
    * @throws QuorumError the same errors as {@link put}, but `precondition_failed` only with `ifVersion`
    */
-  append(name: string, content: FileContent, options?: AppendOptions): Promise<PutResult>;
+  append(name: string, content: FileContent | ByteSource, options?: AppendOptions): Promise<PutResult>;
   /**
    * Replaces a file's attributes. This creates a new version with the same content, without moving any data. Without a
    * condition it applies to the current version, regardless of concurrent writes. It is safe to repeat after
@@ -3630,6 +3638,8 @@ export {
   type BucketUsage,
   type BucketVersioning,
   type Buckets,
+  type ByteSink,
+  type ByteSource,
   type ChangeBatch,
   type ChangedAccessKey,
   type Checkup,

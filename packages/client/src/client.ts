@@ -36,6 +36,7 @@ import { explainFile } from "./files/explain.js";
 import type { Explanation } from "./model/explanation.js";
 import { expectAnswer, FileCalls } from "./files/file-calls.js";
 import type {
+  ByteSource,
   DeleteResult,
   FileContent,
   FileHandle,
@@ -228,7 +229,7 @@ export class Client implements QuorumFs {
     await this.#clusterWatch.start(timeoutMs);
   }
 
-  async put(name: string, content: FileContent, options: PutOptions = {}): Promise<PutResult> {
+  async put(name: string, content: FileContent | ByteSource, options: PutOptions = {}): Promise<PutResult> {
     const checkedOptions = this.#checkPut(name, options);
     const putting = this.#transfers.put(name, content, checkedOptions);
     return await (checkedOptions.tracer ? checkedOptions.tracer.record(putting) : putting);
@@ -242,7 +243,7 @@ export class Client implements QuorumFs {
     return { ...options, timeoutMs: checkTimeout(options.timeoutMs), mutation, attributes, lock, tracer };
   }
 
-  async append(name: string, content: FileContent, options: AppendOptions = {}): Promise<PutResult> {
+  async append(name: string, content: FileContent | ByteSource, options: AppendOptions = {}): Promise<PutResult> {
     return this.#transfers.append(name, content, { ...options, timeoutMs: checkTimeout(options.timeoutMs) });
   }
 
@@ -295,7 +296,7 @@ export class Client implements QuorumFs {
   async read(name: string, options: GetOptions = {}): Promise<ReadResult> {
     if (options.asOf !== undefined) return this.read(name, await this.#versions.resolve(name, options));
     const tracer = this.#startTrace("read", name, options);
-    return this.#transfers.read(name, tracer ? { ...options, tracer } : options);
+    return await this.#transfers.read(name, tracer ? { ...options, tracer } : options);
   }
 
   async open(name: string, options: OpenOptions = {}): Promise<FileHandle> {

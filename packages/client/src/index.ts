@@ -89,6 +89,8 @@ export type {
   ReplicaVote,
 } from "./model/explanation.js";
 export type {
+  ByteSink,
+  ByteSource,
   DeleteResult,
   FileContent,
   FileHandle,

@@ -2,7 +2,7 @@ import type { BucketVersioning, EventSeverity, ObjectLockSettings, QuorumError }
 import type { AuditSetting } from "./model/audit.js";
 import type { BucketStoreChange } from "./model/bucket-store.js";
 import type { WallDate } from "./adapters/wall-date.js";
-import type { FileContent, FileLock, FileRetention } from "./model/file.js";
+import type { ByteSource, FileContent, FileLock, FileRetention } from "./model/file.js";
 import type { UploadedPart } from "./model/uploaded-part.js";
 
 /** What every operation takes. */
@@ -150,7 +150,7 @@ export interface UploadPartOptions extends UploadOptions {
   /** 1 to 10,000. */
   readonly number: number;
   /** Up to 5 GiB; may be empty. */
-  readonly content: FileContent;
+  readonly content: FileContent | ByteSource;
   /** The content's length in bytes, for streams. If the actual length differs, the part fails. */
   readonly size?: number;
 }

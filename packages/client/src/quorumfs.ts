@@ -29,6 +29,7 @@ import type { ClusterEvent, EventPage } from "./model/event.js";
 import type { LayoutChange, LayoutInfo, LayoutPlan, NodeChange, PartitionInfo } from "./model/layout.js";
 import type { Explanation } from "./model/explanation.js";
 import type {
+  ByteSource,
   DeleteResult,
   FileContent,
   FileHandle,
@@ -139,7 +140,7 @@ export interface QuorumFs extends AsyncDisposable {
    *   (also: DataNodes are full), `unknown_outcome`, `cancelled`. If reading the content throws, its error is the
    *   `cause`, and nothing was stored.
    */
-  put(name: string, content: FileContent, options?: PutOptions): Promise<PutResult>;
+  put(name: string, content: FileContent | ByteSource, options?: PutOptions): Promise<PutResult>;
 
   /**
    * Appends to a file, or creates it. Concurrent appends by any clients all succeed, without interleaving; those of one
@@ -151,7 +152,7 @@ export interface QuorumFs extends AsyncDisposable {
    *
    * @throws QuorumError the same errors as {@link put}, but `precondition_failed` only with `ifVersion`
    */
-  append(name: string, content: FileContent, options?: AppendOptions): Promise<PutResult>;
+  append(name: string, content: FileContent | ByteSource, options?: AppendOptions): Promise<PutResult>;
 
   /**
    * Replaces a file's attributes. This creates a new version with the same content, without moving any data. Without a

@@ -140,6 +140,15 @@ export interface FileHandle extends Disposable {
 /** Takes the next bytes of a file. Their memory is reused once it has returned or resolved, so copy what you keep. */
 export type ByteSink = (bytes: Uint8Array) => void | Promise<void>;
 
+/** Content that pushes its bytes, which costs less than iterating over them. The result of `read` is one. */
+export interface ByteSource {
+  /**
+   * Called once. Passes the bytes to `sink` in order, and resolves after the last. If `sink` returns a promise, the
+   * source must wait for it. If `sink` throws or rejects, the source must stop and reject.
+   */
+  writeTo(sink: ByteSink): Promise<void>;
+}
+
 export interface DeleteResult extends VoteInfo, Traced {
   /**
    * The version number of the delete itself, which is higher than any that it deleted. For a purge, the number of the

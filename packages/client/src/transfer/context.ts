@@ -8,7 +8,7 @@ import type { CommitTurns } from "./write/commit.js";
 import type { ReadAhead } from "./read/read-ahead.js";
 import type { Staging } from "./write/staging.js";
 import type { UploadBuffers } from "./write/buffers.js";
-import type { Lifetime } from "./lifetime.js";
+import type { Lifetime, Lifetimes } from "./lifetime.js";
 
 /** What the transfers of one client share. */
 export interface TransferContext {
@@ -21,6 +21,7 @@ export interface TransferContext {
    * The newest cluster view. @throws QuorumError `unavailable` while the cluster is forming, `cancelled` after close
    */
   readonly view: () => ClusterView;
+  readonly lifetimes: Lifetimes;
   readonly staging: Staging;
   readonly buffers: UploadBuffers;
   readonly commitTurns: CommitTurns;
@@ -31,6 +32,13 @@ export interface TransferContext {
   readonly largeAppends: Semaphore;
   /** Limits the chunks that DataNodes copy for this client at once. */
   readonly chunkCopies: Semaphore;
+}
+
+/** What every step of one transfer is bound by. */
+export interface TransferScope {
+  /** The longest time without progress. */
+  readonly timeoutMs: number;
+  readonly lifetime: Lifetime;
 }
 
 /** The file that chunks belong to. */

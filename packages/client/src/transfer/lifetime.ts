@@ -11,16 +11,6 @@ export class Lifetime {
   readonly #listeners = new Set<(error: QuorumError) => void>();
   readonly #cleanup: (() => void)[] = [];
 
-  /** Ends this lifetime when the signal aborts. */
-  follow(options: { readonly title: string; readonly signal: AbortSignal; readonly listeners: AbortListeners }): void {
-    const { title, signal, listeners } = options;
-    const abort = (): void =>
-      this.end(new QuorumError({ code: "cancelled", message: `${title} was cancelled`, cause: signal.reason }));
-    if (signal.aborted) return abort();
-    listeners.add(signal, abort);
-    this.#cleanup.push(() => listeners.remove(signal, abort));
-  }
-
   get ended(): boolean {
     return this.#ended;
   }
@@ -113,5 +103,53 @@ export class Lifetime {
     } finally {
       unsubscribe();
     }
+  }
+}
+
+/** The lifetimes of a client's running transfers. */
+export class Lifetimes {
+  readonly #abortListeners: AbortListeners;
+  readonly #running = new Set<Lifetime>();
+
+  constructor(abortListeners: AbortListeners) {
+    this.#abortListeners = abortListeners;
+  }
+
+  /** @param title for the error with which `signal` ends the lifetime */
+  start(title: string, signal: AbortSignal | undefined): Lifetime {
+    const lifetime = new Lifetime();
+    this.#running.add(lifetime);
+    lifetime.finally(() => this.#running.delete(lifetime));
+    if (!signal) return lifetime;
+    const abort = (): void =>
+      lifetime.end(new QuorumError({ code: "cancelled", message: `${title} was cancelled`, cause: signal.reason }));
+    if (signal.aborted) abort();
+    else {
+      this.#abortListeners.add(signal, abort);
+      lifetime.finally(() => this.#abortListeners.remove(signal, abort));
+    }
+    return lifetime;
+  }
+
+  /** Runs `action` in a new lifetime, which ends with it. */
+  async run<Result>(
+    title: string,
+    signal: AbortSignal | undefined,
+    action: (lifetime: Lifetime) => Promise<Result>,
+  ): Promise<Result> {
+    const lifetime = this.start(title, signal);
+    try {
+      const result = await action(lifetime);
+      lifetime.done();
+      return result;
+    } catch (thrown) {
+      const error = QuorumError.from(thrown);
+      lifetime.end(error);
+      throw error;
+    }
+  }
+
+  endAll(error: QuorumError): void {
+    for (const lifetime of [...this.#running]) lifetime.end(error);
   }
 }

@@ -49,6 +49,13 @@ describe("upload", () => {
     expect([0, 1, 2, 3].map(copiesOf)).toEqual([3, 3, 3, 3]);
   });
 
+  it("stores what a read of another file pushes", async () => {
+    const { fs, settle } = bench;
+    await settle(fs.put("files/x", content.subarray(0, chunkBytes + 9)));
+    const { file } = await settle(fs.put("files/y", await settle(fs.read("files/x"))));
+    expect(file.etag).toBe(sha256(content.subarray(0, chunkBytes + 9)).toString("hex"));
+  });
+
   it.each([0, 1, 131_072])("sends a stream of %i bytes in a single call", async (length) => {
     const { fs, settle, chunks } = bench;
     await settle(fs.put("files/x", inPieces(content.subarray(0, length), 10_000)));

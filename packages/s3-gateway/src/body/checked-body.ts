@@ -1,14 +1,16 @@
 /** Content that is verified, as it is read, against the size and digests that the client declared. */
+import type { ByteSink } from "@quorumfs/client";
 import { S3Error } from "../s3-error.js";
 import type { ChunkedDecoder } from "./chunked-decoder.js";
 import { checksumHeaderOf, type ClaimedDigests } from "./claimed-digests.js";
 import { type ContentHashes, contentHashes } from "./content-hashes.js";
+import type { BodySink } from "./incoming-bytes.js";
 import type { BodyDigests, BodyOptions, RequestBody } from "./request-body.js";
 
 export interface CheckedBodyOptions extends Pick<BodyOptions, "isSha256Given" | "checksum"> {
   readonly size: number | undefined;
-  /** Called on the first read. Returns undefined if there is no body. */
-  readonly openSource: () => ByteSource | undefined;
+  /** Undefined if there is no body. */
+  readonly source: { writeTo(sink: BodySink): Promise<void> } | undefined;
   /** Undefined if the body has no chunk framing. */
   readonly decoder?: ChunkedDecoder | undefined;
   readonly claimed: ClaimedDigests;
@@ -16,13 +18,6 @@ export interface CheckedBodyOptions extends Pick<BodyOptions, "isSha256Given" | 
   readonly signedSha256?: string | undefined;
   /** The allowed size, for content whose size is not known up front. */
   readonly sizeRange?: SizeRange | undefined;
-}
-
-export interface ByteSource {
-  /** @returns undefined at the end */
-  next(): Promise<readonly Buffer[] | undefined>;
-  /** Releases unread data. Idempotent. */
-  close(): void;
 }
 
 /** In bytes, inclusive. */
@@ -35,7 +30,6 @@ export class CheckedBody implements RequestBody {
   readonly size: number | undefined;
   readonly #options: CheckedBodyOptions;
   readonly #hashes: ContentHashes;
-  #source: ByteSource | undefined;
   #trailer: ReadonlyMap<string, string> = new Map();
   #bytesRead = 0;
   #state: "unread" | "reading" | "ended" = "unread";
@@ -53,59 +47,38 @@ export class CheckedBody implements RequestBody {
   async readAll(bytesMax: number): Promise<Uint8Array> {
     if ((this.size ?? 0) > bytesMax) throw documentTooLarge(bytesMax);
     const all: Uint8Array[] = [];
-    try {
-      for (let pieces = await this.#start(); pieces; pieces = await this.#next()) {
-        if (this.#bytesRead > bytesMax) throw documentTooLarge(bytesMax);
-        all.push(...pieces);
-      }
-    } finally {
-      this.#source?.close();
-    }
+    await this.writeTo((piece) => {
+      if (this.#bytesRead > bytesMax) throw documentTooLarge(bytesMax);
+      all.push(piece);
+    });
     return all.length === 1 && all[0] ? all[0] : Buffer.concat(all);
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void, undefined> {
-    // The last piece is held back: a consumer that has all bytes may stop reading, and would miss an error after them.
-    let heldBackPiece: Uint8Array | undefined;
-    try {
-      for (let pieces = await this.#start(); pieces; pieces = await this.#next()) {
-        for (const piece of pieces) {
-          if (heldBackPiece) yield heldBackPiece;
-          if (this.#bytesRead < (this.size ?? 0)) yield piece;
-          else heldBackPiece = piece;
-        }
-      }
-    } finally {
-      this.#source?.close();
-    }
-    if (heldBackPiece) yield heldBackPiece;
-  }
-
-  async #start(): Promise<readonly Uint8Array[] | undefined> {
+  async writeTo(sink: ByteSink): Promise<void> {
     if (this.#state !== "unread") throw new Error("a body can be read only once");
     this.#state = "reading";
-    await this.#hashes.load();
-    this.#source = this.#options.openSource();
-    return this.#next();
+    const { source, decoder } = this.#options;
+    const loading = this.#hashes.load();
+    if (loading) await loading;
+    await source?.writeTo((bytes) => (decoder ? this.#passAll(decoder.push(bytes), sink) : this.#pass(bytes, sink)));
+    if (decoder) this.#trailer = decoder.end();
+    this.#checkSize();
+    this.#state = "ended";
   }
 
-  /** Returns more content, or undefined once the body is complete and correctly framed. */
-  async #next(): Promise<readonly Uint8Array[] | undefined> {
-    const { decoder } = this.#options;
-    const bytes = await this.#source?.next();
-    if (!bytes) {
-      if (decoder) this.#trailer = decoder.end();
-      this.#checkSize();
-      this.#state = "ended";
-      return undefined;
-    }
-    const pieces = decoder ? bytes.flatMap((each) => decoder.push(each)) : bytes;
-    for (const piece of pieces) {
-      this.#bytesRead += piece.length;
-      this.#hashes.update(piece);
-    }
+  #pass(piece: Uint8Array, sink: ByteSink): void | Promise<void> {
+    this.#bytesRead += piece.length;
     this.#checkSizeSoFar();
-    return pieces;
+    this.#hashes.update(piece);
+    return sink(piece);
+  }
+
+  #passAll(pieces: readonly Uint8Array[], sink: ByteSink): Promise<void> | undefined {
+    for (const [index, piece] of pieces.entries()) {
+      const busy = this.#pass(piece, sink);
+      if (busy) return busy.then(() => this.#passAll(pieces.slice(index + 1), sink));
+    }
+    return undefined;
   }
 
   #checkSizeSoFar(): void {

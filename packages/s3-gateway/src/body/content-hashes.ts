@@ -39,9 +39,8 @@ export class ContentHashes {
   }
 
   /** Await this before the first {@link update}. */
-  async load(): Promise<void> {
-    const loading = this.#algorithm && loadChecksum(this.#algorithm);
-    if (loading) await loading;
+  load(): Promise<unknown> | undefined {
+    return this.#algorithm && loadChecksum(this.#algorithm);
   }
 
   update(bytes: Uint8Array): void {

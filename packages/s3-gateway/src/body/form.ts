@@ -5,9 +5,9 @@ import { type Clock, noop } from "@quorumfs/core";
 import { latin1OfUtf8 } from "../auth/hoisted-headers.js";
 import type { RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
-import { type ByteSource, CheckedBody, type SizeRange } from "./checked-body.js";
+import { CheckedBody, type SizeRange } from "./checked-body.js";
 import { claimedDigestsOf } from "./claimed-digests.js";
-import { IncomingBytes } from "./incoming-bytes.js";
+import { type BodySink, IncomingBytes } from "./incoming-bytes.js";
 import type { BodyOptions, RequestBody } from "./request-body.js";
 
 export interface PostForm {
@@ -82,7 +82,7 @@ export async function readForm(
         ...options,
         size: undefined,
         claimed: claimedDigestsOf(headers),
-        openSource: () => sourceOf(stream, close),
+        source: { writeTo: (sink) => pushFile(stream, sink).finally(close) },
       });
     return { fields, headers, openFile, close };
   } catch (thrown) {
@@ -119,9 +119,7 @@ function parserOf({ headers }: RequestHead): BusboyInstance {
 /** Feeds the parser only as fast as the file is read. */
 async function feed(parser: BusboyInstance, source: IncomingBytes): Promise<void> {
   try {
-    for (let pieces = await source.next(); pieces; pieces = await source.next()) {
-      for (const piece of pieces) if (!parser.write(piece)) await drained(parser);
-    }
+    await source.writeTo((bytes) => (parser.write(bytes) ? undefined : drained(parser)));
     parser.end();
   } catch (thrown) {
     parser.destroy(S3Error.from(thrown));
@@ -138,19 +136,12 @@ function drained(parser: BusboyInstance): Promise<void> {
   });
 }
 
-function sourceOf(stream: BusboyFileStream, close: () => void): ByteSource {
-  const pieces = stream[Symbol.asyncIterator]() as AsyncIterator<Buffer, undefined>;
-  return {
-    next: async () => {
-      try {
-        const { value } = await pieces.next();
-        return value && [value];
-      } catch (cause) {
-        throw refusalOf(cause);
-      }
-    },
-    close,
-  };
+async function pushFile(stream: BusboyFileStream, sink: BodySink): Promise<void> {
+  try {
+    for await (const bytes of stream as AsyncIterable<Buffer>) await sink(bytes);
+  } catch (cause) {
+    throw refusalOf(cause);
+  }
 }
 
 function headersOf(fields: ReadonlyMap<string, string>): RequestHead["headers"] {

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import type { ByteSource } from "@quorumfs/client";
 import type { Clock } from "@quorumfs/core";
 import type { Authentication } from "../auth/authenticate.js";
 import type { PayloadSignature } from "../auth/payload-signature.js";
@@ -12,15 +13,14 @@ import type { ContentChecksum } from "./content-hashes.js";
 import { IncomingBytes } from "./incoming-bytes.js";
 
 /**
- * The content that a client sends, without the framing around it. Read it once: by iterating, or by {@link readAll}.
- * Both throw an S3Error (`IncompleteBody`, `RequestTimeout`, `SignatureDoesNotMatch` of a chunk) before they return the
- * last bytes.
+ * The content that a client sends, without the framing around it. Read it once, by `writeTo` or {@link readAll}. Both
+ * may throw an S3Error (`IncompleteBody`, `RequestTimeout`, `SignatureDoesNotMatch` of a chunk), even after the last byte.
  */
-export interface RequestBody extends AsyncIterable<Uint8Array> {
+export interface RequestBody extends ByteSource {
   /** The content size in bytes; undefined if the client did not declare it. */
   readonly size: number | undefined;
   /**
-   * The whole content in one piece; much cheaper than iterating for a small one.
+   * The whole content in one piece.
    *
    * @throws S3Error `EntityTooLarge`: more than `bytesMax`
    */
@@ -81,7 +81,7 @@ export function openBody(
     decoder: isChunked ? new ChunkedDecoder(payload) : undefined,
     claimed: options.isChecksumOfObject === true ? { ...claimed, checksum: undefined } : claimed,
     signedSha256: payload.kind === "sha256" ? payload.sha256 : undefined,
-    openSource: () => (size === 0 && !isChunked ? undefined : new IncomingBytes(request, options.clock)),
+    source: size === 0 && !isChunked ? undefined : new IncomingBytes(request, options.clock),
   });
 }
 

@@ -16,6 +16,7 @@ const loading = new Map<ChecksumAlgorithm, Promise<unknown>>();
 
 /** Await this before computing the first checksum with an algorithm. */
 export function loadChecksum(algorithm: ChecksumAlgorithm): Promise<unknown> | undefined {
+  if (hashers.has(algorithm)) return undefined;
   const started = loading.get(algorithm) ?? creators[algorithm]?.().then((hasher) => hashers.set(algorithm, hasher));
   if (started) loading.set(algorithm, started);
   return started;

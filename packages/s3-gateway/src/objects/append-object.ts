@@ -4,7 +4,7 @@
  */
 import { crc32 } from "node:zlib";
 import { inlineBytesMax } from "@quorumfs/core";
-import type { FileInfo, PutResult } from "@quorumfs/client";
+import type { ByteSource, FileInfo, PutResult } from "@quorumfs/client";
 import type { RequestBody } from "../body/request-body.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
@@ -83,9 +83,8 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
 }
 
 /** If the content does not match what the client declared, this throws before its end, so that nothing is committed. */
-async function* verifiedContent(body: RequestBody): AsyncGenerator<Uint8Array, void, undefined> {
-  yield* body;
-  body.check();
+function verifiedContent(body: RequestBody): ByteSource {
+  return { writeTo: (sink) => body.writeTo(sink).then(() => void body.check()) };
 }
 
 /**

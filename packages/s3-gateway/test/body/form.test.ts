@@ -22,10 +22,10 @@ beforeAll(async () => {
       await beforeFile(request);
       const file = form.openFile(options);
       let size = 0;
-      for await (const piece of file) {
+      await file.writeTo(async (piece) => {
         size += piece.length;
         onPiece();
-      }
+      });
       return { fields: [...form.fields], headers: form.headers, size, digests: file.check() };
     };
     outcome = read();

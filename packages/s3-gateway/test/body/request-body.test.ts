@@ -58,7 +58,7 @@ type Way = "whole" | "pieces";
 async function read(body: RequestBody, way: Way, sha256?: string): Promise<string> {
   const pieces: Uint8Array[] = [];
   if (way === "whole") pieces.push(await body.readAll(1 << 20));
-  else for await (const piece of body) pieces.push(piece);
+  else await body.writeTo(async (piece) => void pieces.push(piece));
   body.check(sha256);
   return Buffer.concat(pieces).toString();
 }
@@ -243,18 +243,13 @@ describe("a body", () => {
     }
   });
 
-  it("withholds its last bytes until the final chunk is verified", async () => {
+  it("fails after its last byte if the final chunk is forged", async () => {
     const wrong = chunkedBody(["hello"], { signer: exampleSigner() }).replace(
       /signature=.(?=[0-9a-f]{63}\r\n\r\n)/,
       "signature=x",
     );
     const { open } = await send(framed(wrong, {}, { hasTrailer: false, signer: exampleSigner() }));
-    let bytes = 0;
-    const reading = async (): Promise<void> => {
-      for await (const piece of open()) bytes += piece.length;
-    };
-    await expect(reading()).rejects.toMatchObject({ code: "SignatureDoesNotMatch" });
-    expect(bytes).toBeLessThan(5);
+    await expect(open().writeTo(() => undefined)).rejects.toMatchObject({ code: "SignatureDoesNotMatch" });
   });
 
   it("does not block the connection when its reader stops midway", async () => {
@@ -264,8 +259,22 @@ describe("a body", () => {
       request.once("end", () => resolve("received")).once("close", () => resolve("cut off"));
     });
     socket.write(Buffer.alloc(bytes - 1));
-    for await (const _piece of open()) break;
+    await expect(open().writeTo(() => Promise.reject(new Error("enough")))).rejects.toThrow("enough");
     expect(await ended).toBe("received");
+  });
+
+  it("neither ends nor times out while its sink is busy with the last piece", async () => {
+    const { clock, pass } = handClock();
+    const { open, request } = await send({ ...hello, options: { clock } });
+    let [release, outcome] = [() => {}, "not yet"];
+    const reading = open().writeTo(() => new Promise((resolve) => (release = resolve)));
+    void reading.then(() => (outcome = "ended"));
+    await until("all of it has come", () => request.complete && request.isPaused());
+    pass(120_000);
+    await until("the loop has turned", () => true);
+    expect(outcome).toBe("not yet");
+    release();
+    await reading;
   });
 
   it("cannot be checked before it has been read to the end", async () => {

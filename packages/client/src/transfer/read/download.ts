@@ -11,14 +11,14 @@ import {
   noop,
   checkManifest,
   extentBytes,
-  type Manifest,
   QuorumError,
 } from "@quorumfs/core";
 import { plainBuffers } from "@quorumfs/platform";
 import { decodeManifest } from "@quorumfs/rpc";
 import type { ShardRoute } from "../../cluster/shard-route.js";
-import type { Lifetime } from "../lifetime.js";
-import type { ChunkOwner, TransferContext } from "../context.js";
+import type { FoundFile } from "../../files/file-calls.js";
+import type { ByteSink } from "../../model/file.js";
+import { type ChunkOwner, ownerOf, type TransferContext, type TransferScope } from "../context.js";
 import type { ChunkSpan } from "./stream.js";
 import { CachedSpanRead } from "./cache.js";
 import { DecodingRead, type ShardSources, sourcesToDecode } from "./decoding.js";
@@ -27,17 +27,26 @@ import { SpanRead } from "./span.js";
 
 // A download that waits for a stalled DataNode passes its turn on after this time.
 const turnMsMax = 2_000;
+// The same limit as the DataNodes'. The extents of a 5 TiB file in chunks of 4 MiB take only 5.3 MiB.
+const pagesBytesMax = 16 * 1024 * 1024;
 
-export interface DownloadOptions {
+export interface FileRange {
+  readonly offset: number;
+  readonly length: number;
+}
+
+/** Content that is stored in chunks. */
+export interface ChunkedFile {
   /** `bucket/path`, for messages. */
   readonly name: string;
   readonly owner: ChunkOwner;
   readonly extents: readonly Extent[];
-  readonly range: { readonly offset: number; readonly length: number };
+}
+
+export interface DownloadOptions extends ChunkedFile, TransferScope {
+  readonly range: FileRange;
   /** When the file was written, used to guess whether its chunks have been erasure coded yet. Default: assume not. */
   readonly modifiedAtMs?: number;
-  readonly timeoutMs: number;
-  readonly lifetime: Lifetime;
 }
 
 interface ChunkRemainder {
@@ -80,14 +89,8 @@ export class Download {
     if (!lifetime.ended) this.#prefetch();
   }
 
-  /**
-   * The next bytes, verified; undefined at the end. One call at a time.
-   *
-   * @throws QuorumError `unavailable`, `corrupt`, or why the lifetime has ended
-   */
-  next(): Promise<Uint8Array | undefined> {
-    this.#share.onRead();
-    return this.#share.needsTurn && this.#remainingBytes > 0 ? this.#nextInTurn() : this.#next();
+  get isDone(): boolean {
+    return this.#remainingBytes === 0;
   }
 
   get #remainingBytes(): number {
@@ -95,33 +98,47 @@ export class Download {
     return offset + length - this.#position;
   }
 
-  async #nextInTurn(): Promise<Uint8Array | undefined> {
-    const { clock, readAhead } = this.#context;
-    const fetching = readAhead.turns.acquire().then((release) => {
-      const cancelTimer = clock.after(turnMsMax, release);
-      return this.#next().finally(() => {
-        cancelTimer();
-        release();
-      });
-    });
-    return await this.#options.lifetime.race(fetching);
+  /**
+   * The next bytes, verified. If there are none, and the download is not done, wait for {@link changed}.
+   *
+   * @throws QuorumError `unavailable`, `corrupt`, or why the lifetime has ended
+   */
+  take(): Uint8Array | undefined {
+    this.#options.lifetime.check();
+    this.#share.onRead();
+    if (this.#split) return this.#deliver(this.#split.piece);
+    while (this.#spans[0]?.done) this.#spans.shift();
+    if (!this.#share.needsTurn) this.#prefetch();
+    const [span] = this.#spans;
+    const bytes = span?.take();
+    if (bytes) return this.#deliver(bytes);
+    if (span?.error) throw span.error;
+    assert(span !== undefined || this.isDone || this.#share.needsTurn, "a download ended before its last byte");
+    return undefined;
   }
 
-  async #next(): Promise<Uint8Array | undefined> {
-    for (;;) {
-      this.#options.lifetime.check();
-      if (this.#split) return this.#deliver(this.#split.piece);
+  /** Resolves when {@link take} may have something new. One call at a time, right after it has returned nothing. */
+  changed(): Promise<void> {
+    const change = new Promise<void>((resolve) => (this.#wake = resolve));
+    if (this.#share.needsTurn) void this.#fetchInTurn(change);
+    return change;
+  }
+
+  /** Holds a turn until the first bytes are there. */
+  async #fetchInTurn(change: Promise<void>): Promise<void> {
+    const { clock, readAhead } = this.#context;
+    const { lifetime } = this.#options;
+    const release = await readAhead.turns.acquire();
+    const cancelTimer = clock.after(turnMsMax, release);
+    try {
+      if (lifetime.ended) return;
       this.#prefetch();
-      const [span] = this.#spans;
-      if (!span) {
-        assert(this.#remainingBytes === 0, "a download ended before its last byte");
-        return undefined;
-      }
-      const bytes = span.take();
-      if (bytes) return this.#deliver(bytes);
-      if (span.error) throw span.error;
-      if (span.done) this.#spans.shift();
-      else await new Promise<void>((resolve) => (this.#wake = resolve));
+      await change;
+    } catch (thrown) {
+      lifetime.end(QuorumError.from(thrown));
+    } finally {
+      cancelTimer();
+      release();
     }
   }
 
@@ -246,40 +263,58 @@ export class Download {
   }
 }
 
-// The same limit as the DataNodes'. The extents of a 5 TiB file in chunks of 4 MiB take only 5.3 MiB.
-const pagesBytesMax = 16 * 1024 * 1024;
+/** Lends the bytes of a range to `sink`, piece by piece. */
+export function readChunks(context: TransferContext, options: DownloadOptions, sink: ByteSink): Promise<void> {
+  return options.lifetime.withChild(async (lifetime) => {
+    const download = new Download(context, { ...options, lifetime });
+    while (!download.isDone) {
+      const piece = download.take();
+      await (piece ? sink(piece) : download.changed());
+      if (piece) plainBuffers.giveBack(piece);
+    }
+  });
+}
+
+/** A sink that copies into `target`. */
+export function fillerOf(target: Uint8Array): ByteSink {
+  let filled = 0;
+  return (piece) => {
+    target.set(piece, filled);
+    filled += piece.length;
+  };
+}
+
+/** Reads a small extent into memory. */
+export async function readExtent(
+  context: TransferContext,
+  options: Omit<DownloadOptions, "extents" | "range">,
+  extent: Extent,
+): Promise<Uint8Array> {
+  const bytes = Buffer.allocUnsafe(extentBytes(extent));
+  const range = { offset: 0, length: bytes.length };
+  await readChunks(context, { ...options, extents: [extent], range }, fillerOf(bytes));
+  return bytes;
+}
 
 /**
- * The extents of a file: from its manifest or, for a very large file, from the manifest's pages.
+ * Finds the extents of a version: in its manifest or, for a very large file, in the manifest's pages.
  *
- * @throws QuorumError `corrupt`, `unavailable`, or why the lifetime has ended
+ * @throws QuorumError `not_found` (the bucket), `corrupt`, `unavailable`, or why the lifetime has ended
  */
-export async function extentsOf(
+export async function locateChunks(
   context: TransferContext,
-  file: { readonly name: string; readonly owner: ChunkOwner; readonly size: number; readonly manifest: Manifest },
-  call: { readonly timeoutMs: number; readonly lifetime: Lifetime },
-): Promise<readonly Extent[]> {
-  const { name, owner, size, manifest } = file;
-  if (!manifest.pages) return manifest.extents;
-  const extents = [manifest.pages];
+  { file: { name, size }, manifest }: FoundFile & { kind: "manifest" },
+  { timeoutMs, lifetime }: TransferScope,
+): Promise<ChunkedFile> {
+  const owner = await ownerOf(context, name, lifetime);
+  if (!manifest.pages) return { name, owner, extents: manifest.extents };
   const length = extentBytes(manifest.pages);
   if (length > pagesBytesMax)
     throw corrupt(`the manifest of ${name} has ${length} bytes; the limit is ${pagesBytesMax}`);
-  const pages = Buffer.allocUnsafe(length);
-  await call.lifetime.withChild(async (lifetime) => {
-    const range = { offset: 0, length };
-    const { timeoutMs } = call;
-    const download = new Download(context, { name, owner, extents, range, timeoutMs, lifetime });
-    let filled = 0;
-    for (let piece = await download.next(); piece; piece = await download.next()) {
-      pages.set(piece, filled);
-      filled += piece.length;
-    }
-  });
-  const inner = decodeManifest(pages);
+  const inner = decodeManifest(await readExtent(context, { name, owner, timeoutMs, lifetime }, manifest.pages));
   if (inner.pages) throw corrupt(`the manifest of ${name} is nested too deeply`);
   checkManifest(inner, size);
-  return inner.extents;
+  return { name, owner, extents: inner.extents };
 }
 
 function corrupt(message: string): QuorumError {

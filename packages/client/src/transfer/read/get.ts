@@ -1,149 +1,258 @@
-/** Reads one version of a file, whole or in part. */
-import { createHash } from "node:crypto";
+/** Reads one version of a file, whole or in part: into a buffer, into a sink, or as a stream. */
+import { createHash, type Hash } from "node:crypto";
 import { ReadableStream } from "node:stream/web";
-import { isContentHash, QuorumError, invalidArgument } from "@quorumfs/core";
+import { invalidArgument, isContentHash, QuorumError } from "@quorumfs/core";
 import { plainBuffers } from "@quorumfs/platform";
-import type { FoundFile, FileCalls } from "../../files/file-calls.js";
-import type { ByteSink, FileInfo } from "../../model/file.js";
-import type { GetOptions, ReadOptions } from "../../options.js";
+import type { FileCalls, FoundFile } from "../../files/file-calls.js";
+import type { ByteSink, FileInfo, GetResult, ReadResult } from "../../model/file.js";
+import { checkTimeout } from "../../operation/call-options.js";
+import type { GetOptions } from "../../options.js";
+import type { OperationTracer } from "../../tracing/operation-tracer.js";
+import type { TransferContext } from "../context.js";
 import type { Lifetime } from "../lifetime.js";
-import { ownerOf, type TransferContext } from "../context.js";
 import { Progress } from "../progress.js";
-import type { NextPiece } from "../write/upload.js";
-import { Download, extentsOf } from "./download.js";
+import { Download, type FileRange, fillerOf, locateChunks } from "./download.js";
 import { LeaseRenewal } from "./lease.js";
 
-export interface FileReadOptions extends Pick<GetOptions, "onProgress"> {
-  readonly range: FileRange;
-  readonly timeoutMs: number;
-  /** The read's lifetime: done after the last byte is delivered, ended if the read fails. */
-  readonly lifetime: Lifetime;
-  /** Whether a whole file is also checked against its SHA-256; called when the first bytes are delivered. */
-  readonly checksHash: () => boolean;
-}
+/** Larger reads should use a stream; few programs have the memory for them. */
+const bufferedBytesMax = 256 * 1024 * 1024;
+// How many versions a get tries if each is overwritten and collected during the read. A file that changes faster must
+// be read as a stream.
+const versionsMax = 5;
 
-/** Starts fetching, and delivers verified bytes in order. */
-export async function readFile(
-  context: TransferContext,
-  found: FoundFile,
-  options: FileReadOptions,
-): Promise<NextPiece> {
-  const { range, lifetime, onProgress } = options;
-  const progress = new Progress(context.clock, { onProgress, totalBytes: range.length, lifetime });
-  const next = found.kind === "inline" ? onePiece(found.bytes, range) : await chunkReader(context, found, options);
-  return async () => {
-    try {
-      const piece = await next();
-      if (piece) progress.add(piece.length);
-      else {
-        progress.finish();
-        lifetime.check();
-        lifetime.done();
-      }
-      return piece;
-    } catch (thrown) {
-      const error = QuorumError.from(thrown);
-      lifetime.end(error);
-      throw error;
+export type GetCall = GetOptions & { readonly tracer?: OperationTracer | undefined };
+
+export async function getFile(context: TransferContext, name: string, call: GetCall): Promise<GetResult> {
+  for (let attempt = 1; ; attempt += 1) {
+    // The version that a relaxed read finds may be long gone, so further attempts ask for the current one.
+    const { consistency = "linearizable" } = attempt === 1 ? call : {};
+    const found = await context.calls.get(name, { ...call, consistency });
+    const { file, acknowledged, replicas, durability } = found;
+    const { offset, length } = rangeOf(file, call);
+    if (found.kind === "inline" && !call.onProgress) {
+      const content = length === file.size ? found.bytes : found.bytes.slice(offset, offset + length);
+      return { file, content, offset, acknowledged, replicas, durability };
     }
+    if (length > bufferedBytesMax) {
+      throw invalidArgument(
+        `${file.name} has ${length} bytes; get returns up to ${bufferedBytesMax} (256 MiB), use read for larger files`,
+      );
+    }
+    const read = new FileRead(context, found, { call, verb: "get" });
+    try {
+      await read.start();
+      const content = Buffer.allocUnsafeSlow(length);
+      await read.writeTo(fillerOf(content), { checksHash: true });
+      return { file, content, offset, acknowledged, replicas, durability };
+    } catch (thrown) {
+      if (!read.wasOverwritten || attempt === versionsMax) throw thrown;
+    }
+  }
+}
+
+export async function readFile(context: TransferContext, name: string, call: GetCall): Promise<ReadResult> {
+  const { tracer } = call;
+  try {
+    const found = await context.calls.get(name, call);
+    if (found.kind === "inline" && !call.onProgress && !tracer) return inlineResult(context, found, call);
+    const { file, acknowledged, replicas, durability } = found;
+    const read = new FileRead(context, found, { call, verb: "read" });
+    await read.start();
+    let body: ReadResult["body"] | undefined;
+    let usesWriteTo = false;
+    const result: ReadResult = {
+      file,
+      offset: read.range.offset,
+      length: read.range.length,
+      get body() {
+        if (usesWriteTo) throw alreadyReadError(name);
+        return (body ??= read.stream());
+      },
+      writeTo: (sink) => {
+        if (usesWriteTo || body) return Promise.reject(alreadyReadError(name));
+        usesWriteTo = true;
+        return read.writeTo(sink, { checksHash: false });
+      },
+      acknowledged,
+      replicas,
+      durability,
+    };
+    if (!tracer?.recordsSteps) return result;
+    // The trace keeps growing while the body is read.
+    return Object.defineProperty(result, "trace", { enumerable: true, get: () => tracer.trace });
+  } catch (thrown) {
+    throw tracer ? tracer.endWithError(QuorumError.from(thrown)) : thrown;
+  }
+}
+
+/** The content has arrived already, so a read is set up only for a caller that wants the stream. */
+function inlineResult(context: TransferContext, found: FoundFile & { kind: "inline" }, call: GetCall): ReadResult {
+  const { file, bytes, acknowledged, replicas, durability } = found;
+  const { offset, length } = rangeOf(file, call);
+  const content = length === file.size ? bytes : bytes.subarray(offset, offset + length);
+  let body: ReadResult["body"] | undefined;
+  return {
+    file,
+    offset,
+    length,
+    content,
+    get body() {
+      return (body ??= new FileRead(context, found, { call, verb: "read" }).stream());
+    },
+    writeTo: async (sink) => {
+      if (length > 0) await sink(content);
+    },
+    acknowledged,
+    replicas,
+    durability,
   };
 }
 
-function onePiece(bytes: Uint8Array, { offset, length }: FileRange): NextPiece {
-  let rest: Uint8Array | undefined = length === 0 ? undefined : bytes.subarray(offset, offset + length);
-  return async () => {
-    const piece = rest;
-    rest = undefined;
+/** Hands out the bytes of a range, and does all that goes with each piece: progress, lease, hash and trace. */
+class FileRead {
+  readonly #context: TransferContext;
+  readonly #found: FoundFile;
+  readonly #call: GetCall;
+  readonly #timeoutMs: number;
+  /** Done after the last byte. */
+  readonly #lifetime: Lifetime;
+  readonly #progress: Progress;
+  readonly #startedAtMs: number;
+  /** The trace of a `read` ends with its last byte. That of a `get` is ended by its caller. */
+  readonly #ownTracer: OperationTracer | undefined;
+  readonly range: FileRange;
+  #remainingBytes: number;
+  #download: Download | undefined;
+  #lease: LeaseRenewal | undefined;
+  #hash: Hash | undefined;
+  /** Whether the read has failed because its version is gone. */
+  wasOverwritten = false;
+
+  /** @throws QuorumError `invalid_argument` */
+  constructor(context: TransferContext, found: FoundFile, { call, verb }: { call: GetCall; verb: "get" | "read" }) {
+    this.#context = context;
+    this.#found = found;
+    this.#call = call;
+    this.#timeoutMs = checkTimeout(call.timeoutMs);
+    this.range = rangeOf(found.file, call);
+    this.#remainingBytes = this.range.length;
+    this.#startedAtMs = context.clock.nowMs();
+    const lifetime = (this.#lifetime = context.lifetimes.start(`${verb} ${found.file.name}`, call.signal));
+    this.#progress = new Progress(context.clock, {
+      onProgress: call.onProgress,
+      totalBytes: this.range.length,
+      lifetime,
+    });
+    const tracer = (this.#ownTracer = verb === "read" ? call.tracer : undefined);
+    if (tracer) lifetime.onEnd((error) => tracer.end(error));
+  }
+
+  /** Starts fetching the chunks, if there are any. */
+  async start(): Promise<void> {
+    if (this.#found.kind === "inline") return;
+    const [timeoutMs, lifetime] = [this.#timeoutMs, this.#lifetime];
+    try {
+      const { name, owner, extents } = await locateChunks(this.#context, this.#found, { timeoutMs, lifetime });
+      const modifiedAtMs = this.#found.file.modifiedAt.getTime();
+      const options = { name, owner, extents, range: this.range, modifiedAtMs, timeoutMs, lifetime };
+      this.#download = new Download(this.#context, options);
+      this.#lease = new LeaseRenewal(this.#context, options);
+    } catch (thrown) {
+      throw await this.#fail(thrown);
+    }
+  }
+
+  /** Lends each piece to `sink`, and reuses its memory afterwards. @throws also what `sink` throws */
+  async writeTo(sink: ByteSink, { checksHash }: { readonly checksHash: boolean }): Promise<void> {
+    if (checksHash) this.#startHash();
+    let isInSink = false;
+    try {
+      while (this.#remainingBytes > 0) {
+        const piece = this.#take();
+        if (!piece) {
+          await this.#download?.changed();
+          continue;
+        }
+        isInSink = true;
+        const waiting = sink(piece);
+        if (waiting) await waiting;
+        isInSink = false;
+        if (this.#download) plainBuffers.giveBack(piece);
+      }
+      this.#finish();
+    } catch (thrown) {
+      if (!isInSink) throw await this.#fail(thrown);
+      this.#cancel(thrown);
+      throw thrown;
+    }
+  }
+
+  /** Fetches only as fast as it is read. */
+  stream(): ReadableStream<Uint8Array> {
+    this.#startHash();
+    const pull = async (controller: { enqueue(piece: Uint8Array): void; close(): void }): Promise<void> => {
+      try {
+        while (this.#remainingBytes > 0) {
+          const piece = this.#take();
+          if (piece) return controller.enqueue(piece);
+          await this.#download?.changed();
+        }
+        this.#finish();
+        controller.close();
+      } catch (thrown) {
+        throw await this.#fail(thrown);
+      }
+    };
+    return new ReadableStream<Uint8Array>({ pull, cancel: (reason) => this.#cancel(reason) }, { highWaterMark: 0 });
+  }
+
+  #startHash(): void {
+    const { size, etag } = this.#found.file;
+    if (this.#download && this.range.length === size && isContentHash(etag)) this.#hash = createHash("sha256");
+  }
+
+  #take(): Uint8Array | undefined {
+    this.#lifetime.check();
+    this.#lease?.onRead();
+    const { offset, length } = this.range;
+    const piece =
+      this.#found.kind === "inline" ? this.#found.bytes.subarray(offset, offset + length) : this.#download?.take();
+    if (!piece) return undefined;
+    this.#remainingBytes -= piece.length;
+    this.#hash?.update(piece);
+    this.#progress.add(piece.length);
     return piece;
-  };
-}
+  }
 
-async function chunkReader(
-  context: TransferContext,
-  found: Extract<FoundFile, { kind: "manifest" }>,
-  options: FileReadOptions,
-): Promise<NextPiece> {
-  const { file, manifest } = found;
-  const { range, timeoutMs, lifetime, checksHash } = options;
-  const { name, size } = file;
-  const owner = await ownerOf(context, name, lifetime);
-  const extents = await extentsOf(context, { name, owner, size, manifest }, { timeoutMs, lifetime });
-  const modifiedAtMs = file.modifiedAt.getTime();
-  const download = new Download(context, { name, owner, extents, range, modifiedAtMs, timeoutMs, lifetime });
-  const renewal = new LeaseRenewal(context, { name, owner, extents, lifetime });
-  let next: NextPiece | undefined;
-  return () => {
-    renewal.onRead();
-    if (next) return next();
-    next = () => download.next();
-    if (range.length === size && isContentHash(file.etag) && checksHash()) next = withHashCheck(next, file);
-    return next();
-  };
-}
-
-function withHashCheck(next: NextPiece, { name, etag }: FoundFile["file"]): NextPiece {
-  const hash = createHash("sha256");
-  return async () => {
-    const piece = await next();
-    if (piece) hash.update(piece);
-    else if (hash.digest("hex") !== etag) {
+  #finish(): void {
+    const { name, etag } = this.#found.file;
+    if (this.#hash && this.#hash.digest("hex") !== etag) {
       throw new QuorumError({ code: "corrupt", message: `the content of ${name} does not match its SHA-256` });
     }
-    return piece;
-  };
+    this.#progress.finish();
+    this.#lifetime.check();
+    this.#lifetime.done();
+    if (this.#download)
+      this.#call.tracer?.recordTransfer(this.#startedAtMs, `${this.range.length} bytes were read from chunks`);
+    this.#ownTracer?.end(undefined);
+  }
+
+  #cancel(cause: unknown): void {
+    this.#lifetime.end(new QuorumError({ code: "cancelled", message: "the reader cancelled the download", cause }));
+  }
+
+  /** @returns the error for the caller */
+  async #fail(thrown: unknown): Promise<QuorumError> {
+    const error = QuorumError.from(thrown);
+    this.#lifetime.end(error);
+    const explained = await overwrittenOr(this.#context.calls, this.#found.file, { error, timeoutMs: this.#timeoutMs });
+    this.wasOverwritten = explained !== error;
+    return this.#ownTracer?.endWithError(explained) ?? explained;
+  }
 }
 
-/** Lends each piece to `sink`, and reuses its memory afterwards. */
-export async function writeTo(sink: ByteSink, next: NextPiece, lifetime: Lifetime): Promise<void> {
-  // A function of its own, because a variable of the loop would keep a piece in memory while the next one is awaited.
-  const lendNext = async (): Promise<boolean> => {
-    const piece = await next();
-    if (!piece) return false;
-    try {
-      await sink(piece);
-    } catch (cause) {
-      lifetime.end(new QuorumError({ code: "cancelled", message: "the reader cancelled the download", cause }));
-      throw cause;
-    }
-    plainBuffers.giveBack(piece);
-    return true;
-  };
-  while (await lendNext());
-}
-
-/** A stream over bytes that are already in memory. */
-export function streamOfBytes(bytes: Uint8Array, lifetime: Lifetime): ReadableStream<Uint8Array> {
-  const next = onePiece(bytes, { offset: 0, length: bytes.length });
-  return streamOf(async () => {
-    lifetime.check();
-    const piece = await next();
-    if (!piece) lifetime.done();
-    return piece;
-  }, lifetime);
-}
-
-/** A stream that pulls from `next` only as fast as it is read. */
-export function streamOf(next: NextPiece, lifetime: Lifetime): ReadableStream<Uint8Array> {
-  return new ReadableStream<Uint8Array>(
-    {
-      pull: async (controller) => {
-        const piece = await next();
-        if (piece) controller.enqueue(piece);
-        else controller.close();
-      },
-      cancel: (reason) => {
-        lifetime.end(
-          new QuorumError({ code: "cancelled", message: "the reader cancelled the download", cause: reason }),
-        );
-      },
-    },
-    { highWaterMark: 0 },
-  );
-}
-
-export interface FileRange {
-  readonly offset: number;
-  readonly length: number;
+function alreadyReadError(name: string): QuorumError {
+  return invalidArgument(`the content of ${name} can be read only once, through body or through writeTo`);
 }
 
 /**
@@ -170,36 +279,26 @@ function checkNumber(name: string, value: number): void {
 /**
  * The chunks of a version are deleted a few minutes after it is overwritten. To a reader of the old version, this looks
  * like damage, because no replica has them. Only checking the file's current version can tell the two apart.
- */
-
-/**
+ *
  * @param file the version that could not be read
  * @returns `unavailable` if `error` reports damage but the file was overwritten or deleted since; otherwise `error`
  */
 export async function overwrittenOr(
   calls: Pick<FileCalls, "stat">,
   file: Pick<FileInfo, "name" | "version" | "versionId">,
-  failedRead: { readonly error: QuorumError; readonly timeoutMs: number },
+  { error, timeoutMs }: { readonly error: QuorumError; readonly timeoutMs: number },
 ): Promise<QuorumError> {
-  const { error, timeoutMs } = failedRead;
   if (error.code !== "corrupt") return error;
-  const currentVersion = await currentVersionOf(calls, file.name, { timeoutMs, versionId: file.versionId });
+  /** 0 if there is no such file; undefined if that cannot be found out. */
+  let currentVersion: number | undefined;
+  try {
+    currentVersion = (await calls.stat(file.name, { timeoutMs, versionId: file.versionId })).file.version;
+  } catch (thrown) {
+    if (QuorumError.from(thrown).code === "not_found") currentVersion = 0;
+  }
   // A version with an id of its own keeps its chunks until it is purged.
   const isKept = currentVersion !== 0 && file.versionId !== undefined && file.versionId !== "null";
   if (currentVersion === undefined || currentVersion === file.version || isKept) return error;
   const message = `${file.name} was ${currentVersion === 0 ? "deleted" : "overwritten"} while it was being read, and its old content is gone; read it again`;
   return new QuorumError({ code: "unavailable", message, details: error.details, cause: error });
-}
-
-/** @returns 0 if there is no such file; undefined if that cannot be found out */
-async function currentVersionOf(
-  calls: Pick<FileCalls, "stat">,
-  name: string,
-  options: ReadOptions,
-): Promise<number | undefined> {
-  try {
-    return (await calls.stat(name, options)).file.version;
-  } catch (thrown) {
-    return QuorumError.from(thrown).code === "not_found" ? 0 : undefined;
-  }
 }

@@ -1,12 +1,12 @@
 /** Reads one version of a file at any offset, with one vote for all reads. */
-import { type Extent, QuorumError } from "@quorumfs/core";
+import { QuorumError } from "@quorumfs/core";
 import { plainBuffers } from "@quorumfs/platform";
-import type { FoundFile } from "../../files/file-calls.js";
 import type { FileHandle, FileInfo } from "../../model/file.js";
-import { type ChunkOwner, ownerOf, type TransferContext } from "../context.js";
+import { checkTimeout } from "../../operation/call-options.js";
+import type { TransferContext, TransferScope } from "../context.js";
 import { Lifetime } from "../lifetime.js";
-import { Download, extentsOf } from "./download.js";
-import { type FileRange, rangeOf, overwrittenOr } from "./get.js";
+import { type ChunkedFile, Download, type FileRange, locateChunks } from "./download.js";
+import { type GetCall, overwrittenOr, rangeOf } from "./get.js";
 import { LeaseRenewal } from "./lease.js";
 
 // How many sequential readers can share one handle without losing their read-ahead.
@@ -14,32 +14,33 @@ const runsMax = 4;
 // A sequential reader prefetches this many times what it has read so far, so random reads waste nothing.
 const readAheadFactor = 8;
 
-interface HandleOptions {
-  readonly timeoutMs: number;
-  /** Lasts until the handle or the client is closed. */
-  readonly lifetime: Lifetime;
-}
-
-interface Chunks extends HandleOptions {
-  readonly name: string;
-  readonly owner: ChunkOwner;
-  readonly extents: readonly Extent[];
-}
-
-/** @throws QuorumError `corrupt`, `unavailable`, or why the lifetime has ended */
-export async function openHandle(
-  context: TransferContext,
-  found: FoundFile,
-  options: HandleOptions,
-): Promise<FileHandle> {
+export async function openHandle(context: TransferContext, name: string, call: GetCall): Promise<FileHandle> {
+  const { calls, lifetimes } = context;
+  const timeoutMs = checkTimeout(call.timeoutMs);
+  const found = await calls.get(name, call);
   const { file } = found;
-  const source = found.kind === "inline" ? found.bytes : await chunkReaderOf(context, found, options);
+  // Lasts until the handle or the client is closed. The signal applies only to the opening.
+  const lifetime = lifetimes.start(`open ${name}`, undefined);
+  const open = async (opening: Lifetime): Promise<Uint8Array | ChunkReader> => {
+    opening.check();
+    if (found.kind === "inline") return found.bytes;
+    const chunks = { ...(await locateChunks(context, found, { timeoutMs, lifetime: opening })), timeoutMs, lifetime };
+    opening.check();
+    // Renews by itself until the handle's lifetime ends.
+    new LeaseRenewal(context, { ...chunks, mayIdle: true });
+    return new ChunkReader(context, file, chunks);
+  };
+  const source = await lifetimes.run(`open ${name}`, call.signal, open).catch(async (thrown: unknown) => {
+    const error = QuorumError.from(thrown);
+    lifetime.end(error);
+    throw await overwrittenOr(calls, file, { error, timeoutMs });
+  });
   const close = (): void =>
-    options.lifetime.end(new QuorumError({ code: "cancelled", message: `the handle of ${file.name} was closed` }));
+    lifetime.end(new QuorumError({ code: "cancelled", message: `the handle of ${file.name} was closed` }));
   return {
     file,
     async read({ signal, ...range }) {
-      options.lifetime.check();
+      lifetime.check();
       const { offset, length } = rangeOf(file, range);
       if (source instanceof ChunkReader) return source.read({ offset, length }, signal);
       return Buffer.from(source.subarray(offset, offset + length));
@@ -47,20 +48,6 @@ export async function openHandle(
     close,
     [Symbol.dispose]: close,
   };
-}
-
-async function chunkReaderOf(
-  context: TransferContext,
-  { file, manifest }: Extract<FoundFile, { kind: "manifest" }>,
-  options: HandleOptions,
-): Promise<ChunkReader> {
-  const { name, size } = file;
-  const owner = await ownerOf(context, name, options.lifetime);
-  const extents = await extentsOf(context, { name, owner, size, manifest }, options);
-  const chunks = { name, owner, extents, ...options };
-  // Renews by itself until the handle's lifetime ends.
-  new LeaseRenewal(context, { ...chunks, mayIdle: true });
-  return new ChunkReader(context, file, chunks);
 }
 
 /** A sequence of contiguous reads. */
@@ -76,11 +63,11 @@ interface Run {
 class ChunkReader {
   readonly #context: TransferContext;
   readonly #file: FileInfo;
-  readonly #chunks: Chunks;
+  readonly #chunks: ChunkedFile & TransferScope;
   /** The runs that no read is using, least recently used first. */
   readonly #idle: Run[] = [];
 
-  constructor(context: TransferContext, file: FileInfo, chunks: Chunks) {
+  constructor(context: TransferContext, file: FileInfo, chunks: ChunkedFile & TransferScope) {
     this.#context = context;
     this.#file = file;
     this.#chunks = chunks;
@@ -134,8 +121,12 @@ class ChunkReader {
   /** Starts another download when the last one has ended. */
   async #nextPiece(run: Run, missingBytes: number): Promise<Uint8Array> {
     for (;;) {
-      const piece = await run.download?.next();
+      const piece = run.download?.take();
       if (piece) return piece;
+      if (run.download && !run.download.isDone) {
+        await run.download.changed();
+        continue;
+      }
       const wantedBytes = missingBytes + readAheadFactor * (run.position - run.start);
       const range = rangeOf(this.#file, { offset: run.position, length: wantedBytes });
       run.lifetime.check();

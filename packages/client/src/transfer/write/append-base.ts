@@ -4,17 +4,13 @@ import type { IHasher } from "hash-wasm";
 import type { FoundFile } from "../../files/file-calls.js";
 import { attributesOf } from "../../files/mutation-request.js";
 import { toHex } from "../../model/hex.js";
-import { Download, extentsOf } from "../read/download.js";
-import type { Lifetime } from "../lifetime.js";
-import type { ChunkOwner, TransferContext } from "../context.js";
-import type { NextPiece, IncrementalHash } from "./upload.js";
+import { locateChunks, readChunks } from "../read/download.js";
+import type { TransferContext, TransferScope } from "../context.js";
 
 /** The file to append to, and the append's timeout. */
-export interface AppendScope {
+export interface AppendScope extends TransferScope {
   readonly name: string;
-  readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
-  readonly lifetime: Lifetime;
 }
 
 const noBytes = new Uint8Array(0);
@@ -64,18 +60,16 @@ export class AppendBase {
     return attributesOf(this.current?.file.attributes);
   }
 
-  async extents(owner: ChunkOwner): Promise<readonly Extent[]> {
+  async extents(): Promise<readonly Extent[]> {
     if (this.current?.kind !== "manifest") return [];
-    const { name } = this.#scope;
-    const { manifest } = this.current;
-    return extentsOf(this.#context, { name, owner, size: this.size, manifest }, this.#scope);
+    return (await locateChunks(this.#context, this.current, this.#scope)).extents;
   }
 
   /**
    * The hash state at the end of the file. Reads the file if none was saved.
    * @throws QuorumError `corrupt`
    */
-  async hash(owner: ChunkOwner): Promise<SavedSha256> {
+  async hash(): Promise<SavedSha256> {
     if (this.current?.kind !== "manifest") {
       const hash = await SavedSha256.start();
       hash.update(this.inline ?? noBytes);
@@ -85,39 +79,14 @@ export class AppendBase {
     const resumedHash = await SavedSha256.resume(manifest.hashState, file.etag);
     if (resumedHash) return resumedHash;
     const hash = await SavedSha256.start();
-    const source = { extents: await this.extents(owner), offset: 0, length: file.size, owner };
-    await readChunks(this.#context, this.#scope, source, (next) => hashAll(next, hash));
+    const chunks = await locateChunks(this.#context, this.current, this.#scope);
+    const range = { offset: 0, length: file.size };
+    await readChunks(this.#context, { ...this.#scope, ...chunks, range }, (piece) => hash.update(piece));
     // The etag of a file uploaded in several parts is not its SHA-256, so there is nothing to compare with.
     if (!isContentHash(file.etag) || toHex(hash.digest()) === file.etag) return hash;
     const message = `the content of ${file.name} does not match its SHA-256; nothing was appended`;
     throw new QuorumError({ code: "corrupt", message });
   }
-}
-
-/** Opens a download of a range, passes it to `action`, and closes it afterwards. */
-export function readChunks<Result>(
-  context: TransferContext,
-  scope: AppendScope,
-  source: {
-    readonly extents: readonly Extent[];
-    readonly offset: number;
-    readonly length: number;
-    readonly owner: ChunkOwner;
-  },
-  action: (next: NextPiece) => Promise<Result>,
-): Promise<Result> {
-  const { extents, offset, length, owner } = source;
-  const { name, timeoutMs } = scope;
-  if (length === 0) return action(async () => undefined);
-  return scope.lifetime.withChild((lifetime) => {
-    const range = { offset, length };
-    const download = new Download(context, { name, owner, extents, range, timeoutMs, lifetime });
-    return action(() => download.next());
-  });
-}
-
-export async function hashAll(next: NextPiece, hash: IncrementalHash): Promise<void> {
-  for (let piece = await next(); piece; piece = await next()) hash.update(piece);
 }
 
 /** The extents that an append keeps, and how many trailing bytes it rewrites together with the new content. */
@@ -154,13 +123,12 @@ function withoutLastChunk(extent: Extent): Extent | undefined {
   return checksums.length === 0 ? undefined : { ...extent, lastBytes: extent.chunkBytes, checksums };
 }
 
+let createHasher: (() => Promise<IHasher>) | undefined;
+
 /**
  * A SHA-256 whose state can be saved and restored, unlike Node's, so that an append can continue the file's hash. It is
  * slower than Node's, which is why nothing else uses it.
  */
-
-let createHasher: (() => Promise<IHasher>) | undefined;
-
 export class SavedSha256 {
   readonly #hasher: IHasher;
 

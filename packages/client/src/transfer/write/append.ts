@@ -13,14 +13,14 @@ import {
   chunkBytesMax,
   conditionFailed,
   type Extent,
+  extentBytes,
   inlineBytesMax,
   invalidArgument,
-  parseFileName,
   QuorumError,
   KeyedQueue,
 } from "@quorumfs/core";
 import { mutationOf } from "../../files/mutation-request.js";
-import type { FileContent, PutResult } from "../../model/file.js";
+import type { ByteSink, ByteSource, FileContent, PutResult } from "../../model/file.js";
 import type { AppendOptions } from "../../options.js";
 import { toHex } from "../../model/hex.js";
 import type { Lifetime } from "../lifetime.js";
@@ -28,12 +28,12 @@ import { type ChunkOwner, ownerOf, type TransferContext } from "../context.js";
 import { Progress } from "../progress.js";
 import type { QueueLimit } from "../../operation/queue-limit.js";
 import { freeFailedUpload } from "./unfinished.js";
-import { AppendBase, type AppendScope, hashAll, readChunks, mergeableTail, type SavedSha256 } from "./append-base.js";
+import { readChunks } from "../read/download.js";
+import { AppendBase, type AppendScope, mergeableTail, type SavedSha256 } from "./append-base.js";
 import { commit, contentionError, backOffAfterConflict } from "./commit.js";
-import { ContentReader } from "./content.js";
-import { prependPieces, readHead } from "./put.js";
+import { Content } from "./content.js";
 import { StagedChunk } from "./staging.js";
-import { withRequestId, Upload, type NextPiece, uploadContent } from "./upload.js";
+import { Upload, withRequestId } from "./upload.js";
 
 // The chunk index for a file's former inline content when the appended bytes are already in chunks. It is above any
 // index that an upload can reach.
@@ -46,7 +46,7 @@ export interface CheckedAppendOptions extends AppendOptions {
 export async function appendContent(
   context: TransferContext,
   name: string,
-  content: FileContent,
+  content: FileContent | ByteSource,
   call: { readonly options: CheckedAppendOptions; readonly lifetime: Lifetime },
 ): Promise<PutResult> {
   const { options, lifetime } = call;
@@ -55,16 +55,12 @@ export async function appendContent(
     throw invalidArgument(`an append to ${name} can have a requestId only together with ifVersion`);
   }
   const { requestId } = mutationOf(name, options, context.random);
-  const reader = new ContentReader(name, content, options);
-  const progress = new Progress(context.clock, { onProgress: options.onProgress, totalBytes: reader.size, lifetime });
-  try {
-    const scope = { name, timeoutMs, signal, lifetime };
-    const result = await new Append(context, scope, { progress, requestId, ifVersion }).run(reader);
-    progress.finish();
-    return result;
-  } finally {
-    reader.close();
-  }
+  const source = new Content(name, content, { size: options.size, lifetime });
+  const progress = new Progress(context.clock, { onProgress: options.onProgress, totalBytes: source.size, lifetime });
+  const scope = { name, timeoutMs, signal, lifetime };
+  const result = await new Append(context, scope, { progress, requestId, ifVersion }).run(source);
+  progress.finish();
+  return result;
 }
 
 interface AppendParams {
@@ -91,17 +87,15 @@ class Append {
     this.#requestId = requestId;
   }
 
-  async run(reader: ContentReader): Promise<PutResult> {
+  async run(content: Content): Promise<PutResult> {
     try {
-      const { lifetime } = this.#scope;
       // Find out how large the content is: first read up to the inline limit, then, if there is more, up to one chunk.
-      const head = await readHead(reader, lifetime);
-      if (head.ended) return await this.#appendPieces(head.pieces);
-      if (reader.keepsPieces && head.bytes === reader.size && head.bytes <= chunkBytesMax) {
-        return await lifetime.within(this.#context.largeAppends, () => this.#appendPieces(head.pieces));
-      }
-      const next = prependPieces(head.pieces, reader);
-      return await ((reader.size ?? 0) > chunkBytesMax ? this.#appendStream(next) : this.#appendStaged(next));
+      const small = await content.readIfSmall();
+      if (small) return await this.#appendInMemory(small);
+      if ((content.size ?? 0) > chunkBytesMax) return await this.#appendStream(content);
+      const { bytes } = content;
+      if (!bytes) return await this.#appendStaged(content);
+      return await this.#scope.lifetime.within(this.#context.largeAppends, () => this.#appendInMemory(bytes));
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       // An append cannot be resumed.
@@ -111,30 +105,24 @@ class Append {
   }
 
   /** Stages up to a chunk, so that a slow source holds nothing that other appends wait for. */
-  async #appendStaged(next: NextPiece): Promise<PutResult> {
+  async #appendStaged(content: Content): Promise<PutResult> {
     const { lifetime } = this.#scope;
     const staged = new StagedChunk(this.#context.staging, this.#scope);
     try {
-      for (let piece = await lifetime.race(next()); piece; piece = await lifetime.race(next())) {
-        const roomBytes = chunkBytesMax - staged.size;
-        await staged.append(piece.subarray(0, roomBytes));
-        if (piece.length <= roomBytes) continue;
-        return await this.#appendStream(prependPieces([piece.subarray(roomBytes)], { next }), staged);
-      }
+      const hasEnded = await content.writeTo((piece) => staged.append(piece), chunkBytesMax);
+      if (!hasEnded) return await this.#appendStream(content, staged);
       // The chunk goes on starving, so that it can be spilled if the appends ahead of it need its pages.
       return await lifetime.within(this.#context.largeAppends, async () => {
         const bytes = Buffer.allocUnsafeSlow(staged.size);
         await staged.moveTo(bytes);
-        return this.#appendPieces([bytes]);
+        return this.#appendInMemory(bytes);
       });
     } finally {
       staged.close();
     }
   }
 
-  async #appendPieces(pieces: readonly Uint8Array[]): Promise<PutResult> {
-    const [first] = pieces;
-    const bytes = first && pieces.length === 1 ? first : Buffer.concat(pieces);
+  async #appendInMemory(bytes: Uint8Array): Promise<PutResult> {
     this.#progress.totalBytes = bytes.length;
     const result = await this.#retryOnConflict((base) => this.#appendBytes(base, bytes), await this.#readBase());
     this.#progress.add(bytes.length);
@@ -191,87 +179,58 @@ class Append {
       return this.#context.calls.put(name, { body, ...this.#putOptions(base) });
     }
     const owner = await this.#owner();
-    const hash = await base.hash(owner);
+    const hash = await base.hash();
     hash.update(bytes);
-    const extents = await base.extents(owner);
+    const extents = await base.extents();
     const tail = mergeableTail(extents, bytes.length);
     const rewrittenBytes = inline?.length ?? tail.bytes;
     const upload = this.#newUpload(owner, undefined);
-    const source = { extents, offset: base.size - tail.bytes, length: tail.bytes, owner };
-    const { extent } = await readChunks(this.#context, this.#scope, source, (next) => {
-      const pieces = concatPieces([inline ? piecesOf([inline]) : next, piecesOf([bytes])]);
-      return uploadContent(upload, pieces, { first: this.#nextChunkIndex, size: rewrittenBytes + bytes.length });
-    });
+    const source = async (sink: ByteSink): Promise<void> => {
+      const range = { offset: base.size - tail.bytes, length: tail.bytes };
+      await (inline ? sink(inline) : readChunks(this.#context, { ...this.#scope, owner, extents, range }, sink));
+      await sink(bytes);
+    };
+    const extent = await upload.write(source, { first: this.#nextChunkIndex, size: rewrittenBytes + bytes.length });
     assert(extent !== undefined, "a non-empty append produced no extent");
     this.#nextChunkIndex += extent.checksums.length;
     return this.#commit(upload, base, { extents: [...tail.kept, extent], size: base.size + bytes.length, hash });
   }
 
   /** Appends more than a chunk: stores it while reading, then retries the vote as needed. */
-  async #appendStream(next: NextPiece, head?: StagedChunk): Promise<PutResult> {
+  async #appendStream(content: Content, head?: StagedChunk): Promise<PutResult> {
     const owner = await this.#owner();
     const firstBase = await this.#readBase();
-    let hash: SavedSha256 | undefined = await firstBase.hash(owner);
+    const firstHash = await firstBase.hash();
     let upload = this.#newUpload(owner, this.#progress);
-    const stored = await uploadContent(upload, next, { first: 0, hash, ...(head && { head }) });
-    const { size } = stored;
-    this.#progress.totalBytes = size;
-    let addedExtent = stored.extent;
-    assert(addedExtent !== undefined, "an append of more than a chunk produced no extent");
-    let extent: Extent = addedExtent;
+    const stored = await upload.write((sink) => content.writeTo(sink), { first: 0, hash: firstHash, head });
+    assert(stored !== undefined, "an append of more than a chunk produced no extent");
+    let extent = stored;
+    const size = (this.#progress.totalBytes = extentBytes(extent));
+    const readAgain = (sink: ByteSink): Promise<void> =>
+      readChunks(this.#context, { ...this.#scope, owner, extents: [extent], range: { offset: 0, length: size } }, sink);
     return this.#retryOnConflict(async (base) => {
       // The request id has been renewed since the content was stored, so copy the content to the new upload.
       if (upload.options.upload !== this.#requestId) {
         upload = this.#newUpload(owner, undefined);
-        addedExtent = await this.#copyToUpload(upload, { extent, size });
-        assert(addedExtent !== undefined, "copying the appended content produced no extent");
-        extent = addedExtent;
+        const copy = await upload.write(readAgain, { first: 0, size });
+        assert(copy !== undefined, "copying the appended content produced no extent");
+        extent = copy;
       }
-      hash ??= await this.#rehash(base, { extent, size }, owner);
-      const newVersion = {
-        extents: [...(await this.#baseExtents(upload, base)), extent],
-        size: base.size + size,
-        hash,
-      };
-      // The hash computed so far included the old base version, so discard it.
-      hash = undefined;
-      return this.#commit(upload, base, newVersion);
+      const hash = base === firstBase ? firstHash : await base.hash();
+      if (base !== firstBase) await readAgain((piece) => hash.update(piece));
+      const extents = [...(await this.#baseExtents(upload, base)), extent];
+      return this.#commit(upload, base, { extents, size: base.size + size, hash });
     }, firstBase);
   }
 
   /** The extents that precede the appended content. */
   async #baseExtents(upload: Upload, base: AppendBase): Promise<readonly Extent[]> {
     const { inline } = base;
-    if (!inline) return base.extents(upload.options.owner);
+    if (!inline) return base.extents();
     // Each attempt takes a new index: its base may have other content, and chunks cannot be overwritten.
     const first = prefixIndex + this.#nextChunkIndex;
     this.#nextChunkIndex += 1;
-    const { extent } = await uploadContent(upload, piecesOf([inline]), { first, size: inline.length });
-    return extent ? [extent] : [];
-  }
-
-  /** Copies the appended content into chunks of another upload. */
-  async #copyToUpload(
-    upload: Upload,
-    { extent, size }: { readonly extent: Extent; readonly size: number },
-  ): Promise<Extent | undefined> {
-    const source = { extents: [extent], offset: 0, length: size, owner: upload.options.owner };
-    const copy = await readChunks(this.#context, this.#scope, source, (next) =>
-      uploadContent(upload, next, { first: 0, size }),
-    );
-    return copy.extent;
-  }
-
-  /** The hash of another base version followed by the appended content. */
-  async #rehash(
-    base: AppendBase,
-    { extent, size }: { readonly extent: Extent; readonly size: number },
-    owner: ChunkOwner,
-  ): Promise<SavedSha256> {
-    const hash = await base.hash(owner);
-    const source = { extents: [extent], offset: 0, length: size, owner };
-    await readChunks(this.#context, this.#scope, source, (next) => hashAll(next, hash));
-    return hash;
+    return inline.length === 0 ? [] : [await upload.writeBytes(inline, first)];
   }
 
   /** The bucket id and path of the file, to which its chunks belong. */
@@ -281,17 +240,7 @@ class Append {
 
   /** @param progress undefined if the upload includes old content, or is a resend */
   #newUpload(owner: ChunkOwner, progress: Progress | undefined): Upload {
-    const { name, timeoutMs, lifetime } = this.#scope;
-    this.#lastUpload = new Upload(this.#context, {
-      name,
-      bucket: parseFileName(name).bucket,
-      owner,
-      upload: this.#requestId,
-      timeoutMs,
-      lifetime,
-      progress: progress ?? new Progress(this.#context.clock, { totalBytes: undefined, lifetime }),
-      resume: false,
-    });
+    this.#lastUpload = new Upload(this.#context, { ...this.#scope, owner, upload: this.#requestId, progress });
     return this.#lastUpload;
   }
 
@@ -311,23 +260,6 @@ class Append {
     const mutation = { requestId, mayHaveRun: false, mayBeRepeated: true, seenVersion: 0, condition };
     return { mutation, attributes, timeoutMs, signal };
   }
-}
-
-function piecesOf(pieces: readonly Uint8Array[]): NextPiece {
-  const remaining = pieces.filter(({ length }) => length > 0);
-  return async () => remaining.shift();
-}
-
-function concatPieces(parts: readonly NextPiece[]): NextPiece {
-  const remaining = [...parts];
-  return async () => {
-    for (let part = remaining[0]; part; part = remaining[0]) {
-      const piece = await part();
-      if (piece) return piece;
-      remaining.shift();
-    }
-    return undefined;
-  };
 }
 
 /** Serializes a client's appends to each file in call order; concurrent ones would only fail each other's condition. */

@@ -1,14 +1,13 @@
 /** Changes attributes by putting the file's content or manifest again, on condition that the file has not changed. */
-import { type Condition, conditionFailed, parseFileName, QuorumError } from "@quorumfs/core";
+import { type Condition, conditionFailed, QuorumError } from "@quorumfs/core";
 import type { Mutation } from "@quorumfs/proto";
 import type { FoundFile } from "../../files/file-calls.js";
 import type { FileInfo, PutResult } from "../../model/file.js";
 import { fromHex } from "../../model/hex.js";
 import type { ConditionOptions } from "../../options.js";
-import { ownerOf, type TransferContext } from "../context.js";
-import { extentsOf } from "../read/download.js";
+import type { TransferContext } from "../context.js";
+import { locateChunks } from "../read/download.js";
 import type { Lifetime } from "../lifetime.js";
-import { Progress } from "../progress.js";
 import { commit, contentionError, backOffAfterConflict } from "./commit.js";
 import { Upload } from "./upload.js";
 
@@ -68,12 +67,8 @@ async function putAgain(context: TransferContext, currentFile: FoundFile, change
     return context.calls.put(name, { body: { kind: "inline", bytes: currentFile.bytes, etag }, ...call });
   }
   const { manifest } = currentFile;
-  const owner = await ownerOf(context, name, lifetime);
-  const extents = await extentsOf(context, { name, owner, size, manifest }, { timeoutMs, lifetime });
-  const progress = new Progress(context.clock, { totalBytes: undefined, lifetime });
-  const { bucket } = parseFileName(name);
+  const { owner, extents } = await locateChunks(context, currentFile, change);
   // A very large manifest is stored in chunks (pages), which belong to this mutation's upload.
-  const uploadOptions = { name, bucket, owner, upload: requestId, timeoutMs, lifetime, progress, resume: false };
-  const upload = new Upload(context, uploadOptions);
+  const upload = new Upload(context, { name, owner, upload: requestId, timeoutMs, lifetime });
   return commit(context, upload, { extents, size, etag, hashState: manifest.hashState, ...call });
 }

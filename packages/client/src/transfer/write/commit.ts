@@ -1,9 +1,7 @@
 /** The last step of an upload: the vote on the version that references its chunks. */
 import {
-  assert,
   type Extent,
   firstPageIndex,
-  type Manifest,
   manifestBytesMax,
   type Clock,
   noop,
@@ -15,10 +13,10 @@ import { encodeManifest } from "@quorumfs/rpc";
 import type { PutCall } from "../../files/file-calls.js";
 import type { PutResult } from "../../model/file.js";
 import type { OperationTracer } from "../../tracing/operation-tracer.js";
-import type { TransferContext } from "../context.js";
+import type { TransferContext, TransferScope } from "../context.js";
 import type { Lifetime } from "../lifetime.js";
 import { repairChunks } from "./repair.js";
-import { type Upload, uploadContent } from "./upload.js";
+import type { Upload } from "./upload.js";
 
 export interface CommitOptions {
   readonly extents: readonly Extent[];
@@ -52,7 +50,8 @@ export async function commit(context: TransferContext, upload: Upload, options: 
   // The extents that this upload has stored share its id object. Any others come from the file's current version.
   const ownExtents = extents.filter((extent) => extent.upload === id);
   if (bytes.length > manifestBytesMax) {
-    const pages = await uploadPages(upload, { extents, hashState: new Uint8Array(0) }, firstPage);
+    // A manifest that is too large for a record is stored as chunks.
+    const pages = await upload.writeBytes(encodeManifest({ extents, hashState: new Uint8Array(0) }), firstPage);
     bytes = encodeManifest({ extents: [], pages, hashState });
     ownExtents.push(pages);
   }
@@ -68,40 +67,18 @@ export async function commit(context: TransferContext, upload: Upload, options: 
     tracer,
     repair: () => repair(ownExtents),
   };
-  return context.commitTurns.run({ lifetime, timeoutMs }, () => context.calls.put(name, call));
+  return await context.commitTurns.run({ lifetime, timeoutMs }, () => context.calls.put(name, call));
 }
-
-/** Uploads a manifest that is too large for a record as chunks. */
-async function uploadPages(upload: Upload, manifest: Manifest, first: number): Promise<Extent> {
-  let bytes: Uint8Array | undefined = encodeManifest(manifest);
-  const { extent } = await uploadContent(
-    upload,
-    async () => {
-      const piece = bytes;
-      bytes = undefined;
-      return piece;
-    },
-    { first },
-  );
-  assert(extent !== undefined, "a manifest has no bytes");
-  return extent;
-}
-
-/**
- * Queues the votes that end a client's uploads. A thousand at once would time out or be refused as overload, and each
- * such failure wastes a whole upload. A vote's timeout starts with its turn.
- */
 
 /** Well below the queue length at which the client starts refusing operations, so that reads still get in. */
 const turnsMax = 64;
 /** A vote that is stuck, or is repairing chunks, passes its turn on after this time. */
 const turnMsMax = 5_000;
 
-interface Scope {
-  readonly lifetime: Lifetime;
-  readonly timeoutMs: number;
-}
-
+/**
+ * Queues the votes that end a client's uploads. A thousand at once would time out or be refused as overload, and each
+ * such failure wastes a whole upload. A vote's timeout starts with its turn.
+ */
 export class CommitTurns {
   readonly #clock: Clock;
   readonly #turns = new Semaphore({ unitsMax: turnsMax });
@@ -112,7 +89,7 @@ export class CommitTurns {
   }
 
   /** @throws QuorumError what `vote` throws, or the error that ended the lifetime before it began */
-  async run<Result>(scope: Scope, vote: () => Promise<Result>): Promise<Result> {
+  async run<Result>(scope: TransferScope, vote: () => Promise<Result>): Promise<Result> {
     const mustWait = this.#turns.taken === turnsMax;
     const turn = this.#turns.acquire();
     const passOn = (): void => void turn.then((release) => release());
@@ -131,7 +108,7 @@ export class CommitTurns {
   }
 
   /** Also ends once no vote has succeeded for `timeoutMs`, so that in an outage each upload soon gets its error. */
-  async #wait(turn: Promise<unknown>, { lifetime, timeoutMs }: Scope): Promise<void> {
+  async #wait(turn: Promise<unknown>, { lifetime, timeoutMs }: TransferScope): Promise<void> {
     let cancelTimer = noop;
     const stalled = new Promise<void>((resolve) => {
       const check = (): void => {
@@ -145,14 +122,12 @@ export class CommitTurns {
   }
 }
 
-/** Back-off for a conditional change that has lost a race to another writer and must start again. */
-
 // The first pause is about one round trip; the longest gives twenty other writers time to finish one write each.
 const pauseFirstMs = 4;
 const pauseLongestMs = 1_000;
 
 /**
- * Backs off to let other writers finish.
+ * Lets other writers finish, after a conditional change has lost a race and must start again.
  * @param round how many races were lost, from 1
  */
 export async function backOffAfterConflict(

@@ -9,22 +9,18 @@ import {
   type NodeFailure,
   partsEtagPrefixBytes,
   QuorumError,
-  extentBytes,
   invalidArgument,
-  parseFileName,
 } from "@quorumfs/core";
 import type { Mutation } from "@quorumfs/proto";
 import type { PutResult } from "../../model/file.js";
 import type { UploadedPart } from "../../model/uploaded-part.js";
-import type { TransferContext, ChunkOwner } from "../context.js";
-import type { Lifetime } from "../lifetime.js";
-import { Progress } from "../progress.js";
+import type { TransferContext } from "../context.js";
 import { repairChunks } from "./repair.js";
 import { commit } from "./commit.js";
 import { attributesToCommit, type CheckedPutOptions, putBytes } from "./put.js";
-import { readChunks } from "./append-base.js";
+import { readExtent } from "../read/download.js";
 import { chunksOfPart } from "./part-description.js";
-import { Upload } from "./upload.js";
+import { Upload, type UploadScope } from "./upload.js";
 
 // How many chunk indices the manifest pages can start at. The pages take at most two chunks.
 const firstPageChoices = 2 ** 32 - firstPageIndex - 2;
@@ -32,7 +28,7 @@ const firstPageChoices = 2 ** 32 - firstPageIndex - 2;
 /** @throws QuorumError the same errors as `put`; `invalid_argument` if a part is not stored any more */
 export async function completeUpload(
   context: TransferContext,
-  scope: PartScope,
+  scope: UploadScope,
   parts: readonly UploadedPart[],
   call: CheckedPutOptions,
 ): Promise<PutResult> {
@@ -43,7 +39,7 @@ export async function completeUpload(
   }
   const etag = etagOfParts(parts);
   const attributes = attributesToCommit(call, { size, etag });
-  const upload = uploadOf(context, scope);
+  const upload = new Upload(context, scope);
   const attempt = (
     mutation: Mutation,
     repair: (ownExtents: readonly Extent[]) => Promise<boolean>,
@@ -121,16 +117,16 @@ const readsAtOnce = 16;
 /** The extents of the parts, in order; empty parts have none. */
 export async function extentsOfParts(
   context: TransferContext,
-  scope: PartScope,
+  scope: UploadScope,
   parts: readonly UploadedPart[],
 ): Promise<readonly Extent[]> {
   return mapParts(parts, (part) => extentOf(context, scope, part));
 }
 
 /** The content of small parts. @throws QuorumError `invalid_argument` if one is not stored any more */
-export async function readParts(
+async function readParts(
   context: TransferContext,
-  scope: PartScope,
+  scope: UploadScope,
   parts: readonly UploadedPart[],
 ): Promise<Uint8Array> {
   const contents = await mapParts(parts, async (part) => {
@@ -152,7 +148,7 @@ async function mapParts<Result>(
   return results.filter((result) => result !== undefined);
 }
 
-async function extentOf(context: TransferContext, scope: PartScope, part: UploadedPart): Promise<Extent | undefined> {
+async function extentOf(context: TransferContext, scope: UploadScope, part: UploadedPart): Promise<Extent | undefined> {
   const chunks = chunksOfPart(part, scope.upload);
   switch (chunks.kind) {
     case "none":
@@ -167,44 +163,18 @@ async function extentOf(context: TransferContext, scope: PartScope, part: Upload
 /** Reads a small chunk of a part into memory. @throws QuorumError `invalid_argument` if it is not stored any more */
 async function readBack(
   context: TransferContext,
-  scope: PartScope,
+  scope: UploadScope,
   { proof }: UploadedPart,
   extent: Extent,
 ): Promise<Uint8Array> {
-  const pieces: Uint8Array[] = [];
-  const owner = { ...scope.owner, contentProof: proof };
-  const source = { extents: [extent], offset: 0, length: extentBytes(extent), owner };
   try {
-    await readChunks(context, scope, source, async (next) => {
-      for (let piece = await next(); piece; piece = await next()) pieces.push(piece);
-    });
+    return await readExtent(context, { ...scope, owner: { ...scope.owner, contentProof: proof } }, extent);
   } catch (thrown) {
     const error = QuorumError.from(thrown);
     throw error.code === "corrupt" ? lostPartError(`a part of ${scope.name}`) : error;
   }
-  return Buffer.concat(pieces);
 }
 
-export function lostPartError(part: string): QuorumError {
+function lostPartError(part: string): QuorumError {
   return invalidArgument(`${part} is not stored any more; send it again`);
-}
-
-/** The context of one call on an upload in parts. */
-export interface PartScope {
-  /** The name of the target file. */
-  readonly name: string;
-  /**
-   * The 16-byte upload id. The extents of this upload refer to this same object, so they can be recognized by identity.
-   */
-  readonly upload: Uint8Array;
-  readonly owner: ChunkOwner;
-  /** The longest time without progress. */
-  readonly timeoutMs: number;
-  readonly lifetime: Lifetime;
-}
-
-/** Creates the `Upload` that sends this call's chunks. */
-export function uploadOf(context: TransferContext, scope: PartScope): Upload {
-  const progress = new Progress(context.clock, { totalBytes: undefined, lifetime: scope.lifetime });
-  return new Upload(context, { ...scope, bucket: parseFileName(scope.name).bucket, progress, resume: false });
 }

@@ -1,119 +1,201 @@
-import { fileBytesMax, invalidArgument, QuorumError } from "@quorumfs/core";
-import type { FileContent } from "../../model/file.js";
+/**
+ * The caller's content, whatever its type, as bytes that are pushed into a sink. A piece costs a function call, and a
+ * promise only if the sink has to wait.
+ */
+import { fileBytesMax, inlineBytesMax, invalidArgument, noop, QuorumError } from "@quorumfs/core";
+import type { ByteSink, ByteSource, FileContent } from "../../model/file.js";
+import type { Lifetime } from "../lifetime.js";
 
-/** Reads the caller's content once, piece by piece. */
-export class ContentReader {
+/** Can be read once. Any failure ends the lifetime, and the end of the lifetime releases the source. */
+export class Content {
   readonly #name: string;
-  readonly #iterator: Iterator<unknown> | AsyncIterator<unknown>;
+  readonly #lifetime: Lifetime;
+  readonly #source: ByteSource;
+  /** All of the content, if the caller has it in memory. */
+  readonly bytes: Uint8Array | undefined;
   /** The expected length, if it was given or can be determined. */
   readonly size: number | undefined;
-  /** Whether pieces from {@link next} stay unchanged until the transfer ends; other sources may reuse their memory. */
-  readonly keepsPieces: boolean;
-  #bytesRead = 0;
-  #ended = false;
+  /** Whether the content itself ended the lifetime. */
+  hasFailed = false;
+  #pushing: Promise<void> | undefined;
+  #receivedBytes = 0;
+  /** Pieces for the next sink. The source is paused until that has them. */
+  #unread: Uint8Array[] = [];
+  /** False while the source has to wait for the sink, and after its end. */
+  #mayPush = true;
+  #sink: ByteSink = noop;
+  #roomBytes = 0;
+  #onPause = noop;
+  #resume = noop;
 
   /**
    * @param options.size the length that the caller declared
    * @throws QuorumError `invalid_argument`
    */
-  constructor(name: string, content: FileContent, options: { readonly size?: number | undefined } = {}) {
+  constructor(
+    name: string,
+    content: FileContent | ByteSource,
+    options: { readonly size?: number | undefined; readonly lifetime: Lifetime },
+  ) {
     this.#name = name;
-    const actualSize = lengthOf(content);
+    this.#lifetime = options.lifetime;
+    const given = typeof content === "string" ? Buffer.from(content) : content;
+    this.bytes = given instanceof Uint8Array ? given : undefined;
+    const actualSize = given instanceof Blob ? given.size : this.bytes?.length;
     const { size = actualSize } = options;
-    if (size !== undefined) this.#checkSize(size);
-    if (actualSize !== undefined && actualSize !== size) throw this.#sizeMismatch(actualSize, size);
     this.size = size;
-    this.keepsPieces = actualSize !== undefined;
+    if (size !== undefined) this.#checkLimit(size);
+    if (actualSize !== undefined && actualSize !== size) throw this.#sizeMismatch(actualSize);
     try {
-      this.#iterator = iteratorOf(name, content);
+      this.#source = sourceOf(given, options.lifetime);
     } catch (cause) {
-      // The stream already has another reader.
-      throw unreadableError(name, cause);
+      throw this.#unreadable(cause);
     }
   }
 
-  /**
-   * The next non-empty piece, or undefined at the end. The source owns it and may overwrite it later.
-   *
-   * @throws QuorumError `invalid_argument` if the length is not as declared, or what the source has thrown, as `cause`
-   */
-  async next(): Promise<Uint8Array | undefined> {
-    while (!this.#ended) {
-      const result = await this.#nextFromSource();
-      if (result.done === true) {
-        this.#ended = true;
-        if (this.size !== undefined && this.#bytesRead !== this.size)
-          throw this.#sizeMismatch(this.#bytesRead, this.size);
-        return undefined;
-      }
-      const piece = this.#checkPiece(result.value);
-      if (piece.length > 0) return piece;
-    }
+  /** All of the content if it fits into a record. Otherwise undefined, and {@link writeTo} starts at the beginning. */
+  async readIfSmall(): Promise<Uint8Array | undefined> {
+    this.#lifetime.check();
+    if ((this.size ?? 0) > inlineBytesMax) return undefined;
+    // Copies, because the source may reuse its memory.
+    const pieces: Uint8Array[] = [];
+    if (await this.writeTo((piece) => void pieces.push(Buffer.from(piece)), inlineBytesMax))
+      return pieces.length === 1 ? pieces[0] : Buffer.concat(pieces);
+    this.#unread = [...pieces, ...this.#unread];
     return undefined;
   }
 
-  async #nextFromSource(): Promise<IteratorResult<unknown>> {
+  /**
+   * Continues where the last call has stopped.
+   *
+   * @param bytesMax stops before the piece that would exceed this
+   * @returns whether the content has ended
+   * @throws QuorumError `invalid_argument` if the length is not as declared; what the source has thrown, as `cause`; or
+   * the error that ended the lifetime
+   */
+  async writeTo(sink: ByteSink, bytesMax = Infinity): Promise<boolean> {
+    this.#lifetime.check();
+    this.#sink = sink;
+    this.#roomBytes = bytesMax;
+    while (this.#unread[0]) {
+      if (this.#unread[0].length > this.#roomBytes) return false;
+      this.#roomBytes -= this.#unread[0].length;
+      await sink(this.#unread[0]);
+      this.#unread.shift();
+    }
+    this.#lifetime.check();
+    return await new Promise((resolve, reject) => {
+      this.#lifetime.onEnd(reject);
+      this.#onPause = () => resolve(false);
+      this.#resume();
+      void (this.#pushing ??= this.#run()).then(() => resolve(true));
+    });
+  }
+
+  async #run(): Promise<void> {
     try {
-      return await this.#iterator.next();
+      await this.#source.writeTo((piece) => this.#onPiece(piece));
     } catch (cause) {
-      this.#ended = true;
-      throw unreadableError(this.#name, cause);
+      return this.#fail(this.#unreadable(cause));
+    }
+    if (!this.#mayPush) this.#fail(this.#outOfTurn());
+    else if (this.size !== undefined && this.#receivedBytes !== this.size)
+      this.#fail(this.#sizeMismatch(this.#receivedBytes));
+    this.#mayPush = false;
+  }
+
+  #onPiece(piece: Uint8Array): Promise<void> | undefined {
+    try {
+      this.#lifetime.check();
+      this.#check(piece);
+      if (piece.length === 0) return undefined;
+      const waiting = piece.length > this.#roomBytes ? this.#pause(piece) : this.#pass(piece);
+      if (!waiting) return undefined;
+      this.#mayPush = false;
+      return waiting.then(
+        () => void (this.#mayPush = true),
+        (thrown: unknown) => {
+          this.#lifetime.end(QuorumError.from(thrown));
+          throw thrown;
+        },
+      );
+    } catch (thrown) {
+      this.#fail(QuorumError.from(thrown));
+      throw thrown;
     }
   }
 
-  #checkPiece(piece: unknown): Uint8Array {
+  #pass(piece: Uint8Array): void | Promise<void> {
+    this.#roomBytes -= piece.length;
+    return this.#sink(piece);
+  }
+
+  #pause(piece: Uint8Array): Promise<void> {
+    this.#unread.push(piece);
+    this.#onPause();
+    return this.#lifetime.race(new Promise((resolve) => (this.#resume = resolve)));
+  }
+
+  #check(piece: unknown): void {
+    if (!this.#mayPush) throw this.#outOfTurn();
     if (!(piece instanceof Uint8Array)) {
       throw invalidArgument(`the content of ${this.#name} must consist of Uint8Array, not ${typeof piece}`);
     }
-    this.#bytesRead += piece.length;
-    this.#checkSize(this.#bytesRead);
-    if (this.size !== undefined && this.#bytesRead > this.size)
-      throw this.#sizeMismatch(`${this.#bytesRead} or more`, this.size);
-    return piece;
+    this.#receivedBytes += piece.length;
+    this.#checkLimit(this.#receivedBytes);
+    if (this.#receivedBytes > (this.size ?? Infinity)) throw this.#sizeMismatch(`${this.#receivedBytes} or more`);
   }
 
-  #checkSize(size: number): void {
+  #checkLimit(size: number): void {
     if (Number.isSafeInteger(size) && size >= 0 && size <= fileBytesMax) return;
     throw invalidArgument(`${this.#name} would be ${size} bytes; the limit is ${fileBytesMax} bytes (5 TiB)`);
   }
 
-  #sizeMismatch(actual: number | string, size: number | undefined): QuorumError {
-    return invalidArgument(`the content of ${this.#name} has ${actual} bytes, not the declared ${size}`);
+  #fail(error: QuorumError): void {
+    this.hasFailed ||= !this.#lifetime.ended;
+    this.#lifetime.end(error);
   }
 
-  /** Releases the source if it has not ended, without waiting for it. Idempotent. */
-  close(): void {
-    if (this.#ended) return;
-    this.#ended = true;
-    void this.#closeSource();
+  #sizeMismatch(actual: number | string): QuorumError {
+    return invalidArgument(`the content of ${this.#name} has ${actual} bytes, not the declared ${this.size}`);
   }
 
-  async #closeSource(): Promise<void> {
-    try {
-      await this.#iterator.return?.();
-    } catch {
-      // Ignored: the transfer already has its error.
-    }
+  #outOfTurn(): QuorumError {
+    return invalidArgument(`the content of ${this.#name} must wait for each promise that the sink returns`);
+  }
+
+  #unreadable(cause: unknown): QuorumError {
+    const code = cause instanceof QuorumError ? cause.code : "invalid_argument";
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    return new QuorumError({ code, message: `the content of ${this.#name} could not be read: ${reason}`, cause });
   }
 }
 
-function lengthOf(content: FileContent): number | undefined {
-  if (content instanceof Uint8Array) return content.length;
-  if (content instanceof Blob) return content.size;
-  return typeof content === "string" ? Buffer.byteLength(content) : undefined;
+/** @throws if the content is of no known type, or is a stream that has another reader */
+function sourceOf(content: Exclude<FileContent, string> | ByteSource, lifetime: Lifetime): ByteSource {
+  if (content instanceof Uint8Array) return { writeTo: async (sink) => sink(content) };
+  if (content instanceof Blob) return sourceOf(content.stream(), lifetime);
+  if (Symbol.asyncIterator in content) return pulling(content[Symbol.asyncIterator](), lifetime);
+  if (Symbol.iterator in content) return pulling(content[Symbol.iterator](), lifetime);
+  if (typeof content.writeTo === "function") return content;
+  throw invalidArgument("it must be bytes, text, a Blob, a stream, an iterable of Uint8Array or a ByteSource");
 }
 
-function iteratorOf(name: string, content: FileContent): Iterator<unknown> | AsyncIterator<unknown> {
-  if (typeof content === "string") return [Buffer.from(content)].values();
-  if (content instanceof Uint8Array) return [content].values();
-  if (content instanceof Blob) return content.stream()[Symbol.asyncIterator]();
-  if (Symbol.asyncIterator in content) return content[Symbol.asyncIterator]();
-  if (Symbol.iterator in content) return content[Symbol.iterator]();
-  throw invalidArgument(`the content of ${name} must be bytes, text, a Blob, a stream or an iterable of Uint8Array`);
-}
-
-function unreadableError(name: string, cause: unknown): QuorumError {
-  const code = cause instanceof QuorumError ? cause.code : "invalid_argument";
-  const reason = cause instanceof Error ? cause.message : String(cause);
-  return new QuorumError({ code, message: `the content of ${name} could not be read: ${reason}`, cause });
+function pulling(iterator: Iterator<Uint8Array> | AsyncIterator<Uint8Array>, lifetime: Lifetime): ByteSource {
+  // Nobody waits for this, and an error is ignored: the transfer has its own.
+  const release = async (): Promise<unknown> => iterator.return?.();
+  const keep = lifetime.onEnd(() => void release().catch(noop));
+  if (lifetime.ended) void release().catch(noop);
+  return {
+    async writeTo(sink) {
+      try {
+        for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) {
+          const waiting = sink(next.value);
+          if (waiting) await waiting;
+        }
+      } finally {
+        keep();
+      }
+    },
+  };
 }

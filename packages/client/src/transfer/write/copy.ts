@@ -2,22 +2,22 @@
  * A copy is a put whose chunks the DataNodes fetch from each other. The vote and the chunks' retention work as in any
  * put.
  */
-import { type ChunkPiece, chunksOf, type Extent, parseFileName, QuorumError, type CancelTimer } from "@quorumfs/core";
+import { type ChunkPiece, chunksOf, type Extent, QuorumError, type CancelTimer } from "@quorumfs/core";
 import { ChunkServiceService } from "@quorumfs/proto";
 import type { FoundFile } from "../../files/file-calls.js";
 import type { PutResult } from "../../model/file.js";
 import { fromHex } from "../../model/hex.js";
 import { ownerOf, type TransferContext } from "../context.js";
-import { extentsOf } from "../read/download.js";
+import { type ChunkedFile, locateChunks } from "../read/download.js";
 import { LeaseRenewal } from "../read/lease.js";
 import type { Lifetime } from "../lifetime.js";
 import { Progress } from "../progress.js";
 import { hasQuorum } from "../../cluster/chunk-placement.js";
 import { freeFailedUpload } from "./unfinished.js";
 import { commit } from "./commit.js";
-import { attributesToCommit, type CheckedPutOptions, putContent, precheckCondition } from "./put.js";
+import { attributesToCommit, type CheckedPutOptions, needsPrecheck, putContent, precheckCondition } from "./put.js";
 import { Upload } from "./upload.js";
-import { type ChunkSource, downloadChunk } from "./repair.js";
+import { downloadChunk } from "./repair.js";
 
 /**
  * Concurrent chunk copies per client: enough to keep several disks busy, and few enough to leave DataNodes room for
@@ -39,25 +39,13 @@ export async function copyFile(
     file: { name: from, size },
     manifest,
   } = sourceFile;
-  // With the caller's own request id, an earlier attempt may have succeeded, and so made the condition false.
-  if (options.requestId === undefined) await precheckCondition(context, name, mutation.condition, options);
-  const origin = { name: from, owner: await ownerOf(context, from, lifetime) };
-  const source = {
-    ...origin,
-    extents: await extentsOf(context, { ...origin, size, manifest }, { timeoutMs, lifetime }),
-  };
+  if (needsPrecheck(options)) await precheckCondition(context, name, options);
+  const source = await locateChunks(context, sourceFile, { timeoutMs, lifetime });
   // Keeps the source's chunks readable, even if the file is overwritten during the copy.
   const sourceLease = new LeaseRenewal(context, { ...source, lifetime });
   const progress = new Progress(context.clock, { onProgress: options.onProgress, totalBytes: size, lifetime });
-  const target = { name, bucket: parseFileName(name).bucket, owner: await ownerOf(context, name, lifetime) };
-  const upload = new Upload(context, {
-    ...target,
-    upload: mutation.requestId,
-    timeoutMs,
-    lifetime,
-    progress,
-    resume: false,
-  });
+  const owner = await ownerOf(context, name, lifetime);
+  const upload = new Upload(context, { name, owner, upload: mutation.requestId, timeoutMs, lifetime, progress });
 
   const sinceMs = context.clock.nowMs();
   const remainingChunks = withIndices(chunksOf(source.extents, { offset: 0, length: size }));
@@ -113,7 +101,7 @@ const stragglerMs = 500;
 const callTimeoutMsMax = 10_000;
 
 export interface ChunkCopy {
-  readonly source: ChunkSource;
+  readonly source: ChunkedFile;
   /** The chunk of `source` to copy. */
   readonly piece: ChunkPiece;
   /** The new chunk's index within the upload. */
@@ -128,7 +116,7 @@ export async function copyChunk(context: TransferContext, upload: Upload, copy: 
   const { lifetime, progress } = upload.options;
   const holders = await copyOnReplicas(context, upload, copy);
   lifetime.check();
-  if (hasQuorum(upload.placement(copy.index), (node) => holders.has(node))) progress.add(copy.piece.bytes);
+  if (hasQuorum(upload.placement(copy.index), (node) => holders.has(node))) progress?.add(copy.piece.bytes);
   else await upload.send(copy.index, await downloadChunk(context, upload, copy.source, copy.piece));
 }
 

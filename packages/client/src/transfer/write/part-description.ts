@@ -18,7 +18,7 @@ import {
 } from "@quorumfs/core";
 import type { UploadedPart } from "../../model/uploaded-part.js";
 
-export const partNumberMax = 10_000;
+const partNumberMax = 10_000;
 export const partBytesMax = 5 * 1024 ** 3;
 /** The most checksums that fit in a part's description: enough for 256 MiB. */
 const inlineChecksumsMax = 64;
@@ -84,15 +84,13 @@ function bytesToWords(bytes: Uint8Array): number[] {
   return Array.from({ length: Math.floor(bytes.length / wordBytes) }, (_, index) => view.getUint32(index * wordBytes));
 }
 
-/** Validates parts from callers, who may have stored or altered them in the meantime. */
-
 /** @throws QuorumError `invalid_argument` */
 export function checkPartNumber(number: number): void {
   if (Number.isInteger(number) && number >= 1 && number <= partNumberMax) return;
   throw invalidArgument(`a part number must be a whole number from 1 to ${partNumberMax}, got ${number}`);
 }
 
-/** @throws QuorumError `invalid_argument` */
+/** Callers may have stored or altered the parts in the meantime. @throws QuorumError `invalid_argument` */
 export function checkParts(name: string, parts: readonly UploadedPart[]): readonly UploadedPart[] {
   if (parts.length === 0 || parts.length > partNumberMax) {
     throw invalidArgument(`an upload must have 1 to ${partNumberMax} parts, got ${parts.length}`);
@@ -112,7 +110,7 @@ export function checkParts(name: string, parts: readonly UploadedPart[]): readon
   throw invalidArgument(`${name} would be ${total} bytes; the limit is ${fileBytesMax} bytes (5 TiB)`);
 }
 
-export function alteredPartError(number: number): QuorumError {
+function alteredPartError(number: number): QuorumError {
   return invalidArgument(`part ${number} differs from the description that was returned when it was stored`);
 }
 

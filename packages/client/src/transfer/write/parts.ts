@@ -2,11 +2,19 @@
  * Uploads in parts. The client keeps no state: the chunks of all parts belong to one upload, whose id is the request id
  * of the final mutation, and callers keep the part descriptions. Any process can thus continue any upload.
  */
-import { type ChunkRange, type NodeFailure, parseFileName, QuorumError, type Extent } from "@quorumfs/core";
+import { createHash } from "node:crypto";
+import {
+  type ChunkRange,
+  extentBytes,
+  inlineBytesMax,
+  type NodeFailure,
+  parseFileName,
+  QuorumError,
+} from "@quorumfs/core";
 import { ContentProof } from "@quorumfs/security";
 import { attributesOf, lockOf, mutationOf } from "../../files/mutation-request.js";
-import type { PutResult } from "../../model/file.js";
-import { fromHex, toHex } from "../../model/hex.js";
+import type { ByteSink, PutResult } from "../../model/file.js";
+import { fromHex } from "../../model/hex.js";
 import type { AbortedUpload, UnfinishedUploads } from "../../model/unfinished-upload.js";
 import type { UploadedPart } from "../../model/uploaded-part.js";
 import { checkTimeout } from "../../operation/call-options.js";
@@ -19,11 +27,10 @@ import type {
 } from "../../options.js";
 import type { Uploads } from "../../quorumfs.js";
 import { ownerOf, type TransferContext } from "../context.js";
-import type { Lifetime } from "../lifetime.js";
 import { fetchInventory } from "./inventory.js";
 import { batchesOf } from "./repair.js";
-import { completeUpload, extentsOfParts, type PartScope, uploadOf } from "./complete.js";
-import { ContentReader } from "./content.js";
+import { completeUpload, extentsOfParts } from "./complete.js";
+import { Content } from "./content.js";
 import {
   checkPartNumber,
   checkParts,
@@ -34,35 +41,18 @@ import {
   checksumListOf,
 } from "./part-description.js";
 import { abortUpload, listUploads, type UploadsContext } from "./unfinished.js";
-import { type Upload, type NextPiece, incrementalSha256, uploadContent } from "./upload.js";
-
-/** Runs a transfer that ends with its signal or the client. */
-export type RunTransfer = <Result>(
-  title: string,
-  signal: AbortSignal | undefined,
-  action: (lifetime: Lifetime) => Promise<Result>,
-) => Promise<Result>;
+import { Upload, type UploadScope } from "./upload.js";
 
 export class PartUploads implements Uploads {
   readonly #context: UploadsContext;
-  readonly #runTransfer: RunTransfer;
 
-  constructor(context: UploadsContext, runTransfer: RunTransfer) {
+  constructor(context: UploadsContext) {
     this.#context = context;
-    this.#runTransfer = runTransfer;
   }
 
   async part(name: string, options: UploadPartOptions): Promise<UploadedPart> {
-    const { number, content, size } = options;
-    checkPartNumber(number);
-    return this.#withScope(name, options, async (scope) => {
-      const reader = new ContentReader(`part ${number} of ${name}`, content, { size });
-      try {
-        return await storePart(this.#context, scope, { number, reader });
-      } finally {
-        reader.close();
-      }
-    });
+    checkPartNumber(options.number);
+    return await this.#withScope(name, options, (scope) => storePart(this.#context, scope, options));
   }
 
   async complete(name: string, options: CompleteUploadOptions): Promise<PutResult> {
@@ -123,12 +113,12 @@ export class PartUploads implements Uploads {
   async #withScope<Result>(
     name: string,
     options: UploadOptions,
-    action: (scope: PartScope) => Promise<Result>,
+    action: (scope: UploadScope) => Promise<Result>,
   ): Promise<Result> {
     const upload = fromHex(options.uploadId, { what: "uploadId", byteLength: 16 });
     const timeoutMs = checkTimeout(options.timeoutMs);
     parseFileName(name);
-    return this.#runTransfer(`upload ${name}`, options.signal, async (lifetime) => {
+    return this.#context.lifetimes.run(`upload ${name}`, options.signal, async (lifetime) => {
       const owner = await ownerOf(this.#context, name, lifetime);
       return action({ name, upload, owner, timeoutMs, lifetime });
     });
@@ -144,72 +134,36 @@ function unknownOutcomeError(name: string, cause: QuorumError): QuorumError {
   });
 }
 
-/** Stores the content of one part as chunks of its upload. */
-
 /** @throws QuorumError `unavailable` also if the part collided with an earlier one: send it again */
-export async function storePart(
-  context: TransferContext,
-  scope: PartScope,
-  { number, reader }: { readonly number: number; readonly reader: ContentReader },
-): Promise<UploadedPart> {
-  if ((reader.size ?? 0) > partBytesMax) throw partTooLargeError(number);
-  const upload = uploadOf(context, scope);
-  const hash = incrementalSha256();
-  const first = firstIndexOf(number, context.random);
-  let contentFailed = false;
-  const contentProof = new ContentProof();
-  const next = withProof(
-    withSizeLimit(reader, number, () => (contentFailed = true)),
-    contentProof,
-  );
+async function storePart(context: TransferContext, scope: UploadScope, part: UploadPartOptions): Promise<UploadedPart> {
+  const { number } = part;
+  const { name, lifetime } = scope;
+  const content = new Content(`part ${number} of ${name}`, part.content, { size: part.size, lifetime });
+  if ((content.size ?? 0) > partBytesMax) throw partTooLargeError(number);
+  const upload = new Upload(context, scope);
+  const [sha256, contentProof, listProof] = [createHash("sha256"), new ContentProof(), new ContentProof()];
+  // Only small content has a proof.
+  const mayBeSmall = (content.size ?? 0) <= inlineBytesMax;
+  const hash = mayBeSmall ? { update: (bytes: Uint8Array) => [sha256.update(bytes), contentProof.add(bytes)] } : sha256;
+  let isTooLarge = false;
+  const source = async (sink: ByteSink): Promise<void> => {
+    isTooLarge = !(await content.writeTo(sink, partBytesMax));
+    if (isTooLarge) throw partTooLargeError(number);
+  };
   try {
-    const { extent, size } = await uploadContent(upload, next, { first, hash, size: reader.size });
-    const listProof = new ContentProof();
-    const list = await storeChecksumList(upload, extent, listProof);
+    const first = firstIndexOf(number, context.random);
+    const extent = await upload.write(source, { first, hash, size: content.size });
+    const checksums = extent && checksumListOf(extent);
+    if (checksums) listProof.add(checksums);
+    const list = checksums && (await upload.writeBytes(checksums, first + extent.checksums.length));
     const proof = contentProof.text ?? listProof.text;
-    return { number, size, etag: toHex(hash.digest()), chunks: describeChunks(extent, list), ...(proof && { proof }) };
+    const size = extent ? extentBytes(extent) : 0;
+    return { number, size, etag: sha256.digest("hex"), chunks: describeChunks(extent, list), ...(proof && { proof }) };
   } catch (thrown) {
     const error = QuorumError.from(thrown);
-    if (contentFailed || error.code !== "invalid_argument") throw error;
+    if (content.hasFailed || isTooLarge || error.code !== "invalid_argument") throw error;
     // The chunk indices collided with an earlier part's. With the largest parts, this happens in 1 % of resends.
-    const message = `part ${number} of ${scope.name} collided with an earlier upload of the same part; send it again`;
+    const message = `part ${number} of ${name} collided with an earlier upload of the same part; send it again`;
     throw new QuorumError({ code: "unavailable", message, cause: error });
   }
-}
-
-async function storeChecksumList(
-  upload: Upload,
-  extent: Extent | undefined,
-  proof: ContentProof,
-): Promise<Extent | undefined> {
-  const list = extent && checksumListOf(extent);
-  if (!list) return undefined;
-  proof.add(list);
-  const pieces = [list];
-  const first = extent.first + extent.checksums.length;
-  return (await uploadContent(upload, async () => pieces.shift(), { first, size: list.length })).extent;
-}
-
-function withProof(next: NextPiece, proof: ContentProof): NextPiece {
-  return async () => {
-    const piece = await next();
-    if (piece) proof.add(piece);
-    return piece;
-  };
-}
-
-/** @param onError called if the failure is caused by the content */
-function withSizeLimit(reader: ContentReader, number: number, onError: () => void): NextPiece {
-  let bytes = 0;
-  return async () => {
-    try {
-      const piece = await reader.next();
-      bytes += piece?.length ?? 0;
-      if (bytes > partBytesMax) throw partTooLargeError(number);
-      return piece;
-    } catch (thrown) {
-      onError();
-      throw thrown;
-    }
-  };
 }

@@ -1,16 +1,18 @@
 /** Puts content of any size: small content in one call, larger content in chunks. */
+import { createHash } from "node:crypto";
 import {
   type Condition as CoreCondition,
   conditionFailed,
+  extentsBytes,
   inlineBytesMax,
   parseFileName,
   QuorumError,
 } from "@quorumfs/core";
-import type { Condition, Mutation, VersionLock } from "@quorumfs/proto";
+import type { Mutation, VersionLock } from "@quorumfs/proto";
 import { sha256 } from "../../files/content-hash.js";
 import type { FileCalls } from "../../files/file-calls.js";
 import { attributesOf } from "../../files/mutation-request.js";
-import type { FileContent, FileInfo, PutResult } from "../../model/file.js";
+import type { ByteSource, FileContent, FileInfo, PutResult } from "../../model/file.js";
 import type { PutOptions, StoredContent, WantedAttributes } from "../../options.js";
 import type { OperationTracer } from "../../tracing/operation-tracer.js";
 import { toHex } from "../../model/hex.js";
@@ -19,8 +21,8 @@ import { ownerOf, type TransferContext } from "../context.js";
 import { Progress } from "../progress.js";
 import { freeFailedUpload } from "./unfinished.js";
 import { commit } from "./commit.js";
-import { ContentReader } from "./content.js";
-import { Upload, type NextPiece, incrementalSha256, uploadContent } from "./upload.js";
+import { Content } from "./content.js";
+import { Upload } from "./upload.js";
 
 /** The validated options of a put. */
 export interface CheckedPutOptions extends Omit<PutOptions, "attributes" | "lock"> {
@@ -32,7 +34,7 @@ export interface CheckedPutOptions extends Omit<PutOptions, "attributes" | "lock
 }
 
 /** Whether the content is in memory and known to be small without reading it. */
-export function isSmall(content: FileContent): content is Uint8Array | string {
+export function isSmall(content: FileContent | ByteSource): content is Uint8Array | string {
   // Each UTF-16 code unit takes at most three bytes in UTF-8.
   if (typeof content === "string") return content.length <= inlineBytesMax / 3;
   return content instanceof Uint8Array && content.length <= inlineBytesMax;
@@ -86,52 +88,36 @@ function computeAttributes(
 export async function putContent(
   context: TransferContext,
   name: string,
-  content: FileContent,
+  content: FileContent | ByteSource,
   call: { readonly options: CheckedPutOptions; readonly lifetime: Lifetime },
 ): Promise<PutResult> {
   const { options, lifetime } = call;
   const { mutation, timeoutMs, signal, onProgress, tracer } = options;
   parseFileName(name);
-  const reader = new ContentReader(name, content, options);
-  let upload: Upload | undefined;
+  const source = new Content(name, content, { size: options.size, lifetime });
+  const bytes = (source.size ?? 0) > inlineBytesMax ? undefined : await source.readIfSmall();
+  const progress = new Progress(context.clock, { onProgress, totalBytes: bytes?.length ?? source.size, lifetime });
+  if (bytes) {
+    const result = await putBytes(context.calls, name, bytes, options);
+    progress.add(bytes.length);
+    progress.finish();
+    return result;
+  }
+  lifetime.check();
+  if (needsPrecheck(options)) await precheckCondition(context, name, options);
+  const owner = await ownerOf(context, name, lifetime);
+  const scope = { name, owner, upload: mutation.requestId, timeoutMs, lifetime, progress, resume: options.resume };
+  const upload = new Upload(context, scope);
   try {
-    // Content that is known to be large goes to the staging area from its first piece on.
-    const head = await readHead(reader, lifetime, (reader.size ?? 0) > inlineBytesMax ? 0 : inlineBytesMax);
-    const progress = new Progress(context.clock, { onProgress, totalBytes: reader.size, lifetime });
-    if (head.ended) {
-      const bytes = Buffer.concat(head.pieces);
-      const result = await putBytes(context.calls, name, bytes, options);
-      progress.totalBytes = bytes.length;
-      progress.add(bytes.length);
-      progress.finish();
-      return result;
-    }
-    // With the caller's own request id, an earlier attempt may have succeeded, and so made the condition false.
-    if (options.requestId === undefined) await precheckCondition(context, name, mutation.condition, options);
-    const { bucket } = parseFileName(name);
-    upload = new Upload(context, {
-      name,
-      bucket,
-      owner: await ownerOf(context, name, lifetime),
-      upload: mutation.requestId,
-      timeoutMs,
-      lifetime,
-      progress,
-      resume: options.resume ?? false,
-    });
-    const hash = incrementalSha256();
+    const hash = createHash("sha256");
     const sinceMs = context.clock.nowMs();
-    const { extent, size } = await uploadContent(upload, prependPieces(head.pieces, reader), {
-      first: 0,
-      hash,
-      size: reader.size,
-    });
-    progress.totalBytes = size;
+    const extent = await upload.write((sink) => source.writeTo(sink), { first: 0, hash, size: source.size });
+    const extents = extent ? [extent] : [];
+    const size = (progress.totalBytes = extentsBytes(extents));
     tracer?.recordTransfer(
       sinceMs,
       `${size} bytes in ${extent?.checksums.length ?? 0} chunks are stored on W replicas each`,
     );
-    const extents = extent ? [extent] : [];
     const etag = hash.digest();
     const attributes = attributesToCommit(options, { size, etag });
     const version = { extents, size, etag, hashState: new Uint8Array(0), lock: options.lock };
@@ -140,10 +126,8 @@ export async function putContent(
     return result;
   } catch (thrown) {
     const error = QuorumError.from(thrown);
-    if (upload && !keepsChunksAfter(error, options)) await freeFailedUpload(context, upload.options, error);
+    if (!keepsChunksAfter(error, options)) await freeFailedUpload(context, scope, error);
     throw error;
-  } finally {
-    reader.close();
   }
 }
 
@@ -174,28 +158,9 @@ export function errorOfRepeatedPut(
   });
 }
 
-/** Reads until it has more than `bytesMax` (by default, what fits into a record), or the content ends. */
-export async function readHead(
-  reader: Pick<ContentReader, "next" | "keepsPieces">,
-  lifetime: Lifetime,
-  bytesMax: number = inlineBytesMax,
-): Promise<{ readonly pieces: Uint8Array[]; readonly ended: boolean; readonly bytes: number }> {
-  const pieces: Uint8Array[] = [];
-  let bytes = 0;
-  while (bytes <= bytesMax) {
-    const piece = await lifetime.race(reader.next());
-    if (!piece) return { pieces, ended: true, bytes };
-    bytes += piece.length;
-    // A large piece needs no copy: it is consumed before the source is read again.
-    const mustCopy = !reader.keepsPieces && piece.length <= bytesMax;
-    pieces.push(mustCopy ? Uint8Array.prototype.slice.call(piece) : piece);
-  }
-  return { pieces, ended: false, bytes };
-}
-
-/** Yields the pieces that were already read, then the rest. Empties `pieces`, so that their memory is freed. */
-export function prependPieces(pieces: Uint8Array[], reader: { readonly next: NextPiece }): NextPiece {
-  return () => (pieces.length > 0 ? Promise.resolve(pieces.shift()) : reader.next());
+/** With the caller's own request id, an earlier attempt may have succeeded, and so made the condition false. */
+export function needsPrecheck({ requestId, mutation }: CheckedPutOptions): boolean {
+  return requestId === undefined && mutation.condition?.test !== undefined;
 }
 
 /**
@@ -206,10 +171,9 @@ export function prependPieces(pieces: Uint8Array[], reader: { readonly next: Nex
 export async function precheckCondition(
   context: TransferContext,
   name: string,
-  condition: Condition | undefined,
   options: CheckedPutOptions,
 ): Promise<void> {
-  const test = condition?.test;
+  const test = options.mutation.condition?.test;
   if (!test) return;
   const { timeoutMs, signal } = options;
   const file = await statIfExists(context, name, signal ? { timeoutMs, signal } : { timeoutMs });

@@ -13,8 +13,8 @@ import {
 } from "@quorumfs/core";
 import { hasQuorum } from "../../cluster/chunk-placement.js";
 import { backoffMs } from "../../retry/backoff.js";
-import type { ChunkOwner, TransferContext } from "../context.js";
-import { Download } from "../read/download.js";
+import type { TransferContext } from "../context.js";
+import { type ChunkedFile, readChunks } from "../read/download.js";
 import { type ChunkInventory, inventoryChunksMax, fetchInventory } from "./inventory.js";
 import type { ChunkBuffer } from "./buffers.js";
 import type { Upload } from "./upload.js";
@@ -137,27 +137,18 @@ async function replicateChunks(
   await upload.settle();
 }
 
-export interface ChunkSource {
-  readonly name: string;
-  readonly owner: ChunkOwner;
-  readonly extents: readonly Extent[];
-}
-
 /** Reads one chunk into a buffer of the upload. */
 export async function downloadChunk(
   context: TransferContext,
   upload: Upload,
-  source: ChunkSource,
+  source: ChunkedFile,
   { bytes, fileOffset }: ChunkPiece,
 ): Promise<ChunkBuffer> {
   const { timeoutMs, lifetime } = upload.options;
   const buffer = await upload.buffer(bytes);
   try {
-    await lifetime.withChild(async (readLifetime) => {
-      const range = { offset: fileOffset, length: bytes };
-      const download = new Download(context, { ...source, range, timeoutMs, lifetime: readLifetime });
-      for (let data = await download.next(); data; data = await download.next()) buffer.append(data);
-    });
+    const range = { offset: fileOffset, length: bytes };
+    await readChunks(context, { ...source, range, timeoutMs, lifetime }, (piece) => void buffer.append(piece));
     return buffer;
   } catch (thrown) {
     upload.giveBack(buffer);

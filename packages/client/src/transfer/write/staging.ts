@@ -9,7 +9,7 @@
  * Sending short chunks would need no disk. But a repeated or resumed upload must cut its content at the same places.
  */
 import { type CancelTimer, chunkBytesMax, type Clock, type Log, QuorumError, noop } from "@quorumfs/core";
-import type { Lifetime } from "../lifetime.js";
+import type { TransferScope } from "../context.js";
 
 /** A temporary file. One call at a time. */
 export interface SpillFile {
@@ -84,11 +84,7 @@ export class Staging {
    * @returns undefined if that was at once
    * @throws QuorumError `resource_exhausted` after `timeoutMs` if spilling fails, or the error that ended the lifetime
    */
-  admit(
-    chunk: Spillable,
-    write: () => void,
-    { lifetime, timeoutMs }: { readonly lifetime: Lifetime; readonly timeoutMs: number },
-  ): Promise<void> | undefined {
+  admit(chunk: Spillable, write: () => void, { lifetime, timeoutMs }: TransferScope): Promise<void> | undefined {
     lifetime.check();
     this.#chunks.add(chunk);
     if (this.#takenBytes < stagedBytesMax || this.#leaders().includes(chunk)) {
@@ -202,15 +198,10 @@ export class Staging {
   }
 }
 
-interface Scope {
-  readonly lifetime: Lifetime;
-  readonly timeoutMs: number;
-}
-
 /** The bytes of a chunk that have arrived so far: the older ones possibly in a spill file, the rest in pages. */
 export class StagedChunk implements Spillable {
   readonly #staging: Staging;
-  readonly #scope: Scope;
+  readonly #scope: TransferScope;
   readonly #pages: { readonly memory: Uint8Array; size: number }[] = [];
   /** The number of pages, from the first, that a spill is writing. They take no more bytes. */
   #spillingPages = 0;
@@ -223,7 +214,7 @@ export class StagedChunk implements Spillable {
   #starvedSinceMs: number | undefined;
   #isOpen = false;
 
-  constructor(staging: Staging, scope: Scope) {
+  constructor(staging: Staging, scope: TransferScope) {
     this.#staging = staging;
     this.#scope = scope;
   }
@@ -285,25 +276,38 @@ export class StagedChunk implements Spillable {
     this.#giveBack(pieces.length);
   }
 
-  /** Copies all bytes to `target`, and closes the chunk. @throws QuorumError `unavailable` if the disk has lost them */
-  async moveTo(target: Uint8Array): Promise<void> {
+  /**
+   * Copies all bytes to `target`, and closes the chunk.
+   *
+   * @returns a promise only if some were spilled
+   * @throws QuorumError `unavailable` if the disk has lost them
+   */
+  moveTo(target: Uint8Array): Promise<void> | undefined {
     this.#staging.remove(this);
+    if (this.#file) return this.#readBack(this.#file, target);
+    this.#movePages(target);
+    return undefined;
+  }
+
+  async #readBack(file: SpillFile, target: Uint8Array): Promise<void> {
     try {
-      if (this.#file) {
-        await this.#spilling;
-        await this.#file.readInto(target.subarray(0, this.#spilledBytes));
-      }
-      let at = this.#spilledBytes;
-      for (const { memory, size } of this.#pages) {
-        target.set(size === pageBytes ? memory : memory.subarray(0, size), at);
-        at += size;
-      }
+      await this.#spilling;
+      await file.readInto(target.subarray(0, this.#spilledBytes));
     } catch (cause) {
+      this.close();
       const message = `spilled content could not be read back (${QuorumError.from(cause).message}); upload it again`;
       throw new QuorumError({ code: "unavailable", message, cause });
-    } finally {
-      this.close();
     }
+    this.#movePages(target);
+  }
+
+  #movePages(target: Uint8Array): void {
+    let at = this.#spilledBytes;
+    for (const { memory, size } of this.#pages) {
+      target.set(size === pageBytes ? memory : memory.subarray(0, size), at);
+      at += size;
+    }
+    this.close();
   }
 
   /** Idempotent. */

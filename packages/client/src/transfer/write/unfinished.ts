@@ -170,13 +170,11 @@ async function closeS3Upload(
   return true;
 }
 
-/** Frees the chunks of an upload. Each DataNode decides whether that is safe (PROTOCOL.md, "Aborting an upload"). */
-
 // Short, because the cleanup delays the caller's error. A DataNode that needs longer finishes on its own.
 const cleanupTimeoutMs = 2_000;
 
 /** Like {@link askNodes}, for all DataNodes of a transfer. */
-export function askAllNodes<Answer>(
+function askAllNodes<Answer>(
   { dataNodes }: TransferContext,
   { timeoutMs, signal }: OperationOptions,
   ask: Parameters<typeof askNodes<Answer>>[2],
@@ -185,7 +183,8 @@ export function askAllNodes<Answer>(
   return askNodes(nodes, { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) }, ask);
 }
 
-export function abortChunks(
+/** Each DataNode decides whether it is safe to free the chunks (PROTOCOL.md, "Aborting an upload"). */
+function abortChunks(
   context: TransferContext,
   { owner, upload }: Pick<UploadScope, "owner" | "upload">,
   options: OperationOptions,

@@ -1,13 +1,12 @@
 /**
- * The chunks of one upload. The caller fills a buffer, hands it over, and fills the next one while the first is being
- * sent; the client's buffer pool limits how many are in flight.
+ * Cuts content into the chunks of one upload. Each piece is hashed and staged as it arrives. A complete chunk moves into
+ * a buffer and is sent while the next one fills; the client's buffer pool limits how many are in flight.
  */
-import { createHash } from "node:crypto";
-import { noop, QuorumError, assert, chunkBytesMax, type Extent } from "@quorumfs/core";
+import { assert, chunkBytesMax, type Extent, noop, parseFileName, QuorumError } from "@quorumfs/core";
 import { type ChunkPlacement, hasQuorum } from "../../cluster/chunk-placement.js";
-import type { Lifetime } from "../lifetime.js";
+import type { ByteSink } from "../../model/file.js";
 import type { Progress } from "../progress.js";
-import type { ChunkOwner, TransferContext } from "../context.js";
+import type { ChunkOwner, TransferContext, TransferScope } from "../context.js";
 import { inventoryChunksMax, type ChunkInventory, fetchInventory } from "./inventory.js";
 import type { ChunkBuffer } from "./buffers.js";
 import { type ChunkStorage, storageOf } from "./chunk.js";
@@ -16,25 +15,31 @@ import { StagedChunk } from "./staging.js";
 // Grace time for replicas that are nearly done when W others are; otherwise they would have to fetch the chunk.
 const stragglerGraceMs = 50;
 
-export interface UploadScope {
-  /** `bucket/path`, for messages. */
+export interface UploadScope extends TransferScope {
+  /** `bucket/path`. */
   readonly name: string;
-  /** The bucket part of `name`. */
-  readonly bucket: string;
   readonly owner: ChunkOwner;
-  /** 16 bytes. */
+  /** 16 bytes. The extents of this upload refer to this same object, so they can be recognized by identity. */
   readonly upload: Uint8Array;
-  /** The longest time without progress of a chunk. */
-  readonly timeoutMs: number;
-  readonly lifetime: Lifetime;
-  readonly progress: Progress;
-  /** Whether an earlier attempt may already have stored chunks of this upload. */
-  readonly resume: boolean;
+  readonly progress?: Progress | undefined;
+  /** Whether an earlier attempt may already have stored chunks of this upload. Default: false. */
+  readonly resume?: boolean | undefined;
+}
+
+export interface WriteOptions {
+  /** The index of the first chunk. */
+  readonly first: number;
+  readonly hash?: { update(bytes: Uint8Array): unknown };
+  /** The total length, if known. */
+  readonly size?: number | undefined;
+  /** Bytes that precede the source's, and have not been hashed. */
+  readonly head?: StagedChunk | undefined;
 }
 
 export class Upload {
   readonly #context: TransferContext;
   readonly #options: UploadScope;
+  readonly #bucket: string;
   /** Chunks that have not reached their write quorum. */
   readonly #pending = new Set<ChunkStorage>();
   /** Chunks whose buffers are still in use, with or without a quorum. */
@@ -46,6 +51,7 @@ export class Upload {
   constructor(context: TransferContext, options: UploadScope) {
     this.#context = context;
     this.#options = options;
+    this.#bucket = parseFileName(options.name).bucket;
     options.lifetime.onEnd((error) => {
       for (const chunk of [...this.#unreleased]) chunk.cancel(error);
       this.#wake();
@@ -62,37 +68,71 @@ export class Upload {
   }
 
   /**
-   * Waits for an empty buffer.
+   * Stores content as consecutive chunks, and waits until all are durable on a quorum.
+   *
+   * @param source pushes the content into the sink that it is given
+   * @returns undefined if there were no bytes
+   * @throws QuorumError the error that ended the lifetime, or what `source` throws
+   */
+  async write(source: (sink: ByteSink) => unknown, options: WriteOptions): Promise<Extent | undefined> {
+    const { first, hash, head } = options;
+    const { staging } = this.#context;
+    const checksums: number[] = [];
+    let staged = head ?? new StagedChunk(staging, this.#options);
+    let size = staged.size;
+    /** @param last completes the chunk without being staged, so content that is in memory is copied only once */
+    const sendChunk = async (last: Uint8Array): Promise<void> => {
+      staged.stopStarving();
+      const buffer = await this.buffer(staged.size + last.length);
+      try {
+        const reading = staged.moveTo(buffer.extend(staged.size));
+        if (reading) await reading;
+      } catch (thrown) {
+        this.giveBack(buffer);
+        throw thrown;
+      }
+      buffer.append(last);
+      if (staged === head) hash?.update(buffer.bytes);
+      staged = new StagedChunk(staging, this.#options);
+      checksums.push(await this.send(first + checksums.length, buffer));
+    };
+    const sink = (piece: Uint8Array): Promise<void> | undefined => {
+      if (piece.length === 0) return undefined;
+      const roomBytes = chunkBytesMax - staged.size;
+      const part = piece.length > roomBytes ? piece.subarray(0, roomBytes) : piece;
+      if (staged !== head) hash?.update(part);
+      size += part.length;
+      if (part.length < roomBytes && size !== options.size) return staged.append(part);
+      return part === piece ? sendChunk(part) : sendChunk(part).then(() => sink(piece.subarray(roomBytes)));
+    };
+    try {
+      await source(sink);
+      if (staged.size > 0) await sendChunk(new Uint8Array(0));
+    } finally {
+      staged.close();
+    }
+    await this.settle();
+    assert(checksums.length === Math.ceil(size / chunkBytesMax), "only the last chunk is shorter than the others");
+    if (size === 0) return undefined;
+    const lastBytes = size - (checksums.length - 1) * chunkBytesMax;
+    return { upload: this.#options.upload, first, chunkBytes: chunkBytesMax, lastBytes, checksums };
+  }
+
+  /** Like {@link write}, for bytes in memory, of which there must be some. */
+  async writeBytes(bytes: Uint8Array, first: number): Promise<Extent> {
+    const extent = await this.write((sink) => sink(bytes), { first, size: bytes.length });
+    assert(extent !== undefined, "there were no bytes to store");
+    return extent;
+  }
+
+  /**
+   * Waits for an empty buffer, which the caller passes to {@link send} or gives back.
    *
    * @param bytes the size of the chunk
    * @throws QuorumError if the upload has failed meanwhile
    */
-  async buffer(bytes: number): Promise<ChunkBuffer> {
-    const { lifetime } = this.#options;
-    const buffer = await this.#context.buffers.take(lifetime, bytes);
-    // The failure that ended the upload may be what freed this buffer.
-    if (lifetime.ended) this.giveBack(buffer);
-    lifetime.check();
-    return buffer;
-  }
-
-  /** Starts collecting the bytes of a chunk. The caller closes it. */
-  stage(): StagedChunk {
-    return new StagedChunk(this.#context.staging, this.#options);
-  }
-
-  /** Waits for a buffer, and moves a complete chunk into it: the staged bytes, followed by `last`. */
-  async assemble(staged: StagedChunk, last?: Uint8Array): Promise<ChunkBuffer> {
-    staged.stopStarving();
-    const buffer = await this.buffer(staged.size + (last?.length ?? 0));
-    try {
-      await staged.moveTo(buffer.extend(staged.size));
-    } catch (thrown) {
-      this.giveBack(buffer);
-      throw thrown;
-    }
-    if (last) buffer.append(last);
-    return buffer;
+  buffer(bytes: number): Promise<ChunkBuffer> {
+    return this.#context.buffers.take(this.#options.lifetime, bytes);
   }
 
   giveBack(buffer: ChunkBuffer): void {
@@ -111,9 +151,9 @@ export class Upload {
     const checksum = buffer.checksum();
     if (resume && (await this.#isDurable(index, { bytes, checksum }, buffer))) {
       this.giveBack(buffer);
-      progress.add(bytes, { resumed: true });
+      progress?.add(bytes, { resumed: true });
     } else {
-      this.#start(index, { checksum, buffer, onQuorum: () => progress.add(bytes) });
+      this.#start(index, { checksum, buffer, onQuorum: () => progress?.add(bytes) });
     }
     return checksum;
   }
@@ -161,8 +201,7 @@ export class Upload {
 
   /** The chunk's current replicas and write quorum. */
   placement(index: number): ChunkPlacement {
-    const { bucket, upload } = this.#options;
-    return this.#context.view().chunkPlacement(bucket, upload, index);
+    return this.#context.view().chunkPlacement(this.#bucket, this.#options.upload, index);
   }
 
   async #isDurable(
@@ -194,18 +233,15 @@ export class Upload {
     const { lifetime } = this.#options;
     while (this.#pending.size > 0 && !lifetime.ended) await this.#nextStateChange();
     lifetime.check();
-    await this.#waitForStragglers();
-    lifetime.check();
-  }
-
-  async #waitForStragglers(): Promise<void> {
+    if (this.#unreleased.size === 0) return;
     let isGraceOver = false;
     const cancel = this.#context.clock.after(stragglerGraceMs, () => {
       isGraceOver = true;
       this.#wake();
     });
-    while (this.#unreleased.size > 0 && !isGraceOver && !this.#options.lifetime.ended) await this.#nextStateChange();
+    while (this.#unreleased.size > 0 && !isGraceOver && !lifetime.ended) await this.#nextStateChange();
     cancel();
+    lifetime.check();
   }
 
   #nextStateChange(): Promise<void> {
@@ -220,96 +256,4 @@ export function withRequestId(error: QuorumError, requestId: string): QuorumErro
   const { code, message, details, cause } = error;
   if (details.requestId !== undefined) return error;
   return new QuorumError({ code, message, details: { ...details, requestId }, cause });
-}
-
-/** Bytes, one piece after another; undefined at the end. */
-export type NextPiece = () => Promise<Uint8Array | undefined>;
-
-/** A hash that is updated incrementally. */
-export interface IncrementalHash {
-  update(bytes: Uint8Array): void;
-}
-
-export interface UploadedContent {
-  /** One extent of the upload; undefined if there were no bytes. */
-  readonly extent: Extent | undefined;
-  readonly size: number;
-}
-
-/**
- * Splits content into chunks, numbered from `first`, and waits until all are durable on a quorum. Reading and hashing
- * overlap with sending.
- *
- * @param options.size the total length, if known
- * @param options.head a whole chunk that precedes what `next` yields
- * @throws QuorumError the error that ended the upload's lifetime, or what `next` throws
- */
-export async function uploadContent(
-  upload: Upload,
-  next: NextPiece,
-  options: {
-    readonly first: number;
-    readonly hash?: IncrementalHash;
-    readonly size?: number | undefined;
-    readonly head?: StagedChunk;
-  },
-): Promise<UploadedContent> {
-  const { first, hash, head, size: declaredSize } = options;
-  const { lifetime } = upload.options;
-  const checksums: number[] = [];
-  let size = 0;
-  let staged = upload.stage();
-  const send = async (buffer: ChunkBuffer): Promise<void> => {
-    staged = upload.stage();
-    checksums.push(await upload.send(first + checksums.length, buffer));
-  };
-  try {
-    if (head) {
-      const buffer = await upload.assemble(head);
-      hash?.update(buffer.bytes);
-      size = buffer.size;
-      await send(buffer);
-    }
-    for (let piece = await lifetime.race(next()); piece; piece = await lifetime.race(next())) {
-      for (let from = 0; from < piece.length;) {
-        const part = piece.subarray(from, from + chunkBytesMax - staged.size);
-        hash?.update(part);
-        from += part.length;
-        size += part.length;
-        // The part that completes a chunk is not staged, so content that is in memory already is copied only once.
-        if (size % chunkBytesMax === 0 || size === declaredSize) await send(await upload.assemble(staged, part));
-        else {
-          const waiting = staged.append(part);
-          if (waiting) await waiting;
-        }
-      }
-    }
-    if (staged.size > 0) await send(await upload.assemble(staged));
-  } finally {
-    staged.close();
-  }
-  await upload.settle();
-  return { extent: extentOf(upload.options.upload, { first, checksums, size }), size };
-}
-
-function extentOf(
-  upload: Uint8Array,
-  chunks: { readonly first: number; readonly checksums: readonly number[]; readonly size: number },
-): Extent | undefined {
-  const { first, checksums, size } = chunks;
-  assert(checksums.length === Math.ceil(size / chunkBytesMax), "only the last chunk is shorter than the others");
-  if (checksums.length === 0) return undefined;
-  const lastBytes = size - (checksums.length - 1) * chunkBytesMax;
-  return { upload, first, chunkBytes: chunkBytesMax, lastBytes, checksums };
-}
-
-/** An incremental SHA-256. */
-export function incrementalSha256(): IncrementalHash & { digest(): Uint8Array } {
-  const hash = createHash("sha256");
-  return {
-    update: (bytes) => {
-      hash.update(bytes);
-    },
-    digest: () => hash.digest(),
-  };
 }
