@@ -3550,6 +3550,12 @@ interface ConnectOptions {
    * `unknown_outcome`. Default: true.
    */
   readonly pinWrites?: boolean;
+  /**
+   * For gateways: codes chunks here and writes their shards at once, in buckets whose store has `afterMs: 0`. DataNodes
+   * accept that from gateways with a certificate, and in clusters without TLS. Whenever they do not, the client writes
+   * copies. Default: false.
+   */
+  readonly writeShards?: boolean;
 }
 /**
  * Connects to a cluster through its SuperNode, which is needed now and for administration, but not for reads and

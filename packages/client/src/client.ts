@@ -115,6 +115,7 @@ export interface ClientOptions {
   readonly chunkCache?: ChunkCache | undefined;
   readonly actsFor?: OperationDeps["actsFor"];
   readonly pinWrites: boolean;
+  readonly writeShards?: boolean | undefined;
   /** Called once when the client has closed. */
   readonly onClosed: () => void;
 }
@@ -189,6 +190,7 @@ export class Client implements QuorumFs {
       view,
       newSpillFile: options.newSpillFile,
       chunkCache: options.chunkCache,
+      writeShards: options.writeShards,
     });
     setMaxListeners(0, this.#closeController.signal);
     this.#feed = { clock, random, dataNodes, view, control: this.#control, closed: this.#closeController.signal };

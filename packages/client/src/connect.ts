@@ -70,6 +70,12 @@ export interface ConnectOptions {
    * `unknown_outcome`. Default: true.
    */
   readonly pinWrites?: boolean;
+  /**
+   * For gateways: codes chunks here and writes their shards at once, in buckets whose store has `afterMs: 0`. DataNodes
+   * accept that from gateways with a certificate, and in clusters without TLS. Whenever they do not, the client writes
+   * copies. Default: false.
+   */
+  readonly writeShards?: boolean;
 }
 
 // Long enough for a cluster that was started a moment ago, short enough for a person who mistyped the address.
@@ -112,6 +118,7 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     newSpillFile: () => new DiskSpillFile(options.spillDirectory),
     actsFor: options.actsFor,
     pinWrites: options.pinWrites ?? true,
+    writeShards: options.writeShards,
     onClosed: releaseProcess,
   });
   try {

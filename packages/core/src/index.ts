@@ -26,6 +26,7 @@ export * from "./access/lockout.js";
 export * from "./access/principal.js";
 export * from "./bucket-rules/lifecycle.js";
 export * from "./bucket-rules/notifications.js";
+export * from "./coding/at-once.js";
 export * from "./coding/bucket-store.js";
 export * from "./coding/next-step.js";
 export * from "./coding/scheme.js";

@@ -180,7 +180,10 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     owedFiles,
     sync,
     damage: () => maintain.integrity.damage,
-    coding: () => maintain.coding.status(),
+    coding: () => {
+      const status = maintain.coding.status();
+      return status && { ...status, scanning: status.scanning || maintain.openShards.isPending };
+    },
     quarantine: () => maintain.quarantine.usage,
     onReview: (chunks) => maintain.coding.requestReview(chunks),
     probe: options.probe,

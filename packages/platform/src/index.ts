@@ -32,5 +32,6 @@ export { onFirstByte, provedOf, TlsPort, type TlsPortOptions } from "./adapters/
 export { volumeSpace, type VolumeSpace } from "./adapters/volume-space.js";
 export { crc32, crc32c } from "./crc.js";
 export { decodeWords, encodeWord } from "./encoded-words.js";
+export { encodeShards } from "./erasure/encode.js";
 export { computeShards } from "./erasure/reed-solomon.js";
 export { consuming, hashStream } from "./streams.js";

@@ -86,6 +86,7 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
     cacheFile,
     actsFor,
     pinWrites,
+    writeShards: true,
     chunkCache,
     // The temporary directory may be in memory.
     spillDirectory: dataDirectory,

@@ -3,7 +3,7 @@ import { type Batch, runInProcesses } from "./adapters/seed-processes.js";
 import { Coverage } from "./simulation/coverage.js";
 import { drawAccidentPlan } from "./system/accidents/accident-plan.js";
 import { runAccidents } from "./system/accidents/run-accidents.js";
-import { drawSystemPlan } from "./system/plan/system-plan.js";
+import { drawCodedPlan, drawSystemPlan, type SystemPlan } from "./system/plan/system-plan.js";
 import { type RunOptions, runSystem } from "./system/run-system.js";
 import { shrinkSystemPlan } from "./system/shrink-system-plan.js";
 
@@ -86,8 +86,13 @@ function hasAccidents(seed: number): boolean {
   return seed % 8 === 3;
 }
 
+/** Every seventh of the other seeds has erasure-coded buckets. */
+function planOf(seed: number): SystemPlan {
+  return seed % 7 === 5 ? drawCodedPlan(seed) : drawSystemPlan(seed);
+}
+
 function runOf(seed: number) {
-  const plan = hasAccidents(seed) ? drawAccidentPlan(seed) : drawSystemPlan(seed);
+  const plan = hasAccidents(seed) ? drawAccidentPlan(seed) : planOf(seed);
   return {
     plan,
     run: (options: RunOptions) => ("accidents" in plan ? runAccidents(plan, options) : runSystem(plan, options)),
@@ -95,7 +100,7 @@ function runOf(seed: number) {
 }
 
 async function printSmallestPlan(seed: number): Promise<void> {
-  const { plan, violation } = await shrinkSystemPlan(drawSystemPlan(seed));
+  const { plan, violation } = await shrinkSystemPlan(planOf(seed));
   console.log(`the smallest plan of seed ${seed} that still fails:`);
   console.log(JSON.stringify(plan, undefined, 2));
   console.log(violation);

@@ -7,6 +7,7 @@ import {
   type ChunkPiece,
   filePartition,
   firstQuorumsOf,
+  placesAtOnce,
   positionOf,
   quorumsFor,
   type PartitionTable,
@@ -14,10 +15,11 @@ import {
   replicasOf,
   schemeOfChunk,
   shardHolders,
+  type ShardPlace,
   type ShardTable,
   tableOf,
 } from "@quorumfs/core";
-import type { Bucket, Cluster, Node, Partition, ViewPosition } from "@quorumfs/proto";
+import { type Bucket, type Cluster, type Node, NodeRole, type Partition, type ViewPosition } from "@quorumfs/proto";
 import { type BucketInfo, byName, toBucketInfo } from "../model/bucket.js";
 import type { ChunkPlacement } from "./chunk-placement.js";
 import { shardRoute, type ShardRoute } from "./shard-route.js";
@@ -47,6 +49,8 @@ export class ClusterView {
   /** By bucket id. */
   readonly #stores: ReadonlyMap<number, BucketStore | undefined>;
   readonly #shardTables: readonly ShardTable[];
+  /** The lowest feature level among the DataNodes. */
+  readonly #fileRules: number;
   /** Sorted by name. */
   readonly buckets: readonly BucketInfo[];
 
@@ -62,6 +66,8 @@ export class ClusterView {
     this.#buckets = new Map(cluster.buckets.map((bucket) => [bucket.name, bucket]));
     this.#stores = new Map(cluster.buckets.map(({ id, store }) => [id, store]));
     this.#shardTables = cluster.shardTables?.tables ?? [];
+    const members = cluster.nodes.filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
+    this.#fileRules = Math.min(...members.map(({ fileRules }) => fileRules));
     this.buckets = cluster.buckets.map((bucket) => toBucketInfo(bucket, cluster.replicas)).sort(byName);
   }
 
@@ -87,6 +93,22 @@ export class ClusterView {
       })),
       nodes: [...new Set(groups.flat())],
     };
+  }
+
+  /** The shards that may stand in for a new chunk's copies; undefined if none may. */
+  shardsAtOnce(
+    bucket: string,
+    chunk: Pick<ChunkPiece, "upload" | "index" | "bytes">,
+  ): readonly ShardPlace[] | undefined {
+    const store = this.#buckets.get(bucket)?.store;
+    if (!store) return undefined;
+    const copies = this.chunkPlacement(bucket, chunk.upload, chunk.index).groups;
+    const cluster = { fileRules: this.#fileRules, shardTables: this.#shardTables, nodes: this.nodes };
+    return placesAtOnce(cluster, { ...chunk, store, copies });
+  }
+
+  mayHaveShards(bucket: number): boolean {
+    return this.#stores.get(bucket) !== undefined;
   }
 
   /**

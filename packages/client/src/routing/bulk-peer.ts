@@ -33,6 +33,8 @@ export class BulkPeer {
   stragglerCount = 0;
   /** Whether the latest transfer was fast enough for large pieces. */
   isFast = false;
+  /** Until this time, chunks that have a shard on this node are written as copies. */
+  noShardsUntilMs = -Infinity;
 
   constructor(options: BulkPeerOptions) {
     this.#options = options;

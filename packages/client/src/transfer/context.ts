@@ -21,6 +21,8 @@ export interface TransferContext {
    * The newest cluster view. @throws QuorumError `unavailable` while the cluster is forming, `cancelled` after close
    */
   readonly view: () => ClusterView;
+  /** See `ConnectOptions`. */
+  readonly writeShards?: boolean | undefined;
   readonly lifetimes: Lifetimes;
   readonly staging: Staging;
   readonly buffers: UploadBuffers;

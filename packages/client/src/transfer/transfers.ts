@@ -28,7 +28,10 @@ import { withRequestId } from "./write/upload.js";
 // Concurrent large appends. Each holds a 4 MiB chunk.
 const largeAppendsMax = 3;
 
-export interface TransfersOptions extends Pick<UploadsContext, "calls" | "chunkCache" | "files" | "view"> {
+export interface TransfersOptions extends Pick<
+  UploadsContext,
+  "calls" | "chunkCache" | "files" | "view" | "writeShards"
+> {
   readonly deps: OperationDeps;
   readonly newSpillFile: () => SpillFile;
 }
@@ -38,7 +41,7 @@ export class Transfers {
   readonly #appendTurns = new AppendTurns(new QueueLimit());
   readonly uploads: PartUploads;
 
-  constructor({ deps, calls, chunkCache, files, view, newSpillFile }: TransfersOptions) {
+  constructor({ deps, calls, chunkCache, files, view, writeShards, newSpillFile }: TransfersOptions) {
     const { clock, random, log, dataNodes } = deps;
     this.#context = {
       clock,
@@ -53,6 +56,7 @@ export class Transfers {
       commitTurns: new CommitTurns(clock),
       readAhead: new ReadAhead(clock),
       chunkCache,
+      writeShards,
       hedging: new ChunkHedging(),
       largeAppends: new Semaphore({ unitsMax: largeAppendsMax }),
       chunkCopies: new Semaphore({ unitsMax: chunkCopiesMax }),

@@ -69,6 +69,7 @@ export interface NodeView {
   readonly id: NodeId;
   /** host:port. */
   readonly address: string;
+  readonly zone: string;
   /**
    * The node's health, as reported by the SuperNode. Use it to choose which nodes to ask, never to decide which votes
    * count.
@@ -318,11 +319,12 @@ function keyOf({ nodes, joining, layout, survivors = false }: PartitionAssignmen
 }
 
 function nodeView(node: Node): NodeView {
-  const { address, incarnation, certificateId, machine, host } = node;
+  const { address, zone, incarnation, certificateId, machine, host } = node;
   const isLost = node.role === NodeRole.NODE_ROLE_LOST;
   return {
     id: nodeId(node.id),
     address,
+    zone,
     state: stateOf(node.state),
     incarnation,
     certificateId,

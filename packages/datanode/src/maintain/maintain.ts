@@ -13,6 +13,7 @@ import { CodingLoop } from "./coding/coding-loop.js";
 import { DeletedBuckets } from "./gc/deleted-buckets.js";
 import { TombstoneCollector } from "./gc/tombstone-collector.js";
 import type { MaintenanceSources } from "./metrics.js";
+import { OpenShards } from "./open-shards.js";
 import { Quarantine } from "./quarantine/quarantine.js";
 import { ChunkSource } from "./rebalance/chunk-source.js";
 import { Rebalance } from "./rebalance/rebalance.js";
@@ -54,6 +55,7 @@ export class Maintenance {
   readonly metrics: MaintenanceSources;
   readonly integrity: DataIntegrity;
   readonly coding: CodingLoop;
+  readonly openShards: OpenShards;
   readonly rebalance: Rebalance;
   readonly reconciler: Reconciler;
   readonly resync: Resync;
@@ -92,6 +94,7 @@ export class Maintenance {
       },
     }));
     const coding = (this.coding = new CodingLoop({ self, store, chunks, large, clock, log, jobs }));
+    this.openShards = new OpenShards({ self, store, chunks, large, jobs });
     const reconciler = (this.reconciler = new Reconciler({
       ...options,
       self,
@@ -198,6 +201,7 @@ export class Maintenance {
     this.#deletedBuckets.start();
     this.rebalance.start();
     this.coding.start();
+    this.openShards.start();
     this.quarantine.start();
   }
 
@@ -211,6 +215,7 @@ export class Maintenance {
       this.#deletedBuckets,
       this.rebalance,
       this.coding,
+      this.openShards,
       this.quarantine,
     ];
     await Promise.all(parts.map((part) => part.close()));

@@ -123,6 +123,7 @@ export class Serving {
       ...options,
       store: chunks,
       context,
+      view: () => store.view,
       traffic,
       audit: fileAudit,
       fetch,

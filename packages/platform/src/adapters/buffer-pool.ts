@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 export const pageBytes = 4096;
 
 /** Common content sizes, plus one page before and one after for the rest of the message. */
-const capacities = [64, 256, 1024].map((kib) => kib * 1024 + 2 * pageBytes);
+const capacities = [64, 256, 1024, 2048].map((kib) => kib * 1024 + 2 * pageBytes);
 /** Smaller buffers are cheap to allocate, and would waste most of a pooled one. */
 const pooledBytesMin = 16 * 1024;
 const idleBytesMax = 32 * 1024 * 1024;

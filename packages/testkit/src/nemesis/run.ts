@@ -89,10 +89,11 @@ const loadFiles: FileSet = {
 function targetsOf(bed: TestBed, { clients }: NemesisConfig): readonly Target[] {
   const { endpoints, access } = bed;
   const { loadKey: key, tls } = access;
-  const sdk: Target = { api: "sdk", endpoints, login: tls ? { ...tls.admin, key } : false };
+  const login = tls ? { ...tls.admin, key } : false;
+  const sdk = (index: number): Target => ({ api: "sdk", endpoints, login, writeShards: index % 2 === 0 });
   const gateways = bed.gateways.map(({ address }) => address);
   const s3: Target = { api: "s3", gateways, key, authority: tls?.admin.authority };
-  return [...Array.from({ length: clients }, () => sdk), ...gateways.map(() => s3)];
+  return [...Array.from({ length: clients }, (_, index) => sdk(index)), ...gateways.map(() => s3)];
 }
 
 export async function runNemesis(options: RunOptions): Promise<RunResult> {

@@ -6,6 +6,7 @@ import { BallotWatch } from "./check/ballot-watch.js";
 import { untilOnlyReferencedChunks } from "./check/chunks.js";
 import { LayoutWatch } from "./check/layout-watch.js";
 import { untilInSync } from "./check/in-sync.js";
+import { RedundancyWatch } from "./check/redundancy-watch.js";
 import { SimulatedCluster } from "./cluster/simulated-cluster.js";
 import { FaultRunner } from "./faults/fault-runner.js";
 import type { SystemPlan } from "./plan/system-plan.js";
@@ -122,7 +123,9 @@ class SystemRun {
       superNode: { replicas, partitions, initialNodes: nodes, deadAfterMs },
       dataNode: timeSettings,
     });
+    const redundancy = plan.largeBytes === undefined ? undefined : new RedundancyWatch(this, plan, this.#layouts);
     this.#cluster.network.observe = (path, message) => {
+      redundancy?.observe(path, message);
       this.#ballots.observe(path, message);
       this.#layouts.observe(path, message);
     };
@@ -239,10 +242,14 @@ class SystemRun {
   async #connect(slot: number, onProcess: (process: SimulatedProcess) => void = noop): Promise<Caller> {
     this.#clientsConnected += 1;
     const name = `c${this.#clientsConnected}`;
-    const { client, process } = await this.#cluster.connect((process) => {
-      this.#clients[slot] = { process, machine: process.machine };
-      onProcess(process);
-    });
+    // All clients but the second write as a gateway does.
+    const { client, process } = await this.#cluster.connect(
+      (process) => {
+        this.#clients[slot] = { process, machine: process.machine };
+        onProcess(process);
+      },
+      { writeShards: slot !== 1 },
+    );
     return { name, client, random: process.world.random.fork() };
   }
 

@@ -44,7 +44,7 @@ describe("dropping pieces while schemes and holders change", () => {
 });
 
 const wrongCodec = {
-  file: "datanode/src/serve/coding/build-pieces.ts",
+  file: "platform/src/erasure/encode.ts",
   find: "computeShards(scheme, data, parity);",
   replace: "{ computeShards(scheme, data, parity); for (const shard of parity.values()) shard[5] ^= 1; }",
 };

@@ -1,9 +1,10 @@
 /** Stores one chunk on its holders. An upload knows nothing more about how that is done. */
-import type { QuorumError } from "@quorumfs/core";
+import type { QuorumError, ShardPlace } from "@quorumfs/core";
 import type { ChunkPlacement } from "../../cluster/chunk-placement.js";
 import type { ChunkOwner, TransferContext } from "../context.js";
 import type { ChunkBuffer } from "./buffers.js";
 import { ChunkUpload } from "./replication.js";
+import { ShardUpload } from "./shards.js";
 
 export interface OutgoingChunk {
   /** For messages: `chunk 17 of files/x`. */
@@ -16,6 +17,8 @@ export interface OutgoingChunk {
   readonly buffer: ChunkBuffer;
   /** The chunk's replicas and write quorum. Called before every attempt, since the layout may change. */
   readonly placement: () => ChunkPlacement;
+  /** The shards that may be written in place of copies, if any. */
+  readonly shards?: readonly ShardPlace[] | undefined;
   /** The longest time without progress. */
   readonly timeoutMs: number;
   /** If set, the holders are asked for receipts, which it gets before the chunk counts as stored on them. */
@@ -34,5 +37,5 @@ export interface ChunkStorage {
 }
 
 export function storageOf(context: TransferContext, chunk: OutgoingChunk): ChunkStorage {
-  return new ChunkUpload(context, chunk);
+  return chunk.shards ? new ShardUpload(context, chunk, chunk.shards) : new ChunkUpload(context, chunk);
 }

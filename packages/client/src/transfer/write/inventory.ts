@@ -1,5 +1,5 @@
-import { type ChunkRange, type NodeFailure, QuorumError } from "@quorumfs/core";
-import { ChunkServiceService, type ChunkState } from "@quorumfs/proto";
+import { type ChunkRange, type NodeFailure, QuorumError, type ShardPlace } from "@quorumfs/core";
+import { ChunkServiceService, type ChunkState, type StoredShard } from "@quorumfs/proto";
 import type { ChunkOwner, TransferContext } from "../context.js";
 
 /** Chunks per request; the answer takes about 12 bytes for each. */
@@ -11,6 +11,8 @@ const callTimeoutMs = 2_000;
 export interface ChunkInventory {
   /** Nodes on which the chunk is durable with this size and CRC-32C. */
   holders(index: number, chunk: { readonly bytes: number; readonly checksum: number }): readonly number[];
+  /** The durable shards of a chunk with this size and CRC-32C. */
+  shards(index: number, chunk: { readonly bytes: number; readonly checksum: number }): readonly ShardPlace[];
   /** Nodes that did not answer. */
   readonly unreachable: readonly NodeFailure[];
 }
@@ -30,15 +32,20 @@ export async function fetchInventory(
   options: { readonly renew: boolean; readonly forVote?: boolean; readonly signal?: AbortSignal },
 ): Promise<ChunkInventory> {
   const { renew, forVote = false, signal } = options;
-  const request = { owner: { ...owner }, ranges: [...ranges], renew, forVote };
+  const withShards = context.view().mayHaveShards(owner.bucket) || undefined;
+  const request = { owner: { ...owner }, ranges: [...ranges], renew, forVote, withShards };
   const unreachable: NodeFailure[] = [];
   const refusals: QuorumError[] = [];
   const answers = new Map<number, readonly ChunkState[]>();
+  const shardsByPosition = new Map<number, (StoredShard & { readonly node: number })[]>();
   const call = signal ? { timeoutMs: callTimeoutMs, signal } : { timeoutMs: callTimeoutMs };
   const requests = [...context.dataNodes.targets].map(async ([node, { bulk }]) => {
     try {
-      const { chunks } = await bulk.channel.unary(ChunkServiceService.statChunks, request, call);
+      const { chunks, shards } = await bulk.channel.unary(ChunkServiceService.statChunks, request, call);
       answers.set(node, chunks);
+      for (const stored of shards?.shards ?? []) {
+        shardsByPosition.set(stored.chunk, [...(shardsByPosition.get(stored.chunk) ?? []), { ...stored, node }]);
+      }
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       if (error.code === "permission_denied") refusals.push(error);
@@ -59,6 +66,10 @@ export async function fetchInventory(
       }
       return holders;
     },
+    shards: (index, { bytes, checksum }) =>
+      (shardsByPosition.get(positions.get(index) ?? -1) ?? []).flatMap(({ node, shard, size, crc32c }) =>
+        shard && size === bytes && crc32c === checksum ? [{ node, shard }] : [],
+      ),
   };
 }
 

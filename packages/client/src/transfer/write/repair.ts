@@ -1,6 +1,7 @@
 /**
  * A DataNode may die after a chunk has reached its write quorum but before the vote, leaving the chunk on fewer than W
- * live nodes. It is then copied from a node that has it to the other replicas, without reading the source again.
+ * live nodes, or without one of its shards. It is then read from the nodes and sent to its replicas, without reading
+ * the source again.
  */
 import {
   type ChunkPiece,
@@ -8,8 +9,10 @@ import {
   chunksOf,
   type Extent,
   extentBytes,
+  includesPiece,
   type NodeFailure,
   QuorumError,
+  shardsByScheme,
 } from "@quorumfs/core";
 import { hasQuorum } from "../../cluster/chunk-placement.js";
 import { backoffMs } from "../../retry/backoff.js";
@@ -18,6 +21,9 @@ import { type ChunkedFile, readChunks } from "../read/download.js";
 import { type ChunkInventory, inventoryChunksMax, fetchInventory } from "./inventory.js";
 import type { ChunkBuffer } from "./buffers.js";
 import type { Upload } from "./upload.js";
+
+// A coordinator may be cut off from a holder that this client reaches. Copies get by without that node.
+const fruitlessRepairsMax = 2;
 
 /** Builds the error for a chunk that no DataNode has. `unreachable` lists the nodes that did not answer. */
 export type LostChunkErrorFactory = (piece: ChunkPiece, unreachable: readonly NodeFailure[]) => QuorumError;
@@ -36,6 +42,7 @@ export async function repairChunks(
 ): Promise<boolean> {
   let hasRepaired = false;
   for (const batch of batchesOf(extents)) if (await repairBatch(context, upload, batch, lostError)) hasRepaired = true;
+  if (!hasRepaired) upload.fruitlessRepairs += 1;
   return hasRepaired;
 }
 
@@ -69,7 +76,7 @@ interface UnderReplicatedChunk {
   readonly extent: Extent;
   /** The whole chunk's index, size and checksum, without its content. */
   readonly piece: ChunkPiece;
-  /** No node that answered has the chunk. */
+  /** The nodes that answered have neither a copy nor enough shards. */
   readonly isLost: boolean;
 }
 
@@ -119,7 +126,11 @@ function findUnderReplicated(
   for (const piece of chunksOf([extent], { offset, length })) {
     const holders = inventory.holders(piece.index, piece);
     if (hasQuorum(upload.placement(piece.index), (node) => holders.includes(node))) continue;
-    underReplicated.push({ extent, piece, isLost: holders.length === 0 });
+    const shards = inventory.shards(piece.index, piece);
+    const hasAllShards = upload.shardPlaces(piece.index, piece.bytes)?.every((place) => includesPiece(shards, place));
+    if (hasAllShards && upload.fruitlessRepairs < fruitlessRepairsMax) continue;
+    const isDecodable = shardsByScheme(shards).some((group) => group.shards.size >= group.scheme.data);
+    underReplicated.push({ extent, piece, isLost: holders.length === 0 && !isDecodable });
   }
   return underReplicated;
 }

@@ -2,7 +2,7 @@
  * Cuts content into the chunks of one upload. Each piece is hashed and staged as it arrives. A complete chunk moves into
  * a buffer and is sent while the next one fills; the client's buffer pool limits how many are in flight.
  */
-import { assert, chunkBytesMax, type Extent, noop, parseFileName, QuorumError } from "@quorumfs/core";
+import { assert, chunkBytesMax, type Extent, noop, parseFileName, QuorumError, type ShardPlace } from "@quorumfs/core";
 import { type ChunkPlacement, hasQuorum } from "../../cluster/chunk-placement.js";
 import type { ByteSink } from "../../model/file.js";
 import type { Progress } from "../progress.js";
@@ -45,6 +45,8 @@ export class Upload {
   /** Chunks whose buffers are still in use, with or without a quorum. */
   readonly #unreleased = new Set<ChunkStorage>();
   readonly #receipts: Uint8Array[] = [];
+  /** How often a coordinator has refused the upload although no chunk seemed to be missing. */
+  fruitlessRepairs = 0;
   #wake: () => void = noop;
   #inventory: { readonly first: number; readonly inventory: ChunkInventory } | undefined;
 
@@ -153,22 +155,32 @@ export class Upload {
       this.giveBack(buffer);
       progress?.add(bytes, { resumed: true });
     } else {
-      this.#start(index, { checksum, buffer, onQuorum: () => progress?.add(bytes) });
+      this.#start(index, {
+        checksum,
+        buffer,
+        mayCode: this.#context.writeShards === true,
+        onQuorum: () => progress?.add(bytes),
+      });
     }
     return checksum;
   }
 
-  /** Like {@link send}, for a chunk that has lost its quorum. */
+  /** Like {@link send}, for a chunk that has lost its quorum or a shard. It is written as copies. */
   sendAgain(index: number, buffer: ChunkBuffer): void {
-    this.#start(index, { checksum: buffer.checksum(), buffer, onQuorum: noop });
+    this.#start(index, { checksum: buffer.checksum(), buffer, mayCode: false, onQuorum: noop });
   }
 
   #start(
     index: number,
-    chunkData: { readonly checksum: number; readonly buffer: ChunkBuffer; readonly onQuorum: () => void },
+    chunkData: {
+      readonly checksum: number;
+      readonly buffer: ChunkBuffer;
+      readonly mayCode: boolean;
+      readonly onQuorum: () => void;
+    },
   ): void {
     const { name, owner, upload, timeoutMs, lifetime } = this.#options;
-    const { checksum, buffer, onQuorum } = chunkData;
+    const { checksum, buffer, mayCode, onQuorum } = chunkData;
     if (lifetime.ended) this.giveBack(buffer);
     lifetime.check();
     // Only the last chunk is short, so the put follows at once.
@@ -181,6 +193,7 @@ export class Upload {
       checksum,
       buffer,
       placement: () => this.placement(index),
+      shards: mayCode ? this.shardPlaces(index, buffer.size) : undefined,
       timeoutMs,
       onReceipt: isOnlyChunk ? (receipt) => this.#receipts.push(receipt) : undefined,
       onSettled: (error) => {
@@ -202,6 +215,11 @@ export class Upload {
   /** The chunk's current replicas and write quorum. */
   placement(index: number): ChunkPlacement {
     return this.#context.view().chunkPlacement(this.#bucket, this.#options.upload, index);
+  }
+
+  /** The shards that a coordinator currently accepts in place of the chunk's copies, if any. */
+  shardPlaces(index: number, bytes: number): readonly ShardPlace[] | undefined {
+    return this.#context.view().shardsAtOnce(this.#bucket, { upload: this.#options.upload, index, bytes });
   }
 
   async #isDurable(

@@ -12,6 +12,7 @@ import {
   QuorumError,
   type Right,
   type Route,
+  sameShard,
   Semaphore,
   type ServedDuplex,
   unaryRoute,
@@ -40,6 +41,7 @@ import {
   type WriteChunkResponse,
 } from "@quorumfs/proto";
 import { ContentProof } from "@quorumfs/security";
+import type { ClusterView } from "../../cluster/cluster-view.js";
 import { checkQuota } from "../../cluster/quota.js";
 import type { ChunkTraffic } from "../../observe/chunk-traffic.js";
 import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
@@ -63,6 +65,7 @@ import { queueFullRefusal } from "../../store/chunks/queue-full-refusal.js";
 import { applyNotice } from "../large-files/chunk-peers.js";
 import type { ChunkFetch } from "../large-files/fetch/chunk-fetch.js";
 import type { ChunkAssembler } from "../coding/chunk-assembler.js";
+import { shardsAtOnce } from "../coding/chunk-targets.js";
 import type { PiecePeers } from "../coding/piece-peers.js";
 import { matchesContent } from "../coding/piece-search.js";
 import type { ChunkContent, ChunkWrite, StoredPiece } from "../../store/chunks/chunk.js";
@@ -88,11 +91,12 @@ const retryAfterMs = 100;
 export interface ChunkRoutesOptions {
   readonly store: ChunkStore;
   readonly context: ReplicaContext;
+  readonly view: () => ClusterView;
   readonly clock: Clock;
   readonly traffic: ChunkTraffic;
   readonly audit: FileAudit;
   readonly fetch: Pick<ChunkFetch, "copy">;
-  readonly assembler: Pick<ChunkAssembler, "read" | "findAnyShard">;
+  readonly assembler: Pick<ChunkAssembler, "read" | "findShards">;
   readonly pieces: Pick<PiecePeers, "findHere">;
   readonly receipts: Pick<ReceiptCheck, "withdraw">;
   readonly withdraw: Withdraw;
@@ -178,8 +182,12 @@ class ChunkService {
     const { store, context, assembler } = this.#options;
     const bucket = context.bucket(key.owner.bucket);
     const mustCompareShards = bucket?.store && bucket.versioning && !key.shard && !isNodeCall(call);
-    const existingShard = mustCompareShards ? await assembler.findAnyShard(key, call.signal) : undefined;
+    const shards = mustCompareShards ? await assembler.findShards(key, call.signal) : [];
+    // A gateway that gives up on its shards sends copies in their place.
+    const existingShard = shards.find(({ kept }) => kept) ?? (isGatewayCall(call) ? undefined : shards[0]);
     if (!existingShard) return store.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
+    // Shards that no version names may be incomplete, so they neither stand for the chunk nor give way to other bytes.
+    if (!existingShard.kept) throw unavailable("this chunk is being stored as shards; try again");
     if (matchesContent(existingShard, content)) return "held";
     throw invalidArgument("a different chunk is already stored under this upload and index");
   }
@@ -271,12 +279,11 @@ class ChunkService {
     try {
       // `renew` extends the upload's lease. `forVote` omits chunks that a new version may not use. `reliedOn` keeps an
       // abort of the upload from deleting the chunks that are reported.
-      const storedChunks = await store.stat(file, chunkRanges, {
-        renew,
-        forVote,
-        reliedOn: forVote || isFromNode(call),
-      });
-      return { chunks: storedChunks.map((chunk) => ({ size: chunk?.size ?? 0, crc32c: chunk?.checksum ?? 0 })) };
+      const statOptions = { renew, forVote, reliedOn: forVote || isFromNode(call) };
+      const storedChunks = await store.stat(file, chunkRanges, statOptions);
+      const chunks = storedChunks.map((chunk) => ({ size: chunk?.size ?? 0, crc32c: chunk?.checksum ?? 0 }));
+      if (!request.withShards) return { chunks };
+      return { chunks, shards: { shards: await store.statShards(file, chunkRanges, statOptions) } };
     } finally {
       release();
     }
@@ -343,7 +350,7 @@ class ChunkService {
     if (bucket.deleting) {
       throw new QuorumError({ code: "not_found", message: `bucket ${key.owner.bucket} is being deleted` });
     }
-    if (key.shard) {
+    if (key.shard && isFromNode(call)) {
       // Any node may accept a shard. It counts only on its assigned node, so other nodes pass it on later.
       requireNode(call, context);
       if (bucket.store) return key;
@@ -352,8 +359,22 @@ class ChunkService {
     if (!isNodeCall(call)) checkQuota(bucket);
     const layout = context.layout();
     if (!layout) throw unavailable("this DataNode has no layout yet");
+    if (key.shard) return this.#checkNewShard(key, header, call);
     if (holdsChunk(context, key.upload, key.index)) return key;
     throw unavailable(`this DataNode is not a replica of this chunk in layout ${layout.number}`);
+  }
+
+  /** Admits a shard that is written in place of its chunk's copies. */
+  #checkNewShard(key: ChunkKey, { whole }: ChunkHeader, call: CallContext): ChunkKey {
+    const { self } = this.#options.context;
+    const view = this.#options.view();
+    // No holder can check parity, since it sees only its own shard.
+    if (!isGatewayCall(call)) throw notAllowed(call.principal, "to write shards");
+    if (!whole) throw invalidArgument("a shard must come with the size and checksums of its chunk");
+    const bucket = view.buckets.get(key.owner.bucket);
+    const places = (bucket && shardsAtOnce(view, bucket, { ...key, bytes: whole.size })) ?? [];
+    if (places.some(({ node, shard }) => node === self && sameShard(shard, key.shard))) return key;
+    throw unavailable("this DataNode does not expect this shard; write the chunk as copies");
   }
 }
 
@@ -374,6 +395,11 @@ function requireNode(call: CallContext, context: ReplicaContext): void {
  */
 function isNodeCall(call: CallContext): boolean {
   return isFromNode(call) && (call.principal?.kind === "trusted" || call.principal?.kind === "datanode");
+}
+
+/** Without TLS, no caller proves who it is, and each has the rights of a gateway. */
+function isGatewayCall({ principal }: CallContext): boolean {
+  return principal?.kind === "gateway" || principal?.kind === "trusted";
 }
 
 function readLimit(): Semaphore {

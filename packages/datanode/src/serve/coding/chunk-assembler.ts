@@ -133,8 +133,8 @@ export class ChunkAssembler {
     return { bytes: data, checksum: checksumOfBlocks(digest), blocks: digest.blocks };
   }
 
-  /** Finds any kept shard of the chunk on a holder that is up. */
-  async findAnyShard(chunk: ChunkKey, signal: CancelSignal): Promise<ReportedPiece | undefined> {
+  /** The shards of the chunk on the holders that are up. */
+  async findShards(chunk: ChunkKey, signal: CancelSignal): Promise<readonly ReportedPiece[]> {
     const { pieces, store } = this.#options;
     const holders = new Set(shardPlacesOf(store.view, chunk).map(({ node }) => node));
     const answers = await Promise.allSettled(
@@ -143,7 +143,7 @@ export class ChunkAssembler {
         .map((node) => pieces.find(node, [chunk], { signal })),
     );
     const reportedPieces = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value.pieces : []));
-    return reportedPieces.find(({ shard, kept }) => shard && kept);
+    return reportedPieces.filter(({ shard }) => shard);
   }
 
   /** Undefined unless this node has a copy, or a data shard with all blocks of the range. */

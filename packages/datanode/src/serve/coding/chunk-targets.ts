@@ -4,14 +4,17 @@ import {
   membersOf,
   type NodeId,
   type PiecePlace,
+  placesAtOnce,
   type Scheme,
   schemeOfChunk,
   shardHolders,
+  type ShardPlace,
   type ShardTable,
   tableOf,
 } from "@quorumfs/core";
-import type { ClusterView } from "../../cluster/cluster-view.js";
+import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
+import { type ChunkName, chunkVoters } from "../large-files/chunk-places.js";
 
 export interface ChunkTargets {
   readonly copies: readonly PiecePlace<NodeId>[];
@@ -36,6 +39,21 @@ export function targetsOf(view: ClusterView, chunk: ChunkKey, bytes: number): Ch
 /** The chunk's shard placements under all schemes, since it may still be stored under its bucket's previous one. */
 export function shardPlacesOf(view: ClusterView, chunk: ChunkKey): readonly PiecePlace<NodeId>[] {
   return view.shardTables.flatMap((table) => (table.scheme ? placesIn(table, table.scheme, chunk) : []));
+}
+
+/** The shards that may stand in for a new chunk's W copies; undefined if none may. */
+export function shardsAtOnce(
+  view: ClusterView,
+  bucket: BucketView,
+  chunk: ChunkName & { readonly bytes: number },
+): readonly ShardPlace<NodeId>[] | undefined {
+  const { store } = bucket;
+  if (!store) return undefined;
+  const copies = chunkVoters(view, bucket, chunk).groups.map(({ members, write }) => ({
+    nodes: members,
+    needed: write,
+  }));
+  return placesAtOnce(view, { ...chunk, store, copies });
 }
 
 function placesIn(table: ShardTable<NodeId>, { data, parity }: Scheme, chunk: ChunkKey): PiecePlace<NodeId>[] {

@@ -5,6 +5,7 @@ import {
   type ReadChunkResponse,
   type ReceiptKey,
   type WithdrawReceiptRequest,
+  type StoredShard,
   SyncServiceService,
 } from "@quorumfs/proto";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
@@ -18,6 +19,8 @@ import { type ByteRange, checkedBytes } from "./fetch/chunk-blocks.js";
 const readTimeoutMs = 30_000;
 // A stat only reads rows, most of which are in memory.
 const statTimeoutMs = 5_000;
+// Every holder of a shard must answer, so the client needs time to write copies if one has stopped.
+const statShardsTimeoutMs = 2_000;
 const keepTimeoutMs = 10_000;
 // Half the time that a client waits for the abort of a failed upload.
 const withdrawTimeoutMs = 1000;
@@ -62,6 +65,27 @@ export class ChunkPeers {
       throw new QuorumError({ code: "internal", message: `DataNode ${node} did not answer for every chunk` });
     }
     return chunks.map(({ size, crc32c: checksum }) => (size === 0 ? undefined : { size, checksum }));
+  }
+
+  /**
+   * The shards of these chunks that the node has and a new version may reference. Renews their leases.
+   *
+   * @throws QuorumError `unavailable`
+   */
+  async statShards(
+    node: NodeId,
+    owner: FileOwner,
+    ranges: readonly ChunkRange[],
+    signal: CancelSignal,
+  ): Promise<readonly StoredShard[]> {
+    const forVote = { renew: true, forVote: true };
+    if (this.#isLocal(node))
+      return await this.#options.chunks.statShards(owner, ranges, { ...forVote, reliedOn: true });
+    const { shards } = await this.#peer(node).chunks.stat(
+      { owner: ownerMessage(owner), ranges: [...ranges], ...forVote, withShards: true },
+      { timeoutMs: statShardsTimeoutMs, signal },
+    );
+    return shards?.shards ?? [];
   }
 
   /**

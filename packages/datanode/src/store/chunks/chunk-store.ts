@@ -20,6 +20,7 @@ import {
   QuorumError,
   type Random,
 } from "@quorumfs/core";
+import type { StoredShard } from "@quorumfs/proto";
 import type { ChunkContent, ChunkEntry, ChunkWrite, ChunkUsage, KeepOptions, StoredPiece } from "./chunk.js";
 import { ChunkDamage } from "./chunk-damage.js";
 import { ChunkIndex } from "./chunk-index.js";
@@ -278,6 +279,13 @@ export class ChunkStore {
     checkRanges(ranges, statChunksMax);
     if (forVote && !this.quarantine.isEmpty) await this.#adoptParts(owner, ranges);
     return await this.#leases.stat(owner, ranges, { renew, forVote, reliedOn });
+  }
+
+  /** Like {@link stat}, for the shards of these chunks, of whichever scheme. */
+  async statShards(owner: FileOwner, ranges: readonly ChunkRange[], options: StatOptions): Promise<StoredShard[]> {
+    if (options.renew) this.#checkOpen();
+    checkRanges(ranges, statChunksMax);
+    return await this.#leases.statShards(owner, ranges, options);
   }
 
   /** No version names the parts of an open upload, so they leave the quarantine when it is completed. */

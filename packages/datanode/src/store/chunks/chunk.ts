@@ -1,3 +1,4 @@
+import { checksumOfBlocks } from "@quorumfs/core";
 import type { ChunkKey } from "./chunk-key.js";
 
 /** The size and checksum of a chunk, which the sender computed from the same bytes. */
@@ -8,6 +9,11 @@ export interface ChunkContent {
   readonly checksum: number;
   /** Shards only: the size and checksums of the whole chunk. The fields above describe the shard itself. */
   readonly whole?: ChunkDigest | undefined;
+}
+
+/** The size and checksum of the chunk that a copy or shard belongs to. */
+export function wholeContentOf({ size, checksum, whole }: ChunkContent): ChunkContent {
+  return whole ? { size: whole.size, checksum: checksumOfBlocks(whole) } : { size, checksum };
 }
 
 export interface ChunkDigest {

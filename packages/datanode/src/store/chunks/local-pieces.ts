@@ -1,11 +1,11 @@
 import { type BucketId, noop } from "@quorumfs/core";
-import type { ChunkContent, LocalPiece } from "./chunk.js";
+import { type ChunkContent, type LocalPiece, wholeContentOf } from "./chunk.js";
 import type { ChunkDamage } from "./chunk-damage.js";
 import type { ChunkIndex } from "./chunk-index.js";
 import { bucketKeyBytes, type ChunkKey, chunkKeyBytes, chunkKeyOf, uploadPartOf } from "./chunk-key.js";
 import { openChunkRow } from "./chunk-rows.js";
 import type { IndexChange } from "./index-change.js";
-import { prefixRange } from "./row-range.js";
+import { prefixRange, wholeTable } from "./row-range.js";
 
 export interface LocalPiecesOptions {
   readonly index: ChunkIndex;
@@ -69,6 +69,21 @@ export class LocalPieces {
       const chunk = { ...piece, shard: undefined };
       last = chunkKeyBytes(chunk);
       yield chunk;
+    }
+  }
+
+  /** Yields each chunk that has a shard here, in an upload that no known version references, once per chunk. */
+  async *openShards(): AsyncGenerator<{ readonly chunk: ChunkKey; readonly content: ChunkContent }, void, undefined> {
+    const { index } = this.#options;
+    if (index.totals.shards === 0) return;
+    for await (const lease of index.scan(index.tables.leases, wholeTable)) {
+      let lastIndex: number | undefined;
+      for await (const { key, value } of index.scan(index.tables.chunks, prefixRange(lease.key))) {
+        const [piece, row] = [chunkKeyOf(key), openChunkRow(key, value)];
+        if (!piece || !row?.whole || row.retiredAtMs > 0 || piece.index === lastIndex) continue;
+        lastIndex = piece.index;
+        yield { chunk: { ...piece, shard: undefined }, content: wholeContentOf(row) };
+      }
     }
   }
 

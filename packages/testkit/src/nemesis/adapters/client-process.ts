@@ -31,8 +31,8 @@ async function run(task: ClientTask): Promise<void> {
 
 async function open({ target, seed }: ClientTask): Promise<FileApi> {
   if (target.api === "sdk") {
-    const { endpoints, login } = target;
-    return new SdkApi(await connect({ endpoints, login, timeoutMs: connectTimeoutMs }));
+    const { endpoints, login, writeShards } = target;
+    return new SdkApi(await connect({ endpoints, login, writeShards, timeoutMs: connectTimeoutMs }));
   }
   // Loaded lazily: the AWS SDK takes a while to load, and clients are killed and restarted all the time.
   const { S3Api } = await import("./s3-api.js");

@@ -11,6 +11,8 @@ interface SdkTarget {
   readonly endpoints: readonly string[];
   /** False if the cluster has no TLS. */
   readonly login: Login | false;
+  /** Whether it tries to write shards at once, as a gateway does. With TLS, the DataNodes refuse that. */
+  readonly writeShards: boolean;
 }
 
 export interface S3Target {

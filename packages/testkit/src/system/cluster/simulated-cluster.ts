@@ -101,13 +101,14 @@ export class SimulatedCluster {
   /** Connects a client on its own machine. @param onProcess receives its process before it connects */
   async connect(
     onProcess: (process: SimulatedProcess) => void = () => undefined,
+    { writeShards = false } = {},
   ): Promise<{ readonly client: QuorumFs; readonly process: SimulatedProcess }> {
     this.#clients += 1;
     const machine = this.#machine(`client${this.#clients}`);
     this.network.addMachine(machine);
     const process = new SimulatedProcess({ name: machine.name, machine, world: this.world });
     onProcess(process);
-    const client = await this.#connectFrom(process, this.endpoints);
+    const client = await this.#connectFrom(process, this.endpoints, writeShards);
     return { client, process };
   }
 
@@ -148,7 +149,7 @@ export class SimulatedCluster {
     return server;
   }
 
-  #connectFrom(process: SimulatedProcess, endpoints: readonly string[]): Promise<QuorumFs> {
+  #connectFrom(process: SimulatedProcess, endpoints: readonly string[], writeShards = false): Promise<QuorumFs> {
     const { clock, random } = process;
     return connect({
       endpoints,
@@ -157,6 +158,7 @@ export class SimulatedCluster {
       random,
       log: this.logs.of(process),
       timeoutMs: 60_000,
+      writeShards,
     });
   }
 

@@ -43,6 +43,8 @@ export class Volume {
   fakesSync = false;
   /** The rows in which bits were flipped. */
   readonly flips: { readonly table: string; readonly key: string }[] = [];
+  /** The key of every copy and shard whose row has ever been durable here. */
+  readonly everStored = new Set<string>();
   /** Called when the program, not a fault, has taken a file out of `files`. */
   onDestroyed: ((file: DestroyedFile) => void) | undefined;
   /** Called when the removal of a row has become durable. */
@@ -60,6 +62,7 @@ export class Volume {
     for (const { table, key, value } of writes) {
       this.rows(table).set(key, value);
       if (value === undefined) this.onRowRemoved?.(table, key);
+      else if (table === "chunks") this.everStored.add(key);
     }
   }
 

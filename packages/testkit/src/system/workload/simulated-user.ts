@@ -1,4 +1,4 @@
-import type { QuorumFs } from "@quorumfs/client";
+import type { PutOptions, PutResult, QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import type { MutationOutcome } from "@quorumfs/workload-generator";
 import type { Prng } from "../../simulation/prng.js";
@@ -229,13 +229,13 @@ export class SimulatedUser {
             : { ifMatch: contents.etagOf(condition.value) };
     const coverageName = isLarge ? "large put" : kind;
     let retryOptions: { readonly requestId: string; readonly mayHaveRun: true } | undefined;
+    const inParts = isLarge && largeBytes !== undefined && this.#random.chance(0.3);
     for (;;) {
       try {
-        const { file } = await this.#client.put(name, content, {
-          timeoutMs: this.#timeoutMs,
-          ...conditionOptions,
-          ...retryOptions,
-        });
+        const options = { timeoutMs: this.#timeoutMs, ...conditionOptions, ...retryOptions };
+        const { file } = await (inParts
+          ? this.#putAsPart(name, content, options)
+          : this.#client.put(name, content, options));
         this.#lastSeen.set(name, { version: file.version, value });
         this.#count(retryOptions ? `${coverageName} again` : coverageName, "done");
         history.endMutation(attempt, { kind: "done", version: file.version });
@@ -245,7 +245,7 @@ export class SimulatedUser {
         this.#count(retryOptions ? `${coverageName} again` : coverageName, error.code);
         const { requestId } = error.details;
         // Half of the unknown outcomes are retried under the same request id, which must not apply the put twice.
-        if (error.code === "unknown_outcome" && requestId !== undefined && this.#random.chance(0.5)) {
+        if (error.code === "unknown_outcome" && requestId !== undefined && !inParts && this.#random.chance(0.5)) {
           retryOptions = { requestId, mayHaveRun: true };
           continue;
         }
@@ -254,6 +254,21 @@ export class SimulatedUser {
         history.endMutation(attempt, retryOptions && outcome.kind === "failed" ? { kind: "unknown" } : outcome);
         return error;
       }
+    }
+  }
+
+  /** Leaves time for faults between storing the content and the vote. */
+  async #putAsPart(name: string, content: Uint8Array, options: PutOptions): Promise<PutResult> {
+    const { uploads } = this.#client;
+    const uploadId = Buffer.from(Array.from({ length: 16 }, () => this.#random.below(256))).toString("hex");
+    const part = await uploads.part(name, { uploadId, number: 1, content, timeoutMs: this.#timeoutMs });
+    await this.#options.world.sleep(this.#random.pick([0, 500, 3_000]));
+    try {
+      return await uploads.complete(name, { ...options, uploadId, parts: [part] });
+    } catch (cause) {
+      // The part's lease may have ended during a pause.
+      if (QuorumError.from(cause).code !== "invalid_argument") throw cause;
+      throw new QuorumError({ code: "unavailable", message: "the part is gone", cause });
     }
   }
 

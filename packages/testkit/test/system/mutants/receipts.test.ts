@@ -15,7 +15,7 @@ const race = "an abort that races a put leaves the put without effect, or its ch
 const mutants: readonly [rule: string, story: keyof typeof stories, file: string, find: string, replace: string][] = [
   ["a receipt is verified", otherChunk, check, "!timingSafeEqual(expected, receipt.bytes)", "false"],
   ["it names its chunk", otherChunk, `${chunks}/retention/receipt.ts`, "text.set(keyBytes, at);", "text.fill(0, at);"],
-  ["it names the content", otherChunk, `${chunks}/retention/receipt.ts`, "[size, checksum, whole", "[0, 0, whole"],
+  ["it names the content", otherChunk, `${chunks}/retention/receipt.ts`, "[size, checksum]", "[0, 0]"],
   [
     "receipts must make a write quorum",
     "one holder's receipt is no quorum, however it is repeated, renamed or cut",

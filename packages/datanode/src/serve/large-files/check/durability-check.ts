@@ -1,4 +1,4 @@
-/** Checks that chunks are stored on their replicas, and renews their leases. */
+/** Checks that chunks are stored on their replicas, or as all their shards, and renews their leases. */
 import {
   type CancelSignal,
   CancelSource,
@@ -14,10 +14,14 @@ import {
   type NodeId,
   QuorumError,
   quorumShortfall,
+  sameShard,
+  type ShardPlace,
 } from "@quorumfs/core";
+import type { StoredShard } from "@quorumfs/proto";
 import type { ChunkContent } from "../../../store/chunks/chunk.js";
 import type { ClusterStore } from "../../../cluster/cluster-store.js";
 import type { BucketView, ClusterView } from "../../../cluster/cluster-view.js";
+import { shardsAtOnce } from "../../coding/chunk-targets.js";
 import type { ChunkPeers } from "../chunk-peers.js";
 import { chunkVoters } from "../chunk-places.js";
 import type { Receipt } from "../../../store/chunks/retention/receipt.js";
@@ -41,7 +45,8 @@ export class DurabilityCheck {
   }
 
   /**
-   * Resolves once each chunk of `extents` is found on W of its replicas with the right size and checksum.
+   * Resolves once each chunk of `extents` is found with the right size and checksum: on W of its replicas, or, if it may
+   * be written as shards at once, on the holders of all of them.
    *
    * @throws QuorumError `unavailable`, naming a chunk to resend and its replicas' responses; `cancelled`
    */
@@ -62,6 +67,10 @@ export class DurabilityCheck {
     const [checksum] = checksums;
     if (checksum === undefined || checksums.length > 1) return false;
     const key = { owner: { bucket: bucket.id, path }, upload, index };
+    const hasShard = ({ node, shard }: ShardPlace<NodeId>) =>
+      check.redeem(receipts, node, { ...key, shard }, { size, checksum });
+    // Without a short cut, so that the keys of all holders are fetched for later puts.
+    if (shardsAtOnce(store.view, bucket, { upload, index, bytes: size })?.map(hasShard).every(Boolean)) return true;
     const voters = chunkVoters(store.view, bucket, key);
     const holders = voters.members.filter((node) => check.redeem(receipts, node, key, { size, checksum }));
     return hasQuorum(voters, "write", (node) => holders.includes(node));
@@ -85,13 +94,9 @@ export class DurabilityCheck {
       if (signal.aborted) return onAbort();
       signal.addEventListener("abort", onAbort, { once: true });
       const owner = { bucket: file.bucket.id, path: file.path };
-      for (const [node, chunks] of round.chunksByNode) {
-        peers
-          .stat(node, owner, rangesOf(chunks), { renew: true, forVote: true, signal: abort })
-          .then(
-            (states) => round.recordAnswer(node, chunks, states),
-            (thrown: unknown) => round.recordFailure(node, QuorumError.from(thrown).message),
-          )
+      const ask = <Answer>(node: NodeId, question: Promise<Answer>, record: (answer: Answer) => void): void => {
+        question
+          .then(record, (thrown: unknown) => round.recordFailure(node, QuorumError.from(thrown).message))
           .then(
             () => {
               if (round.isDurable) end(undefined);
@@ -99,14 +104,22 @@ export class DurabilityCheck {
             },
             (thrown: unknown) => end(QuorumError.from(thrown)),
           );
+      };
+      for (const [node, chunks] of round.chunksByNode) {
+        const question = peers.stat(node, owner, rangesOf(chunks), { renew: true, forVote: true, signal: abort });
+        ask(node, question, (states) => round.recordAnswer(node, chunks, states));
+      }
+      for (const [node, chunks] of round.chunksByShardHolder) {
+        const question = peers.statShards(node, owner, rangesOf(chunks), abort);
+        ask(node, question, (shards) => round.recordShards(node, chunks, shards));
       }
     });
   }
 }
 
 export interface DurabilityCheckOptions {
-  readonly peers: Pick<ChunkPeers, "stat">;
   readonly receipts: Pick<ReceiptCheck, "redeem">;
+  readonly peers: Pick<ChunkPeers, "stat" | "statShards">;
   readonly store: Pick<ClusterStore, "view">;
   readonly clock: Clock;
 }
@@ -117,12 +130,15 @@ interface CheckedChunk {
   readonly piece: ChunkPiece;
   readonly voters: Electorate;
   readonly holders: NodeId[];
+  /** The shards that have not been confirmed; undefined if only copies count. */
+  missingShards: readonly ShardPlace<NodeId>[] | undefined;
   durable: boolean;
 }
 
 /** The queries for one batch of chunks. */
 class Round {
   readonly chunksByNode = new Map<NodeId, CheckedChunk[]>();
+  readonly chunksByShardHolder = new Map<NodeId, CheckedChunk[]>();
   readonly #chunks: readonly CheckedChunk[];
   readonly #failures = new Map<NodeId, string>();
   #notDurableCount: number;
@@ -138,15 +154,13 @@ class Round {
       piece,
       voters: chunkVoters(view, bucket, piece),
       holders: [],
+      missingShards: shardsAtOnce(view, bucket, piece),
       durable: false,
     }));
     this.#notDurableCount = pieces.length;
     for (const checkedChunk of this.#chunks) {
-      for (const node of checkedChunk.voters.members) {
-        const nodeChunks = this.chunksByNode.get(node);
-        if (nodeChunks) nodeChunks.push(checkedChunk);
-        else this.chunksByNode.set(node, [checkedChunk]);
-      }
+      for (const node of checkedChunk.voters.members) addTo(this.chunksByNode, node, checkedChunk);
+      for (const { node } of checkedChunk.missingShards ?? []) addTo(this.chunksByShardHolder, node, checkedChunk);
     }
   }
 
@@ -155,7 +169,7 @@ class Round {
   }
 
   get allAnswered(): boolean {
-    return this.#answerCount === this.chunksByNode.size;
+    return this.#answerCount === this.chunksByNode.size + this.chunksByShardHolder.size;
   }
 
   recordAnswer(node: NodeId, chunks: readonly CheckedChunk[], states: readonly (ChunkContent | undefined)[]): void {
@@ -170,6 +184,20 @@ class Round {
     }
   }
 
+  recordShards(node: NodeId, chunks: readonly CheckedChunk[], shards: readonly StoredShard[]): void {
+    this.#answerCount += 1;
+    for (const { chunk: position, shard, size, crc32c } of shards) {
+      const chunk = chunks[position];
+      if (!chunk?.missingShards || size !== chunk.piece.bytes || crc32c !== chunk.piece.checksum) continue;
+      chunk.missingShards = chunk.missingShards.filter(
+        (place) => place.node !== node || !sameShard(place.shard, shard),
+      );
+      if (chunk.durable || chunk.missingShards.length > 0) continue;
+      chunk.durable = true;
+      this.#notDurableCount -= 1;
+    }
+  }
+
   recordFailure(node: NodeId, reason: string): void {
     this.#answerCount += 1;
     this.#failures.set(node, reason);
@@ -178,20 +206,29 @@ class Round {
   shortfallError(): QuorumError {
     const incompleteChunk = this.#chunks.find(({ durable }) => !durable);
     if (!incompleteChunk) throw new QuorumError({ code: "internal", message: "no chunk is missing" });
-    const { piece, voters, holders } = incompleteChunk;
+    const { piece, voters, holders, missingShards = [] } = incompleteChunk;
     const { needed, got } = quorumShortfall(voters, "write", (node) => holders.includes(node));
     const nodes: NodeFailure[] = voters.members
       .filter((node) => !holders.includes(node))
       .map((node) => ({ node, reason: this.#failures.get(node) ?? "does not have it, or has different bytes" }));
     const nodeReasons = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join("; ");
     const name = `chunk ${piece.index} of upload ${uploadName(piece.upload)}`;
+    const shardReasons = missingShards.map(
+      ({ node, shard }) => `; node ${node} has not confirmed shard ${shard.number}`,
+    );
     const totalText = this.#notDurableCount > 1 ? `; ${this.#notDurableCount} chunks are incomplete in total` : "";
     return new QuorumError({
       code: "unavailable",
-      message: `${name} needs ${needed} replicas and has ${got} (${nodeReasons})${totalText}; send the missing chunks again`,
+      message: `${name} needs ${needed} replicas and has ${got} (${nodeReasons}${shardReasons.join("")})${totalText}; send the missing chunks again`,
       details: { needed, got, nodes },
     });
   }
+}
+
+function addTo(chunksByNode: Map<NodeId, CheckedChunk[]>, node: NodeId, chunk: CheckedChunk): void {
+  const chunks = chunksByNode.get(node);
+  if (!chunks) chunksByNode.set(node, [chunk]);
+  else if (chunks.at(-1) !== chunk) chunks.push(chunk);
 }
 
 function take(pieces: Iterator<ChunkPiece, void, undefined>, count: number): readonly ChunkPiece[] {

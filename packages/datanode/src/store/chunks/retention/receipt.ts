@@ -2,12 +2,12 @@
  * A receipt says that a node has made a piece durable (PROTOCOL.md, "Receipts"). Numbers are big-endian.
  *
  *      0  u32  the node        4  u48  the id of its key        10  u32  serial number under that key
- *     14  18 bytes: HMAC-SHA-256 of the preceding bytes, the piece's size and checksums, and its name
+ *     14  18 bytes: HMAC-SHA-256 of the preceding bytes, the whole chunk's size and checksum, and the piece's name
  */
 import { Buffer } from "node:buffer";
 import { createHmac } from "node:crypto";
 import { asBuffer } from "../../records/as-buffer.js";
-import type { ChunkContent } from "../chunk.js";
+import { type ChunkContent, wholeContentOf } from "../chunk.js";
 
 const offsets = { node: 0, keyId: 4, serial: 10, mac: 14 } as const;
 export const keyIdBytes = offsets.serial - offsets.keyId;
@@ -44,8 +44,9 @@ export function signReceipt(
   { keyBytes, content }: { readonly keyBytes: Uint8Array; readonly content: ChunkContent },
   secret: Uint8Array,
 ): Buffer {
-  const { size, checksum, whole = { size: 0, blocks: [] } } = content;
-  const numbers = [size, checksum, whole.size, whole.blocks.length, ...whole.blocks];
+  // A coordinator knows only the whole chunk, from the manifest.
+  const { size, checksum } = wholeContentOf(content);
+  const numbers = [size, checksum];
   const text = Buffer.allocUnsafe(offsets.mac + 4 * numbers.length + keyBytes.length);
   text.writeUInt32BE(node, offsets.node);
   text.writeUIntBE(keyId, offsets.keyId, keyIdBytes);

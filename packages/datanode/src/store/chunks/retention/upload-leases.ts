@@ -8,12 +8,14 @@
  */
 import type { Buffer } from "node:buffer";
 import { type ChunkRange, type Clock, isAbortable, isRevivable, reliedOn, renewed } from "@quorumfs/core";
-import type { ChunkContent } from "../chunk.js";
+import type { StoredShard } from "@quorumfs/proto";
+import { type ChunkContent, wholeContentOf } from "../chunk.js";
 import type { ChunkDamage } from "../chunk-damage.js";
 import type { ChunkIndex } from "../chunk-index.js";
-import { type FileOwner, indexedKeyBytes, uploadKeyBytes } from "../chunk-key.js";
+import { chunkKeyOf, type FileOwner, indexedKeyBytes, isShardKey, uploadKeyBytes } from "../chunk-key.js";
 import { type ChunkRow, openLeaseRow } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
+import { pageOf, prefixRange } from "../row-range.js";
 
 /** A renewal that extends a lease by less than this fraction is not worth a write. */
 const renewalFractionMin = 1 / 64;
@@ -100,6 +102,38 @@ export class UploadLeases {
     return results;
   }
 
+  /** See `ChunkStore.statShards`. */
+  async statShards(owner: FileOwner, ranges: readonly ChunkRange[], options: StatOptions): Promise<StoredShard[]> {
+    const { index, clock } = this.#options;
+    const shards: StoredShard[] = [];
+    let position = 0;
+    let yieldAtPosition = chunksPerTurn;
+    for (const { upload, first, count } of ranges) {
+      const uploadKey = uploadKeyBytes(owner, upload);
+      for (let at = first; at < first + count; at += chunksPerTurn) {
+        if (position + at - first >= yieldAtPosition) {
+          await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+          yieldAtPosition += chunksPerTurn;
+        }
+        const lastKey = indexedKeyBytes(uploadKey, Math.min(first + count, at + chunksPerTurn) - 1);
+        const range = { ...prefixRange(lastKey), start: indexedKeyBytes(uploadKey, at) };
+        const keys = pageOf(index.tables.chunks, range, Infinity).flatMap(({ key }) => (isShardKey(key) ? [key] : []));
+        if (keys.length === 0) continue;
+        const contents =
+          this.#statWithoutCommit(uploadKey, keys, options) ??
+          (await index.change((change) => this.#statInChange(change, { uploadKey, keys }, options)));
+        for (const [slot, key] of keys.entries()) {
+          const [piece, content] = [chunkKeyOf(key), contents[slot]];
+          if (!piece?.shard || !content) continue;
+          const { size, checksum: crc32c } = content;
+          shards.push({ chunk: position + piece.index - first, shard: piece.shard, size, crc32c });
+        }
+      }
+      position += count;
+    }
+    return shards;
+  }
+
   /** @returns undefined if a row has to be written first, or is not durable yet */
   #statWithoutCommit(uploadKey: Buffer, keys: readonly Buffer[], options: StatOptions): StatResults | undefined {
     const { index } = this.#options;
@@ -141,9 +175,10 @@ export class UploadLeases {
     });
   }
 
+  /** For a shard, the content of its whole chunk. */
   #contentOf(key: Buffer, row: ChunkRow | "damaged" | undefined): ChunkContent | undefined {
     if (row === undefined || row === "damaged" || this.#options.damage.has(key)) return undefined;
-    return { size: row.size, checksum: row.checksum };
+    return wholeContentOf(row);
   }
 
   #isRenewalDue(untilMs: number): boolean {

@@ -96,16 +96,17 @@ export class ChunkWriter {
     if (!sender.fromClient && (await this.adopt(key, content))) return "held";
     const bytes = content.size + footerBytes({ size: content.size, keyBytes: chunk.keyBytes.length });
     const { diskSpace } = this.#options;
-    const isShard = key.shard !== undefined;
-    diskSpace.check(isShard);
+    // A gateway's shard is new content, and frees no space.
+    const isConversion = key.shard !== undefined && !sender.fromClient;
+    diskSpace.check(isConversion);
     const releaseBuffer = await this.#bufferSpace.acquire(bufferBytesOf(content), signal);
     try {
       // The same chunk may have arrived from another sender while this one waited.
       if (!(await this.#isHeld(chunk))) {
         return this.#openWrite(chunk, {
           releaseBuffer,
-          releaseSpace: diskSpace.reserve(bytes, isShard),
           addToIndex: (place, options) => this.#addToIndex(chunk, place, options),
+          releaseSpace: diskSpace.reserve(bytes, isConversion),
         });
       }
     } catch (error) {

@@ -65,14 +65,14 @@ export class DiskSpace {
   }
 
   /**
-   * @param isShard shards may use half of the reserve; otherwise a full cluster could never free space by coding
+   * @param isConversion shards of stored chunks may use half of the reserve; otherwise a full cluster could never free space by coding
    * @throws QuorumError `resource_exhausted` if a chunk has no room
    */
-  check(isShard = false): void {
+  check(isConversion = false): void {
     const { isFull } = this;
     if (!isFull && this.#fitsChunk(0)) return;
     const halfReserveBytes = (this.#totalBytes * this.#options.fullBelow) / 2;
-    if (isShard && this.#fitsChunk(halfReserveBytes)) return;
+    if (isConversion && this.#fitsChunk(halfReserveBytes)) return;
     this.#refusals += 1;
     throw diskFullError(isFull);
   }
@@ -88,8 +88,8 @@ export class DiskSpace {
    * @returns a function that releases the reservation; call it when the data is written or abandoned
    * @throws QuorumError `resource_exhausted`
    */
-  reserve(bytes: number, isShard = false): () => void {
-    this.check(isShard);
+  reserve(bytes: number, isConversion = false): () => void {
+    this.check(isConversion);
     this.#reservedBytes += bytes;
     let isReserved = true;
     return () => {

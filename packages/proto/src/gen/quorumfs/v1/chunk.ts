@@ -44,7 +44,7 @@ export interface ChunkHeader {
   eager?:
     | boolean
     | undefined;
-  /** Only a shard of the chunk is sent, and `size` and `crc32c` are the shard's. For DataNodes only. */
+  /** Only a shard of the chunk is sent, and `size` and `crc32c` are the shard's. For DataNodes and gateways only. */
   shard?:
     | Shard
     | undefined;
@@ -178,11 +178,30 @@ export interface StatChunksRequest {
    * the mutation that uploaded it has already taken effect and must not do so again.
    */
   forVote: boolean;
+  /** Also reports the shards of these chunks, and treats them like the copies. */
+  withShards?: boolean | undefined;
 }
 
 export interface StatChunksResponse {
   /** One for each chunk asked for, in the same order; a chunk that is not here has size 0. */
   chunks: ChunkState[];
+  /** Only if `with_shards` was set. */
+  shards?: StoredShards | undefined;
+}
+
+export interface StoredShards {
+  shards: StoredShard[];
+}
+
+export interface StoredShard {
+  /** The chunk's position among those that were asked for. */
+  chunk: number;
+  shard:
+    | Shard
+    | undefined;
+  /** Size and checksum are those of the whole chunk. */
+  size: number;
+  crc32c: number;
 }
 
 export interface ChunkState {
@@ -1506,7 +1525,7 @@ export const ChunkRange: MessageFns<ChunkRange> = {
 };
 
 function createBaseStatChunksRequest(): StatChunksRequest {
-  return { owner: undefined, ranges: [], renew: false, forVote: false };
+  return { owner: undefined, ranges: [], renew: false, forVote: false, withShards: undefined };
 }
 
 export const StatChunksRequest: MessageFns<StatChunksRequest> = {
@@ -1522,6 +1541,9 @@ export const StatChunksRequest: MessageFns<StatChunksRequest> = {
     }
     if (message.forVote !== false) {
       writer.uint32(32).bool(message.forVote);
+    }
+    if (message.withShards !== undefined) {
+      writer.uint32(160).bool(message.withShards);
     }
     return writer;
   },
@@ -1571,6 +1593,14 @@ export const StatChunksRequest: MessageFns<StatChunksRequest> = {
             message.forVote = reader.bool();
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.withShards = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1594,18 +1624,22 @@ export const StatChunksRequest: MessageFns<StatChunksRequest> = {
     message.ranges = object.ranges?.map((e) => ChunkRange.fromPartial(e)) || [];
     message.renew = object.renew ?? false;
     message.forVote = object.forVote ?? false;
+    message.withShards = object.withShards ?? undefined;
     return message;
   },
 };
 
 function createBaseStatChunksResponse(): StatChunksResponse {
-  return { chunks: [] };
+  return { chunks: [], shards: undefined };
 }
 
 export const StatChunksResponse: MessageFns<StatChunksResponse> = {
   encode(message: StatChunksResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     for (const v of message.chunks) {
       ChunkState.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.shards !== undefined) {
+      StoredShards.encode(message.shards, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -1631,6 +1665,14 @@ export const StatChunksResponse: MessageFns<StatChunksResponse> = {
             message.chunks.push(ChunkState.decode(reader, reader.uint32()));
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.shards = StoredShards.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1649,6 +1691,155 @@ export const StatChunksResponse: MessageFns<StatChunksResponse> = {
   fromPartial<I extends Exact<DeepPartial<StatChunksResponse>, I>>(object: I): StatChunksResponse {
     const message = createBaseStatChunksResponse();
     message.chunks = object.chunks?.map((e) => ChunkState.fromPartial(e)) || [];
+    message.shards = (object.shards !== undefined && object.shards !== null)
+      ? StoredShards.fromPartial(object.shards)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseStoredShards(): StoredShards {
+  return { shards: [] };
+}
+
+export const StoredShards: MessageFns<StoredShards> = {
+  encode(message: StoredShards, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.shards) {
+      StoredShard.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StoredShards {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStoredShards();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.shards.push(StoredShard.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StoredShards>, I>>(base?: I): StoredShards {
+    return StoredShards.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StoredShards>, I>>(object: I): StoredShards {
+    const message = createBaseStoredShards();
+    message.shards = object.shards?.map((e) => StoredShard.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseStoredShard(): StoredShard {
+  return { chunk: 0, shard: undefined, size: 0, crc32c: 0 };
+}
+
+export const StoredShard: MessageFns<StoredShard> = {
+  encode(message: StoredShard, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.chunk !== 0) {
+      writer.uint32(8).uint32(message.chunk);
+    }
+    if (message.shard !== undefined) {
+      Shard.encode(message.shard, writer.uint32(18).fork()).join();
+    }
+    if (message.size !== 0) {
+      writer.uint32(24).uint32(message.size);
+    }
+    if (message.crc32c !== 0) {
+      writer.uint32(37).fixed32(message.crc32c);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StoredShard {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStoredShard();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.chunk = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.shard = Shard.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.size = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 37) {
+              break;
+            }
+
+            message.crc32c = reader.fixed32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StoredShard>, I>>(base?: I): StoredShard {
+    return StoredShard.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StoredShard>, I>>(object: I): StoredShard {
+    const message = createBaseStoredShard();
+    message.chunk = object.chunk ?? 0;
+    message.shard = (object.shard !== undefined && object.shard !== null) ? Shard.fromPartial(object.shard) : undefined;
+    message.size = object.size ?? 0;
+    message.crc32c = object.crc32c ?? 0;
     return message;
   },
 };

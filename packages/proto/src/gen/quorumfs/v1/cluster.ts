@@ -181,7 +181,8 @@ export interface JoinRequest {
    * The feature level of the node's release. 0 (release 0.1.0): paths cannot have control characters or empty, "." or
    * ".." segments, and a file has at most 16 attributes of 2 KiB. 1: any path, and at most 128 attributes of 16 KiB. 2:
    * also stores Bucket.settings_revision, answers GetBucket, and supports versions, Object Lock and quotas. 3: also
-   * supports shards. 4: also understands AcceptVote.proposed_at_ms, and suits more than 1,000 buckets.
+   * supports shards. 4: also understands AcceptVote.proposed_at_ms, and suits more than 1,000 buckets. 5: also
+   * accepts shards from gateways, and counts them before a vote.
    */
   fileRules: number;
   /** DataNodes with the same machine name never hold the same partition. Absent means that the node has none. */
