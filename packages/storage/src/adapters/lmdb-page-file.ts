@@ -13,8 +13,8 @@ import { type Log, QuorumError } from "@quorumfs/core";
 import { findTreeDamage, type PageFile } from "../lmdb/tree-check.js";
 import { locateFlippedBit } from "../lmdb/tree-mend.js";
 
-/** A store up to this size is checked completely when it is opened, which takes a second or two at most. */
-export const checkedAtStartBytesMax = 2 ** 30;
+/** A store up to this size is checked completely when it is opened, which takes less than 0.1 s. */
+export const checkedAtStartBytesMax = 32 * 2 ** 20;
 
 // Offset of the page size in a meta page; see lmdb-header.ts.
 const pageBytesOffset = 48;
