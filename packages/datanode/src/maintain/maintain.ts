@@ -90,6 +90,7 @@ export class Maintenance {
       onScrubbed: () => {
         // After each scrub, check that every chunk is still needed by its file and is coded as its bucket requires.
         reconciler.onScrubbed();
+        digests.recount();
         coding.rescan();
       },
     }));

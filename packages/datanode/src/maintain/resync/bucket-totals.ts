@@ -14,12 +14,43 @@ const tallyBytes = 28;
 const column = { partition: 0, files: 1, low: 2, high: 3 } as const;
 const rowWords = 6;
 
-interface Tally {
+export interface Tally {
   readonly files: number;
   readonly bytes: number;
   /** The two halves of the 64-bit digest. */
   readonly low: number;
   readonly high: number;
+}
+
+export const storedTallyBytes = 20;
+const storedRowBytes = 4 + storedTallyBytes;
+
+/** @returns the offset after it */
+export function writeTally(target: Buffer, offset: number, { files, low, high, bytes }: Tally): number {
+  target.writeInt32LE(files, offset);
+  target.writeInt32LE(low | 0, offset + 4);
+  target.writeInt32LE(high | 0, offset + 8);
+  return target.writeDoubleLE(bytes, offset + 12);
+}
+
+export function tallyAt(source: Buffer, offset: number): Tally {
+  return {
+    files: source.readInt32LE(offset),
+    low: source.readInt32LE(offset + 4),
+    high: source.readInt32LE(offset + 8),
+    bytes: source.readDoubleLE(offset + 12),
+  };
+}
+
+/** What replacing one record of a file by another adds to the totals. Tombstones count for nothing. */
+export function tallyOf(hash: FileHash, before: StoredRecord | undefined, after: StoredRecord | undefined): Tally {
+  const [removed, added] = [before?.isTombstone ? undefined : before, after?.isTombstone ? undefined : after];
+  return {
+    files: (added ? 1 : 0) - (removed ? 1 : 0),
+    bytes: (added?.size ?? 0) - (removed?.size ?? 0),
+    low: (removed ? recordHashLow(hash, removed.version) : 0) ^ (added ? recordHashLow(hash, added.version) : 0),
+    high: (removed ? recordHashHigh(hash, removed.version) : 0) ^ (added ? recordHashHigh(hash, added.version) : 0),
+  };
 }
 
 /**
@@ -67,6 +98,17 @@ class Totals {
     this.rows -= 1;
   }
 
+  /** Part of the storage format: the rows that have files, as in memory but always little-endian. */
+  encode(): Buffer {
+    const bytes = Buffer.allocUnsafe(this.rows * storedRowBytes);
+    let length = 0;
+    for (let row = 0; row < this.rows; row += 1) {
+      const tally = this.tallyAt(row);
+      if (tally.files !== 0) length = writeTally(bytes, bytes.writeUInt32LE(this.partitionAt(row), length), tally);
+    }
+    return bytes.subarray(0, length);
+  }
+
   #word(row: number, offset: number): number {
     return this.#words[row * rowWords + offset] ?? 0;
   }
@@ -110,24 +152,35 @@ export class BucketTotals {
     return this.#buckets.size;
   }
 
-  /** @param change 1 adds the record, -1 removes it; tombstones are ignored */
-  count(
-    file: { readonly bucket: BucketId; readonly partition: number; readonly hash: FileHash },
-    record: StoredRecord | undefined,
-    change: 1 | -1,
-  ): void {
-    if (!record || record.isTombstone) return;
-    const { bucket, partition, hash } = file;
-    const { size, version } = record;
+  get buckets(): Iterable<BucketId> {
+    return this.#buckets.keys();
+  }
+
+  /** The most that {@link encode} returns for all buckets together. */
+  get storedBytes(): number {
+    let rows = 0;
+    for (const totals of this.#buckets.values()) rows += totals.rows;
+    return rows * storedRowBytes;
+  }
+
+  add({ bucket, partition }: { readonly bucket: BucketId; readonly partition: number }, change: Tally): void {
+    if (change.files === 0 && change.low === 0 && change.high === 0 && change.bytes === 0) return;
     let totals = this.#buckets.get(bucket);
     if (!totals) this.#buckets.set(bucket, (totals = new Totals()));
-    totals.add(partition, {
-      files: change,
-      bytes: change * size,
-      low: recordHashLow(hash, version),
-      high: recordHashHigh(hash, version),
-    });
+    totals.add(partition, change);
     if (totals.fileCount === 0) this.#buckets.delete(bucket);
+  }
+
+  /** Empty if the bucket has no files. */
+  encode(bucket: BucketId): Buffer {
+    return this.#buckets.get(bucket)?.encode() ?? Buffer.alloc(0);
+  }
+
+  /** @param bytes from {@link encode} */
+  load(bucket: BucketId, bytes: Buffer): void {
+    for (let at = 0; at < bytes.length; at += storedRowBytes) {
+      this.add({ bucket, partition: bytes.readUInt32LE(at) }, tallyAt(bytes, at + 4));
+    }
   }
 
   /** Resets the totals of a partition. */

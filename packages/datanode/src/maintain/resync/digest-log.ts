@@ -1,35 +1,65 @@
 /**
- * Persists the digests, so that a restart loads them instead of reading all records.
+ * Persists the digests and the bucket totals, so that a restart loads them instead of reading all records.
  *
  * Digest changes are committed together with their records, so the two match after any crash. They are logged in short
- * rows, 12 bytes per record. When the log is long, the changed partitions' digests are written in full as a checkpoint,
+ * rows, 36 bytes per record. When the log is long, the changed partitions' digests are written in full as a checkpoint,
  * and the log starts over. Writing a sub-range's digest with each record would be simpler, but would add an LMDB key to
  * every write.
  *
  *     key           row         value
- *     0             state       the run that wrote the digests, and the epoch, which grows with every checkpoint
+ *     0             state       the epoch, which grows with every checkpoint; 0; the run; whether totals are stored
  *     1, partition  checkpoint  the digests of its sub-ranges at the start of the epoch; no row means no records
  *     2, number     changes     the epoch, then changes that were made since its checkpoint
+ *     3, bucket     totals      the totals of its partitions at the start of the epoch; no row means no files
  *
  * The digests are valid only in the run directly after the one that stored them: an older release does not update them,
- * and would silently leave them stale.
+ * and would silently leave them stale. Releases whose changes have 12 bytes read the 0 as the run, and rebuild.
  */
 import { Buffer } from "node:buffer";
-import { type DigestChange, type Disk, DigestTable, partitionCount, type Table, type TableWrite } from "@quorumfs/core";
+import {
+  type BucketId,
+  bucketId,
+  type DigestChange,
+  type Disk,
+  DigestTable,
+  partitionCount,
+  type Table,
+  type TableWrite,
+} from "@quorumfs/core";
 import { SealedTable } from "@quorumfs/storage";
+import { BucketTotals, storedTallyBytes, type Tally, tallyAt, writeTally } from "./bucket-totals.js";
 
-const keyKinds = { state: 0, checkpoint: 1, changes: 2 } as const;
+const keyKinds = { state: 0, checkpoint: 1, changes: 2, totals: 3 } as const;
 const epochBytes = 8;
-const changeBytes = 12;
+const stateOffsets = { run: 12, hasTotals: 16, end: 17 } as const;
+const changeOffsets = { subRange: 2, low: 4, high: 8, bucket: 12, tally: 16 } as const;
+const changeBytes = changeOffsets.tally + storedTallyBytes;
 
 /** A later run always has higher epochs, so rows of different epochs are never confused. */
 const epochsPerRun = 2 ** 20;
 
-/** Each commit rewrites the whole last row, which averages about 200 bytes. */
-const changesPerRow = 32;
+/** Each commit rewrites the whole last row, which averages about 300 bytes. */
+const changesPerRow = 16;
 
 /** Allows 64 changes per partition. A checkpoint writes at most 2 MiB, or 32 bytes per change. */
-const rowsMaxDefault = 2048;
+const rowsMaxDefault = 4096;
+
+/**
+ * A checkpoint is one commit, so larger totals are counted after each start instead. Enough for 340 buckets with files
+ * in all of 1,024 partitions, or 10,000 buckets in 35.
+ */
+const totalsBytesMax = 8 * 2 ** 20;
+
+export interface RecordChange extends DigestChange {
+  readonly bucket: BucketId;
+  readonly tally: Tally;
+}
+
+export interface RecordSummary {
+  readonly digests: DigestTable;
+  /** Undefined if they have to be counted. */
+  readonly totals: BucketTotals | undefined;
+}
 
 export interface DigestLogOptions {
   readonly disk: Disk;
@@ -47,11 +77,16 @@ export class DigestLog {
   readonly #records: Table;
   /** The digests being persisted; undefined if those on disk are invalid. */
   #digests: DigestTable | undefined;
+  #totals: BucketTotals | undefined;
+  #areTotalsStored = false;
+  /** The buckets that have changed in this epoch, and those that have a row of totals. */
+  readonly #dirtyBuckets = new Set<BucketId>();
+  readonly #storedBuckets = new Set<BucketId>();
   /**
    * Digest changes whose record writes have not been submitted to the disk yet, keyed by the identity of the write's
    * key.
    */
-  #pendingChanges = new Map<Uint8Array, DigestChange>();
+  #pendingChanges = new Map<Uint8Array, RecordChange>();
   /** 1 for each partition that has changed in this epoch. */
   readonly #isDirty = new Uint8Array(partitionCount);
   /** Partitions that have a checkpoint row. */
@@ -81,10 +116,12 @@ export class DigestLog {
   }
 
   /** Loads the previous run's digests. Call this first. @returns undefined if they must be recomputed */
-  resume(): DigestTable | undefined {
-    this.#digests = this.#read();
-    this.#isStateDue = this.#digests !== undefined;
-    return this.#digests;
+  resume(): RecordSummary | undefined {
+    const summary = this.#read();
+    this.#digests = summary?.digests;
+    this.#totals = summary?.totals;
+    this.#isStateDue = summary !== undefined;
+    return summary;
   }
 
   /** Writes this run's state row, unless a record commit already has. */
@@ -97,9 +134,16 @@ export class DigestLog {
    *
    * @returns the number of partitions whose previous digests were wrong
    */
-  persist(digests: DigestTable): number {
+  persist({ digests, totals }: RecordSummary): number {
     const previous = this.#digests;
+    const previousTotals = previous && this.#areTotalsStored ? this.#totals : undefined;
     this.#digests = digests;
+    this.#totals = totals;
+    for (const bucket of [...this.#storedBuckets, ...(totals?.buckets ?? []), ...(previousTotals?.buckets ?? [])]) {
+      if (totals && previousTotals?.encode(bucket).equals(totals.encode(bucket))) continue;
+      this.#dirtyBuckets.add(bucket);
+      this.#isCheckpointDue = true;
+    }
     let wrongCount = 0;
     for (let partition = 0; partition < digests.partitions; partition += 1) {
       if (previous && sameBytes(previous.subRangesOf(partition), digests.subRangesOf(partition))) continue;
@@ -122,13 +166,9 @@ export class DigestLog {
   }
 
   /** @param key the record's key; must be the same object that its write uses */
-  changed(key: Uint8Array, change: DigestChange): void {
+  changed(key: Uint8Array, change: RecordChange): void {
     const previous = this.#pendingChanges.get(key);
-    const { low, high } = change;
-    this.#pendingChanges.set(
-      key,
-      previous ? { ...change, low: previous.low ^ low, high: previous.high ^ high } : change,
-    );
+    this.#pendingChanges.set(key, previous ? joined(previous, change) : change);
   }
 
   #commit(writes: readonly TableWrite[]): Promise<void> {
@@ -160,13 +200,15 @@ export class DigestLog {
     if (this.#rowNumber >= (this.#options.rowsMax ?? rowsMaxDefault)) this.#isCheckpointDue = true;
   }
 
-  #append({ partition, subRange, low, high }: DigestChange): void {
+  #append({ partition, subRange, low, high, bucket, tally }: RecordChange): void {
     this.#isDirty[partition] = 1;
+    this.#dirtyBuckets.add(bucket);
     this.#rowBuffer.writeUInt16LE(partition, this.#rowLength);
-    this.#rowBuffer.writeUInt16LE(subRange, this.#rowLength + 2);
-    this.#rowBuffer.writeInt32LE(low | 0, this.#rowLength + 4);
-    this.#rowBuffer.writeInt32LE(high | 0, this.#rowLength + 8);
-    this.#rowLength += changeBytes;
+    this.#rowBuffer.writeUInt16LE(subRange, this.#rowLength + changeOffsets.subRange);
+    this.#rowBuffer.writeInt32LE(low | 0, this.#rowLength + changeOffsets.low);
+    this.#rowBuffer.writeInt32LE(high | 0, this.#rowLength + changeOffsets.high);
+    this.#rowBuffer.writeUInt32LE(bucket, this.#rowLength + changeOffsets.bucket);
+    this.#rowLength = writeTally(this.#rowBuffer, this.#rowLength + changeOffsets.tally, tally);
   }
 
   #changesWrite(): TableWrite {
@@ -191,45 +233,72 @@ export class DigestLog {
       this.#checkpointedPartitions.add(partition);
     }
     this.#isDirty.fill(0);
+    this.#writeTotals(extraWrites);
     this.#epoch = Math.max(this.#epoch + 1, this.#options.run * epochsPerRun);
     this.#beginRow(0);
     this.#isStateDue = true;
   }
 
+  #writeTotals(extraWrites: TableWrite[]): void {
+    const totals = this.#totals && this.#totals.storedBytes <= totalsBytesMax ? this.#totals : undefined;
+    const isContinued = totals && this.#areTotalsStored;
+    const buckets = isContinued ? this.#dirtyBuckets : new Set([...this.#storedBuckets, ...(totals?.buckets ?? [])]);
+    for (const bucket of buckets) {
+      const row = totals?.encode(bucket);
+      const key = Buffer.alloc(5, keyKinds.totals);
+      key.writeUInt32BE(bucket, 1);
+      if (row && row.length > 0) {
+        extraWrites.push(this.#table.write(key, row));
+        this.#storedBuckets.add(bucket);
+      } else if (this.#storedBuckets.delete(bucket)) extraWrites.push(this.#table.write(key, undefined));
+    }
+    this.#dirtyBuckets.clear();
+    this.#areTotalsStored = totals !== undefined;
+  }
+
   #stateWrite(): TableWrite {
     this.#isStateDue = false;
-    const state = Buffer.alloc(epochBytes + 4);
+    const state = Buffer.alloc(stateOffsets.end);
     state.writeDoubleLE(this.#epoch, 0);
-    state.writeUInt32LE(this.#options.run, epochBytes);
+    state.writeUInt32LE(this.#options.run, stateOffsets.run);
+    state.writeUInt8(Number(this.#areTotalsStored), stateOffsets.hasTotals);
     return this.#table.write(keyOf(keyKinds.state, 0), state);
   }
 
-  #read(): DigestTable | undefined {
+  #read(): RecordSummary | undefined {
     const rows = this.#rows();
     const [first] = rows;
-    for (const { kind, number } of rows) if (kind === keyKinds.checkpoint) this.#checkpointedPartitions.add(number);
-    if (first?.kind !== keyKinds.state) return undefined;
-    if (first.value.readUInt32LE(epochBytes) !== this.#options.run - 1) return undefined;
+    for (const { kind, number } of rows) {
+      if (kind === keyKinds.checkpoint) this.#checkpointedPartitions.add(number);
+      if (kind === keyKinds.totals) this.#storedBuckets.add(bucketId(number));
+    }
+    if (first?.kind !== keyKinds.state || first.value.length !== stateOffsets.end) return undefined;
+    if (first.value.readUInt32LE(stateOffsets.run) !== this.#options.run - 1) return undefined;
     this.#epoch = first.value.readDoubleLE(0);
     const digests = new DigestTable(partitionCount);
+    this.#areTotalsStored = first.value[stateOffsets.hasTotals] === 1;
+    const totals = this.#areTotalsStored ? new BucketTotals() : undefined;
+    for (const { kind, number, value } of rows) if (kind === keyKinds.totals) totals?.load(bucketId(number), value);
     for (const { kind, number, value } of rows) {
       if (kind === keyKinds.checkpoint) for (const change of checkpointChangesIn(number, value)) digests.apply(change);
       if (kind !== keyKinds.changes || value.readDoubleLE(0) !== this.#epoch) continue;
       for (const change of changesIn(value)) {
         digests.apply(change);
+        totals?.add(change, change.tally);
         this.#isDirty[change.partition] = 1;
+        this.#dirtyBuckets.add(change.bucket);
       }
       // Start a new row instead of continuing a partial one.
       this.#beginRow(Math.max(this.#rowNumber, number + 1));
     }
-    return digests;
+    return { digests, totals };
   }
 
   #rows(): readonly { readonly kind: number; readonly number: number; readonly value: Buffer }[] {
     try {
       return this.#table.entries().map(({ key, value }) => {
         const bytes = Buffer.from(key);
-        return { kind: bytes.readUInt8(0), number: bytes.readUInt16BE(1), value: Buffer.from(value) };
+        return { kind: bytes.readUInt8(0), number: bytes.readUIntBE(1, bytes.length - 1), value: Buffer.from(value) };
       });
     } catch {
       // The table is damaged, but the digests can be recomputed from the records.
@@ -241,6 +310,12 @@ export class DigestLog {
   #ignoreFailure(commit: Promise<void>): void {
     commit.catch(() => undefined);
   }
+}
+
+function joined(first: RecordChange, second: RecordChange): RecordChange {
+  const [a, b] = [first.tally, second.tally];
+  const tally = { files: a.files + b.files, bytes: a.bytes + b.bytes, low: a.low ^ b.low, high: a.high ^ b.high };
+  return { ...second, low: first.low ^ second.low, high: first.high ^ second.high, tally };
 }
 
 function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
@@ -261,9 +336,15 @@ function* checkpointChangesIn(partition: number, row: Buffer): Generator<DigestC
   }
 }
 
-function* changesIn(row: Buffer): Generator<DigestChange> {
+function* changesIn(row: Buffer): Generator<RecordChange> {
   for (let offset = epochBytes; offset < row.length; offset += changeBytes) {
-    const [partition, subRange] = [row.readUInt16LE(offset), row.readUInt16LE(offset + 2)];
-    yield { partition, subRange, low: row.readInt32LE(offset + 4), high: row.readInt32LE(offset + 8) };
+    yield {
+      partition: row.readUInt16LE(offset),
+      subRange: row.readUInt16LE(offset + changeOffsets.subRange),
+      low: row.readInt32LE(offset + changeOffsets.low),
+      high: row.readInt32LE(offset + changeOffsets.high),
+      bucket: bucketId(row.readUInt32LE(offset + changeOffsets.bucket)),
+      tally: tallyAt(row, offset + changeOffsets.tally),
+    };
   }
 }

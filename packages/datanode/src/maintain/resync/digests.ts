@@ -1,14 +1,14 @@
 /**
  * Digests of this node's records, for comparison with other replicas. Each write updates them in memory in under a
  * microsecond, and on disk (`digest-log.ts`) for the next start. If none are stored, a background scan of all records
- * rebuilds them. Otherwise the rebuild runs a little later anyway, because it also detects records that the disk
- * silently lost.
+ * rebuilds them. The rebuild also detects records that the disk silently lost, so it runs after each scrub too, and
+ * after each start of a small store.
  *
  * A rebuild scans records in key order while writes continue. A write behind its position updates the new digests. A
  * write ahead of it is left to the scan, which reads from memory any files that are not durable yet. The new digests
  * therefore always match the records up to the position.
  *
- * The same scan computes the bucket totals (`bucket-totals.ts`), which are not persisted.
+ * The bucket totals (`bucket-totals.ts`) are updated, stored and rebuilt with the digests.
  *
  * Damaged records are excluded. Their ballot is unknown and cannot be subtracted, so damage triggers a rebuild. Until
  * then a sub-range may falsely appear to differ, which only costs a pull.
@@ -18,7 +18,6 @@ import {
   type BucketId,
   type CancelTimer,
   type Clock,
-  type DigestChange,
   DigestTable,
   type Disk,
   type FileHash,
@@ -47,8 +46,8 @@ import {
 } from "../../store/records/record-key.js";
 import { openRecord, type StoredRecord } from "../../store/records/record.js";
 import type { WindowRequest } from "../../store/records/window.js";
-import { BucketTotals } from "./bucket-totals.js";
-import { DigestLog } from "./digest-log.js";
+import { BucketTotals, tallyOf } from "./bucket-totals.js";
+import { DigestLog, type RecordChange } from "./digest-log.js";
 import { RecentRecords } from "./recent-records.js";
 
 /** Records scanned before yielding to the event loop: about a millisecond of work. */
@@ -59,6 +58,9 @@ const rebuildAfterDamageMs = 60_000;
 
 /** With stored digests the rebuild is not urgent, so it waits until startup is over. */
 const rebuildAfterStartMs = 5000;
+
+/** Up to this many records, a rebuild takes a tenth of a second. */
+const smallStoreRecordsMax = 32_768;
 
 export interface DigestsOptions {
   readonly disk: Disk;
@@ -105,7 +107,7 @@ export class Digests implements RecordChanges {
     this.#records = options.disk.table("records");
     this.recent = new RecentRecords(this.#records);
     this.#digestLog = new DigestLog(options);
-    this.#digests = this.#digestLog.resume();
+    ({ digests: this.#digests, totals: this.#totals } = this.#digestLog.resume() ?? {});
   }
 
   /** The disk to write records through, so that each commit also updates the stored digests. */
@@ -145,15 +147,20 @@ export class Digests implements RecordChanges {
   }
 
   /**
-   * Rebuilds the digests from all records: immediately if they are unknown, otherwise shortly after startup.
+   * Rebuilds the digests from all records: immediately if they are unknown, and shortly after startup if that is cheap.
    *
    * @param unsyncedFiles returns the files whose newest state may not be on disk yet
    */
   start(unsyncedFiles: () => ReadonlySet<FileState>): void {
     this.#unsyncedFiles = unsyncedFiles;
     this.#digestLog.flushState();
-    if (this.isReady) this.#scheduleRebuild(rebuildAfterStartMs);
-    else this.#startRebuild();
+    if (!this.isReady) this.#startRebuild();
+    else if (!this.#totals || this.#records.count() <= smallStoreRecordsMax) this.recount();
+  }
+
+  /** Rebuilds the digests soon. The present ones stay in use until then. */
+  recount(): void {
+    this.#scheduleRebuild(rebuildAfterStartMs);
   }
 
   changed(file: FileState, recordBefore: StoredRecord | undefined): void {
@@ -161,21 +168,19 @@ export class Digests implements RecordChanges {
     const [before, after] = [recordBefore?.accepted, record?.accepted];
     if (before && after && sameBallot(before, after)) return;
     const hash = fileHashOf(key.bytes);
-    const change: DigestChange = {
+    const change: RecordChange = {
+      bucket,
+      tally: tallyOf(hash, recordBefore, record),
       partition,
       subRange: subRangeOf(hash),
       low: (before ? recordHashLow(hash, before) : 0) ^ (after ? recordHashLow(hash, after) : 0),
       high: (before ? recordHashHigh(hash, before) : 0) ^ (after ? recordHashHigh(hash, after) : 0),
     };
     const affectedRebuild = this.#rebuild && hasReached(this.#rebuild.position, key.bytes) ? this.#rebuild : undefined;
-    const location = { bucket, partition, hash };
     this.#digests?.apply(change);
-    // Add first, so that overwriting a bucket's only file does not free and allocate its totals.
-    this.#totals?.count(location, record, 1);
-    this.#totals?.count(location, recordBefore, -1);
+    this.#totals?.add(change, change.tally);
     affectedRebuild?.digests.apply(change);
-    affectedRebuild?.totals.count(location, recordBefore, -1);
-    affectedRebuild?.totals.count(location, record, 1);
+    affectedRebuild?.totals.add(change, change.tally);
     this.#digestLog.changed(key.bytes, change);
     this.recent.changed(file, change);
   }
@@ -194,7 +199,7 @@ export class Digests implements RecordChanges {
     }
     // Use two commits, so that the old digests are invalidated whatever else this turn writes.
     this.#digestLog.invalidate();
-    if (this.#digests && !this.#needsRebuild) this.#digestLog.persist(this.#digests);
+    if (this.#digests && !this.#needsRebuild) this.#digestLog.persist({ digests: this.#digests, totals: this.#totals });
   }
 
   /** Idempotent. */
@@ -252,7 +257,7 @@ export class Digests implements RecordChanges {
     this.#digests = rebuild.digests;
     this.#totals = rebuild.totals;
     // If damage was found during the scan, these digests may be wrong, so they are used but not stored.
-    const corrected = this.#needsRebuild ? 0 : this.#digestLog.persist(rebuild.digests);
+    const corrected = this.#needsRebuild ? 0 : this.#digestLog.persist(rebuild);
     log.debug("digests.counted", { records, corrected, elapsedMs: Math.round(clock.nowMs() - startedAtMs) });
     for (const listener of this.#listeners) listener();
   }
@@ -292,7 +297,7 @@ function addRecord(
   record: StoredRecord,
 ): void {
   digests.toggle(file.partition, file.hash, record.accepted);
-  totals.count(file, record, 1);
+  totals.add(file, tallyOf(file.hash, undefined, record));
 }
 
 function addRow(

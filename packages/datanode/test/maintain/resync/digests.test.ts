@@ -215,7 +215,9 @@ describe("stored digests", () => {
       subject = new Subject(subject.disk.crash(), partitionCount, run);
       expect(subject.digests.isReady).toBe(true);
       const found = all(subject.digests);
-      expect(found).toEqual(all((await new Subject(subject.disk.crash()).counted()).digests));
+      const { digests: counted } = await new Subject(subject.disk.crash()).counted();
+      expect(found).toEqual(all(counted));
+      expect(subject.digests.talliesOf(wholeBucket)).toEqual(counted.talliesOf(wholeBucket));
       subject.count();
     }
   });
