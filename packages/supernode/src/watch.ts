@@ -1,4 +1,4 @@
-import type { CancelSignal, Clock, Method, Principal } from "@quorumfs/core";
+import { type CancelSignal, CancelSource, type Clock, type Method, type Principal } from "@quorumfs/core";
 import { ClusterServiceService, type Loads, type WatchLayoutRequest, type WatchLayoutResponse } from "@quorumfs/proto";
 import { visibleCluster } from "./access/visible.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
@@ -40,12 +40,24 @@ export const sharedWatchLayout: Method<WatchLayoutRequest, WatchLayoutResponse> 
  * each message is built when the watcher is ready for it, so a slow reader skips to the newest revision.
  */
 export async function* watchCluster(options: WatchOptions): AsyncGenerator<WatchLayoutResponse> {
-  const { state, loads, loadsEveryMs, principal, clock, signals } = options;
-  const isOver = (): boolean => signals.some((signal) => signal.aborted);
+  // Listen only once: adding a listener to a signal that all watchers share takes a walk through all of theirs.
+  const over = new CancelSource();
+  const end = (): void => over.abort(undefined);
+  if (options.signals.some((signal) => signal.aborted)) return;
+  for (const signal of options.signals) signal.addEventListener("abort", end);
+  try {
+    yield* updates(options, over);
+  } finally {
+    for (const signal of options.signals) signal.removeEventListener("abort", end);
+  }
+}
+
+async function* updates(options: WatchOptions, over: CancelSignal): AsyncGenerator<WatchLayoutResponse> {
+  const { state, loads, loadsEveryMs, principal, clock } = options;
   let revision = options.revision;
   let loadsDueMs = clock.nowMs();
   let sent: { readonly loads: Loads; readonly atMs: number } | undefined;
-  while (!isOver()) {
+  while (!over.aborted) {
     if (state.revision !== revision) {
       revision = state.revision;
       yield { update: { $case: "cluster", value: visibleCluster(state.cluster, principal()) } };
@@ -56,20 +68,19 @@ export async function* watchCluster(options: WatchOptions): AsyncGenerator<Watch
       sent = { loads: report, atMs: clock.nowMs() };
       yield { update: { $case: "loads", value: report } };
     } else {
-      await sleepUntilChange(options, loadsDueMs);
+      await sleepUntilChange(options, loadsDueMs, over);
     }
   }
 }
 
 /** Sleeps until the cluster changes, the next load figures are due, or the watch is over. */
-function sleepUntilChange({ state, clock, signals }: WatchOptions, untilMs: number): Promise<void> {
-  const wake = new AbortController();
-  const end = (): void => wake.abort();
+function sleepUntilChange({ state, clock }: WatchOptions, untilMs: number, over: CancelSignal): Promise<void> {
+  const wake = new CancelSource();
+  const end = (): void => wake.abort(undefined);
   const cancel = clock.after(Math.max(1, untilMs - clock.nowMs()), end);
-  for (const signal of signals) signal.addEventListener("abort", end, { once: true });
-  if (signals.some((signal) => signal.aborted)) end();
-  return state.changed.next(wake.signal).finally(() => {
+  over.addEventListener("abort", end);
+  return state.changed.next(wake).finally(() => {
     cancel();
-    for (const signal of signals) signal.removeEventListener("abort", end);
+    over.removeEventListener("abort", end);
   });
 }
