@@ -46,8 +46,10 @@ export interface DataNode extends AsyncDisposable {
   readonly tlsMode: "off" | "optional" | "required";
   /** host:port of the SuperNodes that it knows. */
   readonly superNodes: readonly string[];
-  /** Chunk files that were missing at the start, and are still needed. */
+  /** Chunk files that are missing from the disk, and are still needed. */
   readonly lostChunks: number;
+  /** Whether it is still looking for {@link lostChunks}, as it does after a start with many chunks. */
+  readonly isTakingInventory?: boolean;
   /** Lets running calls finish for a moment, then ends them. Idempotent. */
   close(): Promise<void>;
 }
@@ -131,6 +133,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     files: options.content,
     dataVolume,
     opened: { storeId: local.identity.storeId, commits: commitsAtStart },
+    runs: local.identity,
     storeMeter: options.storeMeter,
     self: () => local.self.id,
     belongsHere: (upload, index) => holdsChunk(context, upload, index),
@@ -311,6 +314,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     },
     get lostChunks() {
       return store.chunks.lostChunks;
+    },
+    get isTakingInventory() {
+      return store.chunks.shelvesLeft > 0;
     },
     get tlsMode() {
       return local.store.view.tlsMode;

@@ -12,6 +12,8 @@ export interface Identity {
    * 16 random bytes that identify this run. Unlike the incarnation, they do not repeat after a rollback of the store.
    */
   readonly runId: Uint8Array;
+  /** Since this incarnation, only releases have run that keep the stored totals and digests up to date. */
+  readonly summarizedSince: number;
   /** Where the last runs of this store began, oldest first. */
   readonly starts: readonly StorePosition[];
   /** Whether an earlier run has voted although peers that could expose the store as an old copy never answered. */
@@ -60,6 +62,7 @@ const keys = {
   fault: encoder.encode("fault"),
   history: encoder.encode("history"),
   unchecked: encoder.encode("unchecked"),
+  summarized: encoder.encode("summarized"),
 };
 
 /**
@@ -86,17 +89,21 @@ export async function openIdentity(options: {
   const runId = random.bytes(runIdBytes);
   const identity = { storeId, runId, member, fault, isUnchecked: table.get(keys.unchecked) !== undefined };
   const earlierStarts = StoreHistory.decode(table.get(keys.history) ?? new Uint8Array()).starts;
-  if (fault !== undefined) return { ...identity, incarnation: readIncarnation(table), starts: earlierStarts };
-  const incarnation = readIncarnation(table) + 1;
+  const lastRun = readIncarnation(table);
+  const [since, until] = new TextDecoder().decode(table.get(keys.summarized)).split(" ").map(Number);
+  const summarizedSince = since !== undefined && until === lastRun ? since : lastRun + 1;
+  if (fault !== undefined) return { ...identity, incarnation: lastRun, summarizedSince, starts: earlierStarts };
+  const incarnation = lastRun + 1;
   const starts = [...earlierStarts, { incarnation, runId, commits: disk.commits }].slice(-startsMax);
   await disk.commit([
     table.write(keys.storeId, storeId),
     table.write(keys.incarnation, encoder.encode(String(incarnation))),
+    table.write(keys.summarized, encoder.encode(`${summarizedSince} ${incarnation}`)),
     table.write(keys.history, StoreHistory.encode({ starts }).finish()),
     ...(areCommitsLost ? [lostCommitsWrite(disk, false)] : []),
     ...(forgive ? [table.write(keys.fault, undefined)] : []),
   ]);
-  return { ...identity, incarnation, starts };
+  return { ...identity, incarnation, summarizedSince, starts };
 }
 
 /** Durably records that the cluster has permanently refused this store. */

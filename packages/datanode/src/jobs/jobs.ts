@@ -14,6 +14,7 @@ const priorities = {
   "owner-checks": "upkeep",
   tombstones: "upkeep",
   "deleted-buckets": "upkeep",
+  inventory: "upkeep",
   quarantine: "upkeep",
   scrub: "upkeep",
   encryption: "upkeep",

@@ -4,6 +4,11 @@ import { assert, type ContentDraft, type ContentFiles, QuorumError } from "@quor
 export class MemoryContentFiles implements ContentFiles {
   readonly #files = new Map<string, Uint8Array>();
   readonly quarantined = new Map<string, Uint8Array>();
+  /** Each file has a shelf of its own. */
+  readonly shelves = {
+    names: async () => this.places.map((place) => place.slice(0, 6)).sort(),
+    list: async (shelf: string) => this.places.filter((place) => place.startsWith(shelf)),
+  };
   readonly #totalBytes: number;
   /** Bytes used by drafts. */
   #draftBytes = 0;

@@ -57,6 +57,7 @@ export function poweredContentFiles(files: ContentFiles, power: Power): ContentF
       return power.off ? forever() : Promise.reject(QuorumError.from(error));
     }
   };
+  const { shelves } = files;
   return {
     create: (name) => {
       const draft: ContentDraft = files.create(name);
@@ -77,6 +78,10 @@ export function poweredContentFiles(files: ContentFiles, power: Power): ContentF
         if (next.done === true) return;
         yield next.value;
       }
+    },
+    shelves: shelves && {
+      names: () => unlessOff(() => shelves.names()),
+      list: (shelf) => unlessOff(() => shelves.list(shelf)),
     },
     space: () => files.space(),
     close: () => files.close(),

@@ -9,7 +9,7 @@
  * final name is complete, and nothing is ever replaced, truncated or rewritten.
  */
 import { randomBytes } from "node:crypto";
-import { mkdirSync, readdirSync, rmdirSync, rmSync } from "node:fs";
+import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { assert, type ContentDraft, type ContentFiles, QuorumError } from "@quorumfs/core";
 import { alignedBuffer } from "@quorumfs/platform";
@@ -90,31 +90,20 @@ export function openContentFiles(options: ContentFilesOptions): ContentFiles & R
   }
 }
 
-/** Finds the newest shelf, and removes older ones that are empty. */
 function newestShelf(directory: string): { readonly number: number; readonly files: number } {
   const numbers = readdirSync(directory)
     .map(shelfNumberOf)
     .filter((number) => number !== undefined);
   const newest = Math.max(0, ...numbers);
-  for (const number of numbers) {
-    if (number !== newest) removeIfEmpty(`${directory}/${shelfNameOf(number)}`);
-  }
   return {
     number: newest,
     files: numbers.length === 0 ? 0 : readdirSync(`${directory}/${shelfNameOf(newest)}`).length,
   };
 }
 
-function removeIfEmpty(directory: string): void {
-  try {
-    rmdirSync(directory);
-  } catch (error) {
-    if (systemCodeOf(error) !== "ENOTEMPTY" && systemCodeOf(error) !== "EEXIST") throw error;
-  }
-}
-
 class DirectoryContentFiles implements ContentFiles, Rewritable {
   readonly allocate = alignedBuffer;
+  readonly shelves = { names: () => this.#shelfNames(), list: (shelf: string) => this.#placesIn(shelf) };
   readonly #directory: string;
   readonly #fileSystem: FileSystem;
   readonly #trust = new DiskTrust();
@@ -257,11 +246,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
   }
 
   async *list(): AsyncGenerator<string, void, undefined> {
-    for (const shelf of await this.#shelfNames()) {
-      for (const name of await this.#namesIn(`${this.#directory}/${shelf}`)) {
-        if (namePattern.test(name)) yield `${shelf}/${name}`;
-      }
-    }
+    for (const shelf of await this.#shelfNames()) yield* await this.#placesIn(shelf);
   }
 
   async rewriteSome(): Promise<RewriteStep | undefined> {
@@ -307,6 +292,15 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
   async #shelfNames(): Promise<readonly string[]> {
     const names = await this.#namesIn(this.#directory);
     return names.filter((name) => shelfNumberOf(name) !== undefined).sort();
+  }
+
+  /** Also removes the shelf if a crash has left it empty. */
+  async #placesIn(shelf: string): Promise<readonly string[]> {
+    const number = shelfNumberOf(shelf);
+    if (number === undefined) return [];
+    const names = await this.#namesIn(`${this.#directory}/${shelf}`);
+    if (names.length === 0) await this.#track(() => this.#shelves.removeEmpty([number]));
+    return names.filter((name) => namePattern.test(name)).map((name) => `${shelf}/${name}`);
   }
 
   async #namesIn(directory: string): Promise<readonly string[]> {

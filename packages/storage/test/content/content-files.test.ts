@@ -137,7 +137,10 @@ describe("content files in a directory", () => {
     await second.close();
     await rm(join(directory.path, "000000"), { recursive: true });
     await mkdir(join(directory.path, "000000"));
-    await openContentFiles({ directory: directory.path }).close();
+    const third = openContentFiles({ directory: directory.path });
+    expect(await third.shelves.names()).toEqual(["000000", "000002", "000003"]);
+    expect([await third.shelves.list("000000"), await third.shelves.list("000003")]).toEqual([[], [more[2]]]);
+    await third.close();
     expect((await readdir(directory.path)).filter((name) => /^\d/.test(name)).sort()).toEqual(["000002", "000003"]);
   });
 

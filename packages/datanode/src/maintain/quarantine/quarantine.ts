@@ -15,6 +15,7 @@ import { groupsOf } from "../../cluster/witness/cover.js";
 import type { EventOutbox } from "../../observe/event-outbox.js";
 import type { Worker } from "../../jobs/worker.js";
 import { type Disposal, QuarantineReview, type QuarantineReviewOptions } from "./quarantine-review.js";
+import { shelfComparison } from "./shelf-comparison.js";
 
 /** With the default period, the time advances every ten minutes, and files are reviewed every seventeen hours. */
 const ticksPerPeriod = 1000;
@@ -39,6 +40,7 @@ export class Quarantine {
   readonly route: Route;
   readonly #options: QuarantineOptions;
   readonly #worker: Worker;
+  readonly #inventory: Worker;
   readonly #reviews = new Semaphore({ unitsMax: 1 });
   readonly #stop = new AbortController();
   readonly #unsubscribe: () => void;
@@ -54,6 +56,7 @@ export class Quarantine {
     const { store } = options;
     this.#options = options;
     this.#worker = options.jobs.get("quarantine").worker({ retryLongestMs, work: () => this.#work() });
+    this.#inventory = shelfComparison({ ...options, onSetAside: () => this.#worker.wake() });
     this.#unsubscribe = store.onInstalled((view, before) => {
       // A bucket that was unknown may have come back, or a quorum that the last review lacked.
       if (this.#isReviewOwed || view.buckets.size > before.buckets.size) this.#worker.wake();
@@ -78,6 +81,7 @@ export class Quarantine {
 
   start(): void {
     this.#worker.start();
+    this.#inventory.start();
     void this.#tick(0);
   }
 
@@ -91,7 +95,7 @@ export class Quarantine {
     this.#stop.abort();
     this.#unsubscribe();
     this.#cancelTick?.();
-    await this.#worker.close();
+    await Promise.all([this.#worker.close(), this.#inventory.close()]);
     await this.#reviews.run(() => Promise.resolve());
   }
 

@@ -30,7 +30,10 @@ export interface RecordRepairer {
 
 export interface DataIntegrityOptions {
   readonly disk: Disk;
-  readonly chunks: Pick<ChunkStore, "entries" | "verify" | "usage" | "onDamage" | "lostChunks" | "reportLost">;
+  readonly chunks: Pick<
+    ChunkStore,
+    "entries" | "verify" | "usage" | "onDamage" | "lostChunks" | "reportLost" | "onLost"
+  >;
   readonly chunkRepair: Pick<ChunkRepair, "repair">;
   readonly recordRepair: RecordRepairer;
   /** Reports returning nodes, which may have a good copy, and supplies bucket names. */

@@ -10,7 +10,7 @@ const congestedPauseMs = 1000;
 const retryLongestMs = 60_000;
 
 export interface LostFilesOptions {
-  readonly chunks: Pick<ChunkStore, "lostChunks" | "reportLost">;
+  readonly chunks: Pick<ChunkStore, "lostChunks" | "reportLost" | "onLost">;
   /** Whether the queue of repairs has to drain first. */
   readonly isCongested: () => boolean;
   readonly events: Pick<EventOutbox, "notice">;
@@ -18,11 +18,8 @@ export interface LostFilesOptions {
   readonly jobs: Jobs;
 }
 
-/** Feeds the chunks whose files were missing at the start to the repair, which can queue only a part of a whole disk. */
+/** Feeds the chunks whose files are missing to the repair, which can queue only a part of a whole disk. */
 export function lostFilesWorker({ chunks, isCongested, events, clock, jobs }: LostFilesOptions): Worker {
-  const count = chunks.lostChunks;
-  if (count > 0)
-    events.notice("node.chunks-lost", `chunk files are missing from the disk: ${count}`, { chunks: count });
   const work = async (signal: AbortSignal) => {
     for await (const _ of chunks.reportLost()) {
       while (isCongested() && !signal.aborted) await pause(clock, congestedPauseMs, signal);
@@ -30,5 +27,12 @@ export function lostFilesWorker({ chunks, isCongested, events, clock, jobs }: Lo
     }
     return chunks.lostChunks === 0;
   };
-  return jobs.get("damage").worker({ name: "lost-files", retryLongestMs, work });
+  const worker = jobs.get("damage").worker({ name: "lost-files", retryLongestMs, work });
+  const onLost = (count: number) => {
+    events.notice("node.chunks-lost", `chunk files are missing from the disk: ${count}`, { chunks: count });
+    worker.wake();
+  };
+  if (chunks.lostChunks > 0) onLost(chunks.lostChunks);
+  chunks.onLost(onLost);
+  return worker;
 }

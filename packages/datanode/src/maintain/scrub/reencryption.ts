@@ -23,7 +23,7 @@ export interface ReencryptionOptions {
   readonly keyRing: Pick<KeyRing, "isComplete" | "complete" | "plainStores">;
   readonly meter: StoreMeter;
   /** Knows which chunk files are missing. They need their old key if their volume returns. */
-  readonly node: { readonly lostChunks: number };
+  readonly node: { readonly lostChunks: number; readonly isTakingInventory?: boolean };
   readonly jobs: Jobs;
   readonly clock: Clock;
   readonly log: Log;
@@ -60,6 +60,7 @@ export class Reencryption {
   async #run(signal: AbortSignal): Promise<boolean> {
     const { clock, keyRing, node, log } = this.#options;
     if (!(await this.#encrypt("records", signal)) || !(await this.#encrypt("chunks", signal))) return false;
+    if (node.isTakingInventory) return false;
     if (node.lostChunks > 0) {
       const message = `chunk files are missing: ${node.lostChunks}; waiting until they are repaired, or their files are deleted`;
       throw new QuorumError({ code: "unavailable", message });

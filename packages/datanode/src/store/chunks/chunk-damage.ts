@@ -3,7 +3,7 @@ import { type Log, QuorumError, schemeName } from "@quorumfs/core";
 import type { ChunkIndex } from "./chunk-index.js";
 import { type ChunkKey, chunkKeyOf, uploadPartOf } from "./chunk-key.js";
 import { openChunkRow } from "./chunk-rows.js";
-import { PlaceSet } from "./quarantine/inventory.js";
+import { PlaceSet } from "./quarantine/place-set.js";
 import { wholeTable } from "./row-range.js";
 
 /** Limit on remembered damaged chunks. Damage beyond it is simply detected again. */
@@ -11,10 +11,11 @@ const damagedMax = 65_536;
 
 /** Chunks known to be damaged. They do not count as stored until they are repaired. */
 export class ChunkDamage {
+  onLost: (count: number) => void = () => undefined;
   readonly #index: ChunkIndex;
   readonly #log: Log;
   readonly #damagedKeys = new Set<string>();
-  /** The files that were missing at the start. */
+  /** The files that were missing when the inventory looked. */
   #lostPlaces = new PlaceSet();
   #lostChunks = 0;
   #listener: (chunk: ChunkKey) => void = () => undefined;
@@ -34,10 +35,17 @@ export class ChunkDamage {
     this.#lostChunks = places.size;
   }
 
+  addLost(places: readonly string[]): void {
+    this.#lostPlaces.add(places);
+    this.#lostChunks += places.length;
+    this.onLost(places.length);
+  }
+
   /** See `ChunkStore.reportLost`. */
   async *reportLost(): AsyncGenerator<void> {
     if (this.#lostPlaces.size === 0) return;
     const { chunks, kept } = this.#index.tables;
+    const lostBefore = this.#lostChunks;
     let isAnyLeft = false;
     let neededCount = 0;
     for await (const { key, value } of this.#index.scan(chunks, wholeTable)) {
@@ -50,8 +58,9 @@ export class ChunkDamage {
       this.#listener(chunk);
       yield;
     }
-    this.#lostChunks = neededCount;
-    if (!isAnyLeft) this.#lostPlaces.clear();
+    const addedCount = this.#lostChunks - lostBefore;
+    this.#lostChunks = neededCount + addedCount;
+    if (!isAnyLeft && addedCount === 0) this.#lostPlaces.clear();
   }
 
   /** At most one listener. The same chunk may be reported more than once. */
@@ -66,6 +75,7 @@ export class ChunkDamage {
 
   /** Records and reports a damaged chunk. @returns the error for the reader */
   report(key: ChunkKey, keyBytes: Buffer): QuorumError {
+    if (this.#index.chunk(keyBytes) === "damaged") this.#index.noteDamagedRow();
     if (!this.has(keyBytes)) {
       if (this.#damagedKeys.size < damagedMax) this.#damagedKeys.add(mapKeyOf(keyBytes));
       this.#log.error("chunk.damaged", { ...logFieldsOf(key) });

@@ -4,10 +4,11 @@
  * thousand chunks that finish at once cost one fsync.
  */
 import type { Buffer } from "node:buffer";
-import { type BucketId, type Clock, type Disk, QuorumError, type Table } from "@quorumfs/core";
+import { type BucketId, type Clock, type Disk, noop, QuorumError, type Table, type TableWrite } from "@quorumfs/core";
 import { asBuffer } from "../records/as-buffer.js";
 import { bucketPartOf, isShardKey } from "./chunk-key.js";
 import { type ChunkRow, type LeaseRow, openChunkRow, openLeaseRow, retiredKey } from "./chunk-rows.js";
+import { ChunkSummary, type ChunkTotals, noTotals, type SummaryRuns } from "./chunk-summary.js";
 import { IndexChange, type IndexChangeOptions } from "./index-change.js";
 import { KeptDigests, pieceOfEntry } from "./kept-digests.js";
 import { type KeyRange, pageOf, pagesOf, rangeAfter, type RowEntry, wholeTable } from "./row-range.js";
@@ -35,18 +36,7 @@ export interface ChunkTables {
   readonly digests: Table;
   readonly owed: Table;
   readonly unfound: Table;
-}
-
-/** Sums over all rows. */
-export interface ChunkTotals {
-  chunks: number;
-  bytes: number;
-  /** How many of the chunks are shards. */
-  shards: number;
-  shardBytes: number;
-  retiredBytes: number;
-  /** Bytes of uploads that no version has referenced. */
-  leasedBytes: number;
+  readonly summary: Table;
 }
 
 interface WaitingChange {
@@ -59,6 +49,9 @@ export interface ChunkIndexOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly leaseMs: number;
+  readonly runs: SummaryRuns;
+  /** Whether the next start must compare all files again, because what this one has found is not dealt with yet. */
+  readonly owesInventory: () => boolean;
   /** Whether the bucket may have shards. */
   readonly hasStore: (bucket: BucketId) => boolean;
   readonly partitionOf: (upload: Uint8Array, index: number) => number;
@@ -73,7 +66,7 @@ export class ChunkIndex {
   /** Covers durable rows only. */
   readonly digests: KeptDigests;
   /** Covers durable rows only. */
-  readonly totals: ChunkTotals = { chunks: 0, bytes: 0, shards: 0, shardBytes: 0, retiredBytes: 0, leasedBytes: 0 };
+  readonly totals: ChunkTotals = noTotals();
   /**
    * Uploads that are abortable although their row does not say so yet, by key in Latin-1. Most uploads are voted on
    * within milliseconds, and protecting one that is still in this set needs no commit. The others are persisted about
@@ -85,6 +78,12 @@ export class ChunkIndex {
   readonly newUploads = new Set<string>();
   readonly #options: ChunkIndexOptions;
   readonly #changeOptions: IndexChangeOptions;
+  readonly #summary: ChunkSummary;
+  /** The totals and digests may have counted a row that is unreadable now. */
+  #hasMetDamage = false;
+  /** After an earlier release, the first rebuild of the digests is expected to correct them. */
+  #areDigestsStale: boolean;
+  #isSummaryDue = false;
   #committingChange: IndexChange | undefined;
   readonly #waitingChanges: WaitingChange[] = [];
   #isRunning = false;
@@ -105,8 +104,11 @@ export class ChunkIndex {
       digests: disk.table("chunk-digests"),
       owed: disk.table("chunk-owed"),
       unfound: disk.table("chunk-unfound"),
+      summary: disk.table("chunk-summary"),
     };
     this.digests = new KeptDigests(this.tables.digests, options.partitionOf);
+    this.#summary = new ChunkSummary({ table: this.tables.summary, digests: this.digests, runs: options.runs });
+    this.#areDigestsStale = options.runs.summarizedSince === options.runs.incarnation;
     const newLeaseEndMs = () => clock.wallMs() + leaseMs;
     const keptTimestampOf = (uploadKey: Buffer) => (hasStore(bucketPartOf(uploadKey)) ? clock.wallMs() : undefined);
     this.#changeOptions = {
@@ -117,17 +119,43 @@ export class ChunkIndex {
       newLeaseEndMs,
       keptTimestampOf,
       onLateChunk,
+      onDamagedRow: () => this.noteDamagedRow(),
     };
   }
 
+  get hasSummary(): boolean {
+    return this.#summary.totals?.chunks === this.tables.chunks.count();
+  }
+
+  /** Loads the totals and the digests, before the first change. @returns false if they have to be counted */
+  loadSummary(): boolean {
+    if (!this.hasSummary || !this.#summary.loadDigests()) return false;
+    Object.assign(this.totals, this.#summary.totals);
+    return true;
+  }
+
+  /** Stores the summary now, instead of with the next change. */
+  saveSummary(): Promise<void> {
+    return this.change(() => void (this.#isSummaryDue = true));
+  }
+
+  /** Makes the next start count all rows, and compare all files. */
+  noteDamagedRow(): void {
+    if (this.#hasMetDamage) return;
+    this.#hasMetDamage = true;
+    // A failed commit is reported through `onFailure`.
+    this.saveSummary().catch(noop);
+  }
+
   /**
-   * Computes the totals; call it once, before the first change. Also restores lost entries of the table of retired
+   * Computes the totals and the digests, before the first change. Also restores lost entries of the table of retired
    * chunks.
    *
    * @param onPlace receives the place of each chunk's file
    */
-  async computeTotals(onPlace: (place: string) => void): Promise<void> {
+  async count(onPlace: (place: string) => void): Promise<void> {
     const { totals, tables } = this;
+    const unlisted: { readonly key: Buffer; readonly atMs: number }[] = [];
     for await (const { key, value } of this.scan(tables.chunks, wholeTable)) {
       const row = openChunkRow(key, value);
       if (row) onPlace(row.place);
@@ -139,33 +167,31 @@ export class ChunkIndex {
       }
       if (!row || row.retiredAtMs === 0) continue;
       totals.retiredBytes += row.size;
-      if (tables.retired.get(retiredKey(row.retiredAtMs, key))) continue;
-      await this.change((change) => change.addRetiredEntry(key, row.retiredAtMs));
+      if (!tables.retired.get(retiredKey(row.retiredAtMs, key))) unlisted.push({ key, atMs: row.retiredAtMs });
     }
     for await (const { key, value } of this.scan(tables.leases, wholeTable)) {
       totals.leasedBytes += openLeaseRow(key, value)?.bytes ?? 0;
     }
+    for await (const { key } of this.scan(tables.digests, wholeTable)) this.digests.toggle({ entry: key, change: 1 });
+    for (const { key, atMs } of unlisted) await this.change((change) => change.addRetiredEntry(key, atMs));
   }
 
-  /** Call it once, before the first change. */
-  async loadDigests(): Promise<void> {
-    for await (const { key } of this.scan(this.tables.digests, wholeTable)) this.digests.toggle(key);
-  }
-
-  /** Makes the digests agree with the rows of the chunks. Other changes go on meanwhile. */
+  /** Makes the digests and the list of retired chunks agree with the rows of the chunks. Other changes go on meanwhile. */
   async rebuildDigests(signal: { readonly aborted: boolean }): Promise<void> {
-    for (const page of pagesOf(this.tables.digests, rowsPerTurn)) {
-      if (signal.aborted) return;
-      await this.change((change) => {
-        for (const { key } of page) change.updateDigests(pieceOfEntry(key), key);
-      });
+    for (const table of [this.tables.digests, this.tables.chunks]) {
+      for (const page of pagesOf(table, rowsPerTurn)) {
+        if (signal.aborted) return;
+        await this.change((change) => {
+          const toggledBefore = change.toggledEntries.length;
+          for (const { key } of page) {
+            if (table === this.tables.digests) change.updateDigests(pieceOfEntry(key), key);
+            else change.restoreEntries(key);
+          }
+          if (change.toggledEntries.length > toggledBefore && !this.#areDigestsStale) this.noteDamagedRow();
+        });
+      }
     }
-    for (const page of pagesOf(this.tables.chunks, rowsPerTurn)) {
-      if (signal.aborted) return;
-      await this.change((change) => {
-        for (const { key } of page) change.updateDigests(key);
-      });
-    }
+    this.#areDigestsStale = false;
   }
 
   /** The row of a chunk, which may not be durable yet. */
@@ -245,7 +271,7 @@ export class ChunkIndex {
       const change = (this.#committingChange = new IndexChange(this.#changeOptions));
       const completions = batch.map(({ run }) => run(change));
       try {
-        const { writes } = change;
+        const writes = this.#withSummary(change);
         if (writes.length > 0) await this.#options.disk.commit(writes);
       } catch (cause) {
         const failure = this.#fail(cause);
@@ -259,6 +285,16 @@ export class ChunkIndex {
     }
     this.#isRunning = false;
     for (const resolve of this.#idleListeners.splice(0)) resolve();
+  }
+
+  #withSummary(change: IndexChange): readonly TableWrite[] {
+    const { writes, toggledEntries } = change;
+    if (writes.length === 0 && !this.#isSummaryDue) return writes;
+    this.#isSummaryDue = false;
+    const totals = { ...this.totals };
+    change.addTo(totals);
+    const isSound = !this.#hasMetDamage && !this.#options.owesInventory();
+    return [...writes, ...this.#summary.writesFor(isSound ? totals : undefined, toggledEntries)];
   }
 
   #fail(cause: unknown): QuorumError {

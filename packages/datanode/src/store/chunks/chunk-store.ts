@@ -16,6 +16,7 @@ import {
   isLeaseOver,
   type Log,
   partitionOfChunk,
+  pause,
   pieceBytesMax,
   QuorumError,
   type Random,
@@ -24,6 +25,7 @@ import type { StoredShard } from "@quorumfs/proto";
 import type { ChunkContent, ChunkEntry, ChunkWrite, ChunkUsage, KeepOptions, StoredPiece } from "./chunk.js";
 import { ChunkDamage } from "./chunk-damage.js";
 import { ChunkIndex } from "./chunk-index.js";
+import type { SummaryRuns } from "./chunk-summary.js";
 import { OwedChunks } from "./debts/owed-chunks.js";
 import type { KeptDigests } from "./kept-digests.js";
 import { LocalPieces } from "./local-pieces.js";
@@ -35,7 +37,6 @@ import {
   chunkKeyOf,
   type FileOwner,
   ownerKeyBytes,
-  ownerKeyOf,
   uploadKeyBytes,
   uploadKeyOf,
 } from "./chunk-key.js";
@@ -44,8 +45,9 @@ import { openChunkRow, openLeaseRow, openOwnerRow } from "./chunk-rows.js";
 import { DiskSpace } from "./write/disk-space.js";
 import { newFileName, type StoreMoment } from "./chunk-name.js";
 import { ChunkQuarantine } from "./quarantine/chunk-quarantine.js";
-import { takeInventory } from "./quarantine/inventory.js";
+import { Inventory } from "./quarantine/inventory.js";
 import { checkRanges } from "./retention/chunk-set.js";
+import { OwnerRound } from "./retention/owner-round.js";
 import { receiptValidityMs } from "./retention/receipt.js";
 import { ReceiptIssuer, type Withdraw } from "./retention/receipt-issuer.js";
 import { Reaper, type ReaperOptions } from "./retention/reaper.js";
@@ -60,11 +62,17 @@ export const statChunksMax = 65_536;
 /** How many entries a scan reads ahead. A scrub needs seconds to verify that many chunks. */
 const entriesPerPage = 64;
 
+/** A file goes within this time of its row. If it takes longer, it passes through the quarantine. */
+const deletionMsMax = 10_000;
+
 export interface ChunkStoreOptions {
   readonly disk: Disk;
   readonly files: ContentFiles;
   /** The store on `disk`, as this process found it. */
   readonly opened: StoreMoment;
+  readonly runs: SummaryRuns;
+  /** See `inventory.ts`. */
+  readonly newestFilesMin?: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -94,7 +102,8 @@ export class ChunkStore {
   readonly receipts: ReceiptIssuer;
   readonly receiptValidityMs: number;
   readonly owed: OwedChunks;
-  readonly digests: Pick<KeptDigests, "digestOf" | "subRangesOf" | "chunksIn">;
+  readonly ownerRound: OwnerRound;
+  readonly digests: Pick<KeptDigests, "digestOf" | "countOf" | "subRangesOf" | "chunksIn">;
   readonly #options: ChunkStoreOptions;
   readonly #index: ChunkIndex;
   readonly #fileReader: ChunkFileReader;
@@ -105,8 +114,10 @@ export class ChunkStore {
   readonly #chunkReader: ChunkReader;
   readonly #keeper: ChunkKeeper;
   readonly #reaper: Reaper;
+  readonly #inventory: Inventory;
   readonly #diskSpace: DiskSpace;
   #onForeign: (chunk: ChunkKey) => void = () => undefined;
+  #isOpen = false;
   #failure: QuorumError | undefined;
   #closing: Promise<void> | undefined;
 
@@ -118,6 +129,8 @@ export class ChunkStore {
       clock,
       leaseMs,
       hasStore,
+      runs: options.runs,
+      owesInventory: () => this.#owesInventory,
       partitionOf: options.partitionOf ?? partitionOfChunk,
       onLateChunk: (ownerKey) => this.#keeper.onLateChunk(ownerKey),
       onFailure: (error) => this.#fail(error),
@@ -160,6 +173,7 @@ export class ChunkStore {
     this.#options = options;
     this.#index = index;
     this.owed = new OwedChunks(index);
+    this.ownerRound = new OwnerRound(disk, index);
     this.digests = index.digests;
     this.#fileReader = reader;
     this.#damage = damage;
@@ -178,16 +192,17 @@ export class ChunkStore {
       onForeign,
     });
     this.#reaper = reaper;
+    this.#inventory = new Inventory({ ...options, index, reader });
     this.#diskSpace = diskSpace;
   }
 
   /** Compares the rows with the files, and starts garbage collection. */
   static async open(options: ChunkStoreOptions): Promise<ChunkStore> {
     const store = new ChunkStore(options);
-    await store.#index.loadDigests();
-    const { unindexed, lost } = await takeInventory(store.#index, options.files);
+    const { unindexed, lost } = await store.#inventory.take();
     store.quarantine.open(unindexed);
     store.#damage.markLost(lost);
+    store.#isOpen = true;
     store.#reaper.start();
     return store;
   }
@@ -233,12 +248,53 @@ export class ChunkStore {
     return this.#writer.adopt(key, content);
   }
 
-  /** How many needed chunks have had no file since the start, as of the last {@link reportLost}. */
+  /** Shelves of files that have not been compared with the rows since the start. */
+  get shelvesLeft(): number {
+    return this.#inventory.shelvesLeft;
+  }
+
+  /**
+   * Compares the next shelf with the rows. Sets aside the files without a row, and counts the others as
+   * {@link lostChunks}.
+   *
+   * @returns whether it has set files aside
+   * @throws QuorumError `unavailable`: the disk failed
+   */
+  async compareShelf(signal: CancelSignal): Promise<boolean> {
+    const found = await this.#inventory.compareNext(() => pause(this.#options.clock, deletionMsMax, signal));
+    if (signal.aborted) return false;
+    if (found.lost.length > 0) this.#damage.addLost(found.lost);
+    if (found.stray.length > 0) await this.quarantine.add(found.stray);
+    await this.#inventory.advance();
+    return found.stray.length > 0;
+  }
+
+  /**
+   * Spares the next start the counting, even if nothing changes until then. Call it only once the cluster has checked
+   * the store. @returns false if that has to wait for repairs
+   */
+  async saveSummary(): Promise<boolean> {
+    await this.quarantine.ready();
+    const isSaved = !this.#owesInventory;
+    await this.#index.saveSummary();
+    return isSaved;
+  }
+
+  get #owesInventory(): boolean {
+    return !this.#isOpen || this.lostChunks > 0 || !this.quarantine.isReady;
+  }
+
+  /** How many needed chunks have no file, as of the last {@link reportLost}. */
   get lostChunks(): number {
     return this.#damage.lostChunks;
   }
 
-  /** Reports each chunk that has had no file since the start to {@link onDamage}, and yields after each. */
+  /** Called when {@link compareShelf} has found that files are missing. At most one listener. */
+  onLost(listener: (count: number) => void): void {
+    this.#damage.onLost = listener;
+  }
+
+  /** Reports each chunk that has no file to {@link onDamage}, and yields after each. */
   reportLost(): AsyncGenerator<void> {
     return this.#damage.reportLost();
   }
@@ -442,15 +498,6 @@ export class ChunkStore {
   /** Makes {@link digests} agree with the rows, after damage or a release that does not update them. */
   rebuildDigests(signal: CancelSignal): Promise<void> {
     return this.#index.rebuildDigests(signal);
-  }
-
-  /** Files with chunks here, ordered by bucket and path, starting after `after`. */
-  async *owners(after?: FileOwner): AsyncGenerator<FileOwner, void, undefined> {
-    const range = after ? { start: keyAfter(ownerKeyBytes(after)) } : wholeTable;
-    for await (const { key } of this.#index.scan(this.#index.tables.owners, range)) {
-      const owner = ownerKeyOf(key);
-      if (owner) yield owner;
-    }
   }
 
   /** Chunks that are here or should be, in key order, starting after `after`. */

@@ -2,7 +2,7 @@ import { Buffer } from "node:buffer";
 import { type Ballot, type Table, type TableWrite, type UploadStanding, zeroBallot } from "@quorumfs/core";
 import { asBuffer } from "../records/as-buffer.js";
 import { isShardKey, indexedPartOf, ownerPartOf, uploadPartOf } from "./chunk-key.js";
-import type { ChunkTables, ChunkTotals } from "./chunk-index.js";
+import type { ChunkTables } from "./chunk-index.js";
 import {
   type ChunkRow,
   encodeChunkRow,
@@ -17,9 +17,10 @@ import {
   placeKey,
   retiredKey,
 } from "./chunk-rows.js";
+import { type ChunkTotals, lastShelfKey, noTotals } from "./chunk-summary.js";
 import { encodeDebtRow } from "./debts/debt-row.js";
 import type { DebtKind } from "./debts/owed-chunks.js";
-import type { KeptDigests } from "./kept-digests.js";
+import type { KeptDigests, ToggledEntry } from "./kept-digests.js";
 import { type KeyRange, pageOf, prefixRange, type RowEntry } from "./row-range.js";
 
 const noBytes = Buffer.alloc(0);
@@ -42,6 +43,8 @@ export interface IndexChangeOptions {
   readonly keptTimestampOf: (uploadKey: Buffer) => number | undefined;
   /** Called when a chunk arrives for an upload that is already kept. */
   readonly onLateChunk: (ownerKey: Buffer) => void;
+  /** Called when a row is replaced or deleted whose share of the totals is unknown. */
+  readonly onDamagedRow: () => void;
 }
 
 /**
@@ -51,12 +54,12 @@ export interface IndexChangeOptions {
  */
 export class IndexChange {
   /** The entries that this change adds to the digests, or removes from them. */
-  readonly toggledEntries: Buffer[] = [];
+  readonly toggledEntries: ToggledEntry[] = [];
   readonly #options: IndexChangeOptions;
   readonly #tables: ChunkTables;
   readonly #pendingWrites = new Map<Table, Map<string, TableWrite>>();
   /** What this change adds to the totals of the index; negative for what it removes. */
-  readonly #totals: ChunkTotals = { chunks: 0, bytes: 0, shards: 0, shardBytes: 0, retiredBytes: 0, leasedBytes: 0 };
+  readonly #totals = noTotals();
 
   constructor(options: IndexChangeOptions) {
     this.#options = options;
@@ -187,6 +190,7 @@ export class IndexChange {
   moveChunk(key: Buffer, before: ChunkRow | "damaged", row: ChunkRow): void {
     this.#putChunk(key, row);
     if (before === "damaged") {
+      this.#options.onDamagedRow();
       this.#addToTotals(key, 0, row.size);
       this.#reportIfLate(uploadPartOf(key));
     } else this.#delete(this.#tables.places, placeKey(before.place));
@@ -239,6 +243,7 @@ export class IndexChange {
 
   /** Deletes a damaged chunk row. */
   dropDamaged(key: Buffer): void {
+    this.#options.onDamagedRow();
     this.#delete(this.#tables.chunks, key);
     this.updateDigests(key);
     this.#addToTotals(key, -1, 0);
@@ -259,7 +264,19 @@ export class IndexChange {
     const isKept = isLive && this.#get(kept, uploadPartOf(key)) !== undefined;
     if (isKept === (this.#get(digests, entry) !== undefined)) return;
     this.#put(digests, entry, isKept ? noBytes : undefined);
-    this.toggledEntries.push(entry);
+    this.toggledEntries.push({ entry, change: isKept ? 1 : -1 });
+  }
+
+  /** Adds the entries that follow from a chunk's row, if they are missing. */
+  restoreEntries(key: Buffer): void {
+    this.updateDigests(key);
+    const row = this.chunk(key);
+    if (typeof row !== "object" || row.retiredAtMs === 0) return;
+    if (!this.#get(this.#tables.retired, retiredKey(row.retiredAtMs, key))) this.addRetiredEntry(key, row.retiredAtMs);
+  }
+
+  setLastShelf(shelf: string): void {
+    this.#put(this.#tables.summary, lastShelfKey, Buffer.from(shelf, "latin1"));
   }
 
   /** Owes a chunk, unless it is known that nobody has it. @returns whether the debt is new */
@@ -336,6 +353,7 @@ export class IndexChange {
 
   /** Replaces the damaged or lost row of an upload. */
   #restoreUpload(uploadKey: Buffer): Upload {
+    this.#options.onDamagedRow();
     const untilMs = this.#options.newLeaseEndMs();
     let bytes = 0;
     for (const { key, value } of this.rows(this.#tables.chunks, prefixRange(uploadKey), Infinity)) {

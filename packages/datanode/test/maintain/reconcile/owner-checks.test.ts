@@ -9,7 +9,7 @@ let checks: OwnerChecks;
 afterEach(() => checks.close());
 
 /** @param ownersMs how long a walk over all files takes */
-function start(ownersMs = 0) {
+function start(ownersMs = 0, isOwed = false) {
   const clock = new VirtualClock();
   const walked: string[] = [];
   checks = new OwnerChecks({
@@ -18,6 +18,7 @@ function start(ownersMs = 0) {
       lapsed: async () => void walked.push("lapsed"),
       owners: () => new Promise((resolve) => walked.push("owners") && clock.after(ownersMs, resolve)),
     },
+    chunks: { ownerRound: { isOwed, owe: async () => undefined, owners: () => [] } },
     store: { onInstalled: () => () => undefined },
     jobs: new Jobs({ clock, log: silentLog }),
   });
@@ -29,6 +30,12 @@ test("a start checks expired uploads, then and every minute, and no other files"
   const { clock, walked } = start();
   await clock.advance(5000 + 2 * minuteMs);
   expect(walked).toEqual(["lapsed", "lapsed", "lapsed"]);
+});
+
+test("a start continues a walk over all files", async () => {
+  const { clock, walked } = start(0, true);
+  await clock.advance(5000);
+  expect(walked).toContain("owners");
 });
 
 test("a long walk over all files does not hold up the expired uploads", async () => {

@@ -269,11 +269,9 @@ describe("scans", () => {
     for await (const entry of node.store.entries(all[100]?.position)) rest.push(entry);
     expect(rest).toEqual(all.slice(101));
     const found = [];
-    for await (const of of node.store.owners()) found.push(of);
+    await node.store.ownerRound.owe();
+    for await (const of of node.store.ownerRound.owners(never)) found.push(of);
     expect(found).toEqual(owners);
-    const behind = [];
-    for await (const of of node.store.owners(owners[1])) behind.push(of);
-    expect(behind).toEqual(owners.slice(2));
   });
 
   test("uploads with expired leases are listed until they are handled", async () => {

@@ -194,10 +194,11 @@ function flipRow(node: TestStore, table: string, rowKey: Uint8Array, at: number)
 }
 
 describe("damaged rows", () => {
-  test("a damaged chunk row is detected, and repaired from its own file, along with the totals", async () => {
+  test("a damaged chunk row is detected, and repaired from its own file after the next start", async () => {
     for (let at = 0; at < 40; at += 3) {
       const { node } = await startWithChunk();
       flipRow(node, "chunks", chunkKeyBytes(key), at);
+      expect(await node.store.verify(key)).toBe("damaged");
       const again = await node.restart();
       open.push(again);
       await expect(again.bytes(key)).rejects.toMatchObject({ code: "corrupt" });
@@ -298,7 +299,7 @@ describe("damaged rows", () => {
     expect(again.store.quarantine.isEmpty).toBe(true);
   });
 
-  test("a lost entry in the retired table is restored at the next start", async () => {
+  test("a lost entry in the retired table is restored with the digests", async () => {
     const node = await start();
     await node.put(key, bytes);
     await node.store.keep(owner, { counter: 1, node: 1, incarnation: 1 }, [range(1, 0, 1)]);
@@ -306,6 +307,7 @@ describe("damaged rows", () => {
     node.disk.table("chunk-retired").rows = [];
     const again = await node.restart();
     open.push(again);
+    await again.store.rebuildDigests({ aborted: false });
     await again.clock.advance(601_000);
     expect(again.store.usage()).toEqual({ chunks: 0, bytes: 0, reclaimableBytes: 0, uploadingBytes: 0 });
     expect(again.files.places).toEqual([]);

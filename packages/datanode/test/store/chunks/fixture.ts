@@ -92,6 +92,7 @@ export class TestStore {
     const failures: Error[] = [];
     const store = await ChunkStore.open({
       opened: { storeId: new Uint8Array(16), commits: disk.commits },
+      runs: { incarnation: 2, summarizedSince: 1 },
       random: new DeterministicRandom(),
       log: silentLog,
       belongsHere: () => true,

@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from "@jest/globals";
-import { PlaceSet } from "../../../src/store/chunks/quarantine/inventory.js";
+import { PlaceSet } from "../../../src/store/chunks/quarantine/place-set.js";
 import { bytesOf, contentOf, keyOf, owner, range, TestStore, uploadId } from "./fixture.js";
 
 const key = keyOf(1, 0);

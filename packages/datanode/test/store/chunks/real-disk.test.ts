@@ -35,6 +35,7 @@ async function open(keys?: ReturnType<typeof testKeys>): Promise<ChunkStore> {
   const disk = openLmdbDisk({ directory: join(directory, "records"), keys });
   const files = openContentFiles({ directory: join(directory, "chunks"), keys });
   const store = await ChunkStore.open({
+    runs: { incarnation: 1, summarizedSince: 1 },
     opened: { storeId: new Uint8Array(16), commits: disk.commits },
     disk,
     files,

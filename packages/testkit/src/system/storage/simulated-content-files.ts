@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { assert, type ContentDraft, type ContentFiles, QuorumError } from "@quorumfs/core";
+import { assert, type ContentDraft, type ContentFiles, type ContentShelves, QuorumError } from "@quorumfs/core";
 import type { SimulatedProcess } from "../world/simulated-process.js";
 import type { Volume } from "./volume.js";
 
@@ -13,6 +13,21 @@ const accessMs = { min: 0.01, max: 0.2 };
  * published is either complete or absent, other drafts are gone, and recent removals may be undone.
  */
 export class SimulatedContentFiles implements ContentFiles {
+  /** Each published file has a shelf of its own. */
+  readonly shelves: ContentShelves = {
+    names: async () => {
+      await this.#simulateAccessDelay();
+      const { files, generatedShelves } = this.#volume;
+      const names = [...files.keys()].map((place) => place.slice(0, place.indexOf("/")));
+      return [...new Set([...generatedShelves.keys(), ...names])].sort();
+    },
+    list: async (shelf) => {
+      const { files, generatedShelves } = this.#volume;
+      const places = generatedShelves.get(shelf)?.() ?? [...files.keys()].filter((one) => one.startsWith(`${shelf}/`));
+      for (const _ of places) this.#volume.onAccess?.("files");
+      return places;
+    },
+  };
   readonly #volume: Volume;
   readonly #process: SimulatedProcess;
   readonly #publishing = new Map<string, Buffer>();
@@ -102,6 +117,7 @@ export class SimulatedContentFiles implements ContentFiles {
 
   async *list(): AsyncGenerator<string, void, undefined> {
     await this.#simulateAccessDelay();
+    for (const shelf of this.#volume.generatedShelves.keys()) yield* await this.shelves.list(shelf);
     yield* [...this.#volume.files.keys()];
   }
 

@@ -48,7 +48,7 @@ export class SimulatedDisk implements Disk {
     let table = this.#tables.get(name);
     if (!table) {
       // Values are shared with the volume, so that bit flips in the volume are visible here.
-      table = new SimulatedTable(name, this.#volume.rows(name).clone());
+      table = new SimulatedTable(name, this.#volume);
       this.#tables.set(name, table);
     }
     return table;
@@ -65,6 +65,7 @@ export class SimulatedDisk implements Disk {
       key: textOf(key),
       value: value === undefined ? undefined : Buffer.from(value),
     }));
+    for (const { table } of writes) this.#volume.onAccess?.(table.name);
     if (this.#readsSeeUnsynced) this.#makeVisible(rowWrites);
     this.#nextGroup ??= newGroup();
     const group = this.#nextGroup;
@@ -150,19 +151,25 @@ export class SimulatedDisk implements Disk {
 class SimulatedTable implements Table {
   readonly name: string;
   readonly rows: Rows;
+  readonly #volume: Volume;
 
-  constructor(name: string, rows: Rows) {
+  constructor(name: string, volume: Volume) {
     this.name = name;
-    this.rows = rows;
+    this.rows = volume.rows(name).clone();
+    this.#volume = volume;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
+    this.#volume.onAccess?.(this.name);
     const value = this.rows.get(key);
     return value && Buffer.from(value);
   }
 
-  range(range: TableRange): Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }> {
-    return this.rows.range(range);
+  *range(range: TableRange): Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }> {
+    for (const row of this.rows.range(range)) {
+      this.#volume.onAccess?.(this.name);
+      yield row;
+    }
   }
 
   count(): number {

@@ -26,6 +26,10 @@ export class Volume {
   commits = 0;
   /** Content files, by place: the name that `publish` returned for them. */
   files = new Map<string, Buffer>();
+  /** Lists, by shelf, files that have only a name. */
+  generatedShelves: ReadonlyMap<string, () => readonly string[]> = new Map();
+  /** Called with its table for each row that is read or written, and with "files" for each name that is listed. */
+  onAccess: ((source: string) => void) | undefined;
   /** Removed files, which a crash may bring back. */
   removed: { readonly place: string; readonly bytes: Buffer; readonly atMs: number }[] = [];
   /** Counts the content files that were published, and so numbers their places. */

@@ -59,6 +59,22 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     failure: /copies are missing/,
   },
   {
+    rule: "a start looks for missing shelves",
+    story: "without its chunk files",
+    file: "datanode/src/store/chunks/quarantine/inventory.ts",
+    find: "this.#lostIn(gap, new Set())",
+    replace: "[]",
+    failure: /copies are missing/,
+  },
+  {
+    rule: "a start counts after an earlier release",
+    story: "stored totals",
+    file: "datanode/src/cluster/identity.ts",
+    find: "since !== undefined && until === lastRun ? since : lastRun + 1",
+    replace: "1",
+    failure: /outdated/,
+  },
+  {
     rule: "what a file needs is never deleted",
     story: "cannot be adopted",
     file: review,

@@ -88,6 +88,23 @@ async function uploadPart({ fs }, name: string) {
 }
 
 export const stories = {
+  "the stored totals are not believed after an earlier release": () =>
+    play(three, async (disaster) => {
+      const { fs, world } = disaster;
+      await fs.buckets.create("box");
+      await fs.put(names[0], large("first"));
+      await world.sleep(1000);
+      const summary = disaster.node(3).volume.rows("chunk-summary").clone();
+      await fs.put(names[0], contentOf(names[0]));
+      await world.sleep(5000);
+      await accident(disaster, 3, (volume) => {
+        volume.tables.set("chunk-summary", summary);
+        volume.rows("node").set("summarized", undefined);
+      });
+      const bytes = (await fs.status()).nodes.map(({ load }) => load.chunkBytes);
+      assert.deepEqual(bytes, Array(3).fill(contentOf("").length), "the totals are outdated");
+    }),
+
   "a node without its records is rebuilt from its own chunk files": () =>
     play(three, async (disaster) => {
       await disaster.fs.buckets.create("box");

@@ -4,7 +4,7 @@
  *
  * - `lapsed` finds uploads whose lease expired before any version referenced them. It runs an identity round on each
  *   owner, and keeps or retires the local chunks accordingly.
- * - `owners` checks every file that has chunks on this node.
+ * - `owners` checks the given files, usually all that have chunks on this node.
  */
 import { type ChunkRange, type Clock, type Log, QuorumError, zeroBallot } from "@quorumfs/core";
 import type { Jobs } from "../../../jobs/jobs.js";
@@ -22,10 +22,7 @@ const operationTimeoutMs = 10_000;
 const ownersPerCommit = 1024;
 
 export interface OwnerWalksOptions {
-  readonly chunks: Pick<
-    ChunkStore,
-    "keep" | "release" | "lapsedUploads" | "leasedOwners" | "owners" | "knowsChosenVersion"
-  >;
+  readonly chunks: Pick<ChunkStore, "keep" | "release" | "lapsedUploads" | "leasedOwners" | "knowsChosenVersion">;
   readonly owedFiles: Pick<OwedFiles, "owe">;
   /** Finds the chunks that a file needs now: `read` by a quorum read, `settle` by an identity round. */
   readonly current: Pick<NeededChunks, "read" | "settle">;
@@ -67,10 +64,10 @@ export class OwnerWalks {
     });
   }
 
-  /** A file that cannot be checked now is owed a check. @param files defaults to all files that have chunks here */
-  owners(signal: AbortSignal, files?: Iterable<FileOwner>): Promise<WalkResult> {
-    const { chunks, owedFiles } = this.#options;
-    return this.#walk(files ?? chunks.owners(), signal, async (owner) => {
+  /** A file that cannot be checked now is owed a check. */
+  owners(signal: AbortSignal, files: AsyncIterable<FileOwner> | Iterable<FileOwner>): Promise<WalkResult> {
+    const { owedFiles } = this.#options;
+    return this.#walk(files, signal, async (owner) => {
       try {
         await this.check(owner, signal);
       } catch (thrown) {

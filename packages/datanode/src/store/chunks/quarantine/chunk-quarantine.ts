@@ -15,7 +15,8 @@ import { type ChunkRow, placeKey } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
 import type { ChunkFileReader } from "../read/chunk-file-reader.js";
 import { pageOf, prefixRange } from "../row-range.js";
-import { PlaceSet } from "./inventory.js";
+import type { Unindexed } from "./inventory.js";
+import { PlaceSet } from "./place-set.js";
 import {
   allFiles,
   encodeQuarantineRow,
@@ -28,6 +29,7 @@ import {
 } from "./quarantine-row.js";
 
 const filesPerCommit = 1024;
+const noFiles: Unindexed = { set: new PlaceSet(), list: () => [] };
 
 export interface ChunkQuarantineOptions {
   readonly index: ChunkIndex;
@@ -47,7 +49,7 @@ export class ChunkQuarantine {
   readonly #options: ChunkQuarantineOptions;
   readonly #totals = { files: 0, bytes: 0, leftovers: 0 };
   /** The files that the inventory found without a row, until they have one here. */
-  #unindexed = new PlaceSet();
+  #unindexed = noFiles;
   #admitting: Promise<void> | undefined;
   #timeMs: number;
 
@@ -57,7 +59,7 @@ export class ChunkQuarantine {
   }
 
   /** Writes nothing yet: commits would make a restored store look newer before the cluster has checked it. */
-  open(unindexed: PlaceSet): void {
+  open(unindexed: Unindexed): void {
     this.#unindexed = unindexed;
   }
 
@@ -68,7 +70,12 @@ export class ChunkQuarantine {
   }
 
   get isEmpty(): boolean {
-    return this.#unindexed.size + this.#totals.files + this.#totals.leftovers === 0;
+    return this.isReady && this.#totals.files + this.#totals.leftovers === 0;
+  }
+
+  /** Whether all files that the inventory found have their row here. */
+  get isReady(): boolean {
+    return this.#unindexed.set.size === 0;
   }
 
   /** Moves only by {@link advanceTime}, so that no clock can make a file expire. */
@@ -91,6 +98,12 @@ export class ChunkQuarantine {
 
   async settled(): Promise<void> {
     await this.#admitting?.catch(noop);
+  }
+
+  /** Sets aside files that were found without a row after the start. */
+  async add(places: readonly string[]): Promise<void> {
+    await this.ready();
+    await this.#enter(places, false);
   }
 
   /** Moves a chunk here from the index. Await {@link ready} first. */
@@ -156,26 +169,29 @@ export class ChunkQuarantine {
   }
 
   async #admit(): Promise<void> {
-    const { index, opened } = this.#options;
+    const { opened } = this.#options;
     await this.#loadRows();
     // One file from the store's future shows that the records went back. Any row may then have been lost.
     let wentBack = false;
     for await (const places of this.#unindexedPlaces()) {
       wentBack ||= places.some((place) => originOf(place, opened) === "later");
     }
-    for await (const places of this.#unindexedPlaces()) {
-      await index.change((change) => {
-        for (const place of places) {
-          if (change.quarantineRow(quarantineKey(place))) continue;
-          // A deletion removes the row of the place too. If that is still there, the chunk's row was damaged.
-          const wasRowLost = wentBack || index.tables.places.get(placeKey(place)) !== undefined;
-          const isLeftover = !wasRowLost && originOf(place, opened) === "earlier";
-          change.dropPlace(place);
-          this.#put(change, { place, sinceMs: this.#timeMs, bytes: 0, isLeftover });
-        }
-      });
-    }
-    this.#unindexed.clear();
+    for await (const places of this.#unindexedPlaces()) await this.#enter(places, wentBack);
+    this.#unindexed = noFiles;
+  }
+
+  #enter(places: readonly string[], wentBack: boolean): Promise<void> {
+    const { index, opened } = this.#options;
+    return index.change((change) => {
+      for (const place of places) {
+        if (change.quarantineRow(quarantineKey(place))) continue;
+        // A deletion removes the row of the place too. If that is still there, the chunk's row was damaged.
+        const wasRowLost = wentBack || index.tables.places.get(placeKey(place)) !== undefined;
+        const isLeftover = !wasRowLost && originOf(place, opened) === "earlier";
+        change.dropPlace(place);
+        this.#put(change, { place, sinceMs: this.#timeMs, bytes: 0, isLeftover });
+      }
+    });
   }
 
   /** Counts the rows of earlier runs, and drops those whose file is gone. */
@@ -189,18 +205,19 @@ export class ChunkQuarantine {
       });
     for await (const row of index.scan(index.tables.quarantine, allFiles)) {
       const file = openQuarantineRow(row);
-      if (file && this.#unindexed.has(file.place)) this.#count(file, 1);
+      if (file && this.#unindexed.set.has(file.place)) this.#count(file, 1);
       else if (staleKeys.push(row.key) === filesPerCommit) await dropStale();
     }
     if (staleKeys.length > 0) await dropStale();
   }
 
   async *#unindexedPlaces(): AsyncGenerator<readonly string[]> {
-    if (this.#unindexed.size === 0) return;
-    const { files, index } = this.#options;
+    if (this.isReady) return;
+    const { index } = this.#options;
+    const { set, list } = this.#unindexed;
     const places: string[] = [];
-    for await (const place of files.list()) {
-      if (!this.#unindexed.has(place)) continue;
+    for await (const place of list()) {
+      if (!set.has(place)) continue;
       // The set holds hashes, so rule out that this is a file that has been written since.
       const key = index.tables.places.get(placeKey(place));
       const row = key && index.chunk(key);

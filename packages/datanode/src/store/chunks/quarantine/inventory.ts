@@ -1,106 +1,170 @@
 /**
- * Compares the files on the disk with the rows of the index, before the node serves. It reads only directories, so it
- * finds a missing, foreign or restored `chunks/` or `records/` in about the time that summing up the rows takes anyway.
+ * Compares the files on the disk with the rows of the index (PROTOCOL.md, "Setting aside").
+ *
+ * Files go into the newest shelf. So a missing, foreign or restored `chunks/` or `records/` shows in the newest shelves,
+ * or as a missing shelf, and a start looks only there. If it finds more than a crash explains, it compares everything.
+ * Otherwise the other shelves follow one by one while the node serves.
  */
-import { crc32 } from "node:zlib";
-import type { ContentFiles } from "@quorumfs/core";
+import { Buffer } from "node:buffer";
+import type { ContentFiles, ContentShelves } from "@quorumfs/core";
 import type { ChunkIndex } from "../chunk-index.js";
+import { originOf, type StoreMoment } from "../chunk-name.js";
+import { placeKey } from "../chunk-rows.js";
+import { lastShelfKey } from "../chunk-summary.js";
+import type { ChunkFileReader } from "../read/chunk-file-reader.js";
+import { type KeyRange, prefixRange, wholeTable } from "../row-range.js";
+import { difference, HashList, PlaceSet } from "./place-set.js";
+import { allFiles, placeOfQuarantineKey, quarantineKey } from "./quarantine-row.js";
 
-export interface Inventory {
-  /** Files that no row points to. */
-  readonly unindexed: PlaceSet;
+/** A start compares shelves until it has seen this many files: about 20 ms. */
+const newestFilesMinDefault = 4096;
+
+/** Files that no row of a chunk points to. */
+export interface Unindexed {
+  readonly set: PlaceSet;
+  /** Lists them, perhaps among others. */
+  readonly list: () => AsyncIterable<string> | Iterable<string>;
+}
+
+export interface InventoryOptions {
+  readonly index: ChunkIndex;
+  readonly files: ContentFiles;
+  readonly reader: ChunkFileReader;
+  /** The store as this process found it. */
+  readonly opened: StoreMoment;
+  readonly newestFilesMin?: number | undefined;
+}
+
+interface ShelfDifference {
+  readonly files: number;
+  /** Files that neither the index nor the quarantine lists. */
+  readonly stray: readonly string[];
   /** Places that a row points to, but that have no file. */
-  readonly lost: PlaceSet;
+  readonly lost: readonly string[];
 }
 
-/** Also computes the totals of the index. Nothing may be written meanwhile. */
-export async function takeInventory(index: ChunkIndex, files: ContentFiles): Promise<Inventory> {
-  const [indexed, listed] = [new HashList(), new HashList()];
-  const list = async () => {
-    for await (const place of files.list()) listed.add(place);
-  };
-  await Promise.all([list(), index.computeTotals((place) => indexed.add(place))]);
-  const [inIndex, onDisk] = [indexed.sorted(), listed.sorted()];
-  return { unindexed: new PlaceSet(difference(onDisk, inIndex)), lost: new PlaceSet(difference(inIndex, onDisk)) };
-}
+export class Inventory {
+  readonly #options: InventoryOptions;
+  /** The shelves that this run has yet to compare; the last one is next. */
+  #shelvesLeft: string[] = [];
 
-/** Lives outside the heap, whose limit must not decide how many chunks a node can start with. */
-class HashList {
-  #hashes = new Float64Array(1);
-  #length = 0;
+  constructor(options: InventoryOptions) {
+    this.#options = options;
+  }
 
-  add(place: string): void {
-    if (this.#length === this.#hashes.length) {
-      const grown = new Float64Array(2 * this.#length);
-      grown.set(this.#hashes);
-      this.#hashes = grown;
+  get shelvesLeft(): number {
+    return this.#shelvesLeft.length;
+  }
+
+  /** Also gives the index its totals and digests. Nothing may be written meanwhile. */
+  async take(): Promise<{ readonly unindexed: Unindexed; readonly lost: PlaceSet }> {
+    const { index, files } = this.#options;
+    const places = files.shelves && index.hasSummary ? await this.#compareNewest(files.shelves) : undefined;
+    if (places && index.loadSummary()) {
+      const set = new PlaceSet();
+      set.add(places);
+      return { unindexed: { set, list: () => places }, lost: new PlaceSet() };
     }
-    this.#hashes[this.#length++] = hashOf(place);
+    this.#shelvesLeft = [];
+    const [indexed, listed] = [new HashList(), new HashList()];
+    const list = async () => {
+      for await (const place of files.list()) listed.add(place);
+    };
+    await Promise.all([list(), index.count((place) => indexed.add(place))]);
+    const [inIndex, onDisk] = [indexed.sorted(), listed.sorted()];
+    return {
+      unindexed: { set: difference(onDisk, inIndex), list: () => files.list() },
+      lost: difference(inIndex, onDisk),
+    };
   }
 
-  sorted(): Float64Array {
-    return this.#hashes.subarray(0, this.#length).sort();
-  }
-}
-
-/** May have to hold all places of a disk, so it takes nine bytes for each. A `Set` ends at 2^24 entries. */
-export class PlaceSet {
-  #hashes: Float64Array;
-  #isDeleted: Uint8Array;
-  #size: number;
-
-  constructor(sortedHashes: Float64Array = new Float64Array(0)) {
-    this.#hashes = sortedHashes;
-    this.#isDeleted = new Uint8Array(sortedHashes.length);
-    this.#size = sortedHashes.length;
-  }
-
-  get size(): number {
-    return this.#size;
+  /**
+   * Compares one of the shelves that the start has left out.
+   *
+   * @param settle waits until the deletions that are in progress have ended, since they look like differences
+   */
+  async compareNext(settle: () => Promise<void>): Promise<Omit<ShelfDifference, "files">> {
+    const { shelves } = this.#options.files;
+    const shelf = this.#shelvesLeft.at(-1);
+    if (!shelves || shelf === undefined) return { stray: [], lost: [] };
+    const first = await this.#compare(shelves, shelf);
+    if (first.stray.length + first.lost.length === 0) return first;
+    await settle();
+    const second = await this.#compare(shelves, shelf);
+    const before = new Set([...first.stray, ...first.lost]);
+    const stray: string[] = [];
+    for (const place of second.stray) if (before.has(place) && !(await this.#isIndexed(place))) stray.push(place);
+    return { stray, lost: second.lost.filter((place) => before.has(place)) };
   }
 
-  has(place: string): boolean {
-    return this.#find(place) !== undefined;
+  /** Call it when the result of {@link compareNext} has been recorded. The next run then begins with the next shelf. */
+  async advance(): Promise<void> {
+    const shelf = this.#shelvesLeft.pop();
+    if (shelf !== undefined) await this.#options.index.change((change) => change.setLastShelf(shelf));
   }
 
-  delete(place: string): void {
-    const at = this.#find(place);
-    if (at === undefined) return;
-    this.#isDeleted[at] = 1;
-    this.#size -= 1;
-  }
-
-  clear(): void {
-    this.#hashes = new Float64Array(0);
-    this.#isDeleted = new Uint8Array(0);
-    this.#size = 0;
-  }
-
-  #find(place: string): number | undefined {
-    const hash = hashOf(place);
-    let [low, high] = [0, this.#hashes.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#hashes[middle] ?? Infinity) < hash) low = middle + 1;
-      else high = middle;
+  /** @returns the files without a row, also those in quarantine; undefined if everything has to be compared */
+  async #compareNewest(shelves: ContentShelves): Promise<readonly string[] | undefined> {
+    const { index, files, opened, newestFilesMin = newestFilesMinDefault } = this.#options;
+    const names = [...(await shelves.names())];
+    for (const gap of gapsBetween(names)) for (const _ of this.#lostIn(gap, new Set())) return undefined;
+    const unindexed: string[] = [];
+    for (let seen = 0, shelf; seen < newestFilesMin && (shelf = names.pop()) !== undefined;) {
+      const { files: count, stray, lost } = await this.#compare(shelves, shelf);
+      if (lost.length > 0 || stray.some((place) => originOf(place, opened) !== "earlier")) return undefined;
+      for (const place of stray) if (!(await this.#isIndexed(place))) unindexed.push(place);
+      seen += count;
     }
-    return this.#hashes[low] === hash && !this.#isDeleted[low] ? low : undefined;
+    for await (const { key } of index.scan(index.tables.quarantine, allFiles)) {
+      const place = placeOfQuarantineKey(key);
+      if ((await files.size(place)) !== undefined) unindexed.push(place);
+    }
+    const last = Buffer.from(index.tables.summary.get(lastShelfKey) ?? []).toString("latin1");
+    this.#shelvesLeft = [...names.filter((name) => name >= last), ...names.filter((name) => name < last)];
+    return unindexed;
+  }
+
+  /** Reads only the directory and the adjacent rows of its places, so that a hard disk hardly has to seek. */
+  async #compare(shelves: ContentShelves, shelf: string): Promise<ShelfDifference> {
+    const { quarantine } = this.#options.index.tables;
+    const unmatched = new Set(await shelves.list(shelf));
+    const files = unmatched.size;
+    const lost = [...this.#lostIn(rangeOf(shelf), unmatched)];
+    return { files, lost, stray: [...unmatched].filter((place) => !quarantine.get(quarantineKey(place))) };
+  }
+
+  /** @param unmatched the files in the range; those that have a row are taken out */
+  *#lostIn(range: KeyRange, unmatched: Set<string>): Generator<string> {
+    const { index } = this.#options;
+    for (const { key, value } of index.tables.places.range(range)) {
+      const place = Buffer.from(key).toString("latin1");
+      if (!unmatched.delete(place) && this.#pointsTo(Buffer.from(value), place)) yield place;
+    }
+  }
+
+  /** The rows of places have no checksum, and a file must not be set aside because its own is damaged. */
+  async #isIndexed(place: string): Promise<boolean> {
+    const footer = await this.#options.reader.identify(place);
+    return footer !== undefined && this.#pointsTo(footer.key, place);
+  }
+
+  #pointsTo(chunkKey: Uint8Array, place: string): boolean {
+    const row = chunkKey.length > 0 ? this.#options.index.chunk(chunkKey) : undefined;
+    return typeof row === "object" && row.place === place;
   }
 }
 
-/** 53 bits. A collision can hide a difference until the next scrub, but cannot delete a file. */
-function hashOf(place: string): number {
-  return crc32(place) * 2 ** 21 + (crc32(place.slice(-16)) >>> 11);
+function rangeOf(shelf: string): KeyRange {
+  return prefixRange(placeKey(`${shelf}/`));
 }
 
-/** Both must be sorted. */
-function difference(all: Float64Array, except: Float64Array): Float64Array {
-  // `filter` would collect its result on the heap.
-  const rest = new Float64Array(all.length);
-  let [at, length] = [0, 0];
-  for (const hash of all) {
-    while ((except[at] ?? Infinity) < hash) at += 1;
-    if (except[at] !== hash) rest[length++] = hash;
+/** The places that are in none of these shelves. */
+function* gapsBetween(shelves: readonly string[]): Generator<KeyRange> {
+  let { start } = wholeTable;
+  for (const [at, shelf] of shelves.entries()) {
+    const range = rangeOf(shelf);
+    if (Number(shelf) !== Number(shelves[at - 1]) + 1) yield { start, end: range.start };
+    start = range.end ?? start;
   }
-  return rest.slice(0, length);
+  yield { start };
 }

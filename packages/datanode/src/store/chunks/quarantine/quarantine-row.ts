@@ -32,6 +32,10 @@ export function quarantineKey(place: string): Buffer {
   return Buffer.from(keyHashIn(place) + place, "latin1");
 }
 
+export function placeOfQuarantineKey(key: Buffer): string {
+  return key.toString("latin1", keyHashDigits);
+}
+
 export function encodeQuarantineRow({ place, sinceMs, bytes, isLeftover, whole }: QuarantinedFile): Buffer {
   const digest = whole ? [whole.size, ...whole.blocks] : [];
   const row = Buffer.alloc(offsets.digest + digest.length * wordBytes);
@@ -49,7 +53,7 @@ export function openQuarantineRow({ key, value }: RowEntry): QuarantinedFile | u
     value.readUInt32LE(offsets.digest + at * wordBytes),
   );
   return {
-    place: key.toString("latin1", keyHashDigits),
+    place: placeOfQuarantineKey(key),
     sinceMs: value.readDoubleLE(offsets.time),
     bytes: value.readUInt32LE(offsets.bytes),
     isLeftover: value[offsets.isLeftover] === 1,
