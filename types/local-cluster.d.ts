@@ -15,6 +15,13 @@ interface ContentDraft {
   /** Drops what was written. Does nothing after `publish`. Never throws. */
   discard(): Promise<void>;
 }
+/** Numbered groups of a few thousand files. A place is `shelf/name`, and new files go into the highest shelf. */
+interface ContentShelves {
+  /** In ascending order, both as numbers and as text. */
+  names(): Promise<readonly string[]>;
+  /** The places of a shelf's files, in no order. */
+  list(shelf: string): Promise<readonly string[]>;
+}
 /**
  * Immutable files on one disk, for content that does not fit into records. The caller names each file (by a hash), and
  * later refers to it by the place that `publish` returned.
@@ -51,6 +58,8 @@ interface ContentFiles {
   quarantine(place: string): Promise<void>;
   /** Every published file, in no order; leftovers of unpublished drafts were removed when the store was opened. */
   list(): AsyncIterable<string>;
+  /** Absent if the files can only be listed all at once; a DataNode then does that at each start. */
+  readonly shelves?: ContentShelves | undefined;
   /** Free and total bytes of the volume. */
   space(): {
     readonly freeBytes: number;

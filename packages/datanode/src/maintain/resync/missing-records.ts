@@ -88,7 +88,14 @@ export async function findMissingRecords(options: {
     if (records.length < recordsMax) records.push({ bucket, path, partition, layout, accepted, size, isTombstone });
   };
 
-  for await (const page of pullRecords({ channel, partitions: differences, shouldStopEarly, clock, signal })) {
+  for await (const page of pullRecords({
+    channel,
+    partitions: differences,
+    recentOnly,
+    shouldStopEarly,
+    clock,
+    signal,
+  })) {
     if (page.kind === "records") for (const record of page.records) addIfMissing(record);
   }
   return { records, count, bytes, damaged, isPartial, hasDeferred };

@@ -65,6 +65,8 @@ export async function* pullRecords(options: {
   readonly channel: Channel;
   readonly partitions: readonly PullSelection[];
   readonly after?: { readonly bucket: BucketId; readonly path: string };
+  /** Tells the other node that `shouldStopEarly` will return true. */
+  readonly recentOnly?: boolean;
   readonly shouldStopEarly?: () => boolean;
   readonly clock: Clock;
   readonly signal: CancelSignal;
@@ -77,6 +79,7 @@ export async function* pullRecords(options: {
     })),
     afterBucket: after?.bucket ?? 0,
     afterPath: after?.path ?? "",
+    recentOnly: options.recentOnly,
   };
   const messages = watchedStream({
     open: (callSignal) =>

@@ -86,7 +86,7 @@ export class RecordSource {
     const after = positionOf(message);
     const versions = message.partitions.map(versionOf);
     await gate.enter(versions);
-    if (!after) yield* this.#listRecent(selection);
+    if (!after && (yield* this.#listRecent(selection)) && message.recentOnly) return;
     const slot = this.#scanSlots.acquire(1, signal);
     try {
       while (!(await this.#startsInTime(slot))) yield { records: [], floors: [], last: false };
@@ -104,12 +104,13 @@ export class RecordSource {
     }
   }
 
-  async *#listRecent(selection: Selection): AsyncGenerator<PullRecordsResponse> {
+  /** @returns whether there were recent changes */
+  async *#listRecent(selection: Selection): AsyncGenerator<PullRecordsResponse, boolean> {
     const { recent, replica, clock } = this.#options;
     const subRanges = new Map<number, SubRangeSet>();
     for (const [partition, selected] of selection) if (selected !== "all") subRanges.set(partition, selected);
     const names = subRanges.size === 0 ? [] : [...recent.namesIn(subRanges)];
-    if (names.length === 0) return;
+    if (names.length === 0) return false;
     // Wait for pending commits, so that only durable records are listed.
     await replica.floorsOf([]);
     for (let from = 0; from < names.length; from += messageRecordsMax / 2) {
@@ -118,6 +119,7 @@ export class RecordSource {
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
     }
     yield { records: [], floors: [], last: false };
+    return true;
   }
 
   async *#listAll(request: SurveyRequest, signal: CancelSignal): AsyncGenerator<PullRecordsResponse> {

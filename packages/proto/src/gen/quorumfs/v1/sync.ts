@@ -62,6 +62,8 @@ export interface PullRecordsRequest {
   /** Resume after this bucket and path; 0 means from the start. */
   afterBucket: number;
   afterPath: string;
+  /** The caller hangs up after the recent changes, so if there are any, no scan needs to begin. */
+  recentOnly?: boolean | undefined;
 }
 
 export interface PartitionSelection {
@@ -453,7 +455,7 @@ export const CompareDigestsResponse: MessageFns<CompareDigestsResponse> = {
 };
 
 function createBasePullRecordsRequest(): PullRecordsRequest {
-  return { partitions: [], afterBucket: 0, afterPath: "" };
+  return { partitions: [], afterBucket: 0, afterPath: "", recentOnly: undefined };
 }
 
 export const PullRecordsRequest: MessageFns<PullRecordsRequest> = {
@@ -466,6 +468,9 @@ export const PullRecordsRequest: MessageFns<PullRecordsRequest> = {
     }
     if (message.afterPath !== "") {
       writer.uint32(26).string(message.afterPath);
+    }
+    if (message.recentOnly !== undefined) {
+      writer.uint32(160).bool(message.recentOnly);
     }
     return writer;
   },
@@ -507,6 +512,14 @@ export const PullRecordsRequest: MessageFns<PullRecordsRequest> = {
             message.afterPath = reader.string();
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.recentOnly = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -527,6 +540,7 @@ export const PullRecordsRequest: MessageFns<PullRecordsRequest> = {
     message.partitions = object.partitions?.map((e) => PartitionSelection.fromPartial(e)) || [];
     message.afterBucket = object.afterBucket ?? 0;
     message.afterPath = object.afterPath ?? "";
+    message.recentOnly = object.recentOnly ?? undefined;
     return message;
   },
 };
