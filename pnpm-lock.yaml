@@ -118,9 +118,21 @@ importers:
       '@quorumfs/client':
         specifier: workspace:*
         version: link:../packages/client
+      '@quorumfs/core':
+        specifier: workspace:*
+        version: link:../packages/core
       '@quorumfs/platform':
         specifier: workspace:*
         version: link:../packages/platform
+      '@quorumfs/proto':
+        specifier: workspace:*
+        version: link:../packages/proto
+      '@quorumfs/rpc':
+        specifier: workspace:*
+        version: link:../packages/rpc
+      '@quorumfs/storage':
+        specifier: workspace:*
+        version: link:../packages/storage
       '@quorumfs/testkit':
         specifier: workspace:*
         version: link:../packages/testkit

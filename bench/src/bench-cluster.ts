@@ -28,7 +28,7 @@ export interface BenchClusterOptions {
 export class BenchCluster implements AsyncDisposable {
   readonly directory: string;
   readonly superNode: ServerProcess;
-  readonly dataNodes: readonly ServerProcess[];
+  readonly dataNodes: ServerProcess[];
   readonly #login: Login | false;
 
   private constructor(
@@ -40,7 +40,7 @@ export class BenchCluster implements AsyncDisposable {
     this.#login = login;
     this.directory = directory;
     this.superNode = superNode;
-    this.dataNodes = nodes;
+    this.dataNodes = [...nodes];
   }
 
   get servers(): readonly ServerProcess[] {
@@ -87,6 +87,15 @@ export class BenchCluster implements AsyncDisposable {
       await rm(directory, { recursive: true, force: true });
       throw error;
     }
+  }
+
+  /** @param meanwhile runs while the DataNode is down, and gets its data directory */
+  async restart(index: number, meanwhile?: (directory: string) => Promise<void>): Promise<ServerProcess> {
+    const node = this.dataNodes[index];
+    if (!node) throw new RangeError(`there is no DataNode ${index}`);
+    await node.stop();
+    await meanwhile?.(join(this.directory, node.name));
+    return (this.dataNodes[index] = await node.startAgain());
   }
 
   connect(): Promise<QuorumFs> {

@@ -12,7 +12,7 @@ import { benchOverload } from "./overload/overload.js";
 import { benchPeers } from "./peers/peers.js";
 import { benchS3 } from "./s3/s3.js";
 import { benchSlow } from "./s3/slow.js";
-import { benchScale } from "./scale.js";
+import { benchScale } from "./scale/scale.js";
 import { benchSmall } from "./small.js";
 import { benchState } from "./state.js";
 import { benchTls } from "./tls/tls.js";

@@ -2,7 +2,8 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { commandScript, serverRuntime } from "@quorumfs/platform";
 
-const startTimeoutMs = 30_000;
+/** Enough to count a million chunks. */
+const startTimeoutMs = 120_000;
 /** A server that has not shut down after this long is killed. */
 const stopTimeoutMs = 10_000;
 
@@ -20,9 +21,17 @@ export class ServerProcess {
   readonly address: string;
   /** Its output up to the point where it was ready. */
   readonly lines: readonly string[];
+  /** Starts another process with the same arguments. */
+  readonly startAgain: () => Promise<ServerProcess>;
   readonly #child: ChildProcess;
 
-  private constructor(name: string, lines: readonly string[], child: ChildProcess) {
+  private constructor(
+    name: string,
+    lines: readonly string[],
+    child: ChildProcess,
+    startAgain: () => Promise<ServerProcess>,
+  ) {
+    this.startAgain = startAgain;
     this.name = name;
     this.lines = lines;
     this.address = (lines.at(-1) ?? "").slice("ready ".length).trim();
@@ -70,7 +79,7 @@ export class ServerProcess {
         resolve();
       });
     });
-    return new ServerProcess(name, lines, child);
+    return new ServerProcess(name, lines, child, () => ServerProcess.start(name, binary, args, profile));
   }
 
   async stop(): Promise<void> {

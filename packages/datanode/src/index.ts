@@ -17,3 +17,7 @@ export { RangeReader } from "./store/records/range-reader.js";
 export { recordKey } from "./store/records/record-key.js";
 export { encodeRecord } from "./store/records/record.js";
 export { rangePageToWire, rangeRequestFromWire } from "./vote/replica/range-wire.js";
+// The rows of a chunk, of which the test kit generates more than it can upload.
+export { chunkKeyBytes, ownerPartOf, uploadPartOf } from "./store/chunks/chunk-key.js";
+export { encodeChunkRow, encodeKeptRow, encodeOwnerRow } from "./store/chunks/chunk-rows.js";
+export { digestEntryOf } from "./store/chunks/kept-digests.js";

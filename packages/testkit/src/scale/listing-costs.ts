@@ -7,6 +7,7 @@ type Files = readonly (readonly [string, GeneratedState])[];
 
 const deletedKeys = 50_000;
 const roundsMax = 50;
+const basis = "count, generated store";
 
 export const listingCosts: readonly Cost[] = [
   rowsOfPage({ nodes: 3, goal: 2_004 }),
@@ -14,6 +15,7 @@ export const listingCosts: readonly Cost[] = [
   rowsOfPage({ nodes: 400, goal: 12_000 }),
   {
     name: "rows for 1,000 folders of 100 keys, 48 nodes",
+    basis,
     goal: undefined,
     measure: async () => {
       const files = generate(110_000, "live", (index) => `${digits(Math.floor(index / 100))}/${digits(index)}`);
@@ -32,6 +34,7 @@ export const listingCosts: readonly Cost[] = [
 function rowsOfPage({ nodes, goal }: { readonly nodes: number; readonly goal: number }): Cost {
   return {
     name: `rows for 1,000 keys, ${nodes} nodes`,
+    basis,
     goal,
     // Enough keys that no node runs out of rows before its limit.
     measure: async () => (await listAsS3({ nodes, files: generate(20_000, "live"), maxKeys: 1000 })).rows,
@@ -44,6 +47,7 @@ function roundsOverDeleted(
 ): Cost {
   return {
     name: `rounds for max-keys=1 over 50,000 ${what}, ${options.nodes} nodes`,
+    basis,
     goal: roundsMax,
     measure: async () => {
       const files: Files = [["a", "live"], ...generate(deletedKeys, state), ["z", "live"]];

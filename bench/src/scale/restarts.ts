@@ -1,0 +1,91 @@
+/** A DataNode's start, and its catch-up, with ten times as many chunks. */
+import { linkSync, mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { bucketId } from "@quorumfs/core";
+import { openLmdbDisk } from "@quorumfs/storage";
+import { type Cost, generatePhotos, growth, measureRestarts, shared } from "@quorumfs/testkit";
+import { BenchCluster } from "../bench-cluster.js";
+import { cpuMicroseconds, residentMemory } from "../proc.js";
+import { untilInSync } from "./in-sync.js";
+
+const goal = 1.5;
+const rowsPerCommit = 16_384;
+const mib = 2 ** 20;
+
+export const restartCosts: readonly Cost[] = [
+  ...linesOf("simulator, generated store", (chunks) => measureRestarts({ chunks, missedFiles: 1000, heldBytes }), {
+    "simulated start: rows and names": ({ start }) => start.accesses,
+    "simulated start: MiB": ({ start }) => start.heldBytes / mib,
+    "simulated catch-up of 1,000 files: rows and names": ({ catchUp }) => catchUp.accesses,
+    "simulated catch-up of 1,000 files: MiB": ({ catchUp }) => catchUp.heldBytes / mib,
+  }),
+  ...linesOf("real process, generated store", measureRealStart, {
+    "real start: CPU ms": ({ start }) => start.cpuMs,
+    "real start: MiB": ({ start }) => start.ownBytes / mib,
+    "real start that has to count: CPU ms": ({ counting }) => counting.cpuMs,
+    "real start that has to count: MiB": ({ counting }) => counting.ownBytes / mib,
+  }).map((cost) => (cost.name.includes("has to count") ? { ...cost, goal: undefined } : cost)),
+];
+
+function linesOf<Result>(
+  basis: string,
+  measure: (chunks: number) => Promise<Result>,
+  figures: Readonly<Record<string, (result: Result) => number>>,
+): readonly Cost[] {
+  const [small, large] = [shared(() => measure(100_000)), shared(() => measure(1_000_000))];
+  return Object.entries(figures).flatMap(([name, figureOf]) =>
+    growth({ name, basis, goal }, [
+      { label: "100,000 chunks", measure: () => small().then(figureOf) },
+      { label: "1,000,000 chunks", measure: () => large().then(figureOf) },
+    ]),
+  );
+}
+
+function heldBytes(): number {
+  setFlagsFromString("--expose-gc");
+  // The second collection waits until the first has freed its buffers.
+  runInNewContext("gc(); gc()");
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
+}
+
+/** One DataNode, until it is in sync. Its first start on the generated rows counts them, as after an upgrade. */
+async function measureRealStart(chunks: number) {
+  await using cluster = await BenchCluster.start({ replicas: 1 });
+  await using client = await cluster.connect();
+  const { id } = await client.buckets.create("box");
+  const restart = async (meanwhile?: (directory: string) => Promise<void>) => {
+    const { pid } = await cluster.restart(0, meanwhile);
+    await untilInSync(client);
+    return { cpuMs: (cpuMicroseconds([pid]) ?? NaN) / 1000, ownBytes: residentMemory(pid)?.ownBytes ?? NaN };
+  };
+  const counting = await restart((directory) => writeStore(directory, generatePhotos(bucketId(id), chunks)));
+  return { counting, start: await restart() };
+}
+
+async function writeStore(directory: string, { tables, shelves }: ReturnType<typeof generatePhotos>): Promise<void> {
+  for (const [shelf, places] of shelves) {
+    mkdirSync(join(directory, "chunks", shelf), { recursive: true });
+    // Links are made several times faster than files.
+    const [first = "", ...others] = places().map((place) => join(directory, "chunks", place));
+    writeFileSync(first, "");
+    for (const path of others) linkSync(first, path);
+  }
+  const disk = openLmdbDisk({ directory: join(directory, "records") });
+  try {
+    const digests = disk.table("digests");
+    const stored = [...digests.range({ start: Buffer.of(0) })];
+    await disk.commit(stored.map(({ key }) => ({ table: digests, key, value: undefined })));
+    for (const [name, { count, keyAt, valueAt }] of tables) {
+      const table = disk.table(name);
+      for (let first = 0; first < count; first += rowsPerCommit) {
+        const keys = Array.from({ length: Math.min(rowsPerCommit, count - first) }, (_, at) => keyAt(first + at));
+        await disk.commit(keys.map((key, at) => ({ table, key, value: valueAt(first + at, key) })));
+      }
+    }
+  } finally {
+    await disk.close();
+  }
+}
