@@ -130,6 +130,9 @@ importers:
       '@quorumfs/rpc':
         specifier: workspace:*
         version: link:../packages/rpc
+      '@quorumfs/security':
+        specifier: workspace:*
+        version: link:../packages/security
       '@quorumfs/storage':
         specifier: workspace:*
         version: link:../packages/storage

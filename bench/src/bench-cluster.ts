@@ -2,16 +2,14 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client";
-import { ServerProcess } from "./server-process.js";
+import { type ServerOptions, ServerProcess } from "./server-process.js";
 
 const readyTimeoutMs = 30_000;
 const pollMs = 50;
 
-export interface BenchClusterOptions {
+export interface BenchClusterOptions extends ServerOptions {
   /** The parent of the temporary data directory. Default: the system's temporary directory. */
   readonly parent?: string | undefined;
-  /** Where the servers write CPU profiles when they end. */
-  readonly profile?: string | undefined;
   /** Extra command-line arguments for the DataNodes. */
   readonly dataNodeArgs?: readonly string[];
   /** N. Default: 3. */
@@ -51,6 +49,7 @@ export class BenchCluster implements AsyncDisposable {
   static async start({
     parent = tmpdir(),
     profile,
+    clone,
     dataNodeArgs = [],
     replicas = 3,
     nodes: count = replicas,
@@ -60,7 +59,7 @@ export class BenchCluster implements AsyncDisposable {
     const started: ServerProcess[] = [];
     const start = async (name: string, binary: "supernode" | "datanode", args: readonly string[]) => {
       const own = ["--data-dir", join(directory, name), "--log-dir", join(directory, "logs"), "--log-format", "none"];
-      const server = await ServerProcess.start(name, binary, ["--port", "0", ...args, ...own], profile);
+      const server = await ServerProcess.start(name, binary, ["--port", "0", ...args, ...own], { profile, clone });
       started.push(server);
       return server;
     };

@@ -82,7 +82,7 @@ export async function benchMount(args: readonly string[]): Promise<void> {
 function startGateway({ superNode, directory }: BenchCluster): Promise<ServerProcess> {
   const args = ["--endpoint", superNode.address, "--port", "0", "--metrics-port", "off", "--log-format", "none"];
   const folders = ["--data-dir", join(directory, "s3"), "--log-dir", join(directory, "logs")];
-  return ServerProcess.start("s3-gateway", "s3", [...args, ...folders], undefined);
+  return ServerProcess.start("s3-gateway", "s3", [...args, ...folders]);
 }
 
 type Way = () => Promise<Access>;

@@ -17,6 +17,11 @@ export function cpuMicroseconds(pids: readonly number[]): number | undefined {
   return sum;
 }
 
+/** The processes that a process's main thread has started. */
+export function childrenOf(pid: number): readonly number[] {
+  return (read(`/proc/${pid}/task/${pid}/children`)?.match(/\d+/g) ?? []).map(Number);
+}
+
 export interface ResidentMemory {
   readonly totalBytes: number;
   /** Private memory: heap, stacks, buffers. */

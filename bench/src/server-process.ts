@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { resolve as resolvePath } from "node:path";
 import { createInterface } from "node:readline";
 import { commandScript, serverRuntime } from "@quorumfs/platform";
 
@@ -12,6 +13,13 @@ export function profileOptions(name: string, directory: string | undefined): rea
   return directory === undefined
     ? []
     : ["--cpu-prof", `--cpu-prof-dir=${directory}`, `--cpu-prof-name=${name}.cpuprofile`];
+}
+
+export interface ServerOptions {
+  /** Where the server writes a CPU profile when it ends. */
+  readonly profile?: string | undefined;
+  /** The built clone whose server runs. Default: this one. */
+  readonly clone?: string | undefined;
 }
 
 /** One of our servers, run by its own binary as users run it. */
@@ -45,11 +53,12 @@ export class ServerProcess {
   /** Resolves when the server is ready. */
   static async start(
     name: string,
-    binary: "supernode" | "datanode" | "s3",
+    binary: "supernode" | "datanode" | "s3" | "server",
     args: readonly string[],
-    profile?: string,
+    { profile, clone }: ServerOptions = {},
   ): Promise<ServerProcess> {
-    const script = commandScript(`quorumfs-${binary}`);
+    const command = `quorumfs-${binary}` as const;
+    const script = clone === undefined ? commandScript(command) : resolvePath(clone, "node_modules/.bin", command);
     const nodeOptions = [...serverRuntime.nodeOptions, ...profileOptions(name, profile)];
     const child = spawn(process.execPath, [...nodeOptions, script, ...args], {
       stdio: ["pipe", "pipe", "pipe"],
@@ -57,7 +66,7 @@ export class ServerProcess {
         ...serverRuntime.environment,
         ...process.env,
         QUORUMFS_EXIT_WITH_PARENT: "1",
-        QUORUMFS_CONSOLE_PORT: "off",
+        ...(binary !== "server" && { QUORUMFS_CONSOLE_PORT: "off" }),
       },
     });
     let said = "";
@@ -79,7 +88,7 @@ export class ServerProcess {
         resolve();
       });
     });
-    return new ServerProcess(name, lines, child, () => ServerProcess.start(name, binary, args, profile));
+    return new ServerProcess(name, lines, child, () => ServerProcess.start(name, binary, args, { profile, clone }));
   }
 
   async stop(): Promise<void> {

@@ -11,8 +11,8 @@ test(
     const args = ["s3", "--rounds", "1", "--seconds", "0.5", "--warm-up", "0", "--loads", "4x8,8192x2"];
     const { output, results } = await runBench(args);
 
-    const stores = ["QuorumFS", "QuorumFS-TLS", ...Object.keys(results.versions)];
-    expect(results.turns.map(({ store }) => store)).toEqual(stores);
+    const ours = ["QuorumFS", "QuorumFS-2+1", "QuorumFS-TLS", "QuorumFS-2+1-TLS"];
+    expect(results.turns.map(({ store }) => store).sort()).toEqual([...ours, ...Object.keys(results.versions)].sort());
     for (const { measurements } of results.turns) {
       for (const row of measurements) expect(row).toMatchObject({ failed: 0, serverMicroseconds: expect.any(Number) });
     }
@@ -30,15 +30,16 @@ test("s3: the report compares medians with the best peer of each row", () => {
     }),
   });
   const ours = [turn("QuorumFS", 1, 40), turn("QuorumFS", 10, 40), turn("QuorumFS", 11, 40)];
+  const withTls = [turn("QuorumFS-TLS", 6, 30), turn("QuorumFS-2+1-TLS", 8, 20), turn("MinIO-TLS", 10, 10)];
 
-  const report = reportOf([...ours, turn("QuorumFS-TLS", 6, 30), turn("MinIO", 20, 1), turn("Garage", 5, 5)]);
+  const report = reportOf([...ours, ...withTls, turn("MinIO", 20, 1), turn("Garage", 5, 5)]);
 
   expect(report.replaceAll(/ +/g, " ").split("\n")).toEqual(
     expect.arrayContaining([
-      "| PUT 8 MiB × 8, MiB/s | 80 (2.0) | 160 (2.0) | 40 (2.0) | 0.50 |",
-      "| GET 8 MiB × 8, MiB/s | 320 (2.0) | 8 (2.0) | 40 (2.0) | 8.00 |",
-      "| geometric mean from 256 KiB up | | | | 2.00 |",
-      "| PUT 8 MiB × 8, MiB/s | 48 (2.0) | 0.60 |",
+      "| PUT 8 MiB × 8, MiB/s | 80 (2.0) | 160 (2.0) | 40 (2.0) | 0.50 | 2.00 |",
+      "| GET 8 MiB × 8, MiB/s | 320 (2.0) | 8 (2.0) | 40 (2.0) | 8.00 | 8.00 |",
+      "| geometric mean from 256 KiB up | | | | 2.00 | 4.00 |",
+      "| PUT 8 MiB × 8, MiB/s | 48 (2.0) | 64 (2.0) | 80 (2.0) | 0.60 | 0.80 |",
     ]),
   );
 });

@@ -1,18 +1,19 @@
 /**
- * The peers run in a network namespace that has only a loopback interface. A MinIO cluster needs an address outside
- * 127.0.0.0/8. The namespace also guarantees that all ports are free and that no server can reach the internet.
+ * The peers run in a network namespace that has only a loopback interface. MinIO and `quorumfs-server` need addresses
+ * outside 127.0.0.0/8. The namespace also guarantees that all ports are free and that no server can reach the internet.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 
 /** From a range that is reserved for documentation. */
-export const namespaceHost = "192.0.2.1";
+export const namespaceHosts = ["192.0.2.1", "192.0.2.2", "192.0.2.3"] as const;
 
 export const isInNamespace = process.env["BENCH_IN_NAMESPACE"] === "1";
 
 /** Runs this program again in a new namespace, and returns its exit code. @param more further flags for `unshare` */
 export async function rerunInNamespace(more: readonly string[] = []): Promise<number> {
-  const script = `ip link set lo up && ip address add ${namespaceHost}/32 dev lo && exec "$@"`;
+  const addAddresses = namespaceHosts.map((host) => `ip address add ${host}/32 dev lo`);
+  const script = ["ip link set lo up", ...addAddresses, 'exec "$@"'].join(" && ");
   const unshare = process.getuid?.() === 0 ? ["--net"] : ["--net", "--map-root-user"];
   const program = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   const child = spawn("unshare", [...unshare, ...more, "sh", "-c", script, "sh", ...program], {

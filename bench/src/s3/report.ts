@@ -1,6 +1,6 @@
 /** Turns the measurements into the Markdown tables of docs/BENCHMARKS.md. Every figure is a median of the rounds. */
 import { median } from "../comparison.js";
-import { isPeer, type StoreName } from "./stores.js";
+import { hasTls, type StoreName } from "./stores.js";
 import { isSmall, type Measurement } from "./workload.js";
 
 /** The results of one store in one round. */
@@ -10,11 +10,27 @@ export interface Turn {
   readonly measurements: readonly Measurement[];
 }
 
+/** A column that divides the rate of one of our stores by the best rate among others. */
+interface Ratio {
+  readonly title: string;
+  readonly ours: StoreName;
+  readonly others: readonly StoreName[];
+}
+
+const allRatios: readonly Ratio[] = [
+  { title: "QuorumFS / best peer", ours: "QuorumFS", others: ["MinIO", "Garage", "SeaweedFS"] },
+  { title: "/ best with copies", ours: "QuorumFS", others: ["Garage", "SeaweedFS"] },
+  { title: "/ baseline", ours: "QuorumFS", others: ["Baseline"] },
+  { title: "2+1 / MinIO", ours: "QuorumFS-2+1", others: ["MinIO"] },
+  { title: "copies / MinIO", ours: "QuorumFS-TLS", others: ["MinIO-TLS"] },
+  { title: "2+1 / MinIO", ours: "QuorumFS-2+1-TLS", others: ["MinIO-TLS"] },
+];
+
 const mebi = 2 ** 20;
 const meanFromKib = 256;
 
 export function reportOf(turns: readonly Turn[]): string {
-  const tables = [comparisonTable(turns.filter(({ store }) => store !== "QuorumFS-TLS")), tlsTable(turns)];
+  const tables = [false, true].map((tls) => comparisonTable(turns.filter(({ store }) => hasTls(store) === tls)));
   const failures = turns.flatMap(({ store, measurements }) =>
     measurements
       .filter(({ failed }) => failed > 0)
@@ -27,35 +43,38 @@ function comparisonTable(turns: readonly Turn[]): readonly (readonly string[])[]
   const stores = [...new Set(turns.map(({ store }) => store))];
   if (stores.length === 0) return [];
   const rows = turns[0]?.measurements ?? [];
-  const ratioOf = (row: Measurement): number => {
+  const ratios = allRatios.filter(
+    ({ ours, others }) => stores.includes(ours) && others.some((other) => stores.includes(other)),
+  );
+  const ratioOf = (row: Measurement, { ours, others }: Ratio): number => {
     const rateOf = (store: StoreName) => medianOf(turns, store, row, "unitsPerSecond");
-    return rateOf("QuorumFS") / Math.max(0, ...stores.filter(isPeer).map(rateOf));
+    return rateOf(ours) / Math.max(...others.filter((other) => stores.includes(other)).map(rateOf));
   };
-  const logs = rows.filter(({ kib }) => kib >= meanFromKib).map((row) => Math.log(ratioOf(row)));
-  const mean = Math.exp(logs.reduce((sum, log) => sum + log, 0) / logs.length);
+  const meanOf = (ratio: Ratio): number => {
+    const logs = rows.filter(({ kib }) => kib >= meanFromKib).map((row) => Math.log(ratioOf(row, ratio)));
+    return Math.exp(logs.reduce((sum, log) => sum + log, 0) / logs.length);
+  };
   const memoryRow = (label: string, bytesOf: (turn: Turn) => number) => [
     `memory ${label}, MiB`,
     ...stores.map((store) => format(median(turns.filter((turn) => turn.store === store).map(bytesOf)) / mebi)),
-    "",
+    ...ratios.map(() => ""),
   ];
   const smallLoadBytes = ({ measurements }: Turn) =>
     Math.max(...measurements.filter((row) => isSmall(row) && isTransfer(row)).map((row) => row.memoryBytes));
   return [
-    ["", ...stores, "QuorumFS / best peer"],
-    ...rows.map((row) => [labelOf(row), ...stores.map((store) => cellOf(turns, store, row)), format(ratioOf(row), 2)]),
-    [`geometric mean from ${meanFromKib} KiB up`, ...stores.map(() => ""), format(mean, 2)],
+    ["", ...stores, ...ratios.map(({ title }) => title)],
+    ...rows.map((row) => [
+      labelOf(row),
+      ...stores.map((store) => cellOf(turns, store, row)),
+      ...ratios.map((ratio) => format(ratioOf(row, ratio), 2)),
+    ]),
+    [
+      `geometric mean from ${meanFromKib} KiB up`,
+      ...stores.map(() => ""),
+      ...ratios.map((ratio) => format(meanOf(ratio), 2)),
+    ],
     memoryRow("when idle", (turn) => turn.idleMemoryBytes),
     memoryRow("under small requests", smallLoadBytes),
-  ];
-}
-
-function tlsTable(turns: readonly Turn[]): readonly (readonly string[])[] {
-  const rows = turns.find(({ store }) => store === "QuorumFS-TLS")?.measurements ?? [];
-  const shareOf = (row: Measurement) =>
-    medianOf(turns, "QuorumFS-TLS", row, "unitsPerSecond") / medianOf(turns, "QuorumFS", row, "unitsPerSecond");
-  return [
-    ["", "QuorumFS with TLS", "share of the plaintext rate"],
-    ...rows.map((row) => [labelOf(row), cellOf(turns, "QuorumFS-TLS", row), format(shareOf(row), 2)]),
   ];
 }
 

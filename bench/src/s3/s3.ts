@@ -12,7 +12,7 @@ import { proportionalMemoryBytes } from "../proc.js";
 import { writeResults } from "../results-file.js";
 import { isInNamespace, rerunInNamespace } from "./namespace.js";
 import { cellOf, labelOf, reportOf, type Turn } from "./report.js";
-import { isPeer, peers, type StartOptions, startStore, type StoreName, storeNames } from "./stores.js";
+import { hasTls, isPeer, peers, type StartOptions, startStore, type StoreName, storeNames } from "./stores.js";
 import {
   isSmall,
   type Load,
@@ -20,30 +20,34 @@ import {
   type Measurement,
   measureStore,
   objectKibMax,
-  type Timing,
+  operations,
+  type Plan,
 } from "./workload.js";
 
-const defaultLoads = "4x64,256x32,1024x16,8192x8,65536x4";
-const defaultStores = storeNames.join().toLowerCase();
-/** QuorumFS with TLS gets only the loads from this size up. */
-const tlsFromKib = 8192;
+const defaultLoads = "4x64,4x1,132x32,256x32,1024x16,8192x8,65536x4";
+const allStores = storeNames.join().toLowerCase();
+const allOperations = operations.join().toLowerCase();
 
 const usage = `npm run bench -- s3 [options]
 
 Gives QuorumFS, MinIO, Garage and SeaweedFS the same S3 load in turns, with three storage servers each, and compares.
-The peers need Linux, unshare and ip, and minio, garage and weed on the PATH. A missing one is left out.
+The peers and TLS need Linux, unshare and ip. A peer that is not on the PATH (minio, garage, weed) is left out.
 
   --rounds N         how often each store is started and measured (default 3)
   --seconds N        measured time of each row (default 5)
-  --warm-up N        seconds of load before each row; three times that for the first small and large size (default 2)
+  --warm-up N        seconds of load before each row; three times that for the first small and large size (default 5)
   --loads KIBxN,...  object sizes in KiB, each with its requests in flight (default ${defaultLoads})
-  --stores A,B,...   default: ${defaultStores}; quorumfs-tls gets only sizes from ${tlsFromKib} KiB up
+  --rows A,B,...     some of ${allOperations} (default: all); only sizes up to 4 KiB are listed and deleted
+  --stores A,B,...   some of ${allStores} (default: all)
+                     With TLS, QuorumFS is three quorumfs-server, and requests are spread over them.
+  --gateways N       S3 gateways of QuorumFS without TLS (default 1)
+  --baseline DIR     a built clone of another commit, which runs as the store "baseline"
   --directory DIR    where the data goes meanwhile (default: the system's temporary directory)
-  --profile DIR      write CPU profiles of our servers there
+  --profile DIR      write CPU profiles of our servers without TLS there
   --name NAME        write bench/results/NAME.json (default: s3)
 `;
 
-interface Options extends Timing, StartOptions {
+interface Options extends Plan, StartOptions {
   readonly rounds: number;
   readonly loads: readonly Load[];
   readonly stores: readonly StoreName[];
@@ -55,7 +59,7 @@ export async function benchS3(args: readonly string[]): Promise<void> {
   if (typeof options === "string") {
     process.stderr.write(options === "help" ? usage : `${options}\n\n${usage}`);
     process.exitCode = options === "help" ? 0 : 2;
-  } else if (options.stores.some(isPeer) && !isInNamespace) {
+  } else if (options.stores.some((store) => isPeer(store) || hasTls(store)) && !isInNamespace) {
     process.exitCode = await rerunInNamespace();
   } else {
     const turns = await measureRounds({ ...options, directory: await temporaryDirectory(options) });
@@ -70,9 +74,12 @@ function parseOptions(args: readonly string[]): Options | string {
     options: {
       rounds: { type: "string", default: "3" },
       seconds: { type: "string", default: "5" },
-      "warm-up": { type: "string", default: "2" },
+      "warm-up": { type: "string", default: "5" },
       loads: { type: "string", default: defaultLoads },
-      stores: { type: "string", default: defaultStores },
+      rows: { type: "string", default: allOperations },
+      stores: { type: "string" },
+      gateways: { type: "string", default: "1" },
+      baseline: { type: "string" },
       directory: { type: "string", default: tmpdir() },
       profile: { type: "string" },
       name: { type: "string", default: "s3" },
@@ -91,11 +98,22 @@ function parseOptions(args: readonly string[]): Options | string {
   if (!loads.every(({ kib, inFlight }) => kib > 0 && kib <= objectKibMax && inFlight > 0)) {
     return `--loads must look like 256x32,1024x16, with sizes of 1 to ${objectKibMax} KiB`;
   }
-  const wanted = new Set(values.stores.toLowerCase().split(","));
-  const stores = storeNames.filter((store) => wanted.has(store.toLowerCase()));
-  if (stores.length < wanted.size) return `--stores must be some of ${defaultStores}`;
-  const { directory, profile, name } = values;
-  return { rounds, measureMs, warmUpMs, loads, stores, directory, profile, name };
+  const gateways = Number(values.gateways);
+  if (!Number.isInteger(gateways) || gateways < 1) return "--gateways must be a whole number above 0";
+  const rows = chosen(operations, values.rows);
+  if (!rows) return `--rows must be some of ${allOperations}`;
+  const { directory, profile, name, baseline } = values;
+  const available = storeNames.filter((store) => store !== "Baseline" || baseline !== undefined);
+  const stores = values.stores === undefined ? available : chosen(available, values.stores);
+  if (!stores) return `--stores must be some of ${allStores}; baseline needs --baseline`;
+  return { rounds, measureMs, warmUpMs, loads, operations: rows, stores, gateways, baseline, directory, profile, name };
+}
+
+/** Returns undefined if the comma-separated list has an unknown name. */
+function chosen<Name extends string>(names: readonly Name[], list: string): readonly Name[] | undefined {
+  const wanted = new Set(list.toLowerCase().split(","));
+  const found = names.filter((name) => wanted.has(name.toLowerCase()));
+  return found.length === wanted.size ? found : undefined;
 }
 
 /** Makes a directory for the stores' gigabytes, which is removed even if the benchmark is interrupted. */
@@ -119,10 +137,8 @@ async function measureRounds(options: Options): Promise<readonly Turn[]> {
   const turns: Turn[] = [];
   for (let round = 1; round <= rounds; round += 1) {
     for (const store of stores) {
-      const loads = options.loads.filter(({ kib }) => store !== "QuorumFS-TLS" || kib >= tlsFromKib);
-      if (loads.length === 0) continue;
       print(`\nround ${round}, ${store}, at ${process.uptime().toFixed(0)} s`);
-      turns.push(await measureTurn(store, { ...options, loads }));
+      turns.push(await measureTurn(store, options));
     }
     // After every round, so that an interrupted run has results too.
     print(`\nMedians after ${round} of ${rounds} rounds:\n\n${reportOf(turns)}`);

@@ -2,89 +2,79 @@
  * Starts the stores that are compared. Each has three storage servers, survives the loss of one, and syncs a write to
  * disk before it acknowledges it. The peers run in the benchmark's network namespace, so their ports can be fixed.
  */
+import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { BenchCluster } from "../bench-cluster.js";
-import { PeerProcesses, retry, type Servers } from "../peer-processes.js";
-import { ServerProcess } from "../server-process.js";
-import { bucket, type Credentials, region, S3Client } from "./client.js";
-import type { Endpoint } from "./http-connection.js";
-import { namespaceHost } from "./namespace.js";
-
-interface Access {
-  readonly endpoints: readonly Endpoint[];
-  readonly credentials: Credentials;
-}
-
-/** A running store with an empty bucket. */
-export type Store = Access & Servers;
+import { promisify } from "node:util";
+import { PeerProcesses, retry } from "../peer-processes.js";
+import { bucket, region, S3Client } from "./client.js";
+import { type Endpoint, HttpConnection } from "./http-connection.js";
+import { namespaceHosts } from "./namespace.js";
+import { type Access, startPlaintext, startWithTls, type Store } from "./quorumfs.js";
 
 export const peers = {
   MinIO: { program: "minio", versionArgument: "--version", setUp: setUpMinio },
+  "MinIO-TLS": { program: "minio", versionArgument: "--version", setUp: setUpMinioWithTls },
   Garage: { program: "garage", versionArgument: "--version", setUp: setUpGarage },
   SeaweedFS: { program: "weed", versionArgument: "version", setUp: setUpSeaweedFs },
 };
 
 export type PeerName = keyof typeof peers;
 
-export const storeNames = ["QuorumFS", "QuorumFS-TLS", "MinIO", "Garage", "SeaweedFS"] as const;
+export const storeNames = [
+  ...["QuorumFS", "QuorumFS-2+1", "Baseline", "MinIO", "Garage", "SeaweedFS"],
+  ...["QuorumFS-TLS", "QuorumFS-2+1-TLS", "MinIO-TLS"],
+] as const;
 export type StoreName = (typeof storeNames)[number];
 
 export function isPeer(name: StoreName): name is PeerName {
   return name in peers;
 }
 
+export function hasTls(name: StoreName): boolean {
+  return name.endsWith("-TLS");
+}
+
 export interface StartOptions {
   readonly directory: string;
-  /** Where our servers write CPU profiles. */
+  /** Where our plaintext servers write CPU profiles. */
   readonly profile: string | undefined;
+  /** How many gateways QuorumFS has in plaintext. Default: 1. */
+  readonly gateways?: number;
+  /** The built clone that `Baseline` runs from. */
+  readonly baseline?: string | undefined;
 }
 
-export function startStore(name: StoreName, options: StartOptions): Promise<Store> {
-  if (!isPeer(name)) return startQuorumFs(name, options);
-  return PeerProcesses.start(peers[name].program, options.directory, async (processes) => {
-    const access = { endpoints: await peers[name].setUp(processes), credentials: peerCredentials };
-    await untilWritable(access);
-    return access;
-  });
-}
-
-async function untilWritable({ endpoints, credentials }: Access): Promise<void> {
-  for (const endpoint of endpoints) {
-    using client = new S3Client(endpoint, credentials);
-    await retry(() => client.put("probe", Buffer.from("probe")));
+export async function startStore(name: StoreName, options: StartOptions): Promise<Store> {
+  const store = await (isPeer(name) ? startPeer(name, options) : startQuorumFs(name, options));
+  try {
+    await untilReady(store);
+    return store;
+  } catch (cause) {
+    await store[Symbol.asyncDispose]();
+    throw new Error(`${name} did not become ready`, { cause });
   }
 }
 
-async function startQuorumFs(name: StoreName, options: StartOptions): Promise<Store> {
-  const tls = name === "QuorumFS-TLS";
-  const profile = options.profile && join(options.profile, name);
-  const cluster = await BenchCluster.start({ parent: options.directory, profile, tls });
-  let gateway: ServerProcess | undefined;
-  const stop = async (): Promise<void> => {
-    await gateway?.stop();
-    await cluster[Symbol.asyncDispose]();
-  };
-  try {
-    await using client = await cluster.connect();
-    await client.buckets.create(bucket);
-    const credentials = await client.keys.create("bench", { allow: ["all:*"] });
-    const { address } = cluster.superNode;
-    const dataDir = join(cluster.directory, "s3");
-    const args = [
-      ...(tls ? ["--join", `${(await client.security.createJoinToken()).token}@${address}`] : ["--endpoint", address]),
-      ...["--port", "0", "--metrics-port", "off", "--data-dir", dataDir],
-      ...["--log-dir", join(cluster.directory, "logs"), "--log-format", "none"],
-    ];
-    gateway = await ServerProcess.start("s3-gateway", "s3", args, profile);
-    const authority = tls ? await readFile(join(dataDir, "tls/authority.pem"), "utf8") : undefined;
-    const access = { endpoints: [{ address: gateway.address, authority }], credentials };
-    await untilWritable(access);
-    return { ...access, pids: [gateway, ...cluster.servers].map(({ pid }) => pid), [Symbol.asyncDispose]: stop };
-  } catch (error) {
-    await stop();
-    throw error;
+function startPeer(name: PeerName, { directory }: StartOptions): Promise<Store> {
+  return PeerProcesses.start(peers[name].program, directory, async (processes) => ({
+    endpoints: await peers[name].setUp(processes),
+    credentials: peerCredentials,
+  }));
+}
+
+function startQuorumFs(name: StoreName, { directory, profile, gateways = 1, baseline }: StartOptions): Promise<Store> {
+  const scheme = name.includes("2+1") ? "2+1" : undefined;
+  if (hasTls(name)) return startWithTls({ directory, scheme });
+  const clone = name === "Baseline" ? baseline : undefined;
+  return startPlaintext({ directory, scheme, gateways, clone, profile: profile && join(profile, name) });
+}
+
+async function untilReady({ endpoints, credentials }: Access): Promise<void> {
+  for (const endpoint of endpoints) {
+    using client = new S3Client(endpoint, credentials);
+    await retry(() => client.put("probe", Buffer.from("probe")));
   }
 }
 
@@ -95,15 +85,18 @@ const peerCredentials = {
   secretKey: randomBytes(32).toString("hex"),
 };
 
-async function createBucket(address: string): Promise<void> {
-  using client = new S3Client({ address }, peerCredentials);
+async function createBucket(endpoint: Endpoint): Promise<void> {
+  using client = new S3Client(endpoint, peerCredentials);
   await retry(() => client.createBucket());
 }
 
 /** Erasure coding with two data shards and one parity shard, which is MinIO's default for three drives. */
-async function setUpMinio(minio: PeerProcesses): Promise<readonly Endpoint[]> {
-  const addressOf = (server: number) => `${namespaceHost}:${9100 + server}`;
-  const drives = servers.map((server) => `http://${addressOf(server)}${minio.directory}/${server}`);
+async function setUpMinio(minio: PeerProcesses, authority?: string): Promise<readonly Endpoint[]> {
+  const addressOf = (server: number) => `${namespaceHosts[0]}:${9100 + server}`;
+  const endpointOf = (server: number) => ({ address: addressOf(server), authority });
+  const drives = servers.map(
+    (server) => `${authority ? "https" : "http"}://${addressOf(server)}${minio.directory}/${server}`,
+  );
   for (const server of servers) {
     minio.spawn(["server", "--quiet", "--certs-dir", "certs", "--address", addressOf(server), ...drives], {
       MINIO_ROOT_USER: peerCredentials.accessKey,
@@ -118,12 +111,25 @@ async function setUpMinio(minio: PeerProcesses): Promise<readonly Endpoint[]> {
   // The maintenance check passes only once a server sees both others. From then on it writes all three shards.
   for (const server of servers) {
     await retry(async () => {
-      const { status } = await fetch(`http://${addressOf(server)}/minio/health/cluster?maintenance=true`);
-      if (status !== 200) throw new Error(`the health check of server ${server} answers ${status}`);
+      const connection = new HttpConnection(endpointOf(server));
+      const head = `GET /minio/health/cluster?maintenance=true HTTP/1.1\r\nhost:${addressOf(server)}\r\n\r\n`;
+      await connection.request(head, Buffer.alloc(0), () => undefined).finally(() => connection.close());
     });
   }
-  await createBucket(addressOf(1));
-  return servers.map((server) => ({ address: addressOf(server) }));
+  await createBucket(endpointOf(1));
+  return servers.map(endpointOf);
+}
+
+/** With a certificate in place, MinIO uses TLS for its clients and between its servers. The key is of our kind. */
+async function setUpMinioWithTls(minio: PeerProcesses): Promise<readonly Endpoint[]> {
+  const certs = join(minio.directory, "certs");
+  await mkdir(join(certs, "CAs"), { recursive: true });
+  const request =
+    "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout private.key -out public.crt " +
+    `-subj /CN=minio -addext subjectAltName=IP:${namespaceHosts[0]}`;
+  await promisify(execFile)("openssl", request.split(" "), { cwd: certs });
+  await copyFile(join(certs, "public.crt"), join(certs, "CAs/public.crt"));
+  return setUpMinio(minio, await readFile(join(certs, "public.crt"), "utf8"));
 }
 
 /** Three copies. Garage does not sync by default, and would try to compress the random content. */
@@ -182,7 +188,7 @@ async function setUpSeaweedFs(weed: PeerProcesses): Promise<readonly Endpoint[]>
     `filer -port=9310 -defaultStoreDir=filer -localSocket=filer.sock -master=${master} ` +
       "-s3 -s3.port=9311 -s3.ip.bind=127.0.0.1 -s3.localSocket=s3.sock -s3.port.iceberg=0",
   );
-  await createBucket(address);
+  await createBucket({ address });
   const configure = `fs.configure -locationPrefix=/buckets/${bucket}/ -fsync -apply\n`;
   const rules = await weed.run(["shell", `-master=${master}`], configure);
   if (!/"fsync":\s*true/.test(rules)) throw new Error(`fsync could not be switched on: ${rules}`);

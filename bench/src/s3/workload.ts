@@ -2,20 +2,24 @@
 import { randomFillSync, randomInt } from "node:crypto";
 import { cpuMicroseconds, proportionalMemoryBytes } from "../proc.js";
 import { S3Client } from "./client.js";
-import type { Store } from "./stores.js";
+import type { Store } from "./quorumfs.js";
 
 export interface Load {
   readonly kib: number;
   readonly inFlight: number;
 }
 
-export interface Timing {
+export const operations = ["PUT", "GET", "LIST", "DELETE"] as const;
+
+export interface Plan {
+  /** The rows to measure. Objects are written in any case. */
+  readonly operations: readonly Measurement["operation"][];
   readonly measureMs: number;
   readonly warmUpMs: number;
 }
 
 export interface Measurement extends Load {
-  readonly operation: "PUT" | "GET" | "LIST" | "DELETE";
+  readonly operation: (typeof operations)[number];
   /** Requests, or entries of listings. */
   readonly unitsPerSecond: number;
   /** CPU time per unit: of all servers together, and of the load generator. */
@@ -30,7 +34,7 @@ export interface Measurement extends Load {
 /** The most that one load stores, a third of it during the warm-up. */
 export const loadBytesMax = 1.5 * 2 ** 30;
 export const objectKibMax = 128 * 1024;
-const listingsInFlight = 4;
+const listingsInFlightMax = 4;
 /** V8 needs longer than one warm-up to compile the code for small objects, and again the code for large ones. */
 const firstWarmUpFactor = 3;
 /** Objects start this far apart in the pool. It is prime, so that no store finds equal blocks to deduplicate. */
@@ -43,14 +47,15 @@ export function isSmall({ kib }: Load): boolean {
   return kib <= 4;
 }
 
-export async function* measureStore(store: Store, loads: readonly Load[], timing: Timing): AsyncGenerator<Measurement> {
+export async function* measureStore(store: Store, loads: readonly Load[], plan: Plan): AsyncGenerator<Measurement> {
   for (const load of loads) {
     const isFirst = load === loads.find((other) => isSmall(other) === isSmall(load));
-    yield* measureObjects(store, load, { ...timing, warmUpMs: timing.warmUpMs * (isFirst ? firstWarmUpFactor : 1) });
+    yield* measureObjects(store, load, { ...plan, warmUpMs: plan.warmUpMs * (isFirst ? firstWarmUpFactor : 1) });
   }
 }
 
-async function* measureObjects(store: Store, load: Load, { measureMs, warmUpMs }: Timing): AsyncGenerator<Measurement> {
+async function* measureObjects(store: Store, load: Load, plan: Plan): AsyncGenerator<Measurement> {
+  const { measureMs, warmUpMs, operations: wanted } = plan;
   const size = load.kib * 1024;
   const prefix = `${load.kib}x${load.inFlight}/`;
   const keyOf = (object: number) => prefix + String(object).padStart(8, "0");
@@ -66,17 +71,17 @@ async function* measureObjects(store: Store, load: Load, { measureMs, warmUpMs }
   };
   const objectsMax = Math.floor(loadBytesMax / size / 3);
   await run(store, put, { ...load, durationMs: warmUpMs, requestsMax: objectsMax });
-  yield {
-    operation: "PUT",
-    ...(await run(store, put, { ...load, durationMs: measureMs, requestsMax: 2 * objectsMax })),
-  };
+  const written = await run(store, put, { ...load, durationMs: measureMs, requestsMax: 2 * objectsMax });
+  if (wanted.includes("PUT")) yield { operation: "PUT", ...written };
 
   const get: Operation = (client) => {
     const object = storedAt(gets++);
     return client.verify(keyOf(object), contentOf(object));
   };
-  await run(store, get, { ...load, durationMs: warmUpMs });
-  yield { operation: "GET", ...(await run(store, get, { ...load, durationMs: measureMs })) };
+  if (wanted.includes("GET")) {
+    await run(store, get, { ...load, durationMs: warmUpMs });
+    yield { operation: "GET", ...(await run(store, get, { ...load, durationMs: measureMs })) };
+  }
   if (!isSmall(load)) return;
 
   const list: Operation = async (client) => {
@@ -84,13 +89,17 @@ async function* measureObjects(store: Store, load: Load, { measureMs, warmUpMs }
     if (keys < stored.length) throw new Error(`a listing has ${keys} of ${stored.length} keys`);
     return keys;
   };
-  const listings = { ...load, inFlight: listingsInFlight };
-  await run(store, list, { ...listings, durationMs: warmUpMs });
-  yield { operation: "LIST", ...(await run(store, list, { ...listings, durationMs: measureMs })) };
+  const listings = { ...load, inFlight: Math.min(load.inFlight, listingsInFlightMax) };
+  if (wanted.includes("LIST")) {
+    await run(store, list, { ...listings, durationMs: warmUpMs });
+    yield { operation: "LIST", ...(await run(store, list, { ...listings, durationMs: measureMs })) };
+  }
 
-  // No warm-up: it could use up the objects.
+  if (!wanted.includes("DELETE")) return;
   const remove: Operation = (client) => client.delete(keyOf(storedAt(deletes++)));
-  const deletions = { ...load, durationMs: measureMs, requestsMax: stored.length };
+  // The warm-up must leave objects to measure with.
+  await run(store, remove, { ...load, durationMs: warmUpMs, requestsMax: Math.floor(stored.length / 2) });
+  const deletions = { ...load, durationMs: measureMs, requestsMax: stored.length - deletes };
   yield { operation: "DELETE", ...(await run(store, remove, deletions)) };
 }
 
