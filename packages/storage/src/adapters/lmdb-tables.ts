@@ -12,7 +12,7 @@ import { assert, type Log, noop, QuorumError, type Table } from "@quorumfs/core"
 import { type Database, open, type RootDatabase } from "lmdb";
 import type { RewriteStep } from "../encryption/rewrite-step.js";
 import { StoreReader } from "../lmdb/store-reader.js";
-import type { RowCheck } from "../lmdb/tree-reader.js";
+import type { RowCheck } from "../lmdb/page-cache.js";
 import { checkLmdbHeader } from "./lmdb-header.js";
 import { checkLmdbTrees, markDamaged, pageFile } from "./lmdb-page-file.js";
 import { syncDirectory } from "./sync-directory.js";

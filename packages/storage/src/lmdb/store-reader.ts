@@ -2,9 +2,10 @@
 import { Buffer } from "node:buffer";
 import type { QuorumError, Table, TableRange } from "@quorumfs/core";
 import { differByOneBit } from "../journal/flipped-bit.js";
+import { PageCache, type RowCheck } from "./page-cache.js";
 import { damageFrom, freePagesOf, metaPages, newestCommit, type PageFile, tablesOf } from "./tree-check.js";
 import { type Tree, TreeDamage } from "./tree-page.js";
-import { type RowCheck, type Snapshot, TreeReader } from "./tree-reader.js";
+import { type Snapshot, TreeReader } from "./tree-reader.js";
 
 /** A long free list is reread only every few commits, so that the cost averages about this many entries per commit. */
 const freePagesPerCommit = 4096;
@@ -38,6 +39,7 @@ interface CommitView {
 /** All methods throw QuorumError `corrupt`. */
 export class StoreReader {
   readonly #options: StoreReaderOptions;
+  readonly #pages = new PageCache();
   #commitView: CommitView;
 
   constructor(options: StoreReaderOptions) {
@@ -64,7 +66,7 @@ export class StoreReader {
   }
 
   /**
-   * Moves on to the newest commit, and drops all cached pages. LMDB leaves the pages of a commit alone while it writes
+   * Moves on to the newest commit, and reads each page from the file again when it is next used. LMDB leaves the pages of a commit alone while it writes
    * the next one, so this must be called after each commit, and never during one.
    */
   refresh(): void {
@@ -139,6 +141,7 @@ export class StoreReader {
 
   #readNewestCommit(previous: Snapshot | undefined): CommitView {
     try {
+      this.#pages.expire();
       const file = this.#options.file();
       const commit = newestCommit(file);
       if (previous && commit.txn < previous.commit.txn) throw new TreeDamage("the newest commit has disappeared");
@@ -146,7 +149,7 @@ export class StoreReader {
       for (const name of Object.keys(this.#options.rowChecks)) checkName(name, trees);
       const isFreeListRecent = previous && (commit.txn - previous.free.txn) * freePagesPerCommit < previous.free.count;
       const free = isFreeListRecent ? previous.free : freePagesOf(file, commit);
-      const snapshot = { file, commit, free, isWhollyChecked: previous?.isWhollyChecked ?? false };
+      const snapshot = { file, commit, free, pages: this.#pages, isWhollyChecked: previous?.isWhollyChecked ?? false };
       return { snapshot, trees, readers: new Map() };
     } catch (thrown) {
       throw this.#report(thrown);

@@ -152,9 +152,7 @@ export class TreePage {
     if (numberAt(bytes, 0) !== page) throw new TreeDamage("a page with the wrong page number");
     this.#isLeaf = isLeaf;
     this.txn = numberAt(bytes, 8);
-    if (this.txn > txn) throw new TreeDamage("a page from a future transaction");
-    // No other flag is ever stored. LMDB copies the flags with the page, and some would keep it from writing the copy.
-    if (bytes.readUInt16LE(18) !== (isLeaf ? leafFlag : branchFlag)) throw new TreeDamage("a page of the wrong kind");
+    this.checkHeader({ isLeaf, txn });
     const lower = bytes.readUInt16LE(20);
     this.#upper = bytes.readUInt16LE(22);
     if (lower % 2 !== 0 || lower > this.#upper || this.#upper > bytes.length - pageHeaderBytes) {
@@ -163,6 +161,17 @@ export class TreePage {
     this.count = lower / 2;
     if (this.count === 0) throw new TreeDamage("an empty page");
     this.#checkTiling(isLeaf);
+  }
+
+  /** @throws TreeDamage if the page is of another kind, or too new */
+  checkHeader({ isLeaf, txn }: Pick<PageExpectation, "isLeaf" | "txn">): void {
+    if (this.txn > txn) throw new TreeDamage("a page from a future transaction");
+    // No other flag is ever stored. LMDB copies the flags with the page, and some would keep it from writing the copy.
+    if (this.#u16(18) !== (isLeaf ? leafFlag : branchFlag)) throw new TreeDamage("a page of the wrong kind");
+  }
+
+  hasBytes(bytes: Buffer): boolean {
+    return this.#bytes.equals(bytes);
   }
 
   /** Checks that the nodes are contiguous, which exposes any single wrong length or offset. */
@@ -232,7 +241,6 @@ export class TreePage {
   checkOrder({ isLeaf, bounds, compare }: Pick<PageExpectation, "isLeaf" | "bounds" | "compare">): void {
     // A branch's first key is ignored.
     const first = isLeaf ? 0 : 1;
-    if (first === this.count) return;
     for (let index = first + 1; index < this.count; index += 1) {
       const start = this.#nodeAt(index) + nodeHeaderBytes;
       const order =
@@ -241,6 +249,13 @@ export class TreePage {
           : compare(this.key(index - 1), this.key(index));
       if (order >= 0) throw new TreeDamage("keys out of order");
     }
+    this.checkBounds({ isLeaf, bounds, compare });
+  }
+
+  /** @throws TreeDamage if the keys, which must be in order, are not within the bounds */
+  checkBounds({ isLeaf, bounds, compare }: Pick<PageExpectation, "isLeaf" | "bounds" | "compare">): void {
+    const first = isLeaf ? 0 : 1;
+    if (first === this.count) return;
     // A leaf's first key may equal the lower bound (`< 0`); a branch's first real key must be above it (`< 1`).
     if (bounds.low && compare(this.key(first), bounds.low) < first) {
       throw new TreeDamage("a key below the range of its page");

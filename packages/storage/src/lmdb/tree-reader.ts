@@ -11,6 +11,7 @@
  * RowCheck}.
  */
 import type { Buffer } from "node:buffer";
+import type { PageCache, RowCheck, SoundPage } from "./page-cache.js";
 import {
   checkOverflowHeader,
   type Commit,
@@ -19,15 +20,9 @@ import {
   overflowValue,
   type PageFile,
 } from "./tree-check.js";
-import { type Bounds, compareBytes, type Tree, TreeDamage, TreePage } from "./tree-page.js";
+import { type Bounds, compareBytes, type PageExpectation, type Tree, TreeDamage, TreePage } from "./tree-page.js";
 
-/**
- * Whether a row matches a checksum that covers its key. It reveals two kinds of damage that leave the pages
- * well-formed: a changed key that is still in order, and a pointer to a page of another table with similar keys.
- */
-export type RowCheck = (key: Buffer, row: Buffer) => boolean;
-
-// Limits on the checked pages that are cached until the next commit. Every read passes through branches, but few return
+// Limits on the pages whose place in the tree is remembered until the next commit. Every read passes through branches, but few return
 // to the same leaf.
 const cachedBranchesMax = 1024;
 const cachedLeavesMax = 32;
@@ -37,8 +32,7 @@ const readAheadPagesMax = 16;
 
 const unbounded: Bounds = { low: undefined, high: undefined };
 
-interface CheckedPage {
-  readonly page: TreePage;
+interface CheckedPage extends Pick<SoundPage, "page" | "passed"> {
   readonly bounds: Bounds;
   /** Undefined for the root. */
   readonly parent: CheckedPage | undefined;
@@ -48,8 +42,6 @@ interface CheckedPage {
   readonly level: number;
   /** The children read so far, by index. */
   readonly children: Map<number, CheckedPage> | undefined;
-  /** Leaves only: whether the page has been verified to belong to this table. */
-  belongsToTable: boolean;
 }
 
 /** What the readers of one commit share. */
@@ -57,6 +49,8 @@ export interface Snapshot {
   readonly file: PageFile;
   readonly commit: Commit;
   readonly free: FreePages;
+  /** Outlives the commit. */
+  readonly pages: PageCache;
   /** Whether all trees of the store have been checked since it was opened. */
   isWhollyChecked: boolean;
 }
@@ -98,7 +92,7 @@ export class TreeReader {
     if (page.hasAt(index, key)) return this.value(page, index);
     this.#checkBelongsToTable(leaf);
     this.#checkEdge(leaf, index);
-    const misplaced = this.#findMisplaced(page, key, index);
+    const misplaced = this.#findMisplaced(leaf, key, index);
     return misplaced === undefined ? undefined : this.value(page, misplaced);
   }
 
@@ -116,7 +110,7 @@ export class TreeReader {
     const index = page.search(key);
     const exists = page.hasAt(index, key);
     if (!exists) this.#checkEdge(leaf, index);
-    const row = exists ? index : this.#findMisplaced(page, key, index);
+    const row = exists ? index : this.#findMisplaced(leaf, key, index);
     if (row === undefined) return undefined;
     const replaced = page.value(row);
     if (replaced.kind === "overflow") checkOverflowHeader(this.#snapshot.file, replaced, this.#snapshot.commit.txn);
@@ -156,13 +150,13 @@ export class TreeReader {
     if (!parent || index + 1 === parent.page.count) return bounds.high && this.#leafOf(bounds.high);
     if (!parent.children?.has(index + 1))
       this.#readAhead(parent.page, index + 1, Math.min(leavesRead, readAheadPagesMax));
-    return this.#child(parent, index + 1);
+    return this.#child(parent, index + 1, { isScan: true });
   }
 
   /** Leaves that were written in one commit often lie side by side in the file, and one read then fetches several. */
   #readAhead(branch: TreePage, index: number, pagesMax: number): void {
     const first = branch.child(index);
-    if (this.#fromReadAhead(first)) return;
+    if (this.#fromReadAhead(first) || this.#snapshot.pages.current(first)) return;
     let pages = 1;
     while (pages < pagesMax && index + pages < branch.count && branch.child(index + pages) === first + pages)
       pages += 1;
@@ -205,11 +199,11 @@ export class TreeReader {
     return node;
   }
 
-  #child(parent: CheckedPage, index: number): CheckedPage {
+  #child(parent: CheckedPage, index: number, { isScan } = { isScan: false }): CheckedPage {
     const { children } = parent;
     const cached = children?.get(index);
     if (cached) return cached;
-    const child = this.#read(parent, index);
+    const child = this.#read(parent, index, isScan);
     children?.set(index, child);
     if (child.level === 1 && this.#cachedLeaves.push(child) > cachedLeavesMax) {
       const oldest = this.#cachedLeaves.shift();
@@ -219,20 +213,44 @@ export class TreeReader {
   }
 
   /** Reads and checks a child of `parent`, or the root. */
-  #read(parent: CheckedPage | undefined, index: number): CheckedPage {
+  #read(parent: CheckedPage | undefined, index: number, isScan = false): CheckedPage {
     const number = parent ? parent.page.child(index) : this.#tree.root;
     const level = parent ? parent.level - 1 : this.#tree.depth;
     const bounds = parent ? parent.page.boundsOfChild(index, parent.bounds) : unbounded;
-    const { file, commit, free } = this.#snapshot;
+    const { commit, free } = this.#snapshot;
     if (number > commit.lastPage) throw new TreeDamage(`a page beyond the file, ${number}`);
     const isLeaf = level === 1;
     const expected = { page: number, isLeaf, txn: commit.txn, bounds, compare: compareBytes };
-    const page = new TreePage(this.#fromReadAhead(number) ?? file.read(number, 1), expected);
-    page.checkOrder(expected);
+    const { page, passed } = this.#checked(expected, isScan);
     // The free list may be from an earlier commit. A page written since then may rightly reuse a free one.
     if (page.txn <= free.txn && free.pages[number] === 1) throw new TreeDamage(`page ${number} is free and in use`);
     if (!isLeaf) this.#cachedBranches += 1;
-    return { page, bounds, parent, index, level, children: isLeaf ? undefined : new Map(), belongsToTable: false };
+    return { page, passed, bounds, parent, index, level, children: isLeaf ? undefined : new Map() };
+  }
+
+  /** A page that has not changed since its last check only has to fit its place, which may be a different one. */
+  #checked(expected: PageExpectation, isScan: boolean): SoundPage {
+    const { file, pages } = this.#snapshot;
+    const { page: number } = expected;
+    let sound = pages.current(number);
+    if (!sound) {
+      const bytes = this.#fromReadAhead(number) ?? file.read(number, 1);
+      sound = pages.unchanged(number, bytes);
+      if (!sound) {
+        const page = new TreePage(bytes, expected);
+        page.checkOrder(expected);
+        return pages.add(number, page, { mayEvict: !isScan });
+      }
+    }
+    sound.page.checkHeader(expected);
+    sound.page.checkBounds(expected);
+    return sound;
+  }
+
+  /** Whether a row matches its checksum under the key that it is stored under. */
+  #isRowIntact({ page, passed }: CheckedPage, index: number, check: RowCheck): boolean {
+    if (passed[index] !== check && check(page.key(index), this.value(page, index))) passed[index] = check;
+    return passed[index] === check;
   }
 
   /**
@@ -248,13 +266,9 @@ export class TreeReader {
    * A leaf with no intact row either belongs to another table, or all its rows are damaged. Only a full check can tell.
    */
   #checkBelongsToTable(leaf: CheckedPage): void {
-    const { page } = leaf;
     const snapshot = this.#snapshot;
     if (!this.#isIntact || snapshot.isWhollyChecked) return;
-    for (let index = 0; !leaf.belongsToTable && index < page.count; index += 1) {
-      leaf.belongsToTable = this.#isIntact(page.key(index), this.value(page, index));
-    }
-    if (leaf.belongsToTable) return;
+    for (let index = 0; index < leaf.page.count; index += 1) if (this.#isRowIntact(leaf, index, this.#isIntact)) return;
     const damage = findTreeDamage(snapshot.file, snapshot.commit);
     if (damage) throw damage;
     snapshot.isWhollyChecked = true;
@@ -264,13 +278,13 @@ export class TreeReader {
    * Finds a row with a damaged key whose checksum matches `key`. It is next to `insertionIndex`, where the key would
    * be, unless rows were inserted since the damage.
    */
-  #findMisplaced(leaf: TreePage, key: Buffer, insertionIndex: number): number | undefined {
+  #findMisplaced(leaf: CheckedPage, key: Buffer, insertionIndex: number): number | undefined {
     if (!this.#isIntact) return undefined;
-    for (let index = 0; index < leaf.count; index += 1) {
-      if (leaf.keyLength(index) !== key.length) continue;
-      if (index !== insertionIndex && index !== insertionIndex - 1 && !leaf.differsByOneBit(index, key)) continue;
-      const value = this.value(leaf, index);
-      if (this.#isIntact(key, value) && !this.#isIntact(leaf.key(index), value)) return index;
+    const { page, passed } = leaf;
+    for (let index = 0; index < page.count; index += 1) {
+      if (passed[index] === this.#isIntact || page.keyLength(index) !== key.length) continue;
+      if (index !== insertionIndex && index !== insertionIndex - 1 && !page.differsByOneBit(index, key)) continue;
+      if (!this.#isRowIntact(leaf, index, this.#isIntact) && this.#isIntact(key, this.value(page, index))) return index;
     }
     return undefined;
   }

@@ -144,6 +144,31 @@ describe.each([
   });
 });
 
+describe("a page that has passed its checks", () => {
+  test("is not checked again after a commit that left it alone", async () => {
+    let checks = 0;
+    const records = (rowKey: Buffer, row: Buffer) => ((checks += 1), rowChecks.records(rowKey, row));
+    const tables = new LmdbTables(copy().directory, { rowChecks: { records } });
+    const lookUp = () => tables.table("records").get(Buffer.concat([key, Buffer.of(1)]));
+    lookUp();
+    const checksAtFirst = checks;
+    await tables.apply([{ table: "other", key, value: key }]);
+    lookUp();
+    await tables.close();
+    expect(checksAtFirst).toBeGreaterThan(0);
+    expect(checks).toBe(checksAtFirst);
+  });
+
+  test("is not copied by a write if it has been damaged since", async () => {
+    const { directory, path } = copy();
+    const tables = new LmdbTables(directory, { rowChecks });
+    expect(tables.table("records").get(key)).toEqual(rowOf(key));
+    flipInFile(path, countBit(stepTo(original)));
+    await expect(tables.apply([{ table: "records", key, value: rowOf(key) }])).rejects.toThrow(corrupt);
+    await tables.close();
+  });
+});
+
 test("a large store whose damage cannot be corrected is refused at the next start", async () => {
   const { directory, path } = copy();
   for (const bit of [0, 1]) flipInFile(path, stepTo(original, { table: "contents" }).start * 8 + bit);
