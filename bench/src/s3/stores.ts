@@ -36,6 +36,10 @@ export function hasTls(name: StoreName): boolean {
   return name.endsWith("-TLS");
 }
 
+/** Too large for any store to keep it with its metadata. */
+const probeBytes = 512 * 1024;
+const probesPerEndpoint = 8;
+
 export interface StartOptions {
   readonly directory: string;
   /** Where our plaintext servers write CPU profiles. */
@@ -71,11 +75,25 @@ function startQuorumFs(name: StoreName, { directory, profile, gateways = 1, base
   return startPlaintext({ directory, scheme, gateways, clone, profile: profile && join(profile, name) });
 }
 
+/**
+ * One successful request does not show that a store is ready. SeaweedFS creates its volumes at the first uploads of
+ * some size, and fails those that wait too long for them. A MinIO server answers before it has reached all drives, and
+ * then misses what the others have written. So a whole burst must succeed, and be readable through every endpoint.
+ */
 async function untilReady({ endpoints, credentials }: Access): Promise<void> {
-  for (const endpoint of endpoints) {
-    using client = new S3Client(endpoint, credentials);
-    await retry(() => client.put("probe", Buffer.from("probe")));
-  }
+  const content = randomBytes(probeBytes);
+  let probes = 0;
+  const probe = async (writer: Endpoint): Promise<void> => {
+    const key = `probe/${probes++}`;
+    using client = new S3Client(writer, credentials);
+    await client.put(key, content);
+    for (const endpoint of endpoints) {
+      using reader = new S3Client(endpoint, credentials);
+      await reader.verify(key, content);
+    }
+  };
+  const burst = endpoints.flatMap((endpoint) => Array.from({ length: probesPerEndpoint }, () => endpoint));
+  await retry(() => Promise.all(burst.map(probe)));
 }
 
 const servers = [1, 2, 3];
