@@ -1,5 +1,5 @@
 /**
- * Creates a file in one round trip (PROTOCOL.md, "New files").
+ * Creates or deletes a file in one round trip (PROTOCOL.md, "New files" and "Deletes").
  *
  * This works where two promises make a quorum. The coordinator gets the first from its own replica, then sends the
  * others CREATE: a PREPARE and an ACCEPT in one message, valid only at a replica that has no record of the file. Such a
@@ -7,7 +7,10 @@
  *
  * The coordinator's own replica votes last. Its promise alone is not a quorum: the others may hold a file that it has
  * missed.
+ *
+ * A delete works in the same way with REPLACE, which is valid only at a replica that has the coordinator's value.
  */
+import type { NodeId } from "../ids.js";
 import { hasQuorum } from "../quorum/electorate.js";
 import { type Ballot, isZeroBallot } from "./ballot.js";
 import { conditionHolds } from "./condition.js";
@@ -35,6 +38,18 @@ export function mayCreate(request: MutationRequest, ballot: Ballot): boolean {
   return members.every(
     (other) => other === self.node || hasQuorum(voters, "promise", (node) => node === self.node || node === other),
   );
+}
+
+/** Whether a mutation may try REPLACE. It does if its own replica's promise shows a value that it can apply to. */
+export function mayTryReplace({ voters, self, intent, mayHaveRun }: MutationRequest): boolean {
+  if (intent.kind !== "delete" || mayHaveRun) return false;
+  const { members } = voters;
+  if (!members.includes(self.node) || hasQuorum(voters, "write", (node) => node === self.node)) return false;
+  // Each pair must be a write quorum too, so that a vote also proves that the replaced value was chosen.
+  return members.every((other) => {
+    const isInPair = (node: NodeId) => node === self.node || node === other;
+    return self.node === other || (hasQuorum(voters, "promise", isInPair) && hasQuorum(voters, "write", isInPair));
+  });
 }
 
 /** Whether the coordinator's own replica has promised `ballot`, has no record of the file, and has a floor below it. */

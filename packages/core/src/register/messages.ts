@@ -23,6 +23,8 @@ export type ReplicaRequest =
       readonly followsChosen?: boolean;
       /** CREATE: only the sender has promised the ballot so far, so a replica that has any record must refuse it. */
       readonly creates?: boolean;
+      /** REPLACE: like CREATE, but for a replica whose value was accepted at exactly this ballot. */
+      readonly replaces?: Ballot;
     }
   | { readonly kind: "commit"; readonly ballot: Ballot }
   | { readonly kind: "erase"; readonly ballot: Ballot };

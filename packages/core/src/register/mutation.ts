@@ -10,7 +10,7 @@
  *         └──back off── NACK, in any phase, at most five times
  *
  * Not drawn: if the current value already has this mutation's mark (its request id; see `request-ring.ts`), the
- * mutation ends with the outcome recorded there. A new file may skip most of the prepare round; see `creation.ts`.
+ * mutation ends with the outcome recorded there. A new file or a delete may skip most of the prepare round; see `creation.ts`.
  *
  * The hard part is reporting the right outcome. Once an ACCEPT with our value has been sent, any coordinator that finds
  * the value may get it chosen, at any time, until a value without it is chosen at a higher ballot. Until then we may
@@ -24,7 +24,7 @@ import { Tally } from "../quorum/tally.js";
 import { hasBlock, revisionOf } from "../versions/block.js";
 import { type Ballot, sameBallot, zeroBallot } from "./ballot.js";
 import { type Condition, conditionHolds, sameBytes } from "./condition.js";
-import { isEmptyPromise, mayCreate } from "./creation.js";
+import { isEmptyPromise, mayCreate, mayTryReplace } from "./creation.js";
 import type { CommonOutcome, Effect, Effects, Kept, RegisterOperation } from "./effects.js";
 import { type Finding, highestAccepted, isKnown } from "./known.js";
 import { type ReplicaReply, type ReplicaRequest, type ReplicaState, reasonOf } from "./messages.js";
@@ -86,6 +86,8 @@ export interface MutationRequest {
   readonly kept?: Kept | undefined;
   /** A guess that no replica has a record of the file. A right guess saves a round trip; a wrong one costs one. */
   readonly seemsNew?: boolean;
+  /** A guess that all replicas have the same value. It saves or costs a delete a round trip in the same way. */
+  readonly seemsUnanimous?: boolean;
   readonly nowMs: number;
 }
 
@@ -142,7 +144,7 @@ export type MutationOutcome =
 const retriesMax = 5;
 
 /**
- * For a new file, `prepare_here` and `create` are the first halves of `prepare` and `accept`: not all replicas are
+ * For a new file or a delete, `prepare_here` and `create` are the first halves of `prepare` and `accept`: not all replicas are
  * asked yet. "Here" means the coordinator's own replica.
  */
 type Phase = "prepare_here" | "prepare" | "backoff" | "fetch" | "create" | "accept" | "done";
@@ -192,8 +194,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   start(): Effects<MutationOutcome> {
-    const { kept, mayHaveRun, seemsNew } = this.#request;
-    if (seemsNew && !kept) return this.#prepareHere();
+    const { intent, kept, mayHaveRun, seemsNew, seemsUnanimous } = this.#request;
+    if (!kept && (intent.kind === "delete" ? seemsUnanimous : seemsNew)) return this.#prepareHere();
     // Skip the kept promise on a retry, which must ask all replicas what its earlier attempt left behind. Also skip
     // one that is known to be superseded, since using it would only make the outcome unknown.
     if (!kept || mayHaveRun || this.#highestCounter > kept.next.counter) return this.#prepare();
@@ -207,8 +209,10 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     this.#noteCounters(reply);
     if (round !== this.#round) return [];
     if (this.#phase === "prepare_here") {
-      if (isEmptyPromise(reply, this.#ballot)) return this.#create();
-      // Any other reply rules out CREATE. It still counts in the ordinary round that follows.
+      const isDelete = this.#request.intent.kind === "delete";
+      if (!isDelete && isEmptyPromise(reply, this.#ballot)) return this.#create();
+      if (isDelete && reply.kind === "state" && this.#isReplaceable(reply)) return this.#replace(reply);
+      // Any other reply rules out CREATE and REPLACE. It still counts in the ordinary round that follows.
       return [this.#prepareOthers(), ...this.onReply(round, from, reply)];
     }
     switch (reply.kind) {
@@ -278,7 +282,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
 
   #prepareHere(): Effects<MutationOutcome> {
     const ballot = this.#ballotAt(this.#highestCounter + 1);
-    if (!mayCreate(this.#request, ballot)) return this.#prepare();
+    if (!mayCreate(this.#request, ballot) && !mayTryReplace(this.#request)) return this.#prepare();
     this.#phase = "prepare_here";
     this.#newRound("promise");
     this.#ballot = ballot;
@@ -302,6 +306,25 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     this.#newRound("write");
     this.#proposal = this.#ownProposal(undefined, true);
     return [this.#send(this.#others, this.#acceptRequest({ creates: true }))];
+  }
+
+  /**
+   * Whether `#decide` would propose our value, given this promise and any other one for the same value. That replica's
+   * floor is below the ballot, so it may have erased anything below the ballot too.
+   */
+  #isReplaceable({ accepted, value, floor }: ReplicaState): boolean {
+    const erased = this.#ballot.counter - 1;
+    if (value?.kind !== "live" || Math.max(floor, accepted.counter) > erased) return false;
+    if (findMark(this.#historyOf(value).value, this.#request.requestId) !== undefined) return false;
+    if (!conditionHolds(this.#request.condition, value)) return false;
+    return this.#judge(value, erased) === "apply" && !this.#isUnproven(value, erased);
+  }
+
+  #replace({ accepted, value }: ReplicaState): Effects<MutationOutcome> {
+    this.#phase = "create";
+    this.#newRound("write");
+    this.#proposal = this.#ownProposal(value, true);
+    return [this.#send(this.#others, { replaces: accepted, ...this.#acceptRequest({ creates: false }) })];
   }
 
   /** Another replica has voted, which means that a quorum has promised. The local replica may now vote too. */
@@ -594,7 +617,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     return [this.#send(this.#request.voters.members, this.#acceptRequest({ creates: false }))];
   }
 
-  #acceptRequest({ creates }: { readonly creates: boolean }): ReplicaRequest {
+  #acceptRequest({ creates }: { readonly creates: boolean }): Extract<ReplicaRequest, { kind: "accept" }> {
     const proposal = this.#proposal;
     assert(proposal !== undefined, "an ACCEPT needs a proposal");
     const followsChosen = proposal.kind === "ours" && proposal.followsChosen;

@@ -111,6 +111,7 @@ function accept(view: ReplicaView, request: Extract<ReplicaRequest, { kind: "acc
   if (next && next.counter > ballot.counter + 1) return refuseJump(view, next);
   if (isBelowFloor(view, ballot)) return nack(view);
   if (request.creates && view.register) return nack(view);
+  if (request.replaces && !mayReplace(view, { ballot, replaces: request.replaces })) return nack(view);
   // This replica has already voted for the ballot, and later promises do not revoke that vote, so a read that writes
   // the value back at that ballot succeeds. That does not hold with `next`: the reply would also be a promise, which
   // another coordinator may hold by now.
@@ -118,6 +119,15 @@ function accept(view: ReplicaView, request: Extract<ReplicaRequest, { kind: "acc
   if (compareBallots(ballot, promised) < 0 || compareBallots(ballot, accepted) < 0) return nack(view);
   const promise = maxBallot(promised, next ? maxBallot(ballot, next) : ballot);
   return { reply: ok, store: { promised: promise, accepted: ballot, value } };
+}
+
+/** Whether a PREPARE would get a promise here that shows the value of `replaces`, and a floor below the ballot. */
+function mayReplace(
+  { register, floor }: ReplicaView,
+  request: Readonly<Record<"ballot" | "replaces", Ballot>>,
+): boolean {
+  if (!register || !sameBallot(register.accepted, request.replaces)) return false;
+  return compareBallots(request.ballot, register.promised) > 0 && request.ballot.counter > floor;
 }
 
 /** Abstains until an ACCEPT above the ceiling arrives: the state after that does not depend on what was forgotten. */

@@ -329,3 +329,27 @@ describe("CREATE", () => {
     expect(answer(view, create)).toEqual({ reply: expect.objectContaining({ kind: "nack" }) });
   });
 });
+
+describe("REPLACE", () => {
+  const deleted = tombstone({ version: ballot(9) });
+  const replace = { kind: "accept", ballot: ballot(9), value: deleted, next: ballot(10), replaces: ballot(4) } as const;
+
+  test("promises and votes in one step if the replica has the value that it names", () => {
+    const store = { promised: ballot(10), accepted: ballot(9), value: deleted };
+    expect(answer(used, replace)).toEqual({ reply: ok, store });
+  });
+
+  test.each([
+    ["no record", fresh],
+    ["an older value", { ...used, register: { ...register, accepted: ballot(3) } }],
+    ["a newer value", { ...used, register: { ...register, accepted: ballot(5) } }],
+    ["a promise of the same ballot", { ...used, register: { ...register, promised: ballot(9) } }],
+    ["a floor that is not below the ballot", { ...used, floor: 9 }],
+  ])("is refused, and stores nothing, given %s", (_, view) => {
+    expect(answer(view, replace)).toEqual({ reply: expect.objectContaining({ kind: "nack" }) });
+  });
+
+  test("does not replace a damaged record", () => {
+    expect(answer({ ...forgetful, forgotten: { ceiling: 6 } }, replace)).toEqual({ reply: corrupt });
+  });
+});

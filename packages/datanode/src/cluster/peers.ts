@@ -42,6 +42,8 @@ export class Peer {
   takesCreates = false;
   /** Whether it has announced support for `ReplicaRequest.range`. */
   takesRanges = false;
+  /** Whether it has announced support for `ReplicaRequest.replace`. */
+  takesReplaces = false;
   readonly #connect: (purpose: "votes" | "bulk") => Channel;
   #bulkChannel: Channel | undefined;
 
@@ -77,6 +79,7 @@ export class Peer {
         this.takesRecords = frame.takesRecords ?? false;
         this.takesCreates = frame.takesCreates ?? false;
         this.takesRanges = frame.takesRanges ?? false;
+        this.takesReplaces = frame.takesReplaces ?? false;
         return frame.responses;
       },
       bytesOf: sizeOf,

@@ -17,7 +17,12 @@ export function formatRequest(request: ReplicaRequest): string {
       return `PREPARE ${formatBallot(request.ballot)}`;
     case "accept": {
       const next = request.next ? ` next ${formatBallot(request.next)}` : "";
-      return `${request.creates ? "CREATE" : "ACCEPT"} ${formatBallot(request.ballot)} ${formatValue(request.value)}${next}`;
+      const name = request.replaces
+        ? `REPLACE of ${formatBallot(request.replaces)}`
+        : request.creates
+          ? "CREATE"
+          : "ACCEPT";
+      return `${name} ${formatBallot(request.ballot)} ${formatValue(request.value)}${next}`;
     }
     case "commit":
       return `COMMIT ${formatBallot(request.ballot)}`;

@@ -276,9 +276,15 @@ export function drawAnyPlan(seed: number, quorum: QuorumSettings): HistoryPlan {
 }
 
 /**
- * Makes half of the plans create files with CREATE, as a healthy cluster does, instead of a full PREPARE round. In two
+ * Makes half of the plans create files with CREATE, as a healthy cluster does, instead of a full PREPARE round. A fifth
+ * delete them with REPLACE. In two
  * thirds, a request can still arrive after its client has given up.
  */
 function withVariants(plan: HistoryPlan): HistoryPlan {
-  return { ...plan, guessesNew: plan.seed % 2 === 0, deliversAbandoned: plan.seed % 3 !== 0 };
+  return {
+    ...plan,
+    guessesNew: plan.seed % 2 === 0,
+    guessesUnanimous: plan.seed % 5 === 4,
+    deliversAbandoned: plan.seed % 3 !== 0,
+  };
 }

@@ -91,6 +91,8 @@ export interface HistoryPlan {
   readonly counterHints: CounterHints;
   /** Coordinators always guess that the file is new, which must not affect safety. Default: they never do. */
   readonly guessesNew?: boolean;
+  /** The same for the guess that all replicas have the same value. */
+  readonly guessesUnanimous?: boolean;
   /** A request may still arrive after its client has given up on it. Default: it is dropped. */
   readonly deliversAbandoned?: boolean;
 }

@@ -169,6 +169,7 @@ export class SimulatedCoordinator {
         earlierMarks: replicas[this.index]?.earlierMarks,
         ...(kept && { kept }),
         seemsNew: this.#options.plan.guessesNew ?? false,
+        seemsUnanimous: this.#options.plan.guessesUnanimous ?? false,
         nowMs: Math.trunc(queue.nowMs),
       });
     };
@@ -488,6 +489,7 @@ export class SimulatedCoordinator {
             coverage.count(reply.kind);
           }
           if (request.kind === "accept" && request.creates) coverage.count(`create: ${reply.kind}`);
+          if (request.kind === "accept" && request.replaces) coverage.count(`replace: ${reply.kind}`);
           if (!replyHandler) return;
           trace?.(() => `${this.#name} <- ${node} ${formatReply(reply)} to ${formatRequest(request)}`);
           network.send({ from: to, to: this.index, onLost, deliver: () => replyHandler.reply(reply) });

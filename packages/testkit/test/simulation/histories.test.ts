@@ -117,6 +117,7 @@ function cannotHappen(situation: string, { replicas, read, write }: QuorumSettin
   if (situation.startsWith("corrupt") || situation.startsWith("repair") || situation.endsWith("for good"))
     return read === replicas;
   if (situation.startsWith("create")) return replicas > 3 || read > 2;
+  if (situation.startsWith("replace")) return replicas > 3 || read > 2 || write !== 2;
   // With W = 1, a single vote makes a value chosen.
   if (situation.startsWith("takeover: unsettled") || situation.startsWith("transfer")) return write === 1;
   return (
@@ -144,6 +145,8 @@ const mustHappen = [
   "read settled in one vote",
   "read settled with write-back",
   "repair round: applied",
+  "replace: nack",
+  "replace: ok",
   "replica crash",
   "retry that may have run",
 ];

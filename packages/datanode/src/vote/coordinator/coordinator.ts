@@ -260,6 +260,7 @@ export class Coordinator {
       // A kept promise is for proposing a new value. An identity round must read the current one first.
       kept: intent.kind === "identity" ? undefined : kept,
       seemsNew,
+      seemsUnanimous: intent.kind === "delete" && this.#seemsUnanimous(request, place),
       nowMs: Math.trunc(nowMs),
     });
   }
@@ -270,7 +271,15 @@ export class Coordinator {
    */
   #seemsNew(file: string, { voters }: FilePlace): boolean {
     const { replica, links, hasCaughtUp } = this.#options;
-    return replica.isNew(file) && hasCaughtUp() && links.allSupportCreate(voters.members);
+    return replica.isNew(file) && hasCaughtUp() && links.allSupport("takesCreates", voters.members);
+  }
+
+  /** The same goes for REPLACE. A promise beside the record shows that another coordinator is at work on the file. */
+  #seemsUnanimous({ bucket, path }: FileRequest, { voters }: FilePlace): boolean {
+    const { replica, links, hasCaughtUp } = this.#options;
+    const file = replica.cachedState(bucket.id, path);
+    if (file?.record?.isTombstone !== false || file.promise !== "none") return false;
+    return hasCaughtUp() && links.allSupport("takesReplaces", voters.members);
   }
 
   #createReading(request: ReadRequest, place: FilePlace): Reading | RelaxedReading {

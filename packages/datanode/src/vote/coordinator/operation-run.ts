@@ -133,8 +133,8 @@ export class OperationRun<Outcome> {
       return;
     }
     if (vote.request.kind === "accept" && round !== this.#acceptRound) {
-      // The promise before a CREATE is local to this node, so it does not count as a round trip.
-      if (vote.request.creates) this.#localRounds = 1;
+      // The promise before a CREATE or REPLACE is local to this node, so it does not count as a round trip.
+      if (vote.request.creates || vote.request.replaces) this.#localRounds = 1;
       // The previous round's timer is no longer needed.
       this.#cancelTimer?.();
       this.#proposedValue = vote.request.value;

@@ -54,11 +54,11 @@ export class VoteLinks {
     return this.#options.self.member?.nodeId === node;
   }
 
-  /** Whether all of these nodes are connected and understand CREATE. */
-  allSupportCreate(nodes: readonly NodeId[]): boolean {
+  /** Whether all of these nodes are connected and understand CREATE, or REPLACE. */
+  allSupport(vote: "takesCreates" | "takesReplaces", nodes: readonly NodeId[]): boolean {
     return nodes.every((node) => {
       const peer = this.#options.peers.find(node);
-      return peer ? peer.votes.up && peer.takesCreates : this.isLocal(node);
+      return peer ? peer.votes.up && peer[vote] : this.isLocal(node);
     });
   }
 

@@ -59,7 +59,7 @@ export function refuseVote(message: RequestMessage, error: QuorumError): Respons
 
 /** A node may request promises only for its own ballots. An ACCEPT may carry another's, as in a read's write-back. */
 function checkOwnBallots(request: ReplicaRequest, from: number): void {
-  if (request.kind === "prepare" || (request.kind === "accept" && request.creates))
+  if (request.kind === "prepare" || (request.kind === "accept" && (request.creates || request.replaces)))
     checkOwnBallot(request.ballot, from);
   if (request.kind === "accept") checkOwnBallot(request.next, from);
 }

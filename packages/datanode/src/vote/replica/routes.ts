@@ -97,7 +97,13 @@ class ReplicaService {
     // The `takes...` flags tell the peer that this node understands requests that older releases do not.
     const lane = serveLane(stream, {
       unpack: (frame: ExchangeRequest) => frame.requests,
-      pack: (responses): ExchangeResponse => ({ responses, takesRecords: true, takesCreates: true, takesRanges: true }),
+      pack: (responses): ExchangeResponse => ({
+        responses,
+        takesRecords: true,
+        takesCreates: true,
+        takesRanges: true,
+        takesReplaces: true,
+      }),
       bytesOf: responseBytes,
       dispatch: (message, reply) => {
         if (message.vote?.$case !== "range") {

@@ -115,17 +115,18 @@ function voteToWire(
       };
     case "prepare":
       return { $case: "prepare", value: request };
-    case "accept":
-      return {
-        $case: request.creates ? "create" : "accept",
-        value: recordVote ?? {
-          ballot: request.ballot,
-          value: valueToWire(request.value),
-          next: request.next,
-          followsChosen: request.followsChosen ?? false,
-          proposedAtMs: request.proposedAtMs,
-        },
+    case "accept": {
+      const { creates, replaces } = request;
+      const accept = recordVote ?? {
+        ballot: request.ballot,
+        value: valueToWire(request.value),
+        next: request.next,
+        followsChosen: request.followsChosen ?? false,
+        proposedAtMs: request.proposedAtMs,
       };
+      if (replaces) return { $case: "replace", value: { accept, replaces } };
+      return { $case: creates ? "create" : "accept", value: accept };
+    }
     case "commit":
       return { $case: "commit", value: request };
     case "erase":
@@ -146,6 +147,11 @@ function voteFromWire(target: ReplicaTarget, vote: RequestMessage["vote"]): Repl
     case "create": {
       const { ballot, value, next, followsChosen = false } = acceptFromWire(target, vote.value);
       return { kind: "accept", ballot, value, next, followsChosen, creates: true };
+    }
+    case "replace": {
+      const { accept, replaces } = vote.value;
+      if (!accept) throw malformed("the vote is missing");
+      return { replaces: checkBallot(replaces, "the replaced ballot"), ...acceptFromWire(target, accept) };
     }
     case "commit":
       return { kind: "commit", ballot: checkBallot(vote.value.ballot, "the ballot") };

@@ -6,15 +6,18 @@ import { SmallCluster } from "../../support/small-cluster.js";
 
 const { exchange } = ReplicaServiceService;
 
-test("a peer of an earlier release gets an ACCEPT in separate fields, and no peer gets a CREATE", async () => {
+test("a peer of an earlier release gets an ACCEPT in separate fields, and no peer gets a CREATE or REPLACE", async () => {
   const cluster = await SmallCluster.start({ nodes: 2, replicas: 3 });
   const [earlier = "", current = ""] = cluster.nodes.map(({ address }) => address);
   const forms: Record<string, string> = {};
+  const kinds = new Set<string | undefined>();
   const exchangeWith = (address: string) => ({
     ...exchange,
     requestSerialize: (frame: ExchangeRequest) => {
-      for (const { vote } of frame.requests)
+      for (const { vote } of frame.requests) {
+        kinds.add(vote?.$case);
         if (vote?.$case === "accept") forms[address] = vote.value.record ? "record" : "fields";
+      }
       return exchange.requestSerialize(frame);
     },
     responseDeserialize: (bytes: Buffer) => {
@@ -36,6 +39,10 @@ test("a peer of an earlier release gets an ACCEPT in separate fields, and no pee
     await cluster.clock.advance(10_000);
     await cluster.files(2).put("a", "1");
     expect(forms).toEqual({ [earlier]: "fields", [current]: "record" });
+    await cluster.files(1).put("b", "1");
+    await cluster.clock.advance(200);
+    await cluster.files(2).delete("b");
+    expect(kinds).not.toContain("replace");
   } finally {
     await cluster.close();
   }

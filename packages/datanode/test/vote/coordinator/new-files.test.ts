@@ -97,3 +97,31 @@ describe("a new file (N=3 R=2 W=2)", () => {
     expect(await text(0)).toBe("2");
   });
 });
+
+describe("a delete through a node that has not written the file", () => {
+  test("takes one frame to each peer, and leaves no promise behind", async () => {
+    await cluster.files(1).put("a", "1");
+    await cluster.clock.advance(200);
+    const frames = countFrames();
+    await cluster.files(0).delete("a");
+    await cluster.clock.advance(200);
+    expect(frames.sent).toBe(2);
+    expect(rows("promises")).toEqual([0, 0, 0]);
+    await expect(text(2)).rejects.toMatchObject({ code: "not_found" });
+  });
+
+  test("judges its condition by a newer version that only this node has missed", async () => {
+    const { file } = await cluster.files(1).put("a", "1");
+    await cluster.clock.advance(200);
+    cluster.network.gate = ({ from, to }) => from !== "2" || to !== cluster.nodes[0]?.address;
+    await cluster.files(1).put("a", "2");
+    // Use a ballot above the file's, so that only the rule for REPLACE can refuse it.
+    const options = { condition: { $case: "ifVersion", value: file?.version ?? 0 }, seenVersion: 50 } as const;
+    const refused = expect(cluster.files(0).delete("a", options)).rejects.toMatchObject({
+      code: "precondition_failed",
+    });
+    await cluster.clock.advance(500);
+    await refused;
+    expect(await text(2)).toBe("2");
+  });
+});

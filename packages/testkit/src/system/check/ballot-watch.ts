@@ -38,7 +38,9 @@ export function* acceptsIn(
   for (const wireRequest of message.requests) {
     const { bucket, path, vote } = wireRequest;
     const request =
-      vote?.$case === "accept" || vote?.$case === "create" ? requestFromWire(wireRequest).request : undefined;
+      vote?.$case === "accept" || vote?.$case === "create" || vote?.$case === "replace"
+        ? requestFromWire(wireRequest).request
+        : undefined;
     if (request?.kind === "accept") yield { bucket, path, ballot: request.ballot, value: request.value };
   }
 }

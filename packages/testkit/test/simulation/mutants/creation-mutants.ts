@@ -3,12 +3,18 @@ import { drawn, type Mutant } from "./mutants.js";
 
 const { collecting, duelling, retrying } = planProfiles;
 const creation = "core/src/register/creation.ts";
+const mutation = "core/src/register/mutation.ts";
 const replica = "core/src/register/replica.ts";
-const seedsMax = 30_000;
+const seedsMax = 1500;
 
 function guessing(quorum: string, profile: PlanProfile): Mutant["plan"] {
   const plan = drawn(quorum, profile);
   return (seed) => ({ ...plan(seed), guessesNew: true });
+}
+
+function deleting(quorum: string, profile: PlanProfile): Mutant["plan"] {
+  const plan = drawn(quorum, { ...profile, kinds: { put: 3, delete: 3, read: 2, stat: 0 } });
+  return (seed) => ({ ...plan(seed), guessesUnanimous: true });
 }
 
 /** A profile in which attempts arrive after another attempt's file has been deleted and its tombstone collected. */
@@ -42,9 +48,14 @@ const racing: PlanProfile = {
 };
 
 /** All of these plans pass with every rule in place. */
-export const creationPlans = { outlived: guessing("3/2/2", outlived), racing: guessing("3/2/2", racing) };
+export const creationPlans = {
+  outlived: guessing("3/2/2", outlived),
+  racing: guessing("3/2/2", racing),
+  deleting: deleting("3/2/2", duelling),
+  deletingAgain: deleting("3/2/2", retrying),
+};
 
-/** The rules of PROTOCOL.md, "New files". */
+/** The rules of PROTOCOL.md, "New files" and "Deletes". */
 export const creationMutants: readonly Mutant[] = [
   {
     rule: "CREATE: refused by a replica that has a record",
@@ -62,7 +73,7 @@ export const creationMutants: readonly Mutant[] = [
     rule: "CREATE: the coordinator's replica votes after another one",
     patches: [
       {
-        file: "core/src/register/mutation.ts",
+        file: mutation,
         find: "this.#acceptRequest({ creates: true }))",
         replace: "this.#acceptRequest({ creates: true })), this.#acceptHere()",
       },
@@ -92,6 +103,52 @@ export const creationMutants: readonly Mutant[] = [
     rule: "CREATE: no other attempt can have been erased",
     patches: [{ file: creation, find: "seenVersion + 1 < ballot.counter", replace: "false" }],
     plan: creationPlans.outlived,
+    seedsMax,
+  },
+  {
+    rule: "REPLACE: refused by a replica that has another value",
+    patches: [{ file: replica, find: "!sameBallot(register.accepted, request.replaces)", replace: "false" }],
+    plan: creationPlans.deleting,
+    seedsMax,
+  },
+  {
+    rule: "REPLACE: the coordinator's replica votes after another one",
+    patches: [
+      { file: mutation, find: "{ creates: false }) })]", replace: "{ creates: false }) }), this.#acceptHere()]" },
+    ],
+    plan: creationPlans.deleting,
+    seedsMax,
+  },
+  {
+    rule: "REPLACE: only where two promises are a quorum",
+    patches: [{ file: creation, find: "self.node === other ||", replace: "true ||" }],
+    plan: deleting("5/3/3", duelling),
+    seedsMax,
+  },
+  {
+    rule: "REPLACE: only if the value meets the condition",
+    patches: [
+      { file: mutation, find: "if (!conditionHolds(this.#request.condition, value)) return false;", replace: "" },
+    ],
+    plan: creationPlans.deletingAgain,
+    seedsMax,
+  },
+  {
+    rule: "REPLACE: not if the value has the mutation's mark",
+    patches: [
+      {
+        file: mutation,
+        find: "this.#request.requestId) !== undefined)",
+        replace: "this.#request.requestId) && false)",
+      },
+    ],
+    plan: creationPlans.deletingAgain,
+    seedsMax,
+  },
+  {
+    rule: "REPLACE: only if the ring proves the attempt",
+    patches: [{ file: mutation, find: " && !this.#isUnproven(value, erased);", replace: ";" }],
+    plan: deleting("3/2/2", outlived),
     seedsMax,
   },
 ];

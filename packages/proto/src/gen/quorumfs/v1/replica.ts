@@ -77,6 +77,7 @@ export interface ReplicaRequest {
      * applies.
      */
     { $case: "range"; value: RangeReadRequest }
+    | { $case: "replace"; value: ReplaceVote }
     | undefined;
   /** The client's request id, for the logs. */
   requestId: Uint8Array;
@@ -116,6 +117,12 @@ export interface AcceptVote {
   proposedAtMs?: number | undefined;
 }
 
+/** A PREPARE and an ACCEPT in one, which only a replica whose accepted ballot is `replaces` may vote for. */
+export interface ReplaceVote {
+  accept: AcceptVote | undefined;
+  replaces: Ballot | undefined;
+}
+
 export interface CommitVote {
   ballot: Ballot | undefined;
 }
@@ -135,7 +142,11 @@ export interface ExchangeResponse {
     | boolean
     | undefined;
   /** The node understands ReplicaRequest.range. */
-  takesRanges?: boolean | undefined;
+  takesRanges?:
+    | boolean
+    | undefined;
+  /** The node understands ReplicaRequest.replace. */
+  takesReplaces?: boolean | undefined;
 }
 
 export interface ReplicaResponse {
@@ -448,6 +459,9 @@ export const ReplicaRequest: MessageFns<ReplicaRequest> = {
       case "range":
         RangeReadRequest.encode(message.vote.value, writer.uint32(106).fork()).join();
         break;
+      case "replace":
+        ReplaceVote.encode(message.vote.value, writer.uint32(242).fork()).join();
+        break;
     }
     if (message.requestId.length !== 0) {
       writer.uint32(82).bytes(message.requestId);
@@ -559,6 +573,14 @@ export const ReplicaRequest: MessageFns<ReplicaRequest> = {
             message.vote = { $case: "range", value: RangeReadRequest.decode(reader, reader.uint32()) };
             continue;
           }
+          case 30: {
+            if (tag !== 242) {
+              break;
+            }
+
+            message.vote = { $case: "replace", value: ReplaceVote.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 10: {
             if (tag !== 82) {
               break;
@@ -636,6 +658,12 @@ export const ReplicaRequest: MessageFns<ReplicaRequest> = {
       case "range": {
         if (object.vote?.value !== undefined && object.vote?.value !== null) {
           message.vote = { $case: "range", value: RangeReadRequest.fromPartial(object.vote.value) };
+        }
+        break;
+      }
+      case "replace": {
+        if (object.vote?.value !== undefined && object.vote?.value !== null) {
+          message.vote = { $case: "replace", value: ReplaceVote.fromPartial(object.vote.value) };
         }
         break;
       }
@@ -894,6 +922,77 @@ export const AcceptVote: MessageFns<AcceptVote> = {
   },
 };
 
+function createBaseReplaceVote(): ReplaceVote {
+  return { accept: undefined, replaces: undefined };
+}
+
+export const ReplaceVote: MessageFns<ReplaceVote> = {
+  encode(message: ReplaceVote, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.accept !== undefined) {
+      AcceptVote.encode(message.accept, writer.uint32(10).fork()).join();
+    }
+    if (message.replaces !== undefined) {
+      Ballot.encode(message.replaces, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReplaceVote {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReplaceVote();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.accept = AcceptVote.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.replaces = Ballot.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReplaceVote>, I>>(base?: I): ReplaceVote {
+    return ReplaceVote.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReplaceVote>, I>>(object: I): ReplaceVote {
+    const message = createBaseReplaceVote();
+    message.accept = (object.accept !== undefined && object.accept !== null)
+      ? AcceptVote.fromPartial(object.accept)
+      : undefined;
+    message.replaces = (object.replaces !== undefined && object.replaces !== null)
+      ? Ballot.fromPartial(object.replaces)
+      : undefined;
+    return message;
+  },
+};
+
 function createBaseCommitVote(): CommitVote {
   return { ballot: undefined };
 }
@@ -1009,7 +1108,13 @@ export const EraseVote: MessageFns<EraseVote> = {
 };
 
 function createBaseExchangeResponse(): ExchangeResponse {
-  return { responses: [], takesRecords: undefined, takesCreates: undefined, takesRanges: undefined };
+  return {
+    responses: [],
+    takesRecords: undefined,
+    takesCreates: undefined,
+    takesRanges: undefined,
+    takesReplaces: undefined,
+  };
 }
 
 export const ExchangeResponse: MessageFns<ExchangeResponse> = {
@@ -1025,6 +1130,9 @@ export const ExchangeResponse: MessageFns<ExchangeResponse> = {
     }
     if (message.takesRanges !== undefined) {
       writer.uint32(32).bool(message.takesRanges);
+    }
+    if (message.takesReplaces !== undefined) {
+      writer.uint32(240).bool(message.takesReplaces);
     }
     return writer;
   },
@@ -1074,6 +1182,14 @@ export const ExchangeResponse: MessageFns<ExchangeResponse> = {
             message.takesRanges = reader.bool();
             continue;
           }
+          case 30: {
+            if (tag !== 240) {
+              break;
+            }
+
+            message.takesReplaces = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1095,6 +1211,7 @@ export const ExchangeResponse: MessageFns<ExchangeResponse> = {
     message.takesRecords = object.takesRecords ?? undefined;
     message.takesCreates = object.takesCreates ?? undefined;
     message.takesRanges = object.takesRanges ?? undefined;
+    message.takesReplaces = object.takesReplaces ?? undefined;
     return message;
   },
 };
