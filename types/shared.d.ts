@@ -634,6 +634,8 @@ interface ServedDuplex<Out, In> extends Duplex<Out, In> {
 /** A connection to one peer. Connects when first used, reconnects by itself. */
 interface Channel {
   readonly address: string;
+  /** Whether chunks are known to travel over a socket of this machine, which costs much less than TLS. */
+  readonly isLocal?: boolean;
   unary<Request, Response>(
     method: Method<Request, Response>,
     request: Request,

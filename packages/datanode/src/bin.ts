@@ -170,7 +170,7 @@ async function startRun(
   try {
     const node = await startDataNode({
       config: config.node,
-      network: grpcNetwork({ log, tls: certificate }),
+      network: grpcNetwork({ log, tls: certificate, socketDirectory: config.socketDirectory }),
       certificateId: certificate?.id,
       insecure: config.insecure,
       encrypts: keyRing !== undefined,

@@ -331,6 +331,13 @@ export const flags = {
     default: "data/datanode",
     describe: "Directory of this node's store, or with --disks of the list of disks; services cannot share one",
   },
+  "socket-dir": {
+    type: "string",
+    default: "",
+    defaultDescription: "none",
+    describe:
+      "With TLS: private directory for a socket, over which this machine's gateway transfers chunks unencrypted",
+  },
   "metadata-dir": {
     type: "string",
     default: "",
@@ -372,6 +379,7 @@ export interface BinaryConfig extends LogConfig {
   readonly dataDirectory: string;
   /** Undefined if the store is in the data directory. */
   readonly metadataDirectory?: string | undefined;
+  readonly socketDirectory?: string | undefined;
 }
 
 /** @throws QuorumError `invalid_argument` */
@@ -417,6 +425,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
     encryption: { encryptWith: values["encrypt-with"], oldKey: values["old-key"] },
     dataDirectory: resolve(values["data-dir"]),
     metadataDirectory: values["metadata-dir"] ? resolve(values["metadata-dir"]) : undefined,
+    socketDirectory: values["socket-dir"] ? resolve(values["socket-dir"]) : undefined,
     ...logConfigOf(values),
   };
 }

@@ -169,6 +169,12 @@ export const flags = {
     describe: "HTTP port of /metrics and /healthz; 0: any free port, off: none",
   },
   "metrics-host": { type: "string", default: "127.0.0.1", describe: "Address of /metrics" },
+  "socket-dir": {
+    type: "string",
+    default: "",
+    defaultDescription: "none",
+    describe: "With TLS: the --socket-dir of this machine's DataNodes, which must run as the same user",
+  },
   "data-dir": {
     type: "string",
     default: "data/s3",
@@ -188,6 +194,7 @@ export interface BinaryConfig extends LogConfig {
   /** `anyPortDoes` is set if the port is only the default; a free port is then used if it is taken. */
   readonly metrics: { readonly host: string; readonly port: number; readonly anyPortDoes: boolean } | undefined;
   readonly dataDirectory: string;
+  readonly socketDirectory?: string | undefined;
 }
 
 /** @throws QuorumError `invalid_argument` */
@@ -222,6 +229,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
     chunkCache: chunkCacheOf(values),
     metrics: metricsPort === undefined ? undefined : { host: values["metrics-host"], port: metricsPort, anyPortDoes },
     dataDirectory: resolve(values["data-dir"]),
+    socketDirectory: values["socket-dir"] ? resolve(values["socket-dir"]) : undefined,
     ...logConfigOf(values),
   };
 }

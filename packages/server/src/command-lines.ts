@@ -26,6 +26,7 @@ export function commandLine(role: Role, config: ServerConfig, context: LaunchCon
 function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile }: LaunchContext) {
   const { self, listen, tlsNames } = config;
   const superNodes = endpointsOf(config).join(",");
+  const socketDirectory = join(config.dataDirectory, "sockets");
   switch (role) {
     case "supernode":
       return {
@@ -45,6 +46,7 @@ function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile
         port: self.port + portOffsets.datanode,
         advertise: addressAt(self, "datanode"),
         supernode: superNodes,
+        "socket-dir": socketDirectory,
         "metrics-host": listen,
         "metrics-port": self.port + portOffsets.dataNodeMetrics,
       };
@@ -53,6 +55,7 @@ function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile
         port: config.s3Port,
         processes: config.s3Processes,
         endpoint: superNodes,
+        "socket-dir": socketDirectory,
         "tls-name": [...tlsNames, self.host].join(","),
         "metrics-host": listen,
         "metrics-port": self.port + portOffsets.s3Metrics,

@@ -78,7 +78,7 @@ export const ownFlags = {
 const managedFlags: ReadonlySet<string> = new Set([
   ...Object.keys(ownFlags),
   ...["advertise", "join", "supernode", "endpoint", "metrics-host", "metrics-port", "node-id", "initial-nodes"],
-  ...["tls", "insecure", "authority-dir", "spare", "lifecycle-day", "count-operations"],
+  ...["tls", "insecure", "authority-dir", "spare", "lifecycle-day", "count-operations", "socket-dir"],
   ...["console-host", "console-port", "console-token", "console-token-file"],
 ]);
 

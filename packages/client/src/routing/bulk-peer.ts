@@ -48,6 +48,11 @@ export class BulkPeer {
     return this.#channel;
   }
 
+  /** Whether the node is known to be reached over a socket of this machine. */
+  get isLocal(): boolean {
+    return this.#channel?.isLocal ?? false;
+  }
+
   /** The remaining back-off time; 0 if there is none. */
   backoffRemainingMs(nowMs: number): number {
     return Math.max(0, this.#backoffUntilMs - nowMs);

@@ -31,6 +31,8 @@ export interface FakeServer {
   duplex?(path: string): ServerEnd;
   /** The size of the incomplete message that each stream to this server reports. */
   partialBytes?: number;
+  /** Whether channels to this server report a local socket. */
+  isLocal?: boolean;
 }
 
 /** A network within the test: addresses either have a server or refuse connections. */
@@ -52,6 +54,10 @@ class FakeChannel implements Channel {
   readonly address: string;
   readonly #servers: ReadonlyMap<string, FakeServer>;
   readonly #onActivity: () => void;
+
+  get isLocal(): boolean {
+    return this.#servers.get(this.address)?.isLocal ?? false;
+  }
 
   constructor(address: string, servers: ReadonlyMap<string, FakeServer>, onActivity: () => void) {
     this.address = address;

@@ -42,6 +42,15 @@ function askedBytes(): number {
 }
 
 describe("download", () => {
+  it("reads from the DataNode of its own machine, and from the others if that fails", async () => {
+    const { fs, settle, cluster, chunks } = bench;
+    Object.assign(cluster.network.servers.get("node2:7000") ?? {}, { isLocal: true });
+    await settle(fs.get("files/x"));
+    expect(nodes.filter((id) => chunks(id).reads.length > 0)).toEqual([2]);
+    cluster.killNode(2);
+    expect(isContent((await settle(fs.get("files/x"))).content)).toBe(true);
+  });
+
   it("lets many readers take turns, which a silent DataNode cannot keep", async () => {
     const { fs, settle, cluster, chunks } = bench;
     for (const id of nodes) chunks(id).onRead = () => "mute";

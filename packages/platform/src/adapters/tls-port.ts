@@ -38,6 +38,10 @@ export function provedOf(socket: VerifiedSocket | undefined): ProvedCaller | und
   return socket?.[verifiedCallerKey];
 }
 
+export function setProved(socket: VerifiedSocket, caller: ProvedCaller): void {
+  socket[verifiedCallerKey] = caller;
+}
+
 /**
  * Peeks at the first byte of a new connection and leaves it paused, with all bytes unread. Closes a connection that
  * stays silent.
@@ -78,7 +82,7 @@ export class TlsPort {
       handshakeTimeout: handshakeTimeoutMs,
     };
     this.#server = createServer({ ...context(), ...handshakeOptions, ALPNProtocols: [...protocols] }, (socket) => {
-      Object.assign(socket, { [verifiedCallerKey]: callerOf(socket, source.authority) });
+      setProved(socket, callerOf(socket, source.authority));
       onTls(socket);
     });
     this.#server.on("tlsClientError", (error, socket) => {

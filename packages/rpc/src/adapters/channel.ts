@@ -12,7 +12,7 @@ import {
   noop,
   QuorumError,
 } from "@quorumfs/core";
-import type { TlsContexts } from "@quorumfs/platform";
+import type { LocalSockets, TlsContexts } from "@quorumfs/platform";
 import { BulkClient } from "./bulk/bulk-client.js";
 import { checkServer } from "./check-server.js";
 import { ClientDuplex } from "./client-duplex.js";
@@ -55,7 +55,7 @@ export class GrpcChannel implements Channel {
   readonly #headers: OutgoingHttpHeaders;
 
   /** @param contexts required if `options.server` is set */
-  constructor(options: ConnectOptions, contexts?: TlsContexts) {
+  constructor(options: ConnectOptions, contexts?: TlsContexts, local?: LocalSockets) {
     assert(!options.server || contexts !== undefined, "a connection over TLS needs an authority");
     this.address = options.address;
     this.#options = options;
@@ -65,9 +65,13 @@ export class GrpcChannel implements Channel {
     this.#client = this.#connect();
     this.#connection = new Connection(options, contexts);
     this.#directConnection = new Connection(options, contexts);
-    this.#bulk = new BulkClient(options, contexts);
+    this.#bulk = new BulkClient(options, contexts, local);
     this.#headers = { ...duplexHeaders, ":authority": options.address, ...Object.fromEntries(options.identity) };
     this.#target = this.#client.getChannel().getTarget();
+  }
+
+  get isLocal(): boolean {
+    return this.#bulk.isLocal;
   }
 
   unary<Request, Response>(

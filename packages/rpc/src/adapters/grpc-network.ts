@@ -1,22 +1,26 @@
 import type { Log, Network, TlsSource } from "@quorumfs/core";
-import { TlsContexts } from "@quorumfs/platform";
+import { LocalSockets, TlsContexts } from "@quorumfs/platform";
 import { GrpcChannel } from "./channel.js";
 
 export interface GrpcNetworkOptions {
   readonly log: Log;
   /** Without a TLS source, everything is plaintext. */
   readonly tls?: TlsSource | undefined;
+  /** With TLS: where the DataNodes of this machine have sockets, which carry bulk connections without encryption. */
+  readonly socketDirectory?: string | undefined;
 }
 
 /** The production network: gRPC over HTTP/2, using grpc-js. */
 export function grpcNetwork(options: GrpcNetworkOptions): Network {
-  const contexts = options.tls && new TlsContexts(options.tls);
+  const { log, tls, socketDirectory: directory } = options;
+  const contexts = tls && new TlsContexts(tls);
+  const local = tls && directory !== undefined ? new LocalSockets({ directory, source: tls, log }) : undefined;
   return {
-    connect: (connection) => new GrpcChannel(connection, contexts),
+    connect: (connection) => new GrpcChannel(connection, contexts, local),
     listen: async (listening) => {
       // Loaded lazily: the server-only code, mainly reflection, takes as long to load as all the rest.
       const { openListener } = await import("./listener.js");
-      return openListener(listening, options);
+      return openListener(listening, { log, tls, local });
     },
   };
 }

@@ -2,7 +2,7 @@ import { createServer, type Server as NetServer, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { addressOf, type Listener, type ListenOptions, type Log, noop, type TlsSource } from "@quorumfs/core";
-import { onFirstByte, TlsPort } from "@quorumfs/platform";
+import { type LocalSockets, onFirstByte, TlsPort } from "@quorumfs/platform";
 import { bindError } from "./bind-error.js";
 import { BulkServer } from "./bulk/bulk-server.js";
 import { bulkProtocol } from "./bulk/bulk-stream.js";
@@ -17,7 +17,11 @@ import { StandardServices } from "./standard-services.js";
 /** Opens a gRPC server. Given a certificate, it also accepts TLS on the same port. */
 export async function openListener(
   options: ListenOptions,
-  { log, tls }: { readonly log: Log; readonly tls?: TlsSource | undefined },
+  {
+    log,
+    tls,
+    local,
+  }: { readonly log: Log; readonly tls: TlsSource | undefined; readonly local: LocalSockets | undefined },
 ): Promise<Listener> {
   const server = new Server(serverOptions);
   const duplexHandlers = new Map<string, StreamHandler>();
@@ -40,6 +44,7 @@ export async function openListener(
     tls: tls?.own && tls,
   });
   const address = await acceptor.listen(options);
+  if (local) await acceptor.listenLocally(local);
   let closing: Promise<void> | undefined;
   return {
     address,
@@ -69,6 +74,7 @@ class Acceptor {
   readonly #sessions: OpenSessions;
   readonly #bulk: BulkServer;
   readonly #tlsPort: TlsPort | undefined;
+  #localServer: NetServer | undefined;
   #isClosing = false;
 
   constructor(options: {
@@ -93,8 +99,7 @@ class Acceptor {
     const onTls = (socket: TLSSocket) => serve(socket, socket.alpnProtocol === bulkProtocol);
     this.#tlsPort = tls && new TlsPort({ source: tls, protocols: ["h2", bulkProtocol], onPlaintext, onTls, log });
     this.#net = createServer({ noDelay: true }, (socket) => {
-      this.#sockets.add(socket);
-      socket.once("close", () => this.#sockets.delete(socket));
+      this.#track(socket);
       // The session gets the error too and ends its calls; without a listener here, the process would crash.
       socket.on("error", noop);
       if (this.#tlsPort) this.#tlsPort.take(socket);
@@ -117,8 +122,25 @@ class Acceptor {
     });
   }
 
+  /** Also accepts bulk connections from this machine's other processes. */
+  async listenLocally(local: LocalSockets): Promise<void> {
+    this.#localServer = await local.listen((socket) => {
+      if (this.#isClosing) socket.destroy();
+      else this.#bulk.accept(socket, "local");
+    });
+    if (!this.#localServer) return;
+    this.#localServer.maxConnections = connectionsMax;
+    this.#localServer.on("connection", (socket) => this.#track(socket));
+  }
+
+  #track(socket: Socket): void {
+    this.#sockets.add(socket);
+    socket.once("close", () => this.#sockets.delete(socket));
+  }
+
   async close(graceMs: number): Promise<void> {
     this.#isClosing = true;
+    this.#localServer?.close();
     const closed = new Promise<void>((resolve) => this.#net.close(() => resolve()));
     // Wait for the sessions, each of which closes after its last call. grpc-js does not wait on Node.js 24 and later,
     // where closing an HTTP/2 server also starts to close its sessions.

@@ -37,12 +37,13 @@ export async function openGatewayTls(
     readonly tls: GatewayTlsSettings;
     readonly endpoints: readonly string[];
     readonly dataDirectory: string;
+    readonly socketDirectory?: string | undefined;
     readonly gateway: { readonly host: string; readonly port: number; readonly domains: readonly string[] };
     readonly metrics: { readonly host: string } | undefined;
   },
   log: Log,
 ): Promise<GatewayTls> {
-  const { tls, endpoints, dataDirectory, gateway, metrics } = config;
+  const { tls, endpoints, dataDirectory, socketDirectory, gateway, metrics } = config;
   const { certificateFile, keyFile } = tls;
   if ((certificateFile === "") !== (keyFile === "")) throw invalidArgument("--tls-cert and --tls-key belong together");
   const clock = systemClock();
@@ -69,7 +70,9 @@ export async function openGatewayTls(
     certificateFile === "" ? undefined : await certificateFromFiles({ certificateFile, keyFile, clock, log });
   return {
     // Ignore the login of the user who started the gateway: it would not permit checking signatures.
-    connection: clusterCertificate ? connectionOf(clusterCertificate, { endpoints, log }) : { login: false },
+    connection: clusterCertificate
+      ? connectionOf(clusterCertificate, { endpoints, socketDirectory, log })
+      : { login: false },
     forClients: fileCertificate ?? clusterCertificate,
     forMetrics: clusterCertificate ?? fileCertificate,
     renewAt: (currentSuperNodes) => (superNodes = currentSuperNodes),
@@ -82,8 +85,12 @@ export async function openGatewayTls(
 
 function connectionOf(
   clusterCertificate: CertificateKeeper,
-  { endpoints, log }: { readonly endpoints: readonly string[]; readonly log: Log },
+  options: { readonly endpoints: readonly string[]; readonly socketDirectory: string | undefined; readonly log: Log },
 ): GatewayTls["connection"] {
+  const { endpoints, socketDirectory, log } = options;
   const { authority, clusterId } = clusterCertificate;
-  return { network: grpcNetwork({ log, tls: clusterCertificate }), login: { endpoints, clusterId, authority } };
+  return {
+    network: grpcNetwork({ log, tls: clusterCertificate, socketDirectory }),
+    login: { endpoints, clusterId, authority },
+  };
 }

@@ -103,6 +103,8 @@ export class DataDirectory {
     const { dataDirectory, disks, secretFile } = this.#config;
     mkdirSync(dataDirectory, { recursive: true, mode: 0o700 });
     process.once("exit", lockFile(this.path("lock")));
+    // The DataNodes create it anew. Kubernetes may have opened it to a group, which would keep them from using it.
+    await rm(this.path("sockets"), { recursive: true, force: true });
     // `records` is the store of a DataNode, and `control` that of a SuperNode.
     if (this.has("records") || this.has("control")) {
       throw invalidArgument(

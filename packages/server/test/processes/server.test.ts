@@ -1,10 +1,11 @@
 /** `quorumfs-server` on one machine, as a CI job starts it. */
 import { execFileSync } from "node:child_process";
-import { chmod, mkdtemp, open, rm, stat } from "node:fs/promises";
+import { randomBytes } from "node:crypto";
+import { chmod, mkdtemp, open, readFile, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
+import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { connect, logIn } from "@quorumfs/client";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
@@ -61,6 +62,21 @@ test("the first request after the gateway's health check succeeds", async () => 
   const put = client.send(new PutObjectCommand({ Bucket: "uploads", Key: "a", Body: "x" }));
   await expect(put.finally(() => client.destroy())).resolves.toHaveProperty("ETag");
 }, 180_000);
+
+test("the gateway transfers chunks over the socket of the machine's DataNode", async () => {
+  const endpoint = `http://127.0.0.1:${port + 181}`;
+  const client = new S3Client({ endpoint, region: "us-east-1", forcePathStyle: true, credentials });
+  const [object, content] = [{ Bucket: "uploads", Key: "large" }, randomBytes(300_000)];
+  // A client's first transfer uses gRPC.
+  for (let round = 0; round < 3; round += 1) await client.send(new PutObjectCommand({ ...object, Body: content }));
+  const { Body } = await client.send(new GetObjectCommand(object));
+  expect(content.equals((await Body?.transformToByteArray()) ?? Buffer.of())).toBe(true);
+  client.destroy();
+  if (process.platform !== "linux") return;
+  // Linux lists the listener and each accepted connection under the socket's path.
+  const sockets = (await readFile("/proc/net/unix", "utf8")).split("\n");
+  expect(sockets.filter((line) => line.includes(`${directory}/data/sockets/`)).length).toBeGreaterThan(1);
+});
 
 test("a new secret file is private, and the server warns of one that is not", async () => {
   expect(secretMode).toBe(0o600);

@@ -52,13 +52,16 @@ function bestOf(
   );
   let best: { readonly target: Target; readonly rank: number } | undefined;
   for (const target of targets) {
-    // Rank by health, then slowness, then group, then outstanding bytes; break ties at random.
+    // Rank by health, then slowness, then group, then locality, then outstanding bytes; break ties at random.
     // Lower is better. `tier` runs from 0 (up) to 2 (down); a node from which we are backing off comes after those.
     const health = target.bulk.backoffRemainingMs(nowMs) > 0 ? 3 : target.tier;
     const slow = hedging.isSlow(target.bulk, fastestMs, nowMs) ? 1 : 0;
     const group = groups.findIndex((nodes) => nodes.includes(target.id));
+    const remote = target.bulk.isLocal ? 0 : 1;
     const rank =
-      ((2 * health + slow) * groups.length + group) * 2 ** 36 + target.bulk.pendingReadBytes + random.fraction();
+      (2 * ((2 * health + slow) * groups.length + group) + remote) * 2 ** 36 +
+      target.bulk.pendingReadBytes +
+      random.fraction();
     if (!best || rank < best.rank) best = { target, rank };
   }
   return best?.target;

@@ -9,7 +9,7 @@ import {
   type Method,
   type QuorumError,
 } from "@quorumfs/core";
-import { plainBuffers, type TlsContexts } from "@quorumfs/platform";
+import { type LocalSockets, plainBuffers, type TlsContexts } from "@quorumfs/platform";
 import { BulkCall } from "@quorumfs/proto";
 import { checkServer } from "../check-server.js";
 import { bulkConnectionsMax, bulkIdleMs, connectTimeoutMs, keepAliveMs } from "../limits.js";
@@ -25,21 +25,39 @@ const fallbackMs = 10_000;
 export class BulkClient {
   readonly #options: ConnectOptions;
   readonly #contexts: TlsContexts | undefined;
+  readonly #local: LocalSockets | undefined;
   readonly #connections = new Set<BulkConnection>();
   /** The idle connections, with the most recently used one last. */
   readonly #idle: BulkConnection[] = [];
   #isOffered = false;
+  #isLocal = false;
+  #isProbing = false;
   #fallbackUntilMs = -Infinity;
   #isClosed = false;
 
-  constructor(options: ConnectOptions, contexts: TlsContexts | undefined) {
+  constructor(options: ConnectOptions, contexts: TlsContexts | undefined, local: LocalSockets | undefined) {
     this.#options = options;
     this.#contexts = contexts;
+    this.#local = local;
+  }
+
+  /** Whether the connections use the server's socket on this machine. */
+  get isLocal(): boolean {
+    return this.#isLocal;
   }
 
   /** Called when the server offers bulk connections in its answer to a gRPC call. */
   readonly onOffer = (): void => {
-    this.#isOffered ||= performance.now() >= this.#fallbackUntilMs;
+    if (this.#isOffered || this.#isProbing || performance.now() < this.#fallbackUntilMs) return;
+    const { server } = this.#options;
+    if (!server || !this.#local) return void (this.#isOffered = true);
+    // Try the socket first, so that no call fails on one that a killed process has left behind.
+    this.#isProbing = true;
+    void this.#local.reaches(server).then((isLocal) => {
+      this.#isProbing = false;
+      this.#isLocal = isLocal;
+      this.#isOffered = true;
+    });
   };
 
   /** @returns undefined if the call has to use gRPC */
@@ -61,10 +79,12 @@ export class BulkClient {
   }
 
   #connect(): BulkConnection {
+    const { address, server } = this.#options;
+    const localSocket = server && this.#isLocal ? this.#local?.connect(server) : undefined;
     const connection = new BulkConnection({
-      address: this.#options.address,
-      socket: this.#openSocket(),
-      readyEvent: this.#options.server ? "secureConnect" : "connect",
+      address,
+      socket: localSocket ?? this.#openSocket(),
+      readyEvent: server && !localSocket ? "secureConnect" : "connect",
       onIdle: () => this.#idle.push(connection),
       onClose: (wasRefused) => {
         this.#connections.delete(connection);
@@ -72,6 +92,7 @@ export class BulkClient {
         if (!wasRefused) return;
         // The server may have been downgraded, or be behind a proxy that speaks only HTTP/2.
         this.#isOffered = false;
+        this.#isLocal = false;
         this.#fallbackUntilMs = performance.now() + fallbackMs;
       },
     });

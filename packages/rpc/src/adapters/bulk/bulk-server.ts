@@ -54,8 +54,9 @@ export class BulkServer {
     }
   }
 
-  accept(socket: Socket): void {
-    const connection = new ServedConnection(socket, this.#routes);
+  /** @param peer the caller's address, for logs */
+  accept(socket: Socket, peer = `${socket.remoteAddress}:${socket.remotePort}`): void {
+    const connection = new ServedConnection(socket, peer, this.#routes);
     this.#connections.add(connection);
     void connection.closed.then(() => this.#connections.delete(connection));
   }
@@ -82,10 +83,10 @@ class ServedConnection implements FrameHandler {
   #isDraining = false;
   #onClosed: () => void = noop;
 
-  constructor(socket: Socket, routes: ReadonlyMap<string, BulkRoute>) {
+  constructor(socket: Socket, peer: string, routes: ReadonlyMap<string, BulkRoute>) {
     this.closed = new Promise((resolve) => (this.#onClosed = resolve));
     this.#routes = routes;
-    this.#caller = { peer: `${socket.remoteAddress}:${socket.remotePort}`, proved: provedOf(socket) };
+    this.#caller = { peer, proved: provedOf(socket) };
     this.#frames = new FramedSocket(socket.setKeepAlive(true, keepAliveMs), alignedBuffers, this);
     this.#frames.start();
   }

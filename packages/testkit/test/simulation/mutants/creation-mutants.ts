@@ -1,11 +1,12 @@
 import { noFaults, type PlanProfile, planProfiles } from "../../../src/index.js";
+import { lateFirstDelete } from "./late-first-attempt.js";
 import { drawn, type Mutant } from "./mutants.js";
 
 const { collecting, duelling, retrying } = planProfiles;
 const creation = "core/src/register/creation.ts";
 const mutation = "core/src/register/mutation.ts";
 const replica = "core/src/register/replica.ts";
-const seedsMax = 1500;
+const seedsMax = 30_000;
 
 function guessing(quorum: string, profile: PlanProfile): Mutant["plan"] {
   const plan = drawn(quorum, profile);
@@ -53,6 +54,7 @@ export const creationPlans = {
   racing: guessing("3/2/2", racing),
   deleting: deleting("3/2/2", duelling),
   deletingAgain: deleting("3/2/2", retrying),
+  lateFirstDelete,
 };
 
 /** The rules of PROTOCOL.md, "New files" and "Deletes". */
@@ -142,13 +144,13 @@ export const creationMutants: readonly Mutant[] = [
         replace: "this.#request.requestId) && false)",
       },
     ],
-    plan: creationPlans.deletingAgain,
-    seedsMax,
+    plan: lateFirstDelete,
+    seedsMax: 1000,
   },
   {
     rule: "REPLACE: only if the ring proves the attempt",
     patches: [{ file: mutation, find: " && !this.#isUnproven(value, erased);", replace: ";" }],
-    plan: deleting("3/2/2", outlived),
-    seedsMax,
+    plan: lateFirstDelete,
+    seedsMax: 1000,
   },
 ];
