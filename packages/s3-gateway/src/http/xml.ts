@@ -16,7 +16,9 @@ export function text(name: string, value: string | number | boolean | undefined)
 }
 
 export function xmlDocument(root: string, ...content: readonly (string | undefined)[]): string {
-  return `<?xml version="1.0" encoding="UTF-8"?>\n<${root} xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${content.join("")}</${root}>`;
+  // Unlike `join`, this does not copy a listing, which is copied anyway when it is sent.
+  const inner = content.reduce((xml: string, part = "") => xml + part, "");
+  return `<?xml version="1.0" encoding="UTF-8"?>\n<${root} xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${inner}</${root}>`;
 }
 
 /**

@@ -21,7 +21,7 @@ export async function deleteObject(call: Call): Promise<Answer> {
     mutation: call.mutation(),
   });
   const headers = { ...versionHeaders(removed), ...(removed.deleteMarker && { "x-amz-delete-marker": "true" }) };
-  return { ...noContent, headers };
+  return { headers, ...noContent };
 }
 
 export interface Removal {
@@ -52,7 +52,7 @@ export async function removeObject(call: Call, removal: Removal): Promise<Remova
     try {
       // `evenIfAbsent` gives a missing object a delete marker, but only in a versioned bucket. In other buckets, the
       // delete fails with `not_found`.
-      return await call.fs.delete(name, { ...writeOptions, evenIfAbsent: true });
+      return await call.fs.delete(name, { evenIfAbsent: true, ...writeOptions });
     } catch (thrown) {
       if (QuorumError.from(thrown).code !== "not_found" || ifMatch !== undefined) throw thrown;
       return {};

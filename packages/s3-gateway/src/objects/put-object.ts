@@ -11,12 +11,12 @@ export async function putObject(call: Call): Promise<Answer> {
   if (offset !== undefined) return appendObject(call, offset);
   // `isSha256Given`: the SDK computes the SHA-256 while it stores the content, so the body need not compute it too.
   const openBody = () => call.openBody({ isSha256Given: true, isRequired: true, checksum: requestedChecksum(headers) });
-  const { etag, checksum, ...stored } = await storeObject(call, { key, identity, headers, openBody });
+  const stored = await storeObject(call, { key, identity, headers, openBody });
   return {
     status: 200,
     headers: {
-      ETag: `"${etag}"`,
-      ...checksumHeaders(checksum),
+      ETag: `"${stored.etag}"`,
+      ...checksumHeaders(stored.checksum),
       ...stored.headers,
       ...expirationHeader(call, stored.file),
     },

@@ -57,9 +57,10 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
     isRepeatable: isSmall,
     run: (writeOptions) =>
       call.fs.put(name, inlineContent ?? body, {
+        // A plain field comes first, since Node.js 20 is slow to add fields to an object that begins with a spread.
+        keepOnFailure: false,
         ...writeOptions,
         ...lock,
-        keepOnFailure: false,
         ...(!isSmall && { signal: call.signal, ...(size !== undefined && { size }) }),
         // The last chance to reject the content before the vote.
         attributes: ({ etag }) => {
@@ -69,7 +70,7 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
       }),
   });
   const responseHeaders = { ...newVersionHeaders(file), ...optionHeaders(call, { attributes }) };
-  return { ...(facts ?? factsOfBody(body.check())), file, headers: responseHeaders };
+  return { file, headers: responseHeaders, ...(facts ?? factsOfBody(body.check())) };
 }
 
 /**
