@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { silentLog } from "@quorumfs/core";
+import { type Clock, silentLog } from "@quorumfs/core";
 import { Lifetime } from "../../src/transfer/lifetime.js";
 import { StagedChunk, type SpillFile, Staging } from "../../src/transfer/write/staging.js";
 import { pattern } from "../fakes/pattern.js";
@@ -9,7 +9,8 @@ const mebibyte = 1024 * 1024;
 const content = pattern(3 * mebibyte);
 const pieceBytes = 250_001;
 
-function setUp() {
+/** @param lateMs how long a busy event loop delays the timers of the staging area */
+function setUp(lateMs = 0) {
   const clock = new VirtualClock();
   const pause = (ms: number) => new Promise<void>((resolve) => void clock.after(ms, resolve));
   const seen = { files: 0, openFiles: 0, peakBytes: 0 };
@@ -28,7 +29,11 @@ function setUp() {
       close: () => void (seen.openFiles -= 1),
     };
   };
-  const staging = new Staging({ clock, log: silentLog, newSpillFile });
+  const lateClock = {
+    nowMs: () => clock.nowMs(),
+    after: (ms: number, action: () => void) => clock.after(ms + lateMs, action),
+  } as Clock;
+  const staging = new Staging({ clock: lateClock, log: silentLog, newSpillFile });
   const upload = async (index: number, pauseMs: number, lifetime: Lifetime): Promise<void> => {
     const bytes = content.subarray(index);
     const chunk = new StagedChunk(staging, { lifetime, timeoutMs: 30_000 });
@@ -53,6 +58,13 @@ function setUp() {
 test("fast sources take turns in bounded memory, and never touch the disk", async () => {
   const { clock, seen, uploads } = setUp();
   await clock.settle(uploads(40, 1));
+  expect(seen.files).toBe(0);
+  expect(seen.peakBytes).toBeLessThan(64 * mebibyte);
+});
+
+test("sources that deliver in every turn of a busy event loop are not taken for slow", async () => {
+  const { clock, seen, uploads } = setUp(100);
+  await clock.settle(uploads(40, 100));
   expect(seen.files).toBe(0);
   expect(seen.peakBytes).toBeLessThan(64 * mebibyte);
 });

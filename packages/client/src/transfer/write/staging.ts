@@ -51,7 +51,8 @@ const slowMs = 500;
 /** Each spill waits for a turn of the event loop, in which hundreds of sources may deliver. */
 const spillsMax = 64;
 const spillRetryMs = 5_000;
-const checkEveryMs = 100;
+/** Also the most that one turn of the event loop counts against a source. */
+const checkEveryMs = 20;
 /** Free pages are kept this long after the last upload. */
 const idleMs = 2_000;
 
@@ -67,6 +68,7 @@ export class Staging {
   #takenBytes = 0;
   #spillFailure: { readonly error: QuorumError; readonly atMs: number } | undefined;
   #cancelCheck: CancelTimer | undefined;
+  #checked = { atMs: 0, sourceMs: 0 };
   #cancelTrim: CancelTimer | undefined;
 
   constructor(options: StagingOptions) {
@@ -76,6 +78,15 @@ export class Staging {
   /** Memory in use. */
   get takenBytes(): number {
     return this.#takenBytes;
+  }
+
+  /**
+   * The clock by which sources are timed. It leaves out the time by which checks are late: when this
+   * process is too busy to read, all sources would seem slow, and spilling them would make it busier still.
+   */
+  get sourceMs(): number {
+    const sinceMs = this.options.clock.nowMs() - this.#checked.atMs;
+    return this.#checked.sourceMs + (this.#cancelCheck ? Math.min(sinceMs, checkEveryMs) : sinceMs);
   }
 
   /**
@@ -148,9 +159,10 @@ export class Staging {
   }
 
   #spill(): void {
-    if (this.#takenBytes <= spillAboveBytes) return;
+    if (this.#takenBytes <= chunkBytesMax) return;
     const { clock } = this.options;
-    this.#cancelCheck ??= clock.after(checkEveryMs, () => this.#check());
+    if (!this.#cancelCheck) this.#setCheck(clock.after(checkEveryMs, () => this.#check()));
+    if (this.#takenBytes <= spillAboveBytes) return;
     if (this.#spillFailure && clock.nowMs() - this.#spillFailure.atMs < spillRetryMs) return;
     if (!this.#hasSlowLeader) return;
     // The fuller the memory, the more spills run at once.
@@ -177,9 +189,14 @@ export class Staging {
     this.#spill();
   }
 
+  #setCheck(cancel: CancelTimer | undefined): void {
+    this.#checked = { atMs: this.options.clock.nowMs(), sourceMs: this.sourceMs };
+    this.#cancelCheck = cancel;
+  }
+
   /** A source becomes slow by doing nothing, so only a timer can notice it. */
   #check(): void {
-    this.#cancelCheck = undefined;
+    this.#setCheck(undefined);
     this.#spill();
     if (!this.#spillFailure || !this.#hasSlowLeader) return;
     const { error: cause } = this.#spillFailure;
@@ -225,7 +242,7 @@ export class StagedChunk implements Spillable {
 
   get starvedMs(): number {
     const sinceMs = this.#starvedSinceMs;
-    return this.#starvedMs + (sinceMs === undefined ? 0 : this.#staging.options.clock.nowMs() - sinceMs);
+    return this.#starvedMs + (sinceMs === undefined ? 0 : this.#staging.sourceMs - sinceMs);
   }
 
   /** Copies the bytes. @returns a promise only if the caller has to wait for room */
@@ -254,7 +271,7 @@ export class StagedChunk implements Spillable {
       from += part.length;
     }
     this.#size += bytes.length;
-    this.#starvedSinceMs = this.#staging.options.clock.nowMs();
+    this.#starvedSinceMs = this.#staging.sourceMs;
   }
 
   spill(): Promise<void> {
