@@ -386,6 +386,10 @@ declare const eventKinds: {
     readonly severity: "info";
     readonly meaning: "Damaged records or chunks were replaced from other replicas.";
   };
+  readonly "jobs.rate-changed": {
+    readonly severity: "info";
+    readonly meaning: "The rate of the DataNodes' background jobs was changed; the message says by whom.";
+  };
   readonly "scrub.started": {
     readonly severity: "info";
     readonly meaning: "A DataNode has started checking everything that it stores.";
@@ -2322,6 +2326,64 @@ type NodeDisk =
       readonly syncMs?: undefined;
       readonly error: QuorumError;
     };
+/** One kind of background work, on one DataNode or on all together. */
+interface JobInfo {
+  /** Such as `chunks` or `scrub`. A later release may have others. */
+  readonly name: string;
+  /** `waiting`: work is left, but is not due yet or will be retried. */
+  readonly state: "running" | "waiting" | "paused" | "idle";
+  /** What is known to be left, in records, chunks or partitions, and in bytes. 0 if the job does not count that. */
+  readonly backlogItems: number;
+  readonly backlogBytes: number;
+  /** Over about the last ten seconds. */
+  readonly itemsPerSecond: number;
+  readonly bytesPerSecond: number;
+  /** At that rate; for all DataNodes, the time of the slowest. Undefined if unknown, or if nothing is left. */
+  readonly remainingMs: number | undefined;
+  /** The newest since the DataNode started, even if the job has succeeded since. */
+  readonly lastError:
+    | {
+        readonly node: number;
+        readonly message: string;
+        readonly at: WallDate;
+      }
+    | undefined;
+}
+interface NodeJobs {
+  readonly node: number;
+  /** `unsupported`: it runs a release that does not report jobs. `failed`: see `error`. Both have no jobs. */
+  readonly state: "reported" | "unsupported" | "failed";
+  /** What its jobs may use together right now; undefined if there is no limit. */
+  readonly limitBytesPerSecond: number | undefined;
+  readonly jobs: readonly JobInfo[];
+  readonly error: QuorumError | undefined;
+}
+interface JobReport {
+  /** For each DataNode, in bytes per second. With `auto`, the jobs take what clients leave. */
+  readonly rate: number | "auto";
+  /** Summed over the DataNodes that have reported. */
+  readonly jobs: readonly JobInfo[];
+  /** Ordered by id. */
+  readonly nodes: readonly NodeJobs[];
+}
+/** The DataNodes' background work: repair, rebalancing, scrubbing and cleaning up. */
+interface Jobs {
+  /**
+   * Asks the DataNodes, except those that were declared lost. One that does not answer is listed with its error.
+   *
+   * @throws QuorumError `permission_denied` without the `observe` right; `invalid_argument` for an unknown node
+   */
+  list(options?: MaintenanceOptions): Promise<JobReport>;
+  /**
+   * Fixes the rate that all jobs of a DataNode share, however busy its clients are. With `auto`, the default, they take
+   * what clients leave. Durable when it resolves; DataNodes that are down get it when they return.
+   *
+   * @param rate bytes per second, from 1 MiB to 1 TiB
+   * @throws QuorumError `invalid_argument`; `permission_denied` without the `operate` right; `precondition_failed` if a
+   *   DataNode runs a release that would ignore it
+   */
+  setRate(rate: number | "auto", options?: OperationOptions): Promise<void>;
+}
 /**
  * The targets to which buckets may send notifications. The cluster stores only their names; `quorumfs notify serve`
  * knows their URLs and sends the requests.
@@ -3057,6 +3119,7 @@ interface QuorumFs extends AsyncDisposable {
   readonly gateways: Gateways;
   readonly security: Security;
   readonly audit: Audit;
+  readonly jobs: Jobs;
   readonly scrub: Scrub;
   readonly quarantine: Quarantine;
   readonly layout: Layout;
@@ -3702,6 +3765,9 @@ export {
   type GetOptions,
   type GetResult,
   type HotFile,
+  type JobInfo,
+  type JobReport,
+  type Jobs,
   type JoinToken,
   type Json,
   type LatencyFigures,
@@ -3732,6 +3798,7 @@ export {
   type NodeChange,
   type NodeDisk,
   type NodeInfo,
+  type NodeJobs,
   type NodeLoadInfo,
   type NodeProcess,
   type NodeRole,

@@ -63,6 +63,7 @@ const advice: Readonly<Record<EventKind, string>> = {
   "repair.completed": "",
   "damage.found": "[DamageFound](ALERTS.md#quorumfsdamagefound)",
   "damage.repaired": "",
+  "jobs.rate-changed": "",
   "scrub.started": "",
   "scrub.completed": "",
   "overload.refusing": "[OperationsRefused](ALERTS.md#quorumfsoperationsrefused)",

@@ -93,6 +93,7 @@ import { ClusterRecovery } from "./admin/recovery.js";
 import type { Recovery } from "./model/recovery.js";
 import type { Quarantine } from "./model/quarantine.js";
 import { quarantineOf } from "./admin/quarantine.js";
+import { type Jobs, jobsOf } from "./admin/jobs.js";
 import { scrubOf } from "./admin/scrub.js";
 import { stateQuery } from "./admin/state-query.js";
 import { type SuperNodes, superNodesOf } from "./admin/super-nodes.js";
@@ -133,6 +134,7 @@ export class Client implements QuorumFs {
   readonly gateways: Gateways;
   readonly security: Security;
   readonly audit: Audit;
+  readonly jobs: Jobs;
   readonly scrub: Scrub;
   readonly quarantine: Quarantine;
   readonly layout: Layout;
@@ -212,6 +214,7 @@ export class Client implements QuorumFs {
       view();
       return nodes();
     });
+    this.jobs = jobsOf({ control: this.#control, nodes });
     this.quarantine = quarantineOf(nodes);
     this.recovery = new ClusterRecovery({ control: this.#control, nodes });
     this.checkup = checkupOf({ control: this.#control, clock, nodes });

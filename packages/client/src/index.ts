@@ -61,6 +61,8 @@ export type { BucketStoreChange, BucketStoreInfo, Failures, Protection, StorePla
 export type { CodingInfo, DegradedChunks } from "./model/coding.js";
 export type { Lifecycle, RunLifecycleOptions } from "./lifecycle/lifecycle.js";
 export type { LifecycleAction, LifecyclePass, LifecycleStatus } from "./model/lifecycle.js";
+export type { Jobs } from "./admin/jobs.js";
+export type { JobInfo, JobReport, NodeJobs } from "./model/job.js";
 export type { NotificationTargets } from "./admin/notification-targets.js";
 export type { ClusterStatus } from "./model/cluster.js";
 export type { Conflict, Conflicts } from "./model/conflicts.js";

@@ -1,6 +1,7 @@
 import type { BucketSettingsChange } from "@quorumfs/core";
 import type { Time } from "./admin/cluster-time.js";
 import type { Audit } from "./admin/audit.js";
+import type { Jobs } from "./admin/jobs.js";
 import type { NotificationTargets } from "./admin/notification-targets.js";
 import type { Lifecycle } from "./lifecycle/lifecycle.js";
 import type { Gateways, ShareLink, ShareOptions } from "./admin/gateways.js";
@@ -104,6 +105,7 @@ export interface QuorumFs extends AsyncDisposable {
   readonly gateways: Gateways;
   readonly security: Security;
   readonly audit: Audit;
+  readonly jobs: Jobs;
   readonly scrub: Scrub;
   readonly quarantine: Quarantine;
   readonly layout: Layout;

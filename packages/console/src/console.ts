@@ -9,6 +9,7 @@ import { bucketRoutes } from "./routes/buckets.js";
 import { clusterRoutes } from "./routes/cluster.js";
 import { contentRoutes } from "./routes/content.js";
 import { fileRoutes } from "./routes/files.js";
+import { jobRoutes } from "./routes/jobs.js";
 import { keyRoutes } from "./routes/keys.js";
 import { maintenanceRoutes } from "./routes/maintenance.js";
 import { metricsHandlers } from "./routes/metrics.js";
@@ -110,6 +111,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
       ...fileRoutes,
       ...contentRoutes(),
       ...selectionRoutes(options.random),
+      ...jobRoutes,
       ...maintenanceRoutes(options),
       ...workloadRoutes,
     },

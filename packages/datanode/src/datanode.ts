@@ -13,6 +13,7 @@ import { openLocalState } from "./cluster/local-state.js";
 import { clockPrecisionMs } from "./cluster/time/clock-round.js";
 import { Timekeeper } from "./cluster/time/timekeeper.js";
 import type { DataNodeOptions } from "./datanode-options.js";
+import { jobsRoute } from "./jobs/jobs-route.js";
 import { Jobs } from "./jobs/jobs.js";
 import { TombstoneWatch } from "./maintain/gc/tombstone-collector.js";
 import { Maintenance } from "./maintain/maintain.js";
@@ -101,7 +102,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const time = new Timekeeper({ clock, local, peers, events, disk, log });
   const context = replicaContext({ ...local, clock, refresh: () => fetchNewerLayout().catch(noop) });
   const partitions = () => partitionCountOf(local.store.view.layout);
-  const jobs = new Jobs({ isBusy, clock, log });
+  const jobs = new Jobs({ isBusy, fixedRate: () => local.store.view.jobBytesPerSecond, clock, log });
   const catchUpLimit = { itemsPerSecond: config.catchUpRecordsPerSecond, bytesPerSecond: config.catchUpBytesPerSecond };
   for (const name of ["catch-up", "chunks"] as const) jobs.get(name).limit = () => catchUpLimit;
   const digests = new Digests({ disk, run: local.identity.incarnation, jobs, partitions, ...ports });
@@ -245,6 +246,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       ...feed.routes,
       ...vote.routes,
       ...maintain.routes,
+      jobsRoute(jobs),
       time.route,
     ]);
     const openRoutes = [...cluster.routes, ...checkupRoutes(options.checkup, clock.machine, time)];

@@ -39,6 +39,7 @@ import { clusterRoutes } from "./cluster-service.js";
 import { ClusterState, type TlsSetting } from "./cluster/cluster-state.js";
 import { conditionOf } from "./cluster/condition.js";
 import { ControlStore } from "./cluster/control-store.js";
+import { jobRateRoute } from "./cluster/job-rate.js";
 import { RequestLog } from "./cluster/request-log.js";
 import type { SuperNodeConfig } from "./config.js";
 import { EventLog, type Notice } from "./events/event-log.js";
@@ -230,6 +231,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...replicationRoutes({ state, clock }),
     ...passes.routes,
     ...targets.routes,
+    jobRateRoute({ state, changes, notice }),
     ...accessRoutes({ keys, gateways, state, clock, stopping: stopping.signal }),
     ...gatewayRoutes({ keys, gatewayList: new GatewayList(clock), clusterId, clock, log }),
     ...auditRoutes({

@@ -16,6 +16,7 @@ import { feed } from "./feed.js";
 import { find } from "./find.js";
 import { gateway } from "./gateway.js";
 import { get } from "./get.js";
+import { jobs } from "./jobs.js";
 import { key } from "./key.js";
 import { layout } from "./layout.js";
 import { lifecycle } from "./lifecycle.js";
@@ -96,6 +97,7 @@ export const commands: readonly Command[] = [
   cert,
   layout,
   recover,
+  jobs,
   scrub,
   quarantine,
   time,

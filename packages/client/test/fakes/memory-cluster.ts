@@ -210,6 +210,10 @@ export class MemoryCluster implements QuorumFs {
     status: async ({ nodes = [1, 2] } = {}) => nodes.map((node) => scrubOf(node)),
   };
 
+  get jobs(): QuorumFs["jobs"] {
+    throw new Error("not asked for");
+  }
+
   get keys(): QuorumFs["keys"] {
     throw new Error("not asked for");
   }

@@ -20,6 +20,7 @@ export type * from "./errors.js";
 export type * from "./events.js";
 export type * from "./explain.js";
 export type * from "./files.js";
+export type * from "./jobs.js";
 export type * from "./keys.js";
 export type * from "./layout.js";
 export type * from "./session.js";

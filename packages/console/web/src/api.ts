@@ -24,6 +24,7 @@ import type {
   FilePage,
   FileStat,
   FolderSizes,
+  JobsView,
   JoinView,
   KeyList,
   KeyLoginRequest,
@@ -155,6 +156,8 @@ export const api = {
   changeLayout: (request: LayoutRequest) => send<undefined>("POST", "layout/change", {}, request),
   stopLayoutChange: () => send<undefined>("DELETE", "layout/change"),
   join: () => send<JoinView>("POST", "join"),
+  jobs: (signal: AbortSignal) => get<JobsView>("jobs", {}, signal),
+  setJobRate: (bytesPerSecond: number | undefined) => send<undefined>("PUT", "jobs/rate", {}, { bytesPerSecond }),
   doctor: (disks: boolean) => send<DoctorReport>("POST", "doctor", {}, { disks }),
   events: (query: { before?: number; kinds?: string; severity?: string; limit?: number }, signal?: AbortSignal) =>
     get<EventPage>("events", query, signal),

@@ -128,6 +128,10 @@ export const eventKinds = {
   "repair.completed": { severity: "info", meaning: "A DataNode is back in sync." },
   "damage.found": { severity: "error", meaning: "A record or a chunk on a DataNode does not match its checksum." },
   "damage.repaired": { severity: "info", meaning: "Damaged records or chunks were replaced from other replicas." },
+  "jobs.rate-changed": {
+    severity: "info",
+    meaning: "The rate of the DataNodes' background jobs was changed; the message says by whom.",
+  },
   "scrub.started": { severity: "info", meaning: "A DataNode has started checking everything that it stores." },
   "scrub.completed": { severity: "info", meaning: "A DataNode has checked everything that it stores." },
   "overload.refusing": { severity: "warning", meaning: "A DataNode is overloaded and refuses requests." },

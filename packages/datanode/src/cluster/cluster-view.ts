@@ -129,6 +129,8 @@ export class ClusterView {
   /** Includes twins (the hidden buckets of older versions), which cannot be found by name. */
   readonly buckets: ReadonlyMap<BucketId, BucketView>;
   readonly tlsMode: "off" | "optional" | "required";
+  /** The rate that the operator has fixed for background jobs; 0 if none. */
+  readonly jobBytesPerSecond: number;
   readonly #nodeIds: ReadonlySet<number>;
   readonly #nodeIdsByCertificate: ReadonlyMap<string, number>;
   readonly #formerNodeIds: ReadonlySet<number>;
@@ -157,6 +159,7 @@ export class ClusterView {
       ...cluster.nodes.filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST).map(({ fileRules }) => fileRules),
     );
     this.#nodeIds = new Set(this.nodes.keys());
+    this.jobBytesPerSecond = cluster.jobBytesPerSecond ?? 0;
     this.tlsMode = tlsModes[cluster.tls];
     this.#nodeIdsByCertificate = new Map(
       // The certificate of a lost node no longer identifies a member.

@@ -1,4 +1,5 @@
 import { type CancelSignal, type Clock, type Log, QuorumError, RateLimiter } from "@quorumfs/core";
+import { JobState, type JobStatus } from "@quorumfs/proto";
 import { type Priority, shareWhenBusy, type Throttle } from "./throttle.js";
 import { Worker, type WorkerOptions } from "./worker.js";
 
@@ -25,23 +26,6 @@ export interface Backlog extends Work {
 export interface JobLimit {
   readonly itemsPerSecond?: number;
   readonly bytesPerSecond?: number;
-}
-
-export interface JobStatus {
-  readonly name: string;
-  readonly isRunning: boolean;
-  readonly isPaused: boolean;
-  /** Whether the last pass of one of its workers left work undone. */
-  readonly isRetrying: boolean;
-  readonly backlogItems: number;
-  readonly backlogBytes: number;
-  readonly itemsPerSecond: number;
-  readonly bytesPerSecond: number;
-  /** 0 if unknown. */
-  readonly remainingMs: number;
-  /** Empty if there has been none since the node started. */
-  readonly lastError: string;
-  readonly lastErrorAtMs: number;
 }
 
 export interface JobOptions {
@@ -83,20 +67,25 @@ export class Job {
     const backlogs = this.#backlogs.map((backlog) => backlog());
     const backlogItems = backlogs.reduce((sum, { items = 0 }) => sum + items, 0);
     const backlogBytes = backlogs.reduce((sum, { bytes = 0 }) => sum + bytes, 0);
-    const isRunning = this.#passes.some(({ state }) => state === "running");
+    const has = (wanted: string) => this.#passes.some((pass) => pass.state === wanted);
+    let state: JobState = JobState.JOB_STATE_IDLE;
+    if (backlogs.some(({ isPaused }) => isPaused)) state = JobState.JOB_STATE_PAUSED;
+    else if (has("running")) state = JobState.JOB_STATE_RUNNING;
+    else if (has("unfinished") || backlogItems + backlogBytes > 0) state = JobState.JOB_STATE_WAITING;
+    const isActive = state === JobState.JOB_STATE_RUNNING || state === JobState.JOB_STATE_WAITING;
     const { items, bytes, ms } = this.#faded();
-    const seconds = ms >= rateWindowMsMin && (isRunning || backlogItems + backlogBytes > 0) ? ms / 1000 : Infinity;
+    const seconds = ms >= rateWindowMsMin && isActive ? ms / 1000 : Infinity;
     const share = backlogBytes > 0 && bytes > 0 ? backlogBytes / bytes : backlogItems / items;
     return {
       name: this.#options.name,
-      isRunning,
-      isPaused: backlogs.some(({ isPaused }) => isPaused),
-      isRetrying: this.#passes.some(({ state }) => state === "unfinished"),
+      state,
       backlogItems,
       backlogBytes,
       itemsPerSecond: items / seconds,
       bytesPerSecond: bytes / seconds,
-      remainingMs: Number.isFinite(share * seconds) ? Math.ceil(share * seconds * 1000) : 0,
+      remainingMs: Number.isFinite(share * seconds)
+        ? Math.min(Math.ceil(share * seconds * 1000), Number.MAX_SAFE_INTEGER)
+        : 0,
       ...this.#lastError,
     };
   }

@@ -1,5 +1,6 @@
 import type { Log } from "@quorumfs/core";
-import { Job, type JobStatus } from "./job.js";
+import type { JobStatus } from "@quorumfs/proto";
+import { Job } from "./job.js";
 import { type Priority, Throttle, type ThrottleOptions } from "./throttle.js";
 
 /** All kinds of background work, in the order in which the operator sees them. */

@@ -155,6 +155,7 @@ export const routePermissions = {
   // A bucket's administrators may not do this, or they could turn off the log of their own actions.
   "/quorumfs.v1.AdminService/SetBucketAudit": operate,
   "/quorumfs.v1.AdminService/SetBucketStore": bucketAdmin,
+  "/quorumfs.v1.AdminService/SetJobRate": operate,
   "/quorumfs.v1.AdminService/SetNotificationTarget": operate,
   "/quorumfs.v1.AdminService/StopLayout": operate,
   "/quorumfs.v1.AdminService/WatchActivity": observe,
@@ -213,6 +214,7 @@ export const routePermissions = {
   "/quorumfs.v1.MaintenanceService/DescribeProcess": observe,
   "/quorumfs.v1.MaintenanceService/GetMemory": nodes,
   "/quorumfs.v1.MaintenanceService/GetScrub": observe,
+  "/quorumfs.v1.MaintenanceService/ListJobs": observe,
   "/quorumfs.v1.MaintenanceService/ListPlaintextCallers": observe,
   "/quorumfs.v1.MaintenanceService/PauseScrub": operate,
   "/quorumfs.v1.MaintenanceService/EmptyQuarantine": operate,

@@ -392,6 +392,7 @@ export class ClusterState {
       superNodes: this.#superNodes,
       shardTables: this.#shardTables,
       lineage: this.#store.lineage,
+      jobBytesPerSecond: this.#store.jobBytesPerSecond || undefined,
       overruled: this.#isOverruled || undefined,
       tombstones: {
         buckets: [...this.#store.deletedBuckets],

@@ -6,7 +6,16 @@
  * are based on it. The lists named `changes`, and the type `Change`, are something else: the history of layout changes.
  */
 import { type Disk, invalidArgument, QuorumError, type Random, type TableWrite, type Targets } from "@quorumfs/core";
-import { Bucket, type IdRange, Layout, Lineage, ShardTables, StoredBucketSettings, Tombstones } from "@quorumfs/proto";
+import {
+  Bucket,
+  type IdRange,
+  Layout,
+  Lineage,
+  SetJobRateRequest,
+  ShardTables,
+  StoredBucketSettings,
+  Tombstones,
+} from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { replicasDefault } from "../config.js";
 import { type Change, decodeChange, decodeTargets, encodeChange, encodeTargets } from "../layout/change.js";
@@ -56,6 +65,8 @@ export interface ControlChange {
   /** Replaces all tombstones of buckets. By default, each of `removedBuckets` gets one. */
   readonly deletedBuckets?: readonly IdRange[];
   readonly lineage?: Lineage;
+  /** 0 lets the jobs take what clients leave. */
+  readonly jobBytesPerSecond?: number;
   readonly settings?: StoredBucketSettings;
   /** Set if other SuperNodes share this store from now on. */
   readonly isReplicated?: boolean;
@@ -65,8 +76,9 @@ const identityKey = Buffer.from("identity");
 const layoutKey = Buffer.from("layout");
 const targetsKey = Buffer.from("targets");
 const shardTablesKey = Buffer.from("shard-tables");
-// These two have rows of their own, which a leader of a release before 0.3.0 leaves as they are.
+// These have rows of their own, which a leader of a release before 0.3.0 leaves as they are.
 const lineageKey = Buffer.from("lineage");
+const jobRateKey = Buffer.from("job-rate");
 const tombstonesKey = Buffer.from("tombstones");
 
 export class ControlStore {
@@ -81,6 +93,7 @@ export class ControlStore {
   #durableChanges: number;
   #lineage: Lineage | undefined;
   #deletedBuckets: readonly IdRange[];
+  #jobBytesPerSecond: number;
 
   private constructor(disk: Disk, identity: Identity) {
     this.#disk = disk;
@@ -94,6 +107,8 @@ export class ControlStore {
     this.#durableChanges = identity.changes;
     const [lineage, tombstones] = [this.#meta.get(lineageKey), this.#meta.get(tombstonesKey)];
     this.#lineage = lineage && Lineage.decode(lineage);
+    const jobRate = this.#meta.get(jobRateKey);
+    this.#jobBytesPerSecond = jobRate ? SetJobRateRequest.decode(jobRate).bytesPerSecond : 0;
     // A store from before 0.3.0 has no tombstones, but it has itself given out the ids up to `bucketsMade`.
     this.#deletedBuckets = tombstones
       ? Tombstones.decode(tombstones).buckets
@@ -167,6 +182,11 @@ export class ControlStore {
 
   get deletedBuckets(): readonly IdRange[] {
     return this.#deletedBuckets;
+  }
+
+  /** 0 if the operator has fixed none. */
+  get jobBytesPerSecond(): number {
+    return this.#jobBytesPerSecond;
   }
 
   read(): StoredCluster {
@@ -259,12 +279,18 @@ export class ControlStore {
     const { lineage, deletedBuckets = removedIds && joinedRanges([...this.#deletedBuckets, ...removedIds]) } = change;
     if (deletedBuckets) writes.push(this.#tombstonesWrite(deletedBuckets));
     if (lineage) writes.push(this.#lineageWrite(lineage));
+    const { jobBytesPerSecond: bytesPerSecond } = change;
+    if (bytesPerSecond !== undefined) {
+      const row = bytesPerSecond === 0 ? undefined : SetJobRateRequest.encode({ bytesPerSecond }).finish();
+      writes.push(this.#meta.write(jobRateKey, row));
+    }
     writes.push(this.#identityWrite());
     const { changes } = this.#identity;
     await this.#disk.commit(writes);
     this.#durableChanges = changes;
     if (deletedBuckets) this.#deletedBuckets = deletedBuckets;
     if (lineage) this.#lineage = lineage;
+    this.#jobBytesPerSecond = bytesPerSecond ?? this.#jobBytesPerSecond;
   }
 
   #lineageWrite(lineage: Lineage): TableWrite {

@@ -126,6 +126,7 @@ export async function storeSeed(
       // These get no tombstone: a DataNode that was not asked may still have them.
       removedBuckets: stored.buckets.filter(({ id }) => !keptBucketIds.has(id)),
       deletedBuckets: seed.deletedBuckets ?? before.deletedBuckets,
+      jobBytesPerSecond: seed.jobBytesPerSecond ?? before.jobBytesPerSecond,
       lineage: withNewEpoch(undefined, seed.identity.changes * revisionsPerChange, random),
       isReplicated: groupWrites.length > 0,
     },

@@ -29,6 +29,8 @@ export interface Seed {
   readonly buckets: readonly Bucket[];
   /** Undefined keeps the tombstones in the store. */
   readonly deletedBuckets?: readonly IdRange[];
+  /** Undefined keeps the rate in the store. */
+  readonly jobBytesPerSecond?: number;
 }
 
 /** What the existing store contains, if anything. */
@@ -80,6 +82,7 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
     shardTables: newest.shardTables,
     buckets: newest.buckets,
     deletedBuckets,
+    jobBytesPerSecond: newest.jobBytesPerSecond ?? 0,
   };
 }
 

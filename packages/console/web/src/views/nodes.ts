@@ -11,6 +11,7 @@ import { activeChangePanel } from "./layout/change.js";
 import { addNode } from "./nodes/add-node.js";
 import { capacityPanel } from "./nodes/capacity.js";
 import { doctorPanel } from "./nodes/doctor.js";
+import { jobsPanel } from "./nodes/jobs.js";
 import { nodePage } from "./nodes/node-page.js";
 import { rebalance } from "./nodes/plan.js";
 import { repairPanel } from "./nodes/repair.js";
@@ -51,6 +52,7 @@ function allNodes(): HTMLElement {
     nodeTable(seconds, actions),
     servicePanels(),
     repairPanel(),
+    onlyIfAllowed("activity", () => jobsPanel()),
     onlyIfAllowed("activity", doctorPanel),
   );
 }

@@ -27,6 +27,7 @@ import { activeChangePanel } from "../layout/change.js";
 import { newestEvents } from "../overview/newest-events.js";
 import { capacityPanel } from "./capacity.js";
 import { diskPanel, disksOf } from "./disks.js";
+import { jobsPanel } from "./jobs.js";
 import { changeRole } from "./plan.js";
 import { cpuOf, errorsOf, operationsOf, p50Of, p99Of, type Reading, stallOf } from "./readings.js";
 import { replicationLine } from "./table.js";
@@ -94,6 +95,7 @@ function panels(machine: Computed<MachineView>, seconds: Signal<number>): HTMLEl
     ),
     // If the access key may not see these, a note replaces the charts, and the events are left out.
     unlessHidden("activity", () => charts(machine, seconds)),
+    onlyIfAllowed("activity", () => jobsPanel(() => machine().members)),
     onlyIfAllowed("events", () => newestEvents(() => machine().members)),
   );
 }

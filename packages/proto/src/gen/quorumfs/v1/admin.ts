@@ -368,6 +368,14 @@ export interface SetNotificationTargetRequest {
 export interface SetNotificationTargetResponse {
 }
 
+export interface SetJobRateRequest {
+  /** From 1 MiB to 1 TiB; 0 lets the jobs take what clients leave. */
+  bytesPerSecond: number;
+}
+
+export interface SetJobRateResponse {
+}
+
 export interface ListNodesRequest {
 }
 
@@ -3966,6 +3974,104 @@ export const SetNotificationTargetResponse: MessageFns<SetNotificationTargetResp
   },
 };
 
+function createBaseSetJobRateRequest(): SetJobRateRequest {
+  return { bytesPerSecond: 0 };
+}
+
+export const SetJobRateRequest: MessageFns<SetJobRateRequest> = {
+  encode(message: SetJobRateRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bytesPerSecond !== 0) {
+      writer.uint32(8).uint64(message.bytesPerSecond);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetJobRateRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetJobRateRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.bytesPerSecond = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetJobRateRequest>, I>>(base?: I): SetJobRateRequest {
+    return SetJobRateRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetJobRateRequest>, I>>(object: I): SetJobRateRequest {
+    const message = createBaseSetJobRateRequest();
+    message.bytesPerSecond = object.bytesPerSecond ?? 0;
+    return message;
+  },
+};
+
+function createBaseSetJobRateResponse(): SetJobRateResponse {
+  return {};
+}
+
+export const SetJobRateResponse: MessageFns<SetJobRateResponse> = {
+  encode(_: SetJobRateResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetJobRateResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetJobRateResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetJobRateResponse>, I>>(base?: I): SetJobRateResponse {
+    return SetJobRateResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetJobRateResponse>, I>>(_: I): SetJobRateResponse {
+    const message = createBaseSetJobRateResponse();
+    return message;
+  },
+};
+
 function createBaseListNodesRequest(): ListNodesRequest {
   return {};
 }
@@ -6878,6 +6984,16 @@ export const AdminServiceService = {
       asBuffer(SetNotificationTargetResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetNotificationTargetResponse => SetNotificationTargetResponse.decode(value),
   },
+  /** Sets Cluster.job_bytes_per_second. Idempotent. A rate is refused while a DataNode would ignore it. */
+  setJobRate: {
+    path: "/quorumfs.v1.AdminService/SetJobRate" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetJobRateRequest): Buffer => asBuffer(SetJobRateRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetJobRateRequest => SetJobRateRequest.decode(value),
+    responseSerialize: (value: SetJobRateResponse): Buffer => asBuffer(SetJobRateResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetJobRateResponse => SetJobRateResponse.decode(value),
+  },
   listNodes: {
     path: "/quorumfs.v1.AdminService/ListNodes" as const,
     requestStream: false as const,
@@ -7048,6 +7164,8 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   listNotificationTargets: handleUnaryCall<ListNotificationTargetsRequest, ListNotificationTargetsResponse>;
   /** Adds or removes a notification target. Idempotent. A target cannot be removed while a bucket has a rule for it. */
   setNotificationTarget: handleUnaryCall<SetNotificationTargetRequest, SetNotificationTargetResponse>;
+  /** Sets Cluster.job_bytes_per_second. Idempotent. A rate is refused while a DataNode would ignore it. */
+  setJobRate: handleUnaryCall<SetJobRateRequest, SetJobRateResponse>;
   listNodes: handleUnaryCall<ListNodesRequest, ListNodesResponse>;
   getStatus: handleUnaryCall<GetStatusRequest, GetStatusResponse>;
   /** The share of each node, and the change that is under way. */
@@ -7328,6 +7446,22 @@ export interface AdminServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetNotificationTargetResponse) => void,
+  ): ClientUnaryCall;
+  /** Sets Cluster.job_bytes_per_second. Idempotent. A rate is refused while a DataNode would ignore it. */
+  setJobRate(
+    request: SetJobRateRequest,
+    callback: (error: ServiceError | null, response: SetJobRateResponse) => void,
+  ): ClientUnaryCall;
+  setJobRate(
+    request: SetJobRateRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetJobRateResponse) => void,
+  ): ClientUnaryCall;
+  setJobRate(
+    request: SetJobRateRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetJobRateResponse) => void,
   ): ClientUnaryCall;
   listNodes(
     request: ListNodesRequest,

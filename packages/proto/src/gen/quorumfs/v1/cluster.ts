@@ -183,6 +183,7 @@ export interface JoinRequest {
    * also stores Bucket.settings_revision, answers GetBucket, and supports versions, Object Lock and quotas. 3: also
    * supports shards. 4: also understands AcceptVote.proposed_at_ms, and suits more than 1,000 buckets. 5: also
    * accepts shards from gateways, and counts them before a vote.
+   * From 5 on, it also reports its jobs and follows Cluster.job_bytes_per_second.
    */
   fileRules: number;
   /** DataNodes with the same machine name never hold the same partition. Absent means that the node has none. */
@@ -504,7 +505,11 @@ export interface Cluster {
     | Tombstones
     | undefined;
   /** Most machines know changes that this view lacks. A DataNode that has it leaves clients to the others. */
-  overruled?: boolean | undefined;
+  overruled?:
+    | boolean
+    | undefined;
+  /** The rate that the background jobs of each DataNode share. Absent means that they take what clients leave. */
+  jobBytesPerSecond?: number | undefined;
 }
 
 /** The views that a view continues; see PROTOCOL.md, "Lineage". */
@@ -3120,6 +3125,7 @@ function createBaseCluster(): Cluster {
     lineage: undefined,
     tombstones: undefined,
     overruled: undefined,
+    jobBytesPerSecond: undefined,
   };
 }
 
@@ -3167,6 +3173,9 @@ export const Cluster: MessageFns<Cluster> = {
     }
     if (message.overruled !== undefined) {
       writer.uint32(336).bool(message.overruled);
+    }
+    if (message.jobBytesPerSecond !== undefined) {
+      writer.uint32(640).uint64(message.jobBytesPerSecond);
     }
     return writer;
   },
@@ -3298,6 +3307,14 @@ export const Cluster: MessageFns<Cluster> = {
             message.overruled = reader.bool();
             continue;
           }
+          case 80: {
+            if (tag !== 640) {
+              break;
+            }
+
+            message.jobBytesPerSecond = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3338,6 +3355,7 @@ export const Cluster: MessageFns<Cluster> = {
       ? Tombstones.fromPartial(object.tombstones)
       : undefined;
     message.overruled = object.overruled ?? undefined;
+    message.jobBytesPerSecond = object.jobBytesPerSecond ?? undefined;
     return message;
   },
 };

@@ -40,6 +40,28 @@ export namespace ScrubState {
   export type UNRECOGNIZED = typeof ScrubState.UNRECOGNIZED;
 }
 
+export const JobState = {
+  JOB_STATE_UNSPECIFIED: 0,
+  JOB_STATE_RUNNING: 1,
+  /** JOB_STATE_WAITING - Work is left, but is not due yet or will be retried. */
+  JOB_STATE_WAITING: 2,
+  /** JOB_STATE_PAUSED - Stopped by the operator. */
+  JOB_STATE_PAUSED: 3,
+  JOB_STATE_IDLE: 4,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type JobState = typeof JobState[keyof typeof JobState];
+
+export namespace JobState {
+  export type JOB_STATE_UNSPECIFIED = typeof JobState.JOB_STATE_UNSPECIFIED;
+  export type JOB_STATE_RUNNING = typeof JobState.JOB_STATE_RUNNING;
+  export type JOB_STATE_WAITING = typeof JobState.JOB_STATE_WAITING;
+  export type JOB_STATE_PAUSED = typeof JobState.JOB_STATE_PAUSED;
+  export type JOB_STATE_IDLE = typeof JobState.JOB_STATE_IDLE;
+  export type UNRECOGNIZED = typeof JobState.UNRECOGNIZED;
+}
+
 /** Nothing expires unless the time is agreed. */
 export const TimeState = {
   /** TIME_STATE_UNSPECIFIED - The clocks have not been compared yet. */
@@ -101,6 +123,31 @@ export interface ScrubStatus {
   bytesTotal: number;
   /** All damage found since the store was created, by scrubbing or otherwise. */
   damage: DamageCounts | undefined;
+}
+
+export interface ListJobsRequest {
+}
+
+export interface ListJobsResponse {
+  jobs: JobStatus[];
+  /** What all jobs together may use right now. Absent means that there is no limit. */
+  limitBytesPerSecond?: number | undefined;
+}
+
+export interface JobStatus {
+  name: string;
+  state: JobState;
+  /** What is known to be left. Either is 0 if the job does not count it. */
+  backlogItems: number;
+  backlogBytes: number;
+  /** Over about the last ten seconds. */
+  itemsPerSecond: number;
+  bytesPerSecond: number;
+  /** At that rate; 0 means unknown, or nothing to do. */
+  remainingMs: number;
+  /** Empty if there has been none since the node started. */
+  lastError: string;
+  lastErrorAtMs: number;
 }
 
 export interface EmptyQuarantineRequest {
@@ -685,6 +732,277 @@ export const ScrubStatus: MessageFns<ScrubStatus> = {
     message.damage = (object.damage !== undefined && object.damage !== null)
       ? DamageCounts.fromPartial(object.damage)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseListJobsRequest(): ListJobsRequest {
+  return {};
+}
+
+export const ListJobsRequest: MessageFns<ListJobsRequest> = {
+  encode(_: ListJobsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListJobsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListJobsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListJobsRequest>, I>>(base?: I): ListJobsRequest {
+    return ListJobsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListJobsRequest>, I>>(_: I): ListJobsRequest {
+    const message = createBaseListJobsRequest();
+    return message;
+  },
+};
+
+function createBaseListJobsResponse(): ListJobsResponse {
+  return { jobs: [], limitBytesPerSecond: undefined };
+}
+
+export const ListJobsResponse: MessageFns<ListJobsResponse> = {
+  encode(message: ListJobsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.jobs) {
+      JobStatus.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.limitBytesPerSecond !== undefined) {
+      writer.uint32(16).uint64(message.limitBytesPerSecond);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListJobsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListJobsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.jobs.push(JobStatus.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.limitBytesPerSecond = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListJobsResponse>, I>>(base?: I): ListJobsResponse {
+    return ListJobsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListJobsResponse>, I>>(object: I): ListJobsResponse {
+    const message = createBaseListJobsResponse();
+    message.jobs = object.jobs?.map((e) => JobStatus.fromPartial(e)) || [];
+    message.limitBytesPerSecond = object.limitBytesPerSecond ?? undefined;
+    return message;
+  },
+};
+
+function createBaseJobStatus(): JobStatus {
+  return {
+    name: "",
+    state: 0,
+    backlogItems: 0,
+    backlogBytes: 0,
+    itemsPerSecond: 0,
+    bytesPerSecond: 0,
+    remainingMs: 0,
+    lastError: "",
+    lastErrorAtMs: 0,
+  };
+}
+
+export const JobStatus: MessageFns<JobStatus> = {
+  encode(message: JobStatus, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.state !== 0) {
+      writer.uint32(16).int32(message.state);
+    }
+    if (message.backlogItems !== 0) {
+      writer.uint32(24).uint64(message.backlogItems);
+    }
+    if (message.backlogBytes !== 0) {
+      writer.uint32(32).uint64(message.backlogBytes);
+    }
+    if (message.itemsPerSecond !== 0) {
+      writer.uint32(41).double(message.itemsPerSecond);
+    }
+    if (message.bytesPerSecond !== 0) {
+      writer.uint32(49).double(message.bytesPerSecond);
+    }
+    if (message.remainingMs !== 0) {
+      writer.uint32(56).uint64(message.remainingMs);
+    }
+    if (message.lastError !== "") {
+      writer.uint32(66).string(message.lastError);
+    }
+    if (message.lastErrorAtMs !== 0) {
+      writer.uint32(72).uint64(message.lastErrorAtMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.backlogItems = reader.safeUint64();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.backlogBytes = reader.safeUint64();
+            continue;
+          }
+          case 5: {
+            if (tag !== 41) {
+              break;
+            }
+
+            message.itemsPerSecond = reader.double();
+            continue;
+          }
+          case 6: {
+            if (tag !== 49) {
+              break;
+            }
+
+            message.bytesPerSecond = reader.double();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.remainingMs = reader.safeUint64();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.lastError = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.lastErrorAtMs = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<JobStatus>, I>>(base?: I): JobStatus {
+    return JobStatus.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<JobStatus>, I>>(object: I): JobStatus {
+    const message = createBaseJobStatus();
+    message.name = object.name ?? "";
+    message.state = object.state ?? 0;
+    message.backlogItems = object.backlogItems ?? 0;
+    message.backlogBytes = object.backlogBytes ?? 0;
+    message.itemsPerSecond = object.itemsPerSecond ?? 0;
+    message.bytesPerSecond = object.bytesPerSecond ?? 0;
+    message.remainingMs = object.remainingMs ?? 0;
+    message.lastError = object.lastError ?? "";
+    message.lastErrorAtMs = object.lastErrorAtMs ?? 0;
     return message;
   },
 };
@@ -1797,6 +2115,16 @@ export const MaintenanceServiceService = {
     responseSerialize: (value: GetScrubResponse): Buffer => asBuffer(GetScrubResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetScrubResponse => GetScrubResponse.decode(value),
   },
+  /** The state of each kind of background work. */
+  listJobs: {
+    path: "/quorumfs.v1.MaintenanceService/ListJobs" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListJobsRequest): Buffer => asBuffer(ListJobsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListJobsRequest => ListJobsRequest.decode(value),
+    responseSerialize: (value: ListJobsResponse): Buffer => asBuffer(ListJobsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListJobsResponse => ListJobsResponse.decode(value),
+  },
   /**
    * Adopts the quarantined chunks that a file needs, and deletes the others. What cannot be checked against a file is
    * deleted only if the cluster is in sync. Refused during a recovery.
@@ -1877,6 +2205,8 @@ export interface MaintenanceServiceServer extends UntypedServiceImplementation {
   /** Pauses the pass. It stays paused across restarts. */
   pauseScrub: handleUnaryCall<PauseScrubRequest, PauseScrubResponse>;
   getScrub: handleUnaryCall<GetScrubRequest, GetScrubResponse>;
+  /** The state of each kind of background work. */
+  listJobs: handleUnaryCall<ListJobsRequest, ListJobsResponse>;
   /**
    * Adopts the quarantined chunks that a file needs, and deletes the others. What cannot be checked against a file is
    * deleted only if the cluster is in sync. Refused during a recovery.
@@ -1944,6 +2274,22 @@ export interface MaintenanceServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetScrubResponse) => void,
+  ): ClientUnaryCall;
+  /** The state of each kind of background work. */
+  listJobs(
+    request: ListJobsRequest,
+    callback: (error: ServiceError | null, response: ListJobsResponse) => void,
+  ): ClientUnaryCall;
+  listJobs(
+    request: ListJobsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListJobsResponse) => void,
+  ): ClientUnaryCall;
+  listJobs(
+    request: ListJobsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListJobsResponse) => void,
   ): ClientUnaryCall;
   /**
    * Adopts the quarantined chunks that a file needs, and deletes the others. What cannot be checked against a file is

@@ -1,0 +1,61 @@
+import { invalidArgument } from "@quorumfs/core";
+import { AdminServiceService, MaintenanceServiceService, NodeRole } from "@quorumfs/proto";
+import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
+import type { ControlPlane } from "../cluster/control-plane.js";
+import { type JobReport, type NodeJobs, sumJobs, toJobInfo } from "../model/job.js";
+import { required } from "../model/required.js";
+import { toCallOptions } from "../operation/call-options.js";
+import type { MaintenanceOptions, OperationOptions } from "../options.js";
+
+/** The `JoinRequest.file_rules` from which DataNodes report their jobs. */
+const fileRulesWithJobs = 5;
+
+/** The DataNodes' background work: repair, rebalancing, scrubbing and cleaning up. */
+export interface Jobs {
+  /**
+   * Asks the DataNodes, except those that were declared lost. One that does not answer is listed with its error.
+   *
+   * @throws QuorumError `permission_denied` without the `observe` right; `invalid_argument` for an unknown node
+   */
+  list(options?: MaintenanceOptions): Promise<JobReport>;
+  /**
+   * Fixes the rate that all jobs of a DataNode share, however busy its clients are. With `auto`, the default, they take
+   * what clients leave. Durable when it resolves; DataNodes that are down get it when they return.
+   *
+   * @param rate bytes per second, from 1 MiB to 1 TiB
+   * @throws QuorumError `invalid_argument`; `permission_denied` without the `operate` right; `precondition_failed` if a
+   *   DataNode runs a release that would ignore it
+   */
+  setRate(rate: number | "auto", options?: OperationOptions): Promise<void>;
+}
+
+export function jobsOf({ control, nodes }: { readonly control: ControlPlane; readonly nodes: NodeChannels }): Jobs {
+  return {
+    async list(options = {}) {
+      const status = await control.ask(AdminServiceService.getStatus, {}, toCallOptions(options));
+      const cluster = required(status.cluster, "cluster");
+      const members = new Map(cluster.nodes.map((node) => [node.id, node]));
+      const present = () => new Map([...nodes()].filter(([id]) => members.get(id)?.role !== NodeRole.NODE_ROLE_LOST));
+      const answers = await askNodes(present, options, (channel, call) =>
+        channel.unary(MaintenanceServiceService.listJobs, {}, call),
+      );
+      const denial = answers.find(({ error }) => error?.code === "permission_denied")?.error;
+      if (denial && answers.every(({ error }) => error)) throw denial;
+      const reports = answers.map(({ node, answer, error }): NodeJobs => {
+        const jobs = answer?.jobs.map((job) => toJobInfo(node, job)) ?? [];
+        const report = { node, limitBytesPerSecond: answer?.limitBytesPerSecond, jobs };
+        const isOld = error && (members.get(node)?.fileRules ?? Infinity) < fileRulesWithJobs;
+        if (isOld) return { ...report, state: "unsupported", error: undefined };
+        return { ...report, state: error ? "failed" : "reported", error };
+      });
+      return { rate: cluster.jobBytesPerSecond ?? "auto", jobs: sumJobs(reports), nodes: reports };
+    },
+    async setRate(rate, options = {}) {
+      if (rate !== "auto" && !(Number.isSafeInteger(rate) && rate > 0)) {
+        throw invalidArgument(`the rate must be "auto" or a whole number of bytes above 0, got ${rate}`);
+      }
+      const bytesPerSecond = rate === "auto" ? 0 : rate;
+      await control.ask(AdminServiceService.setJobRate, { bytesPerSecond }, toCallOptions(options));
+    },
+  };
+}

@@ -1,0 +1,38 @@
+import type { JobInfo } from "@quorumfs/client";
+import { Fields, readJson } from "@quorumfs/service/http";
+import type { JobsView, JobView } from "../api/index.js";
+import type { Routes } from "./route.js";
+
+/** A node that takes longer is shown as not answering. */
+const timeoutMs = 2_000;
+
+/** The equivalents of `quorumfs jobs`. The cluster checks the login's rights. */
+export const jobRoutes: Routes = {
+  "GET /api/jobs": async ({ client, signal }): Promise<JobsView> => {
+    const { rate, jobs, nodes } = await (await client()).jobs.list({ timeoutMs, signal });
+    return {
+      bytesPerSecond: rate === "auto" ? null : rate,
+      jobs: jobs.map(jobView),
+      nodes: nodes.map(({ node, state, limitBytesPerSecond = null, jobs: own }) => ({
+        node,
+        state,
+        limitBytesPerSecond,
+        jobs: own.map(jobView),
+      })),
+    };
+  },
+  "PUT /api/jobs/rate": async ({ client, request, response, clock, signal }) => {
+    const fields = new Fields(await readJson(request, clock), ["bytesPerSecond"]);
+    const bytesPerSecond = fields.whole("bytesPerSecond", Number.MAX_SAFE_INTEGER);
+    await (await client()).jobs.setRate(bytesPerSecond ?? "auto", { signal });
+    response.statusCode = 204;
+  },
+};
+
+function jobView({ remainingMs, lastError, ...job }: JobInfo): JobView {
+  return {
+    ...job,
+    remainingMs: remainingMs ?? null,
+    lastError: lastError ? { node: lastError.node, message: lastError.message, atMs: lastError.at.getTime() } : null,
+  };
+}

@@ -1,0 +1,103 @@
+/** The background work of all DataNodes or of one machine, and its rate: `quorumfs jobs`. */
+import { signal } from "alien-signals";
+import type { JobsView, JobView } from "../../../../src/api/index.js";
+import { api } from "../../api.js";
+import { mayInCluster } from "../../rights.js";
+import { button } from "../../ui/button.js";
+import { keyed } from "../../ui/dynamic.js";
+import { every } from "../../ui/every.js";
+import { errorNote } from "../../ui/failure.js";
+import { countField } from "../../ui/fields.js";
+import { formDialog } from "../../ui/form-dialog.js";
+import { formatBytes, formatClock, formatCount, formatDuration, formatList, noValue } from "../../ui/format.js";
+import { h } from "../../ui/h.js";
+import { loadable } from "../../ui/loadable.js";
+import { itemList, listItem, panel } from "../../ui/panel.js";
+import { stateBadge, type Tone } from "../../ui/state.js";
+
+/** Longer than the server waits for a DataNode, so that a request ends before the next one replaces it. */
+const reloadEveryMs = 3000;
+const mebibyte = 2 ** 20;
+
+const tones: Readonly<Record<JobView["state"], Tone>> = {
+  running: "info",
+  waiting: "info",
+  paused: "warning",
+  idle: "good",
+};
+
+/** @param members shows these DataNodes instead of the sum of all */
+export function jobsPanel(members?: () => readonly number[]): HTMLElement {
+  const report = loadable((abort) => api.jobs(abort));
+  report.load();
+  every(reloadEveryMs, report.load);
+  const change = async (): Promise<void> => {
+    await changeRate(report.value()?.bytesPerSecond ?? null);
+    await report.reload();
+  };
+  const remark = (): string => {
+    const rate = report.value()?.bytesPerSecond;
+    if (rate === undefined) return "";
+    return rate === null ? "take what clients leave" : `${formatBytes(rate)}/s on each DataNode`;
+  };
+  const actions = button("Change the rate", change, { hidden: () => !mayInCluster("operate") });
+  return panel(
+    { title: "Background jobs", remark, actions },
+    errorNote(report.errorText),
+    h(
+      "div",
+      { class: "live" },
+      keyed(report.value, (view) => view && jobList(view, members?.())),
+    ),
+  );
+}
+
+function jobList(view: JobsView, only: readonly number[] | undefined): HTMLElement {
+  const nodes = view.nodes.filter(({ node }) => only === undefined || only.includes(node));
+  const jobs =
+    only === undefined
+      ? view.jobs
+      : nodes.flatMap(({ node, jobs: own }) => own.map((job) => ({ ...job, name: `${job.name} on DataNode ${node}` })));
+  const items = jobs.filter(({ state, lastError }) => state !== "idle" || lastError).map(jobItem);
+  const silent = (state: string, text: string) => {
+    const ids = nodes.filter((node) => node.state === state).map(({ node }) => node);
+    const title = h("strong", {}, `${ids.length === 1 ? "DataNode" : "DataNodes"} ${formatList(ids)}`);
+    return ids.length === 0 ? [] : [listItem(title, text)];
+  };
+  return itemList(
+    [...items, ...silent("unsupported", "An earlier release does not report jobs."), ...silent("failed", "No answer.")],
+    "All jobs are idle.",
+  );
+}
+
+function jobItem(job: JobView): HTMLElement {
+  const { name, state, remainingMs, lastError } = job;
+  const facts = [
+    `backlog ${amount(job.backlogItems, job.backlogBytes, "")}`,
+    `rate ${amount(job.itemsPerSecond, job.bytesPerSecond, "/s")}`,
+    remainingMs !== null && `${formatDuration(remainingMs)} left`,
+    lastError && `last error at ${formatClock(lastError.atMs)} on DataNode ${lastError.node}: ${lastError.message}`,
+  ];
+  const badge = stateBadge({ tone: tones[state], word: state });
+  return listItem(h("strong", {}, name), facts.filter(Boolean).join(" · "), badge);
+}
+
+function amount(items: number, bytes: number, unit: string): string {
+  const parts = [items >= 1 && formatCount(Math.round(items)), bytes >= 1 && formatBytes(Math.round(bytes))];
+  return parts.flatMap((part) => (part ? part + unit : [])).join(", ") || noValue;
+}
+
+function changeRate(current: number | null): Promise<undefined> {
+  const mebibytes = signal(current === null ? "" : String(Math.round(current / mebibyte)));
+  return formDialog({
+    title: "Rate of background jobs",
+    action: "Save",
+    build: () =>
+      countField({
+        label: "MiB per second on each DataNode",
+        value: mebibytes,
+        hint: "A fixed rate applies even if clients slow down. Leave it empty, and the jobs take what clients leave.",
+      }),
+    submit: () => api.setJobRate(mebibytes() === "" ? undefined : Number(mebibytes()) * mebibyte),
+  });
+}
