@@ -148,8 +148,8 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} has been behind for 30 minutes",
     description: "It lacks records or chunks that other replicas have, or could not compare itself with them.",
     meaning:
-      "The node still votes, but files that it lacks have one copy less. It catches up at 4,000 records and 64 MiB per second, or a fifth of that while clients are busy, so half an hour is long unless the node was down for days.",
-    todo: "If *Behind* is falling in the dashboard, wait. If not, check that the node has free space (a full node accepts no content), that its damage is repaired, and that it can reach the other nodes (`quorumfs doctor`, its log).",
+      "The node still votes, but files that it lacks have one copy less. It catches up as fast as its clients allow, so half an hour is long unless the node was down for days.",
+    todo: "`quorumfs jobs` shows the time left and the last error, and `quorumfs jobs rate` speeds it up. If the backlog does not fall, check that the node has free space (a full node accepts no content), that its damage is repaired, and that it can reach the other nodes (`quorumfs doctor`, its log).",
   },
   {
     name: "LayoutStuck",

@@ -141,6 +141,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     partitionOf: (upload, index) => chunkPartition(local.store.view.layout, upload, index),
     hasStore: (bucket) => local.store.view.buckets.get(bucket)?.store !== undefined,
     isPinned: (ownerKey) => conflicts.needsChunksOf(ownerKey),
+    jobs,
     leaseMs: config.uploadLeaseMs,
     retireAfterMs: config.retireAfterMs,
     fullBelow: config.fullBelow,

@@ -91,6 +91,24 @@ test("doctor reports the same findings as in the terminal", async () => {
   await expectAccessibleOnAllScreens(page, "doctor");
 });
 
+test("shows the background jobs as the terminal does, and changes their rate", async () => {
+  const jobs = page.getByRole("region", { name: "Background jobs" });
+  await see("take what clients leave", jobs);
+  await inTerminal("scrub", "pause");
+  await see("paused", jobs);
+  for (const [typed, shown] of [
+    ["80", "80 MiB/s on each DataNode"],
+    ["", "take what clients leave"],
+  ]) {
+    await press("Change the rate");
+    await dialog().getByLabel("MiB per second on each DataNode").fill(typed);
+    await press("Save", dialog());
+    await see(shown, jobs);
+    expect(await inTerminal("jobs")).toContain(shown);
+  }
+  await expectAccessibleOnAllScreens(page, "jobs");
+});
+
 test("adds a machine with two DataNodes, and shows them as one", async () => {
   await press("Add a node");
   const [, flag = "", address = ""] = (await dialog().locator("pre").innerText()).split(" ");

@@ -16,6 +16,8 @@ const priorities = {
   tombstones: "upkeep",
   "deleted-buckets": "upkeep",
   inventory: "upkeep",
+  "deleted-chunks": "upkeep",
+  "change-logs": "upkeep",
   quarantine: "upkeep",
   scrub: "upkeep",
   encryption: "upkeep",

@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { type CancelTimer, type Clock, type Log, QuorumError } from "@quorumfs/core";
 
 // An unreachable node usually returns within seconds; the back-off limits the cost of one that never does.
@@ -29,6 +30,8 @@ export class Worker {
 
   constructor(options: WorkerOptions) {
     this.#options = options;
+    // A pass may do dozens of things at a time, and each adds a listener.
+    setMaxListeners(0, this.#stop.signal);
   }
 
   /** @param delayMs until the first pass; with Infinity, that waits for {@link wake} */

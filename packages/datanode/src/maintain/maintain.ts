@@ -91,6 +91,7 @@ export class Maintenance {
         // After each scrub, check that every chunk is still needed by its file and is coded as its bucket requires.
         reconciler.onScrubbed();
         digests.recount();
+        tombstones.onScrubbed();
         coding.rescan();
       },
     }));
@@ -159,7 +160,8 @@ export class Maintenance {
       conditions,
     }));
     const tombstones = (this.tombstones = new TombstoneCollector({
-      replica,
+      disk,
+      run: options.local.identity.incarnation,
       coordinator,
       store,
       isLocal,

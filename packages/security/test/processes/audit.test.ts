@@ -78,6 +78,12 @@ test("the event for each change names the key that made it", async () => {
   await ada.security.createJoinToken();
   await ada.buckets.create("temporary");
   await ada.buckets.delete("temporary");
+  const observer = await clientOf("observer", "observe:*");
+  expect([await codeOf(observer.jobs.list()), await codeOf(observer.jobs.setRate(2 ** 30))]).toEqual([
+    "ok",
+    "permission_denied",
+  ]);
+  await ada.jobs.setRate(2 ** 30);
   await ada.scrub.start({ nodes: [1], restart: true });
   const kinds = async () =>
     (await admin.events({ limit: 100 })).events
@@ -90,7 +96,7 @@ test("the event for each change names the key that made it", async () => {
       ...["created", "disabled", "enabled", "rotated", "certified", "revoked", "deleted", "exported"].map(
         (what) => `key.${what}`,
       ),
-      ...["token.created", "bucket.created", "bucket.deleted", "scrub.started"],
+      ...["token.created", "bucket.created", "bucket.deleted", "jobs.rate-changed", "scrub.started"],
     ]),
   );
 }, 60_000);

@@ -9,6 +9,8 @@ class MemoryTable implements Table {
   readonly name: string;
   /** Sorted by key. Never changed in place, so that a scan sees a snapshot. */
   rows: readonly Row[] = [];
+  /** How many rows scans have read. */
+  scannedRows = 0;
 
   constructor(name: string) {
     this.name = name;
@@ -23,6 +25,7 @@ class MemoryTable implements Table {
     const within = this.rows.slice(this.#from(start), end ? this.#from(end) : undefined);
     for (const { key, value } of reverse === true ? within.reverse() : within) {
       const copy = Buffer.from(value);
+      this.scannedRows += 1;
       yield { key, value: copy };
       if (reuseBuffer === true) copy.fill(0xdb);
     }

@@ -24,11 +24,13 @@ export class DeletedBuckets {
   readonly #unsubscribe: () => void;
   /** Stored buckets that were neither in the view nor deleted at the last pass. */
   #unknown: readonly BucketId[] = [];
+  #bucketsLeft = 0;
 
   constructor(options: DeletedBucketsOptions) {
     const { store, jobs } = options;
     this.#options = options;
     this.#worker = jobs.get("deleted-buckets").worker({ work: (signal) => this.#dropAll(signal) });
+    jobs.get("deleted-buckets").watch(() => ({ items: this.#bucketsLeft }));
     this.#unsubscribe = store.onInstalled((view, previous) => {
       const hasLostBucket = [...previous.buckets.keys()].some((id) => !view.buckets.has(id));
       if (hasLostBucket || this.#unknown.some((id) => isDeleted(view, id))) this.#worker.wake();
@@ -47,18 +49,22 @@ export class DeletedBuckets {
   }
 
   async #dropAll(signal: AbortSignal): Promise<boolean> {
-    const { buckets, store, clock, log } = this.#options;
+    const { buckets, store, jobs, clock, log } = this.#options;
+    const job = jobs.get("deleted-buckets");
     const { view } = store;
     const absent = [...buckets.stored()].filter((id) => !view.buckets.has(id));
     this.#unknown = absent.filter((id) => !isDeleted(view, id));
+    this.#bucketsLeft = absent.length - this.#unknown.length;
     for (const bucket of absent.filter((id) => isDeleted(view, id))) {
       let rows = 0;
       for await (const removed of buckets.drop(bucket)) {
         rows += removed;
         await new Promise<void>((resolve) => clock.endOfTurn(resolve));
-        await this.#options.jobs.get("deleted-buckets").yieldToClients(signal);
+        await job.yieldToClients(signal);
         if (signal.aborted) return false;
       }
+      this.#bucketsLeft -= 1;
+      job.count({ items: 1 });
       if (rows > 0) log.info("deleted-buckets.rows-removed", { bucket, rows });
     }
     return true;

@@ -5,16 +5,16 @@
  * The first replica of a partition collects. Each of the others follows one grace period later, and collects the
  * tombstones that it still has because an ERASE was lost.
  *
- * Records are scanned only when a tombstone is known to be due, and rarely enough to cost at most a few per cent of a
- * core.
+ * A pass reads the index of tombstones, and only when one is known to be due.
  */
+import { Buffer } from "node:buffer";
 import {
   assignmentAt,
   assignmentsOf,
   type CancelSignal,
-  type CancelTimer,
   type Clock,
   dayMs,
+  type Disk,
   filePartition,
   type Log,
   type NodeId,
@@ -24,15 +24,17 @@ import {
   Semaphore,
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { Job } from "../../jobs/job.js";
+import type { Worker } from "../../jobs/worker.js";
 import type { Jobs } from "../../jobs/jobs.js";
 import { asPromise } from "../../serve/large-files/current-file.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CollectResult } from "../../vote/coordinator/operations.js";
-import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import type { SurveyedRecord } from "../../store/records/messages.js";
 import type { FileState } from "../../store/records/file-state.js";
 import type { RecordChanges } from "../../store/records/record-changes.js";
 import type { StoredRecord } from "../../store/records/record.js";
+import { isCollectable, type Tombstone, TombstoneIndex } from "../../store/records/tombstone-index.js";
+import { IntegrityRow } from "../scrub/integrity-row.js";
 
 /** Default minimum age of a tombstone before it is collected. By then the delete has reached every replica. */
 export const tombstoneGraceMsDefault = 300_000;
@@ -44,18 +46,13 @@ const collectionsAtOnce = 8;
 // The same timeout as a client's. A failed collection is retried in the next pass.
 const timeoutMs = 10_000;
 
-/** Maximum fraction of time spent scanning records, however many there are. */
-const timeShareMax = 0.02;
-
-export interface CollectorCounts {
-  /** Tombstones that this node has collected since it started. */
-  readonly collected: number;
-  /** Attempts that failed because a replica was down or the file was written meanwhile. */
-  readonly postponed: number;
-}
+/** After a crash, at most this much of a scan of all records is repeated. */
+const saveEveryMs = 5000;
 
 export interface TombstoneCollectorOptions {
-  readonly replica: Pick<LocalReplica, "scans">;
+  readonly disk: Disk;
+  /** The incarnation of this run. */
+  readonly run: number;
   readonly coordinator: Pick<Coordinator, "collect">;
   readonly store: Pick<ClusterStore, "view">;
   readonly isLocal: (node: NodeId) => boolean;
@@ -66,31 +63,48 @@ export interface TombstoneCollectorOptions {
 }
 
 export class TombstoneCollector {
+  /** Since the start. An attempt is postponed if a replica is down, or the file was written meanwhile. */
+  readonly counts = { collected: 0, postponed: 0 };
   readonly #options: TombstoneCollectorOptions;
-  readonly #stop = new AbortController();
-  #timer: CancelTimer | undefined;
-  #pass: Promise<void> | undefined;
-  #isStarted = false;
+  readonly #job: Job;
+  readonly #index: TombstoneIndex;
+  readonly #collector: Worker;
+  readonly #indexer: Worker;
+  /** Holds the last run, and how far it has checked the index: `done`, or `from` and a record's key. */
+  readonly #indexedRow: IntegrityRow;
+  /** The last record that has been checked against the index; undefined if all have. */
+  #indexedUpTo: Buffer | undefined = Buffer.alloc(0);
   /** Wall-clock time at which the next known tombstone is due. */
   #dueMs = Infinity;
   /** Earliest time of the next pass, on the monotonic clock. */
   #notBeforeMs = 0;
-  #collectedCount = 0;
-  #postponedCount = 0;
 
   constructor(options: TombstoneCollectorOptions) {
+    const { disk, run, jobs, log } = options;
     this.#options = options;
-    options.jobs.get("tombstones").limit = () => ({ itemsPerSecond: collectionsPerSecond });
-  }
-
-  get counts(): CollectorCounts {
-    return { collected: this.#collectedCount, postponed: this.#postponedCount };
+    this.#index = new TombstoneIndex(disk);
+    this.#job = jobs.get("tombstones");
+    this.#job.limit = () => ({ itemsPerSecond: collectionsPerSecond });
+    this.#job.watch(() => ({ items: this.#index.count }));
+    this.#collector = this.#job.worker({ work: (signal) => this.#passIfDue(signal) });
+    this.#indexer = this.#job.worker({ name: "tombstone-index", work: (signal) => this.#completeIndex(signal) });
+    this.#indexedRow = new IntegrityRow({ disk, log, name: "tombstone-index" });
+    // Earlier releases keep no index, and leave a gap in the numbers of the runs.
+    const [, state, key] = new RegExp(`^${run - 1} (done|from) ?(.*)$`).exec(String(this.#indexedRow.read())) ?? [];
+    if (state) this.#indexedUpTo = state === "done" ? undefined : Buffer.from(key ?? "", "hex");
   }
 
   /** Schedules a pass, because the previous process may have left tombstones. */
   start(): void {
-    this.#isStarted = true;
+    this.#indexer.start();
+    this.#collector.start(Infinity);
     this.onTombstone(this.#options.clock.wallMs());
+  }
+
+  /** Looks for tombstones that damage has hidden from the index. */
+  onScrubbed(): void {
+    this.#indexedUpTo ??= Buffer.alloc(0);
+    this.#indexer.wake();
   }
 
   /**
@@ -106,23 +120,37 @@ export class TombstoneCollector {
 
   /** Idempotent. */
   async close(): Promise<void> {
-    this.#stop.abort();
-    this.#timer?.();
-    await this.#pass;
+    await Promise.all([this.#collector.close(), this.#indexer.close()]);
+  }
+
+  async #completeIndex(signal: AbortSignal): Promise<boolean> {
+    const { disk, run, clock } = this.#options;
+    for (let savedAtMs = -Infinity; !signal.aborted;) {
+      const { writes = [], after } = this.#indexedUpTo ? this.#index.findUnlisted(this.#indexedUpTo) : {};
+      if (writes.length > 0 || !after || clock.nowMs() - savedAtMs >= saveEveryMs) {
+        const state = after ? `from ${after.toString("hex")}` : "done";
+        await disk.commit([...writes, this.#indexedRow.write(Buffer.from(`${run} ${state}`))]);
+        savedAtMs = clock.nowMs();
+      }
+      if (writes.length > 0) this.onTombstone(0);
+      this.#indexedUpTo = after;
+      if (!after) break;
+      await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+      await this.#job.yieldToClients(signal);
+    }
+    return true;
   }
 
   #schedule(): void {
-    this.#timer?.();
-    this.#timer = undefined;
-    if (!this.#isStarted || this.#pass || this.#stop.signal.aborted || this.#dueMs === Infinity) return;
     // Wait at least 1 ms, because a tombstone is reported just before it is committed. The delay is capped because the
     // wall clock may jump.
     const delayMs = Math.max(1, Math.min(this.#untilNextPassMs, this.#options.graceMs));
-    this.#timer = this.#options.clock.after(delayMs, () => this.#startPassIfDue());
+    if (this.#dueMs !== Infinity) this.#collector.wakeWithin(delayMs);
   }
 
   get #untilNextPassMs(): number {
     const { clock } = this.#options;
+    if (this.#dueMs === Infinity) return Infinity;
     return Math.max(this.#unlessPostdated(this.#dueMs) - clock.wallMs(), this.#notBeforeMs - clock.nowMs());
   }
 
@@ -132,66 +160,48 @@ export class TombstoneCollector {
     return atMs > clock.wallMs() + replicasMax * graceMs + dayMs ? 0 : atMs;
   }
 
-  #startPassIfDue(): void {
-    this.#timer = undefined;
+  async #passIfDue(signal: AbortSignal): Promise<boolean> {
+    const { clock, graceMs } = this.#options;
     if (this.#untilNextPassMs > 0) {
       this.#schedule();
-      return;
+      return true;
     }
-    this.#pass = this.#run().finally(() => {
-      this.#pass = undefined;
-      this.#schedule();
-    });
-  }
-
-  async #run(): Promise<void> {
-    const { clock, log, graceMs } = this.#options;
     this.#dueMs = Infinity;
     this.#notBeforeMs = clock.nowMs() + graceMs / 2;
-    if (!this.#canCollectAnywhere) {
-      this.onTombstone(clock.wallMs());
-      return;
-    }
-    const countsBefore = this.counts;
+    let isComplete = false;
     try {
-      await this.#collectAll(this.#stop.signal);
-    } catch (thrown) {
-      log.warn("tombstones.collection-failed", { reason: QuorumError.from(thrown).message });
-      this.onTombstone(clock.wallMs());
+      if (!this.#canCollectAnywhere) return true;
+      await this.#collectAll(signal);
+      return (isComplete = true);
+    } finally {
+      if (!isComplete) this.onTombstone(clock.wallMs());
     }
-    const collected = this.#collectedCount - countsBefore.collected;
-    const postponed = this.#postponedCount - countsBefore.postponed;
-    if (collected + postponed > 0) log.info("tombstones.collected", { collected, postponed });
   }
 
   async #collectAll(signal: AbortSignal): Promise<void> {
-    const { replica, clock, graceMs } = this.#options;
+    const { clock, log, graceMs } = this.#options;
+    const before = { ...this.counts };
     const inFlight = new Semaphore({ unitsMax: collectionsAtOnce });
-    let scanMs = 0;
-    let scanSinceMs = clock.nowMs();
-    for await (const records of replica.scans.survey({ filter: () => true })) {
-      scanMs += clock.nowMs() - scanSinceMs;
-      for (const record of records) {
-        // A versioned tombstone, such as a delete marker, belongs to the file's history and must stay.
-        if (record.kind !== "record" || !record.isTombstone || record.isVersioned || !this.#isDue(record)) continue;
+    for await (const tombstones of this.#index.pages()) {
+      for (const tombstone of tombstones) {
+        if (!this.#isDue(tombstone)) continue;
+        await this.#job.spend(0, signal);
+        if (signal.aborted) break;
         const release = await inFlight.acquire();
-        await this.#options.jobs.get("tombstones").spend(0, signal);
-        if (signal.aborted) {
-          release();
-          break;
-        }
-        void this.#collect(record, signal).finally(release);
+        void this.#collect(tombstone, signal).finally(release);
       }
-      await this.#options.jobs.get("tombstones").yieldToClients(signal);
+      await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+      await this.#job.yieldToClients(signal);
       if (signal.aborted) break;
-      scanSinceMs = clock.nowMs();
     }
     await inFlight.settled();
-    this.#notBeforeMs = clock.nowMs() + Math.max(graceMs / 2, scanMs / timeShareMax);
+    this.#notBeforeMs = clock.nowMs() + graceMs / 2;
+    const [collected, postponed] = [this.counts.collected - before.collected, this.counts.postponed - before.postponed];
+    if (collected + postponed > 0) log.info("tombstones.collected", { collected, postponed });
   }
 
   /** Whether it is this node's turn to collect the tombstone. If not, schedules another check. */
-  #isDue({ bucket, path, modifiedAtMs }: Extract<SurveyedRecord, { kind: "record" }>): boolean {
+  #isDue({ bucket, path, modifiedAtMs }: Tombstone): boolean {
     const { store, clock, isLocal, graceMs } = this.#options;
     const { layout, buckets } = store.view;
     const partition = filePartition(layout, bucket, path);
@@ -217,7 +227,7 @@ export class TombstoneCollector {
     return assignment.nodes.every((node) => nodes.get(node)?.state === "up");
   }
 
-  async #collect({ bucket: id, path }: SurveyedRecord, signal: CancelSignal): Promise<void> {
+  async #collect({ bucket: id, path }: Tombstone, signal: CancelSignal): Promise<void> {
     const { coordinator, store, clock, log } = this.#options;
     const bucket = store.view.buckets.get(id);
     if (!bucket) return;
@@ -227,14 +237,15 @@ export class TombstoneCollector {
         (done) => coordinator.collect({ bucket, path, deadlineMs }, done),
         signal,
       );
-      if (outcome.kind === "erasing") this.#collectedCount += 1;
+      if (outcome.kind === "erasing") this.counts.collected += 1;
       if (outcome.kind !== "postponed") return;
       log.debug("tombstone.postponed", { bucket: id, path, reason: outcome.reason });
     } catch (thrown) {
       if (signal.aborted) return;
+      this.#job.fail(QuorumError.from(thrown).message);
       log.debug("tombstone.postponed", { bucket: id, path, reason: QuorumError.from(thrown).message });
     }
-    this.#postponedCount += 1;
+    this.counts.postponed += 1;
     this.onTombstone(clock.wallMs() - this.#options.graceMs);
   }
 }
@@ -251,7 +262,7 @@ export class TombstoneWatch implements RecordChanges {
 
   changed(file: FileState, before: StoredRecord | undefined): void {
     this.#next.changed(file, before);
-    if (file.record?.isTombstone === true && !file.record.isVersioned) this.#onTombstone(file.record.modifiedAtMs);
+    if (isCollectable(file.record)) this.#onTombstone(file.record.modifiedAtMs);
   }
 
   invalidated(): void {

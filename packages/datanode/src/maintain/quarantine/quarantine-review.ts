@@ -54,6 +54,8 @@ interface Piece extends QuarantinedFile {
 
 /** One pass over the quarantine. */
 export class QuarantineReview {
+  /** Files that have not been reviewed yet, or could not be adopted. */
+  filesLeft = 0;
   readonly #options: QuarantineReviewOptions;
   readonly #disposal: Disposal;
   readonly #signal: AbortSignal;
@@ -72,16 +74,20 @@ export class QuarantineReview {
    * @throws QuorumError the first failure to read an owner, after all others have been reviewed
    */
   async run(): Promise<{ readonly stranded: number }> {
-    const { chunks, large, log } = this.#options;
+    const { chunks, large, jobs, log } = this.#options;
+    this.filesLeft = chunks.quarantine.usage.files;
     const counts = this.#counts;
     for await (const batch of chunks.quarantine.inspect(filesPerBatch, this.#signal)) {
       const adoptedBefore = counts.adopted;
       await this.#reviewBatch(batch);
+      this.filesLeft = Math.max(0, this.filesLeft - batch.length);
+      jobs.get("quarantine").count({ items: batch.length });
       // Adopted pieces are leased until a KEEP names them.
       if (counts.adopted > adoptedBefore) await large.ownerWalks.checkLeased();
       counts.deleted += this.#doomedPlaces.length;
       await chunks.quarantine.destroy(this.#doomedPlaces.splice(0));
     }
+    this.filesLeft = counts.stranded;
     if (counts.adopted + counts.deleted > 0) log.info("quarantine.reviewed", counts);
     if (this.#signal.aborted) throw new QuorumError({ code: "unavailable", message: "the node is stopping" });
     if (this.#failure) throw this.#failure;

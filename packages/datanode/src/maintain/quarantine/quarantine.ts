@@ -46,6 +46,7 @@ export class Quarantine {
   readonly #unsubscribe: () => void;
   #inSync: { readonly nodes: readonly IdRange[]; readonly atMs: number } = { nodes: [], atMs: -Infinity };
   #stores = { stores: 0, bytes: 0 };
+  #lastReview: QuarantineReview | undefined;
   #reportedFiles = 0;
   #isReviewOwed = true;
   /** By the quarantine's time. */
@@ -57,6 +58,7 @@ export class Quarantine {
     this.#options = options;
     this.#worker = options.jobs.get("quarantine").worker({ retryLongestMs, work: () => this.#work() });
     this.#inventory = shelfComparison({ ...options, onSetAside: () => this.#worker.wake() });
+    options.jobs.get("quarantine").watch(() => ({ items: this.#lastReview?.filesLeft ?? 0 }));
     this.#unsubscribe = store.onInstalled((view, before) => {
       // A bucket that was unknown may have come back, or a quorum that the last review lacked.
       if (this.#isReviewOwed || view.buckets.size > before.buckets.size) this.#worker.wake();
@@ -123,7 +125,9 @@ export class Quarantine {
   }
 
   #review(disposal: Disposal): Promise<{ readonly stranded: number }> {
-    return this.#reviews.run(() => new QuarantineReview(this.#options, disposal, this.#stop.signal).run());
+    return this.#reviews.run(() =>
+      (this.#lastReview = new QuarantineReview(this.#options, disposal, this.#stop.signal)).run(),
+    );
   }
 
   /** Counts ticks instead of reading a clock, so neither a leap nor a suspended machine shortens the period. */

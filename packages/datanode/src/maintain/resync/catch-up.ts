@@ -11,11 +11,11 @@
  * - after a comparison that fetched something, until nothing is missing,
  * - and once a minute.
  */
-import { setMaxListeners } from "node:events";
-import { assignmentsOf, backOffMs, type CancelTimer, type NodeId, QuorumError, shardGroups } from "@quorumfs/core";
+import { assignmentsOf, backOffMs, type NodeId, QuorumError, shardGroups } from "@quorumfs/core";
 import { SyncState } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
+import type { Worker } from "../../jobs/worker.js";
 import { ComparedChunks } from "../reconcile/chunk-comparison.js";
 import { SeenDifferences } from "./seen-differences.js";
 import { type ComparedReplica, ReplicaComparison, type ReplicaComparisonOptions } from "./replica-comparison.js";
@@ -71,13 +71,10 @@ interface ScheduledReplica extends ComparedReplica {
 
 export class CatchUp {
   readonly #options: CatchUpOptions;
-  readonly #stop = new AbortController();
+  readonly #worker: Worker;
   readonly #replicas = new Map<NodeId, ScheduledReplica>();
   readonly #comparison: ReplicaComparison;
   readonly #unsubscribe: readonly (() => void)[];
-  /** The comparison in progress. */
-  #runningComparison: Promise<void> | undefined;
-  #timer: CancelTimer | undefined;
   #isStarted = false;
   #inSyncAtMs = 0;
   #hasCaughtUp = false;
@@ -85,12 +82,11 @@ export class CatchUp {
   constructor(options: CatchUpOptions) {
     const { store, digests, onPeerConnected } = options;
     this.#options = options;
-    // Dozens of records may be settled at a time, and each adds a listener.
-    setMaxListeners(0, this.#stop.signal);
+    this.#worker = options.jobs.get("catch-up").worker({ work: (signal) => this.#compareIfDue(signal) });
     this.#comparison = new ReplicaComparison(options);
     this.#unsubscribe = [
       store.onInstalled((view, before) => this.#onViewChange(view, before)),
-      digests.onRebuilt(() => this.#schedule()),
+      digests.onRebuilt(() => this.#worker.wake()),
       onPeerConnected((node) => this.#onConnected(node)),
     ];
   }
@@ -98,9 +94,9 @@ export class CatchUp {
   get status(): CatchUpStatus {
     return {
       state: this.#state,
-      behindRecords: this.#comparison.progress.records,
-      behindBytes: this.#comparison.progress.bytes,
-      remainingMs: this.#comparison.progress.remainingMs,
+      behindRecords: this.#comparison.left.items,
+      behindBytes: this.#comparison.left.bytes,
+      remainingMs: this.#options.jobs.get("catch-up").status.remainingMs,
       inSyncAtMs: this.#inSyncAtMs,
       obstacle: this.#comparison.obstacle,
     };
@@ -114,19 +110,18 @@ export class CatchUp {
   start(): void {
     this.#isStarted = true;
     this.#restartComparisons();
+    this.#worker.start();
   }
 
   /** Idempotent. */
-  async close(): Promise<void> {
-    this.#stop.abort();
+  close(): Promise<void> {
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
-    this.#timer?.();
-    await this.#runningComparison;
+    return this.#worker.close();
   }
 
   get #state(): SyncState {
     const liveReplicas = this.#liveReplicas;
-    if (this.#comparison.progress.records > 0 || liveReplicas.some(({ state }) => state === "lacking")) {
+    if (this.#comparison.left.items > 0 || liveReplicas.some(({ state }) => state === "lacking")) {
       return SyncState.SYNC_STATE_CATCHING_UP;
     }
     // Before `start`, no replica is known and none has been compared.
@@ -147,7 +142,7 @@ export class CatchUp {
     this.#hasCaughtUp = false;
     this.#replicas.clear();
     this.#updatePeers({ skipConfirmation: true });
-    this.#schedule();
+    this.#worker.wake();
   }
 
   /** Adds new replicas and removes former ones. */
@@ -162,6 +157,7 @@ export class CatchUp {
       const initialState = {
         state: "unknown",
         isRecheck: false,
+        hasPulledRecent: false,
         extraDueMs: Infinity,
         extraNotBeforeMs: -Infinity,
         failures: 0,
@@ -191,7 +187,7 @@ export class CatchUp {
     if (view.layoutNumber !== before.layoutNumber || view.shardTables.length !== before.shardTables.length)
       this.#updatePeers({ skipConfirmation: before.layoutNumber === 0 });
     for (const replica of this.#replicas.values()) if (hasReturned(replica.node)) this.#onReturned(replica);
-    this.#schedule();
+    this.#worker.wake();
   }
 
   #onReturned(replica: ScheduledReplica): void {
@@ -209,29 +205,16 @@ export class CatchUp {
     if (replica?.extraDueMs !== Infinity) return;
     replica.extraDueMs = Math.max(this.#options.clock.nowMs() + delayAfterConnectMs, replica.extraNotBeforeMs);
     replica.extraNotBeforeMs = replica.extraDueMs + connectIntervalMsMin;
-    this.#schedule();
+    this.#worker.wake();
   }
 
-  /** Starts the next comparison, or schedules it. */
-  #schedule(): void {
-    const { clock, digests, log } = this.#options;
-    this.#timer?.();
-    this.#timer = undefined;
-    if (this.#runningComparison || this.#stop.signal.aborted || !this.#isStarted || !digests.isReady) return;
+  async #compareIfDue(signal: AbortSignal): Promise<boolean> {
     const next = this.#nextDueReplica();
-    if (!next) return;
-    const delayMs = dueMsOf(next) - clock.nowMs();
-    if (delayMs > 0) {
-      this.#timer = clock.after(delayMs, () => this.#schedule());
-      return;
-    }
-    this.#runningComparison = this.#compareWith(next, this.#stop.signal)
-      .catch((error: unknown) => log.error("catch-up.stopped", { error }))
-      .finally(() => {
-        this.#runningComparison = undefined;
-        this.#comparison.progress.end();
-        this.#schedule();
-      });
+    if (!next || !this.#options.digests.isReady) return true;
+    const delayMs = dueMsOf(next) - this.#options.clock.nowMs();
+    if (delayMs > 0) this.#worker.wakeWithin(delayMs);
+    else await this.#compareWith(next, signal).finally(() => this.#worker.wake());
+    return true;
   }
 
   #nextDueReplica(): ScheduledReplica | undefined {
@@ -245,7 +228,7 @@ export class CatchUp {
   }
 
   async #compareWith(replica: ScheduledReplica, signal: AbortSignal): Promise<void> {
-    const { clock, log, refresh } = this.#options;
+    const { jobs, clock, log, refresh } = this.#options;
     const { node } = replica;
     if (replica.extraDueMs <= clock.nowMs()) replica.extraDueMs = Infinity;
     try {
@@ -256,6 +239,10 @@ export class CatchUp {
     } catch (thrown) {
       if (signal.aborted) return;
       const { code, message: reason } = QuorumError.from(thrown);
+      // A peer that is starting or stopping fails once or twice.
+      if (replica.state === "lacking" || replica.failures >= 2) {
+        jobs.get("catch-up").fail(`DataNode ${node}: ${this.#comparison.obstacle || reason}`);
+      }
       log.debug("catch-up.peer-failed", { peer: node, code, reason });
       replica.dueMs = clock.nowMs() + this.#retryMs(replica);
       replica.failures += 1;

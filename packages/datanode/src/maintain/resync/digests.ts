@@ -192,6 +192,7 @@ export class Digests implements RecordChanges {
   }
 
   emptied(partitions: ReadonlySet<number>): void {
+    this.recent.forgetEffects();
     for (const partition of partitions) {
       for (const table of [this.#digests, this.#totals, this.#rebuild?.digests, this.#rebuild?.totals]) {
         table?.clear(partition);
@@ -255,6 +256,7 @@ export class Digests implements RecordChanges {
     }
     this.#rebuild = undefined;
     this.#digests = rebuild.digests;
+    this.recent.forgetEffects();
     this.#totals = rebuild.totals;
     // If damage was found during the scan, these digests may be wrong, so they are used but not stored.
     const corrected = this.#needsRebuild ? 0 : this.#digestLog.persist(rebuild);

@@ -12,6 +12,7 @@ import {
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
 import type { Peers } from "../../cluster/peers.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { ConditionWatch } from "../../observe/condition-watch.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ChunkComparison, ComparedChunks } from "../reconcile/chunk-comparison.js";
@@ -19,7 +20,6 @@ import { compareDigests, type DigestDifference } from "./compare-digests.js";
 import type { Digests } from "./digests.js";
 import { findMissingRecords } from "./missing-records.js";
 import type { RecordCatchUp } from "./record-catch-up.js";
-import { ResyncProgress } from "./resync-progress.js";
 import type { SeenDifferences } from "./seen-differences.js";
 
 /** Delay before a difference is checked again. A write reaches all its replicas within milliseconds. */
@@ -38,6 +38,7 @@ export interface ReplicaComparisonOptions {
   readonly isLocal: (node: NodeId) => boolean;
   /** Whether this node holds a partition. */
   readonly holds: (partition: number) => boolean;
+  readonly jobs: Jobs;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -58,20 +59,23 @@ export interface ComparedReplica {
   skipConfirmation: boolean;
   /** The last comparison found differences, which may only have been writes in flight. */
   isRecheck: boolean;
+  /** Recent changes have been pulled since the last `in-sync`, so a difference that remains takes a scan of all records. */
+  hasPulledRecent: boolean;
   readonly chunks: ComparedChunks;
   readonly seenDifferences: SeenDifferences;
 }
 
 /** Compares this node with one other replica, and fetches what it lacks. */
 export class ReplicaComparison {
-  readonly progress: ResyncProgress;
+  /** The records that the running comparison still has to fetch, and the size of their files. */
+  left = { items: 0, bytes: 0 };
   /** Explains to the user why something could not be fetched; empty if nothing is blocked. */
   obstacle = "";
   readonly #options: ReplicaComparisonOptions;
 
   constructor(options: ReplicaComparisonOptions) {
     this.#options = options;
-    this.progress = new ResyncProgress(options.clock);
+    options.jobs.get("catch-up").watch(() => ({ items: this.left.items }));
   }
 
   /** @returns the delay until the next comparison, in ms */
@@ -94,6 +98,7 @@ export class ReplicaComparison {
     replica.isRecheck = outcomes.includes("unconfirmed") && !replica.isRecheck;
     if (replica.isRecheck) return recheckDelayMs;
     replica.state = "in-sync";
+    replica.hasPulledRecent = false;
     return this.#intervalMs;
   }
 
@@ -107,7 +112,9 @@ export class ReplicaComparison {
     const differences = await compareDigests({ ...peer, digests: this.#options.digests, signal });
     if (!differences) return notReadyDelayMs;
     const { skipConfirmation, seenDifferences } = replica;
-    const { confirmed, pending } = seenDifferences.confirm(differences, { skipConfirmation });
+    const { confirmed, pending } = seenDifferences.confirm(this.#options.digests.recent.withoutOwnLead(differences), {
+      skipConfirmation,
+    });
     if (confirmed.length > 0) {
       const outcome = await this.#pull(replica, confirmed, signal);
       replica.skipConfirmation = false;
@@ -126,7 +133,7 @@ export class ReplicaComparison {
   }
 
   /**
-   * Checks only recent changes at first, because a node that was briefly away lacks nothing else.
+   * Checks only recent changes at first, because a node that was briefly away or has missed a write lacks nothing else.
    *
    * @returns `fetched` if records were missing; `inconclusive` if none were, but only recent changes were checked
    * @throws QuorumError if something could not be fetched
@@ -142,16 +149,16 @@ export class ReplicaComparison {
     if (!channel)
       throw new QuorumError({ code: "unavailable", message: `DataNode ${node} is no longer in the cluster` });
     const startedAtMs = clock.nowMs();
-    // `skipConfirmation` is set only until the first successful pull after this node has started or returned.
-    const recentOnly = replica.skipConfirmation;
+    const recentOnly = !replica.hasPulledRecent;
     const missing = await findMissingRecords({ ...this.#options, differences, channel, store, recentOnly, signal });
+    replica.hasPulledRecent = true;
     if (missing.count === 0 && missing.damaged === 0) {
       if (missing.isPartial) return "inconclusive";
       if (!missing.hasDeferred) replica.seenDifferences.markFruitless(differences);
       return "none";
     }
     replica.state = "lacking";
-    this.progress.begin(missing);
+    this.left = { items: missing.count, bytes: missing.bytes };
     log.info("catch-up.started", {
       from: node,
       records: missing.count,
@@ -159,8 +166,12 @@ export class ReplicaComparison {
       damaged: missing.damaged,
     });
     if (missing.count > 0) conditions.fetching();
-    const onDone = ({ size }: { readonly size: number }) => this.progress.recordDone(size);
+    const onDone = ({ size }: { readonly size: number }) => {
+      this.left.items -= 1;
+      this.left.bytes -= size;
+    };
     const { held, failed, leftOut } = await records.fetch(node, missing.records, { signal, onDone });
+    this.left = { items: 0, bytes: 0 };
     const elapsedMs = Math.round(clock.nowMs() - startedAtMs);
     log.info("catch-up.ended", { from: node, records: held, failed, leftOut, elapsedMs });
     if (held > 0) conditions.fetched(held);

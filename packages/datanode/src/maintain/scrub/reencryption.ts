@@ -35,12 +35,15 @@ export class Reencryption {
   readonly #worker: Worker;
   readonly #startedAtMs: number;
   #bytes = 0;
+  /** Of the store that is being encrypted, extrapolated from the part that this run has done. */
+  #bytesLeft = 0;
   #reportedAtMs: number;
 
   constructor(options: ReencryptionOptions) {
     this.#options = options;
     this.#job = options.jobs.get("encryption");
     this.#job.limit = () => ({ bytesPerSecond });
+    this.#job.watch(() => ({ bytes: this.#bytesLeft }));
     this.#worker = this.#job.worker({ retryLongestMs, work: (signal) => this.#run(signal) });
     this.#startedAtMs = this.#reportedAtMs = options.clock.nowMs();
   }
@@ -75,13 +78,18 @@ export class Reencryption {
   /** @returns false if the node is closed before everything is encrypted */
   async #encrypt(what: "records" | "chunks", signal: AbortSignal): Promise<boolean> {
     const { clock, log, meter } = this.#options;
+    let first: { readonly share: number; readonly bytes: number } | undefined;
     while (!signal.aborted) {
       // Undefined once nothing is left; otherwise `share` is the fraction of the store that is done.
       const step = await this.#options[what].rewriteSome();
       if (signal.aborted) return false;
       meter.encrypted = { records: 0, chunks: 0, ...meter.encrypted, [what]: step?.share ?? 1 };
+      this.#bytesLeft = 0;
       if (!step) return true;
       this.#bytes += step.bytes;
+      first ??= { share: step.share, bytes: this.#bytes };
+      const bytesPerShare = step.share > first.share ? (this.#bytes - first.bytes) / (step.share - first.share) : 0;
+      this.#bytesLeft = Math.max(0, Math.round(bytesPerShare * (1 - step.share)));
       if (clock.nowMs() - this.#reportedAtMs >= reportEveryMs) {
         this.#reportedAtMs = clock.nowMs();
         log.info("encryption.progress", { what, percent: Math.floor(step.share * 100), bytes: this.#bytes });

@@ -5,7 +5,9 @@
  *
  * Damage is handed to the repair queues; the pass does not wait for repairs.
  */
-import { type CancelTimer, type Clock, type Disk, invalidArgument, type Log, pause, QuorumError } from "@quorumfs/core";
+import { type Clock, type Disk, invalidArgument, type Log, noop, pause, QuorumError, Semaphore } from "@quorumfs/core";
+import type { Job } from "../../jobs/job.js";
+import type { Worker } from "../../jobs/worker.js";
 import type { Jobs } from "../../jobs/jobs.js";
 import { decodeProgress, encodeProgress, type ScrubProgress } from "./scrub-progress.js";
 import type { ScrubWalk } from "./scrub-walk.js";
@@ -29,8 +31,8 @@ const saveEveryMs = 5000;
 // The longest timer, because timers are limited to 24 days and the wall clock may jump.
 const timerMsMax = 3_600_000;
 
-// The pause after the store could not be read; the code that hit the error has already reported it.
-const failurePauseMs = 60_000;
+// A store that cannot be read rarely recovers soon.
+const retryLongestMs = 60_000;
 
 // Long enough for a few repairs to finish.
 const congestedPauseMs = 1000;
@@ -74,18 +76,24 @@ export class Scrub {
   /** Whether the progress has ever been saved. */
   #isStored: boolean;
   #progress: ScrubProgress;
-  /** The pass that is running in this process. */
-  #runningPass: { readonly abort: AbortController; readonly done: Promise<void> } | undefined;
-  #cancelTimer: CancelTimer | undefined;
+  readonly #job: Job;
+  readonly #worker: Worker;
+  /** Serializes the pass and the commands, which interrupt it. */
+  readonly #turns = new Semaphore({ unitsMax: 1 });
+  #interrupt = new AbortController();
   #savedAtMs = 0;
-  /** Serializes commands. */
-  #commandQueue: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | undefined;
 
   constructor(options: ScrubOptions) {
     const { disk, clock, log } = options;
     this.#options = options;
-    options.jobs.get("scrub").limit = () => ({ bytesPerSecond: this.#bytesPerSecond() });
+    this.#job = options.jobs.get("scrub");
+    this.#job.limit = () => ({ bytesPerSecond: this.#bytesPerSecond() });
+    this.#job.watch(() => {
+      const { isPaused, isUnderWay, bytesTotal, bytes } = this.report.progress;
+      return { isPaused, bytes: isUnderWay ? bytesTotal - bytes : 0 };
+    });
+    this.#worker = this.#job.worker({ retryLongestMs, work: () => this.#work() });
     this.#row = new IntegrityRow({ disk, log, name: "scrub" });
     const row = this.#row.read();
     const stored = row && decodeProgress(row);
@@ -106,10 +114,7 @@ export class Scrub {
 
   /** Resumes where the previous process stopped. */
   resume(): void {
-    void this.#serialize(async () => {
-      if (!this.#isStored) await this.#save();
-      this.#schedule();
-    }).catch((error: unknown) => this.#options.log.error("scrub.stopped", { error }));
+    this.#worker.start();
   }
 
   /**
@@ -125,71 +130,64 @@ export class Scrub {
       const message = `the scrub rate must be at least ${bytesPerSecondMin} bytes per second, or 0 to follow the scrub period; got ${bytesPerSecond}`;
       return Promise.reject(invalidArgument(message));
     }
-    return this.#serialize(async () => {
-      await this.#stopPass();
+    return this.#command(() => {
       if (restart || !this.#progress.isUnderWay) this.#beginPass(bytesPerSecond, by);
       else this.#progress = { ...this.#progress, isPaused: false, bytesPerSecond };
-      await this.#save();
-      this.#schedule();
     });
   }
 
   /** Pauses the current pass and prevents new ones, across restarts, until {@link start}. Durable when it resolves. */
   pause(): Promise<ScrubReport> {
-    return this.#serialize(async () => {
-      await this.#stopPass();
-      this.#progress = { ...this.#progress, isPaused: true };
-      await this.#save();
-    });
+    return this.#command(() => (this.#progress = { ...this.#progress, isPaused: true }));
   }
 
   /** Stops after the current step; the pass resumes when the node restarts. Idempotent. */
   close(): Promise<void> {
-    this.#closing ??= (async () => {
-      this.#cancelTimer?.();
-      this.#runningPass?.abort.abort();
-      await this.#commandQueue;
-      await this.#stopPass();
-      // Ignore a failed save: the node may be closing because its disk failed.
-      if (this.#progress.isUnderWay) await this.#save().catch(() => undefined);
-    })();
-    return this.#closing;
+    this.#interrupt.abort();
+    return (this.#closing ??= this.#worker.close().then(() =>
+      this.#turns.run(async () => {
+        // Ignore a failed save: the node may be closing because its disk failed.
+        if (this.#progress.isUnderWay) await this.#save().catch(noop);
+      }),
+    ));
   }
 
-  #serialize(action: () => Promise<void>): Promise<ScrubReport> {
-    const done = this.#commandQueue.then(async () => {
+  #command(change: () => void): Promise<ScrubReport> {
+    this.#interrupt.abort();
+    const done = this.#turns.run(async () => {
       if (this.#closing) throw new QuorumError({ code: "unavailable", message: "the node is stopping" });
-      await action();
+      change();
+      await this.#save();
       return this.report;
     });
-    this.#commandQueue = done.catch(() => undefined);
+    this.#worker.wake();
     return done;
   }
 
-  /** Stops the running pass and the timer. */
-  async #stopPass(): Promise<void> {
-    this.#cancelTimer?.();
-    this.#cancelTimer = undefined;
-    this.#runningPass?.abort.abort();
-    await this.#runningPass?.done;
-    this.#runningPass = undefined;
+  async #work(): Promise<boolean> {
+    // Before waiting for the turn, so that a command that is queued behind this pass interrupts it.
+    const { signal } = (this.#interrupt = new AbortController());
+    await this.#turns.run(async () => {
+      if (!this.#isStored) await this.#save();
+      while (!signal.aborted && this.#isPassDue()) {
+        if (!this.#progress.isUnderWay) this.#beginPass(0);
+        if (this.#options.isCongested()) await pause(this.#options.clock, congestedPauseMs, signal);
+        else if (await this.#step(signal)) await this.#complete();
+      }
+    });
+    return true;
   }
 
-  /** Continues the current pass, or schedules the next. */
-  #schedule(): void {
+  /** If not, schedules another check. */
+  #isPassDue(): boolean {
     const { clock, periodMs } = this.#options;
     const { isPaused, isUnderWay, sinceMs } = this.#progress;
-    if (isPaused || this.#closing) return;
-    if (isUnderWay) return this.#launchPass();
-    if (periodMs === 0) return;
+    if (isPaused || isUnderWay || periodMs === 0) return isUnderWay && !isPaused;
     // Negative if the clock was set back. A large jump makes a pass due, since it could otherwise delay it for years.
     const elapsedMs = clock.wallMs() - sinceMs;
-    if (Math.abs(elapsedMs) < periodMs) {
-      this.#cancelTimer = clock.after(Math.min(periodMs - elapsedMs, timerMsMax), () => this.#schedule());
-      return;
-    }
-    this.#beginPass(0);
-    this.#launchPass();
+    if (Math.abs(elapsedMs) >= periodMs) return true;
+    this.#worker.wakeWithin(Math.min(periodMs - elapsedMs, timerMsMax));
+    return false;
   }
 
   #beginPass(bytesPerSecond: number, by?: string): void {
@@ -206,31 +204,6 @@ export class Scrub {
     };
     log.info("scrub.started", { bytesTotal: this.#progress.bytesTotal, bytesPerSecond: this.#bytesPerSecond() });
     onStarted?.(this.#progress.bytesTotal, by);
-  }
-
-  #launchPass(): void {
-    const abort = new AbortController();
-    this.#runningPass = { abort, done: this.#runPass(abort.signal) };
-  }
-
-  async #runPass(signal: AbortSignal): Promise<void> {
-    const { clock, log, isCongested } = this.#options;
-    while (!signal.aborted) {
-      if (isCongested()) {
-        await pause(clock, congestedPauseMs, signal);
-        continue;
-      }
-      try {
-        if (await this.#step(signal)) {
-          if (!signal.aborted) await this.#complete();
-          return;
-        }
-      } catch (thrown) {
-        if (signal.aborted) return;
-        log.error("scrub.step-failed", { error: QuorumError.from(thrown) });
-        await pause(clock, failurePauseMs, signal);
-      }
-    }
   }
 
   /** @returns whether the pass is complete */
@@ -252,7 +225,7 @@ export class Scrub {
     const bytesPerSecond = this.#bytesPerSecond();
     const waitMs = (step.bytes / bytesPerSecond) * 1000;
     if (this.#options.clock.nowMs() + waitMs - this.#savedAtMs >= saveEveryMs) await this.#save();
-    await this.#options.jobs.get("scrub").spend(step.bytes, signal, step.records + step.chunks);
+    await this.#job.spend(step.bytes, signal, step.records + step.chunks);
     await new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
     return false;
   }
@@ -268,10 +241,6 @@ export class Scrub {
     const elapsedMs = endedAtMs - startedAtMs;
     log.info("scrub.completed", { records, chunks, bytes, elapsedMs });
     onCompleted({ records, chunks, bytes, elapsedMs });
-    void this.#serialize(async () => {
-      await this.#stopPass();
-      this.#schedule();
-    }).catch(() => undefined);
   }
 
   async #save(progress = this.#progress): Promise<void> {

@@ -1,7 +1,8 @@
-import { type CallContext, type Clock, type Disk, type Log, type Random, type Route, unaryRoute } from "@quorumfs/core";
+import { type CallContext, type Clock, type Disk, type Random, type Route, unaryRoute } from "@quorumfs/core";
 import { FeedServiceService, ListRequest, ListResponse, type ReadChangesRequest } from "@quorumfs/proto";
 import type { Cluster } from "../../cluster/cluster.js";
 import type { LocalState } from "../../cluster/local-state.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import { ChangeLogTrimmer } from "../../store/feed/change-log-trimmer.js";
 import type { ChangeLog } from "../../store/feed/change-log.js";
 import type { FeedId } from "../../store/feed/change-row.js";
@@ -23,7 +24,7 @@ export interface FeedOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly random: Random;
-  readonly log: Log;
+  readonly jobs: Jobs;
 }
 
 /** A DataNode's part in the change feed: it serves and trims its own log, and merges all logs for clients. */
@@ -35,7 +36,7 @@ export class Feed {
   readonly #store: LocalState["store"];
   #unsubscribe: (() => void) | undefined;
 
-  constructor({ changeLog, local, cluster, vote, fileAudit, disk, clock, random, log }: FeedOptions) {
+  constructor({ changeLog, local, cluster, vote, fileAudit, disk, jobs, clock, random }: FeedOptions) {
     this.#changeLog = changeLog;
     const store = (this.#store = local.store);
     const { peers, buckets, follow } = cluster;
@@ -48,7 +49,7 @@ export class Feed {
       const feed = store.view.feedOf(bucket);
       return feed?.epoch === epoch ? feed.keepMs : undefined;
     };
-    this.#trimmer = new ChangeLogTrimmer({ changeLog, keepMsOf, disk, clock, log });
+    this.#trimmer = new ChangeLogTrimmer({ changeLog, keepMsOf, disk, jobs, clock });
     this.routes = [
       unaryRoute(FeedServiceService.readChanges, async (request, call) => {
         const response = await reader.read(request, call.signal);

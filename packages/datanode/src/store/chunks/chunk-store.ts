@@ -22,6 +22,7 @@ import {
   type Random,
 } from "@quorumfs/core";
 import type { StoredShard } from "@quorumfs/proto";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { ChunkContent, ChunkEntry, ChunkWrite, ChunkUsage, KeepOptions, StoredPiece } from "./chunk.js";
 import { ChunkDamage } from "./chunk-damage.js";
 import { ChunkIndex } from "./chunk-index.js";
@@ -85,6 +86,8 @@ export interface ChunkStoreOptions {
   /** Whether the bucket may have shards. By default, no bucket does. */
   readonly hasStore?: (bucket: BucketId) => boolean;
   readonly isPinned?: ReaperOptions["isPinned"];
+  /** Undefined for a store without a node. */
+  readonly jobs?: Jobs;
   /** How long an upload is kept while no version references it. */
   readonly leaseMs: number;
   /** How long a chunk stays readable after it is retired. */
@@ -145,6 +148,7 @@ export class ChunkStore {
       isPinned: options.isPinned,
       index,
       receipts,
+      jobs: options.jobs,
       files,
       reader,
       clock,

@@ -1,6 +1,8 @@
 /** Deletes entries of the change log that are too old, and the logs of feeds that no longer exist. */
 import { Buffer } from "node:buffer";
-import { type Clock, type Disk, expiryTimeMs, type Log, pause, type TableWrite } from "@quorumfs/core";
+import { type Clock, type Disk, expiryTimeMs, type TableWrite } from "@quorumfs/core";
+import type { Jobs } from "../../jobs/jobs.js";
+import type { Worker } from "../../jobs/worker.js";
 import type { ChangeLog } from "./change-log.js";
 import { changeRange, decodeChange, encodeChange, type FeedId, feedOfKey, positionsPerMs } from "./change-row.js";
 
@@ -12,7 +14,7 @@ export interface ChangeLogTrimmerOptions {
   readonly entriesMax?: number;
   readonly disk: Disk;
   readonly clock: Clock;
-  readonly log: Log;
+  readonly jobs: Jobs;
 }
 
 // About 2 GiB with paths of 50 bytes.
@@ -24,21 +26,27 @@ const markerRow = { previous: 0, path: "", version: 0, deleted: false, modifiedA
 
 export class ChangeLogTrimmer {
   readonly #options: ChangeLogTrimmerOptions;
-  readonly #stop = new AbortController();
-  #running: Promise<void> | undefined;
+  readonly #worker: Worker;
+  #isClosed = false;
 
   constructor(options: ChangeLogTrimmerOptions) {
     this.#options = options;
+    const work = async () => {
+      await this.trim();
+      this.#worker.wakeWithin(trimEveryMs);
+      return true;
+    };
+    this.#worker = options.jobs.get("change-logs").worker({ work });
   }
 
   start(): void {
-    this.#running ??= this.#run();
+    this.#worker.start(trimEveryMs);
   }
 
   /** Idempotent. */
-  async close(): Promise<void> {
-    this.#stop.abort();
-    await this.#running;
+  close(): Promise<void> {
+    this.#isClosed = true;
+    return this.#worker.close();
   }
 
   /** One pass over all logs. */
@@ -53,15 +61,6 @@ export class ChangeLogTrimmer {
       const [oldest] = this.#logs().sort((a, b) => a.firstPosition - b.firstPosition);
       const rowsMax = Math.min(rowsPerCommit, changeLog.table.count() - entriesMax);
       if (!oldest || !(await this.#trimBatch(oldest.feed, { beforePosition: Infinity, rowsMax }))) return;
-    }
-  }
-
-  async #run(): Promise<void> {
-    const { clock, log } = this.#options;
-    for (;;) {
-      await pause(clock, trimEveryMs, this.#stop.signal);
-      if (this.#stop.signal.aborted) return;
-      await this.trim().catch((error: unknown) => log.error("feed.trim-failed", { error }));
     }
   }
 
@@ -106,8 +105,9 @@ export class ChangeLogTrimmer {
       else if (!lastRow.isMarker && !lastRow.isDamaged)
         writes.push({ table, key: lastRow.key, value: encodeChange(lastRow.key, markerRow) });
     }
-    if (writes.length === 0 || this.#stop.signal.aborted) return false;
+    if (writes.length === 0 || this.#isClosed) return false;
     await disk.commit(writes);
+    this.#options.jobs.get("change-logs").count({ items: writes.length });
     return true;
   }
 }

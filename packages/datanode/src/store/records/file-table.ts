@@ -23,6 +23,7 @@ import { noRecordListener, type RecordChanges } from "./record-changes.js";
 import { keySeed, type RecordKey, recordKey } from "./record-key.js";
 import { encodeRecord, openRecord, type ValuedRegister } from "./record.js";
 import { RecordedValue } from "./recorded-value.js";
+import { TombstoneIndex } from "./tombstone-index.js";
 
 /** A file whose stored state is damaged on this replica. */
 export interface DamagedFile {
@@ -54,6 +55,7 @@ export class FileTable {
     entriesMax: cachedFilesMax,
     isPinned: (file) => file.unsynced > 0,
   });
+  readonly #tombstones: TombstoneIndex;
   readonly #ceiling: Ceiling;
   readonly #onDamage: (file: DamagedFile) => void;
   readonly #changes: RecordChanges;
@@ -68,6 +70,7 @@ export class FileTable {
     this.#contents = options.disk.table("contents");
     this.promises = options.disk.table("promises");
     this.#promiseCount = this.promises.count();
+    this.#tombstones = new TombstoneIndex(options.disk);
     this.#ceiling = options.ceiling;
     this.#onDamage = options.onDamage;
     this.#changes = options.changes ?? noRecordListener;
@@ -159,6 +162,7 @@ export class FileTable {
     const writes: TableWrite[] = [{ table: this.records, key: key.bytes, value: undefined }];
     if (record?.contentInTable === true) writes.push({ table: this.#contents, key: key.bytes, value: undefined });
     this.#dropPromise(file, writes);
+    this.#tombstones.update(key.bytes, record, undefined, writes);
     if (record) this.#changes.changed(file, record);
     return writes;
   }
@@ -215,6 +219,7 @@ export class FileTable {
   dropRecord({ key, value }: { readonly key: Buffer; readonly value: Buffer }): readonly TableWrite[] {
     const writes: TableWrite[] = [{ table: this.records, key, value: undefined }];
     const record = openRecord({ seed: keySeed(key) }, value);
+    this.#tombstones.update(key, record, undefined, writes);
     // An unreadable record may have had its content in the contents table.
     if (record?.contentInTable !== false) writes.push({ table: this.#contents, key, value: undefined });
     return writes;
@@ -260,6 +265,7 @@ export class FileTable {
     owner.record = record;
     this.#changes.invalidated();
     writes.push({ table: this.records, key: owner.key.bytes, value });
+    this.#tombstones.update(owner.key.bytes, undefined, record, writes);
     if (typeof owner.promise !== "string" && compareBallots(owner.promise, record.promised) <= 0) {
       this.#dropPromise(owner, writes);
     }
@@ -295,6 +301,7 @@ export class FileTable {
     file.forgotten = undefined;
     file.unsyncedContent = tableContent;
     this.#dropPromise(file, writes);
+    this.#tombstones.update(key.bytes, before, record, writes);
     this.#changes.changed(file, before);
     return writes;
   }

@@ -56,8 +56,6 @@ export type SurveyedRecord =
       /** The highest ballot that is known to be chosen; zero if there is none. */
       readonly committed: Ballot;
       readonly isTombstone: boolean;
-      /** The value has a version block, so it must not be collected even if it is a tombstone. */
-      readonly isVersioned?: boolean;
       readonly size: number;
       readonly modifiedAtMs: number;
     }

@@ -195,8 +195,7 @@ export class RangeReader {
     if (!record) return { kind: "corrupt", bucket, path };
     const { accepted, isTombstone, size, modifiedAtMs } = record;
     const committed = this.#committedOf(bucket, path);
-    const summary = { kind: "record", bucket, path, accepted, committed, isTombstone, size, modifiedAtMs } as const;
-    return record.isVersioned ? { ...summary, isVersioned: true } : summary;
+    return { kind: "record", bucket, path, accepted, committed, isTombstone, size, modifiedAtMs };
   }
 
   /** @returns undefined if the record is damaged, which is reported */

@@ -140,3 +140,39 @@ describe("a tombstone that others have erased already (N=3 R=2 W=2)", () => {
     expect(await floorOf(left, "a")).toBeGreaterThan(1);
   });
 });
+
+describe("the index of tombstones (N=3 R=2 W=2)", () => {
+  const tablesOf = (name: string) => cluster.disks.map((disk) => disk.table(name));
+
+  async function restartAll(whileStopped = () => undefined): Promise<void> {
+    for (const node of cluster.nodes) await node.close();
+    whileStopped();
+    for (const [index, disk] of cluster.disks.entries()) await cluster.startNode(index, disk);
+  }
+
+  test("lets a node collect without a scan of its records, also after a restart", async () => {
+    await start();
+    for (const path of ["a", "b", "kept"]) await cluster.files(0).put(path, "x");
+    for (const path of ["a", "b"]) await cluster.files(0).delete(path);
+    await cluster.files(0).put("b", "again");
+    await restartAll();
+    await cluster.clock.advance(graceMs - 2000);
+    expect(tablesOf("tombstones").map((table) => table.count())).toEqual([1, 1, 1]);
+    for (const table of tablesOf("records")) table.scannedRows = 0;
+    await cluster.clock.advance(collectedMs);
+    expect(tablesOf("records").map((table) => [table.count(), table.scannedRows])).toEqual(Array(3).fill([2, 0]));
+    expect(tablesOf("tombstones").map((table) => table.count())).toEqual([0, 0, 0]);
+  });
+
+  test("is completed after an earlier release has run, and loses the rows that match no record", async () => {
+    await start();
+    await cluster.files(0).put("a", "x");
+    await cluster.files(0).delete("a");
+    await restartAll(() => {
+      for (const table of tablesOf("tombstones")) table.rows = [{ key: Buffer.from("stale"), value: Buffer.of() }];
+      for (const table of tablesOf("upkeep")) table.put(Buffer.from("tombstone-index"), undefined);
+    });
+    await cluster.clock.advance(collectedMs);
+    for (const table of [...tablesOf("records"), ...tablesOf("tombstones")]) expect(table.count()).toBe(0);
+  });
+});

@@ -138,6 +138,27 @@ describe("votes that were lost (N=3 R=2 W=2)", () => {
     expect(statusOf(1)).toMatchObject({ state: SyncState.SYNC_STATE_IN_SYNC });
   });
 
+  test("are repaired without a scan of the records on any node", async () => {
+    await start();
+    await cluster.clock.advance(20_000);
+    const tables = cluster.disks.map((disk) => disk.table("records"));
+    for (const table of tables) table.scannedRows = 0;
+    await loseVotesTo(1);
+    await cluster.clock.advance(120_000);
+    expect(tables.map((table) => [table.count(), table.scannedRows])).toEqual(Array(3).fill([10, 0]));
+  });
+
+  test("are found by a scan if the others remember only later changes", async () => {
+    await start();
+    await takeAway(1);
+    await change(10, "a");
+    for (const index of [0, 2]) await takeAway(index).then(() => bringBack(index));
+    await change(3, "b");
+    await bringBack(1);
+    await cluster.clock.advance(10_000);
+    expect(await recordsOf(cluster, 1)).toEqual(await recordsOf(cluster, 0));
+  });
+
   test("are settled by a round if the node has since promised a higher ballot", async () => {
     await start();
     await loseVotesTo(1);

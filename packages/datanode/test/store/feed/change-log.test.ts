@@ -1,6 +1,7 @@
 import { beforeEach, expect, test } from "@jest/globals";
 import { bucketId, silentLog } from "@quorumfs/core";
 import { ballot, live } from "../../../../core/test/register/values.js";
+import { Jobs } from "../../../src/jobs/jobs.js";
 import { ChangeLogTrimmer } from "../../../src/store/feed/change-log-trimmer.js";
 import { ChangeLog } from "../../../src/store/feed/change-log.js";
 import { changeKey, decodeChange } from "../../../src/store/feed/change-row.js";
@@ -41,7 +42,14 @@ function read(after: number) {
 }
 
 function trim(keepMs: number | undefined, entriesMax = 100): Promise<void> {
-  return new ChangeLogTrimmer({ changeLog, keepMsOf: () => keepMs, entriesMax, disk, clock, log: silentLog }).trim();
+  return new ChangeLogTrimmer({
+    changeLog,
+    keepMsOf: () => keepMs,
+    entriesMax,
+    disk,
+    jobs: new Jobs({ clock, log: silentLog }),
+    clock,
+  }).trim();
 }
 
 test("nothing is logged without a feed, or for another vote on the same version", () => {

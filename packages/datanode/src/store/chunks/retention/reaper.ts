@@ -1,4 +1,7 @@
-import { type CancelTimer, type Clock, clockToleranceMs, type ContentFiles, type Log } from "@quorumfs/core";
+import { type Clock, clockToleranceMs, type ContentFiles, type Log } from "@quorumfs/core";
+import type { Job } from "../../../jobs/job.js";
+import { Jobs } from "../../../jobs/jobs.js";
+import type { Worker } from "../../../jobs/worker.js";
 import { GenerationCache } from "../../records/generation-cache.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import { ownerPartOf, uploadPartOf } from "../chunk-key.js";
@@ -28,6 +31,8 @@ export interface ReaperOptions {
   readonly reader: ChunkFileReader;
   readonly clock: Clock;
   readonly log: Log;
+  /** Undefined for a store without a node. */
+  readonly jobs?: Jobs | undefined;
   /** How long a retired chunk stays readable. */
   readonly retireAfterMs: number;
   /** Whether the retired chunks of a file must stay for now. */
@@ -52,18 +57,18 @@ export class Reaper {
   #nextScanRange: KeyRange = wholeTable;
   #ticks = 0;
   #lapsedBytes = 0;
-  #timer: CancelTimer | undefined;
-  #running: Promise<void> = Promise.resolve();
-  #isClosed = false;
+  readonly #job: Job;
+  readonly #worker: Worker;
 
   constructor(options: ReaperOptions) {
     this.#options = options;
+    this.#job = (options.jobs ?? new Jobs(options)).get("deleted-chunks");
+    this.#job.watch(() => ({ items: options.index.tables.retired.count() }));
+    this.#worker = this.#job.worker({ name: "chunk-reaping", work: () => this.#tick() });
   }
 
   start(): void {
-    this.#timer = this.#options.clock.after(tickMs, () => {
-      this.#running = this.#tick();
-    });
+    this.#worker.start(tickMs);
   }
 
   /** Bytes of uploads with expired leases; updated periodically. */
@@ -77,25 +82,21 @@ export class Reaper {
   }
 
   /** Stops after the current tick. Idempotent. */
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#timer?.();
-    await this.#running;
+  close(): Promise<void> {
+    return this.#worker.close();
   }
 
-  async #tick(): Promise<void> {
-    try {
-      const { index, receipts } = this.#options;
-      receipts.forgetOld();
-      await index.persistNewUploads(receipts);
-      await this.#redateFutureEntries();
-      await this.#reap();
-      if (this.#ticks % ticksPerLeaseScan === 0) await this.#countLapsedBytes();
-      this.#ticks += 1;
-    } catch (error) {
-      this.#options.log.warn("chunk.reaping-failed", { error });
-    }
-    if (!this.#isClosed) this.start();
+  /** Bypasses the throttle, because a full disk needs its space back most when the node is busy. */
+  async #tick(): Promise<boolean> {
+    const { index, receipts } = this.#options;
+    receipts.forgetOld();
+    await index.persistNewUploads(receipts);
+    await this.#redateFutureEntries();
+    await this.#reap();
+    if (this.#ticks % ticksPerLeaseScan === 0) await this.#countLapsedBytes();
+    this.#ticks += 1;
+    this.#worker.wakeWithin(tickMs);
+    return true;
   }
 
   async #reap(): Promise<void> {
@@ -106,6 +107,7 @@ export class Reaper {
     for (const place of places) reader.forget(place);
     // If the process crashes here, the files are removed after the next start.
     await files.remove(places);
+    this.#job.count({ items: places.length });
     log.debug("chunk.reaped", { chunks: places.length });
   }
 

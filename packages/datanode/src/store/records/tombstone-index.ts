@@ -1,0 +1,97 @@
+/**
+ * Lists the tombstones that are to be collected, so that finding them does not take a scan of all records.
+ *
+ * A row is only a key: the time of the delete, then the record's key. The time comes first, so that new rows share
+ * the last page. Rows change in the same commit as their record. They are hints: each is checked against its record
+ * before use, and a scan adds those that damage or an earlier release has left out.
+ */
+import { Buffer } from "node:buffer";
+import type { BucketId, Disk, Table, TableWrite } from "@quorumfs/core";
+import { pageOf, pagesOf } from "../chunks/row-range.js";
+import { asBuffer } from "./as-buffer.js";
+import { bucketOfKey, keySeed, pathOfKey, rangeAfterKey, wholeRange } from "./record-key.js";
+import { openRecord, type StoredRecord } from "./record.js";
+
+const timeBytes = 8;
+const noValue = new Uint8Array(0);
+
+/** About a millisecond of work. */
+const rowsPerStep = 256;
+
+export interface Tombstone {
+  readonly bucket: BucketId;
+  readonly path: string;
+  readonly modifiedAtMs: number;
+}
+
+export class TombstoneIndex {
+  readonly #disk: Disk;
+  readonly #table: Table;
+  readonly #records: Table;
+
+  constructor(disk: Disk) {
+    this.#disk = disk;
+    this.#table = disk.table("tombstones");
+    this.#records = disk.table("records");
+  }
+
+  get count(): number {
+    return this.#table.count();
+  }
+
+  /** Adds to `writes` what the replacement of a record does to the index. */
+  update(key: Buffer, before: StoredRecord | undefined, after: StoredRecord | undefined, writes: TableWrite[]): void {
+    const [oldRow, newRow] = [rowOf(key, before), rowOf(key, after)];
+    if (oldRow && !newRow?.equals(oldRow)) writes.push({ table: this.#table, key: oldRow, value: undefined });
+    if (newRow) writes.push({ table: this.#table, key: newRow, value: noValue });
+  }
+
+  /** All tombstones, oldest first. Removes the rows that match no record. */
+  async *pages(): AsyncGenerator<readonly Tombstone[]> {
+    for (const page of pagesOf(this.#table, rowsPerStep)) {
+      const tombstones: Tombstone[] = [];
+      const stale: TableWrite[] = [];
+      for (const { key: row } of page) {
+        const key = row.subarray(timeBytes);
+        const record = recordIn(key, key.length > 0 ? this.#records.get(key) : undefined);
+        if (record && rowOf(key, record)?.equals(row)) {
+          tombstones.push({ bucket: bucketOfKey(key), path: pathOfKey(key), modifiedAtMs: record.modifiedAtMs });
+        } else stale.push({ table: this.#table, key: row, value: undefined });
+      }
+      if (stale.length > 0) await this.#disk.commit(stale);
+      yield tombstones;
+    }
+  }
+
+  /**
+   * Scans a few records for tombstones that have no row.
+   *
+   * @param after the last key of the previous step; empty at the beginning
+   * @returns the rows to add, and where to continue; undefined at the end
+   */
+  findUnlisted(after: Buffer): { readonly writes: readonly TableWrite[]; readonly after: Buffer | undefined } {
+    const page = pageOf(this.#records, rangeAfterKey(wholeRange, after), rowsPerStep);
+    const rows = page.flatMap(({ key, value }) => rowOf(key, recordIn(key, value)) ?? []);
+    const writes = rows
+      .filter((key) => !this.#table.get(key))
+      .map((key) => ({ table: this.#table, key, value: noValue }));
+    return { writes, after: page[rowsPerStep - 1]?.key };
+  }
+}
+
+/** A versioned tombstone, such as a delete marker, belongs to the file's history and must stay. */
+export function isCollectable(record: StoredRecord | undefined): record is StoredRecord {
+  return record !== undefined && record.isTombstone && !record.isVersioned;
+}
+
+function rowOf(key: Buffer, record: StoredRecord | undefined): Buffer | undefined {
+  if (!isCollectable(record)) return undefined;
+  const row = Buffer.allocUnsafe(timeBytes + key.length);
+  row.writeDoubleBE(record.modifiedAtMs);
+  row.set(key, timeBytes);
+  return row;
+}
+
+function recordIn(key: Buffer, row: Uint8Array | undefined): StoredRecord | undefined {
+  return row && openRecord({ seed: keySeed(key) }, asBuffer(row));
+}

@@ -1,0 +1,33 @@
+import { expect, test } from "@jest/globals";
+import { silentLog } from "@quorumfs/core";
+import { Jobs } from "../../../src/jobs/jobs.js";
+import { TombstoneCollector } from "../../../src/maintain/gc/tombstone-collector.js";
+import { ask, ballot, openReplica, tombstoneOf } from "../../vote/replica/fixture.js";
+import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
+
+test("a scan for unlisted tombstones resumes after a restart, and is repeated only after an earlier release", async () => {
+  const [disk, clock] = [new MemoryDisk(), new VirtualClock()];
+  const { replica } = openReplica(disk, { clock });
+  const accept = { kind: "accept", ballot: ballot(1), value: tombstoneOf(1) };
+  await Promise.all(Array.from({ length: 600 }, (_, index) => ask(replica, `file-${index}`, accept)));
+  const [records, index] = [disk.table("records"), disk.table("tombstones")];
+  index.rows = [];
+
+  /** @returns the number of records that the run has scanned */
+  async function scannedIn(run: number, { isCutShort = false } = {}): Promise<number> {
+    records.scannedRows = 0;
+    const jobs = new Jobs({ clock, log: silentLog });
+    const collector = new TombstoneCollector({ disk, run, jobs, clock, log: silentLog, graceMs: 60_000 });
+    collector.start();
+    if (!isCutShort) await clock.advance(0);
+    await collector.close();
+    return records.scannedRows;
+  }
+
+  expect(await scannedIn(1, { isCutShort: true })).toBe(256);
+  expect(await scannedIn(2)).toBe(600 - 256);
+  expect(index.count()).toBe(600);
+  expect(await scannedIn(3)).toBe(0);
+  expect(await scannedIn(5)).toBe(600);
+});
