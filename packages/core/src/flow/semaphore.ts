@@ -55,22 +55,30 @@ export class Semaphore {
    *   given to {@link close}
    */
   async acquire(units = 1, signal?: CancelSignal): Promise<() => void> {
-    await this.#take(units, signal);
-    let isHeld = true;
-    return () => {
-      if (!isHeld) return;
-      isHeld = false;
-      this.#release(units);
-    };
+    const release = this.tryAcquire(units, signal);
+    if (release) return release;
+    if (this.#waiters.size >= this.#waitingMax) throw this.#queueFullError();
+    await this.#wait(units, signal);
+    return this.#releaserOf(units);
+  }
+
+  /** Like {@link acquire}, but returns undefined instead of waiting. */
+  tryAcquire(units = 1, signal?: CancelSignal): (() => void) | undefined {
+    assert(units <= this.#unitsMax, "more units were requested than the semaphore has");
+    if (this.#closeReason) throw this.#closeReason;
+    if (signal?.aborted === true) throw cancelledError();
+    if (this.#waiters.size > 0 || this.#unitsTaken + units > this.#unitsMax) return undefined;
+    this.#unitsTaken += units;
+    return this.#releaserOf(units);
   }
 
   /** Runs a task with one unit. @throws as {@link acquire}, and what the task throws */
   async run<Result>(task: () => Promise<Result>, signal?: CancelSignal): Promise<Result> {
-    await this.#take(1, signal);
+    const release = await this.acquire(1, signal);
     try {
       return await task();
     } finally {
-      this.#release(1);
+      release();
     }
   }
 
@@ -87,16 +95,13 @@ export class Semaphore {
     for (const { refuse } of [...this.#waiters]) refuse(reason);
   }
 
-  async #take(units: number, signal: CancelSignal | undefined): Promise<void> {
-    assert(units <= this.#unitsMax, "more units were requested than the semaphore has");
-    if (this.#closeReason) throw this.#closeReason;
-    if (signal?.aborted === true) throw cancelledError();
-    if (this.#waiters.size === 0 && this.#unitsTaken + units <= this.#unitsMax) {
-      this.#unitsTaken += units;
-      return;
-    }
-    if (this.#waiters.size >= this.#waitingMax) throw this.#queueFullError();
-    await this.#wait(units, signal);
+  #releaserOf(units: number): () => void {
+    let isHeld = true;
+    return () => {
+      if (!isHeld) return;
+      isHeld = false;
+      this.#release(units);
+    };
   }
 
   #wait(units: number, signal: CancelSignal | undefined): Promise<void> {

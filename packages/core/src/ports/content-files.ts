@@ -1,7 +1,7 @@
 /** A file that is being written. It becomes visible only once it is published. */
 export interface ContentDraft {
-  /** Appends; resolves when the bytes may be reused by the caller. One write at a time. */
-  write(bytes: Uint8Array): Promise<void>;
+  /** Appends the pieces; resolves when the caller may reuse them. One write at a time. */
+  write(...pieces: readonly Uint8Array[]): Promise<void>;
   /**
    * Makes the file durable under its final name: fsync, rename, fsync of the directory; drafts that are published at
    * the same time share fsyncs where possible. Nothing is ever replaced or truncated.
@@ -36,13 +36,14 @@ export interface ContentFiles {
    * Reads from `offset` into `target`, until that is full or the file ends.
    *
    * @param options.bypassCache reads the disk itself and leaves the page cache alone, where that is possible
+   * @param options.enoughBytes a read that has got this many need not look for more
    * @returns the number of bytes read; undefined if there is no such file
    */
   read(
     place: string,
     offset: number,
     target: Uint8Array,
-    options?: { readonly bypassCache?: boolean },
+    options?: { readonly bypassCache?: boolean; readonly enoughBytes?: number },
   ): Promise<number | undefined>;
   /** Allocates memory that a read with `bypassCache` can fill without a copy. Absent if any memory will do. */
   readonly allocate?: (bytes: number) => Uint8Array;

@@ -49,13 +49,14 @@ export class MemoryContentFiles implements ContentFiles {
       this.#draftBytes -= length;
     };
     return {
-      write: async (bytes) => {
+      write: async (...pieces) => {
+        const bytes = Buffer.concat(pieces);
         assert(!ended, "a draft that was published or dropped is used again");
         if (this.#failure) throw this.#failure;
         if (bytes.byteLength > this.space().freeBytes) {
           throw new QuorumError({ code: "resource_exhausted", message: "the disk is full (ENOSPC)" });
         }
-        parts.push(new Uint8Array(bytes));
+        parts.push(bytes);
         length += bytes.byteLength;
         this.#draftBytes += bytes.byteLength;
       },

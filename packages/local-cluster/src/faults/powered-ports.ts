@@ -62,7 +62,7 @@ export function poweredContentFiles(files: ContentFiles, power: Power): ContentF
     create: (name) => {
       const draft: ContentDraft = files.create(name);
       return {
-        write: (bytes) => unlessOff(() => draft.write(bytes)),
+        write: (...pieces) => unlessOff(() => draft.write(...pieces)),
         publish: () => unlessOff(() => draft.publish()),
         discard: () => unlessOff(() => draft.discard()),
       };

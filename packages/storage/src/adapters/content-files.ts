@@ -5,17 +5,17 @@
  *     drafts/                 files that are being written; emptied at each start
  *     quarantine/             damaged files, kept for inspection
  *
- * A file is written under a temporary name, synced, linked to its final name, and its shelf synced. So a file with a
+ * A file is written under a temporary name, synced, renamed to its final name, and its shelf synced. So a file with a
  * final name is complete, and nothing is ever replaced, truncated or rewritten.
  */
 import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { assert, type ContentDraft, type ContentFiles, QuorumError } from "@quorumfs/core";
+import { assert, type ContentDraft, type ContentFiles, noop, QuorumError, Semaphore } from "@quorumfs/core";
 import { alignedBuffer } from "@quorumfs/platform";
 import { DiskTrust } from "../content/disk-trust.js";
 import { FileDraft } from "../content/file-draft.js";
-import type { FileSystem, ReadOptions } from "../content/file-system.js";
+import type { FileSystem } from "../content/file-system.js";
 import { OpenFiles } from "../content/open-files.js";
 import { Publisher } from "../content/publisher.js";
 import { Quarantine, quarantineBytesMax } from "../content/quarantine.js";
@@ -90,14 +90,14 @@ export function openContentFiles(options: ContentFilesOptions): ContentFiles & R
   }
 }
 
-function newestShelf(directory: string): { readonly number: number; readonly files: number } {
+function newestShelf(directory: string): { readonly number: number; readonly names: readonly string[] } {
   const numbers = readdirSync(directory)
     .map(shelfNumberOf)
     .filter((number) => number !== undefined);
   const newest = Math.max(0, ...numbers);
   return {
     number: newest,
-    files: numbers.length === 0 ? 0 : readdirSync(`${directory}/${shelfNameOf(newest)}`).length,
+    names: numbers.length === 0 ? [] : readdirSync(`${directory}/${shelfNameOf(newest)}`),
   };
 }
 
@@ -108,6 +108,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
   readonly #fileSystem: FileSystem;
   readonly #trust = new DiskTrust();
   readonly #shelves: Shelves;
+  readonly #syncs: Semaphore;
   readonly #publisher: Publisher;
   readonly #openFiles: OpenFiles;
   readonly #uncachedFiles: OpenFiles;
@@ -117,12 +118,13 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
   readonly #drafts = new Set<FileDraft>();
   #draftCount = 0;
   /** The calls in progress, which `close` waits for. */
-  readonly #runningCalls = new Set<Promise<unknown>>();
+  #runningCalls = 0;
+  #onIdle: () => void = noop;
   #closing: Promise<void> | undefined;
 
   constructor(
     options: ContentFilesOptions & {
-      readonly newest: { readonly number: number; readonly files: number };
+      readonly newest: ReturnType<typeof newestShelf>;
       readonly unlock: () => void;
     },
   ) {
@@ -142,12 +144,8 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
       filesMax: options.shelfFilesMax ?? shelfFilesMax,
       newest,
     });
-    this.#publisher = new Publisher({
-      fileSystem,
-      trust,
-      shelves: this.#shelves,
-      syncsMax: options.syncsMax ?? syncsMaxDefault,
-    });
+    this.#syncs = new Semaphore({ unitsMax: options.syncsMax ?? syncsMaxDefault });
+    this.#publisher = new Publisher({ fileSystem, trust, shelves: this.#shelves });
     this.#openFiles = new OpenFiles({
       open: (path) => fileSystem.open(path),
       max: options.openFilesMax ?? openFilesMaxDefault,
@@ -180,26 +178,42 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
       path: `${this.#directory}/drafts/${name}.${this.#draftCount}`,
       fileSystem: this.#fileSystem,
       trust: this.#trust,
+      syncs: this.#syncs,
       publisher: this.#publisher,
+      checkOpen: () => this.#checkOpen(),
       onEnd: (ended) => this.#drafts.delete(ended),
     });
     this.#drafts.add(draft);
-    return {
-      write: (bytes) => this.#track(() => draft.write(bytes)),
-      publish: () => this.#track(() => draft.publish()),
-      discard: () => draft.discard(),
-    };
+    return draft;
   }
 
-  async read(place: string, offset: number, target: Uint8Array, options?: ReadOptions): Promise<number | undefined> {
+  async read(
+    place: string,
+    offset: number,
+    target: Uint8Array,
+    { bypassCache = false, enoughBytes = target.length } = {},
+  ): Promise<number | undefined> {
     const path = this.#pathOf(place);
     if (path === undefined) return undefined;
-    const files = options?.bypassCache ? this.#uncachedFiles : this.#openFiles;
-    return this.#track(() => files.use(path, async (file) => readFully(file, offset, target))).catch(
-      (error: unknown) => {
-        throw readErrorOf(error);
-      },
-    );
+    this.#beginCall();
+    const files = bypassCache ? this.#uncachedFiles : this.#openFiles;
+    const shared = files.take(path);
+    try {
+      const file = (shared.file ??= await shared.opening);
+      let total = 0;
+      while (total < enoughBytes) {
+        const bytesRead = await file.read(target.subarray(total), offset + total);
+        if (bytesRead === 0) break;
+        total += bytesRead;
+      }
+      return total;
+    } catch (error) {
+      if (isMissing(error) && !shared.file) return undefined;
+      throw readErrorOf(error);
+    } finally {
+      files.giveBack(shared);
+      this.#endCall();
+    }
   }
 
   async size(place: string): Promise<number | undefined> {
@@ -264,21 +278,33 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
 
   async #close(): Promise<void> {
     await Promise.all([...this.#drafts].map((draft) => draft.discard()));
-    await Promise.allSettled(this.#runningCalls);
+    if (this.#runningCalls > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve));
     await Promise.all([this.#openFiles.close(), this.#uncachedFiles.close()]);
     await this.#shelves.close();
     this.#unlock();
   }
 
   async #track<T>(action: () => Promise<T>): Promise<T> {
-    if (this.#closing) throw new QuorumError({ code: "unavailable", message: "the content files are closed" });
-    const running = action();
-    this.#runningCalls.add(running);
+    this.#beginCall();
     try {
-      return await running;
+      return await action();
     } finally {
-      this.#runningCalls.delete(running);
+      this.#endCall();
     }
+  }
+
+  #beginCall(): void {
+    this.#checkOpen();
+    this.#runningCalls += 1;
+  }
+
+  #endCall(): void {
+    this.#runningCalls -= 1;
+    if (this.#runningCalls === 0) this.#onIdle();
+  }
+
+  #checkOpen(): void {
+    if (this.#closing) throw new QuorumError({ code: "unavailable", message: "the content files are closed" });
   }
 
   async #closeCached(path: string): Promise<void> {
@@ -320,20 +346,6 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
 
 function shelfOf(place: string): number {
   return Number(placePattern.exec(place)?.[1]);
-}
-
-async function readFully(
-  file: { read(target: Uint8Array, position: number): Promise<number> },
-  offset: number,
-  target: Uint8Array,
-): Promise<number> {
-  let total = 0;
-  while (total < target.byteLength) {
-    const bytesRead = await file.read(target.subarray(total), offset + total);
-    if (bytesRead === 0) break;
-    total += bytesRead;
-  }
-  return total;
 }
 
 /** An unreadable file is reported as corrupt, since other nodes have copies. */

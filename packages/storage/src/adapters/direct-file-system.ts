@@ -14,16 +14,16 @@ export function directFileSystem(): FileSystem {
   return {
     ...nodeFileSystem,
     create,
-    open: (path, options) => (options?.bypassCache ? openDirect(path) : nodeFileSystem.open(path)),
+    open: (path, options) => (options?.bypassCache ? openUncached(path) : nodeFileSystem.open(path)),
   };
 }
 
-async function create(path: string): Promise<OpenFile> {
-  const file = await nodeFileSystem.create(path);
-  return new DirectWriter({ file, openDirect: () => openFile(path, constants.O_WRONLY | constants.O_DIRECT) });
+function create(path: string): Promise<OpenFile> {
+  const openDirect = () => openFile(path, constants.O_WRONLY | constants.O_DIRECT);
+  return nodeFileSystem.create(path).then((file) => new DirectWriter({ file, openDirect }));
 }
 
-async function openDirect(path: string): Promise<OpenFile> {
+async function openUncached(path: string): Promise<OpenFile> {
   const openCached = () => nodeFileSystem.open(path);
   try {
     return new DirectReader({ file: await openFile(path, constants.O_RDONLY | constants.O_DIRECT), openCached });

@@ -1,19 +1,25 @@
-import { close, fdatasync, fsync, open, type OpenMode, read, write } from "node:fs";
-import { link, mkdir, readdir, rename, rmdir, stat, unlink } from "node:fs/promises";
+import { close, closeSync, constants, fdatasync, fsync, open, read, rename, writev } from "node:fs";
+import { mkdir, readdir, rmdir, stat, unlink } from "node:fs/promises";
 import { volumeSpace } from "@quorumfs/platform";
-import type { FileSystem, OpenDirectory, OpenFile } from "../content/file-system.js";
+import {
+  done,
+  type FileSystem,
+  lengthOf,
+  type OpenDirectory,
+  type OpenFile,
+  piecesAfter,
+} from "../content/file-system.js";
 
 /** The real file system. Uses raw descriptors, because `FileHandle` costs several times as much per small operation. */
 export const nodeFileSystem: FileSystem = {
-  create: (path) => openFile(path, "wx"),
-  open: (path) => openFile(path, "r"),
+  create: (path) => openFile(path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL),
+  open: (path) => openFile(path, constants.O_RDONLY),
   openDirectory: async (path) => {
     // Windows cannot fsync a directory; it keeps directory entries consistent by itself.
     if (process.platform === "win32") return nothingToSync;
-    return new NodeDirectory(await descriptorOf(path, "r"));
+    return opened(path, constants.O_RDONLY, (descriptor) => new NodeDirectory(descriptor));
   },
-  link,
-  rename,
+  rename: (path, newPath) => promisified((end) => rename(path, newPath, end)),
   unlink,
   makeDirectory: (path) => mkdir(path),
   removeDirectory: rmdir,
@@ -22,26 +28,23 @@ export const nodeFileSystem: FileSystem = {
   space: volumeSpace,
 };
 
-export async function openFile(path: string, flags: OpenMode): Promise<OpenFile> {
-  return new NodeFile(await descriptorOf(path, flags));
+export function openFile(path: string, flags: number): Promise<OpenFile> {
+  return opened(path, flags, (descriptor) => new NodeFile(descriptor, (flags & constants.O_WRONLY) !== 0));
 }
 
 const nothingToSync: OpenDirectory = { sync: async () => undefined, close: async () => undefined };
 
 class NodeFile implements OpenFile {
   readonly #descriptor: number;
+  readonly #isForWriting: boolean;
 
-  constructor(descriptor: number) {
+  constructor(descriptor: number, isForWriting: boolean) {
     this.#descriptor = descriptor;
+    this.#isForWriting = isForWriting;
   }
 
-  write(bytes: Uint8Array, position: number): Promise<number> {
-    return new Promise((resolve, reject) => {
-      write(this.#descriptor, bytes, 0, bytes.byteLength, position, (error, written) => {
-        if (error) reject(error);
-        else resolve(written);
-      });
-    });
+  write(pieces: readonly Uint8Array[], position: number): Promise<void> {
+    return promisified((end) => writeAll(this.#descriptor, pieces, position, end));
   }
 
   read(target: Uint8Array, position: number): Promise<number> {
@@ -54,11 +57,18 @@ class NodeFile implements OpenFile {
   }
 
   sync(): Promise<void> {
-    return promisified((done) => fdatasync(this.#descriptor, done));
+    return promisified((end) => fdatasync(this.#descriptor, end));
   }
 
+  /** Closing waits for the disk only if it frees a deleted file, and a file that is being written still has its name. */
   close(): Promise<void> {
-    return promisified((done) => close(this.#descriptor, done));
+    if (!this.#isForWriting) return promisified((end) => close(this.#descriptor, end));
+    try {
+      closeSync(this.#descriptor);
+      return done;
+    } catch (cause) {
+      return Promise.reject(new Error("a new file could not be closed", { cause }));
+    }
   }
 }
 
@@ -70,24 +80,36 @@ class NodeDirectory implements OpenDirectory {
   }
 
   sync(): Promise<void> {
-    return promisified((done) => fsync(this.#descriptor, done));
+    return promisified((end) => fsync(this.#descriptor, end));
   }
 
   close(): Promise<void> {
-    return promisified((done) => close(this.#descriptor, done));
+    return promisified((end) => close(this.#descriptor, end));
   }
 }
 
-function descriptorOf(path: string, flags: OpenMode): Promise<number> {
+type End = (error: Error | null) => void;
+
+function writeAll(descriptor: number, pieces: readonly Uint8Array[], position: number, end: End): void {
+  const length = lengthOf(pieces);
+  if (length === 0) return end(null);
+  writev(descriptor, pieces, position, (error, written) => {
+    if (error || written === length) end(error);
+    else if (written === 0) end(new Error("the disk accepted no bytes"));
+    else writeAll(descriptor, piecesAfter(pieces, written), position + written, end);
+  });
+}
+
+function opened<T>(path: string, flags: number, wrap: (descriptor: number) => T): Promise<T> {
   return new Promise((resolve, reject) => {
     open(path, flags, 0o644, (error, descriptor) => {
       if (error) reject(error);
-      else resolve(descriptor);
+      else resolve(wrap(descriptor));
     });
   });
 }
 
-function promisified(start: (done: (error: Error | null) => void) => void): Promise<void> {
+function promisified(start: (end: End) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     start((error) => {
       if (error) reject(error);

@@ -27,7 +27,11 @@ export class DirectReader implements OpenFile {
   async read(target: Uint8Array, position: number): Promise<number> {
     if (position >= this.#length) return 0;
     try {
-      if (!this.#cachedFile) return await this.#readDirect(target, position);
+      if (!this.#cachedFile) {
+        const isWholePages = position % pageBytes === 0 && target.length % pageBytes === 0 && isAligned(target);
+        if (!isWholePages) return await this.#readUnaligned(target, position);
+        return this.#noteEnd(position, await this.#options.file.read(target, position));
+      }
     } catch (error) {
       if (systemCodeOf(error) !== "EINVAL") throw error;
     }
@@ -35,7 +39,7 @@ export class DirectReader implements OpenFile {
     return (await this.#cachedFile).read(target, position);
   }
 
-  write(): Promise<number> {
+  write(): Promise<void> {
     throw new TypeError("the file is open for reading");
   }
 
@@ -48,15 +52,13 @@ export class DirectReader implements OpenFile {
     await Promise.all([cached?.close(), this.#options.file.close()]);
   }
 
-  async #readDirect(target: Uint8Array, position: number): Promise<number> {
+  async #readUnaligned(target: Uint8Array, position: number): Promise<number> {
     const offsetInPage = position % pageBytes;
-    if (offsetInPage === 0 && target.length % pageBytes === 0 && isAligned(target)) {
-      return this.#readBlocks(target, position);
-    }
+    const start = position - offsetInPage;
     const buffer = alignedBuffers.take(bulkPieceBytesMax);
     try {
       const blocks = buffer.subarray(0, Math.ceil((offsetInPage + target.length) / pageBytes) * pageBytes);
-      const length = await this.#readBlocks(blocks, position - offsetInPage);
+      const length = this.#noteEnd(start, await this.#options.file.read(blocks, start));
       const part = blocks.subarray(offsetInPage, Math.min(length, offsetInPage + target.length));
       target.set(part);
       return part.length;
@@ -65,8 +67,8 @@ export class DirectReader implements OpenFile {
     }
   }
 
-  async #readBlocks(blocks: Uint8Array, position: number): Promise<number> {
-    const length = await this.#options.file.read(blocks, position);
+  /** @returns the length of the read */
+  #noteEnd(position: number, length: number): number {
     if (length % pageBytes !== 0) this.#length = position + length;
     return length;
   }

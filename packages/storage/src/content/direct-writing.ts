@@ -1,6 +1,6 @@
-import { assert, bulkPieceBytesMax } from "@quorumfs/core";
+import { assert, bulkPieceBytesMax, noop } from "@quorumfs/core";
 import { alignedBuffers, isAligned, pageBytes } from "@quorumfs/platform";
-import { type OpenFile, writeAll } from "./file-system.js";
+import { done, lengthOf, type OpenFile, piecesAfter } from "./file-system.js";
 import { systemCodeOf } from "./system-error.js";
 
 /**
@@ -23,8 +23,8 @@ export interface DirectWriterOptions {
  */
 export class DirectWriter implements OpenFile {
   readonly #options: DirectWriterOptions;
-  /** The file as opened for direct I/O, on first use. Resolves to undefined if it cannot be opened that way. */
-  #directFile: Promise<OpenFile | undefined> | undefined;
+  /** The file as opened for direct I/O, on first use. */
+  #directFile: OpenFile | "refused" | undefined;
   #written = 0;
   #buffer: Uint8Array | undefined;
   #bufferedBytes = 0;
@@ -33,61 +33,90 @@ export class DirectWriter implements OpenFile {
     this.#options = options;
   }
 
-  async write(bytes: Uint8Array, position: number): Promise<number> {
+  async write(pieces: readonly Uint8Array[], position: number): Promise<void> {
     assert(position === this.#written + this.#bufferedBytes, "direct writes can only append");
-    if (this.#bufferedBytes === 0 && bytes.length >= directBytesMin && isAligned(bytes)) {
-      const pages = bytes.subarray(0, bytes.length - (bytes.length % pageBytes));
+    let rest = pieces;
+    while (rest.length > 0) {
+      let pages = this.#bufferedBytes === 0 ? leadingPages(rest) : [];
+      if (lengthOf(pages) >= directBytesMin) rest = piecesAfter(rest, lengthOf(pages));
+      else {
+        const buffer = (this.#buffer ??= alignedBuffers.take(bulkPieceBytesMax));
+        rest = this.#collect(rest, buffer);
+        if (this.#bufferedBytes < buffer.length) return;
+        this.#bufferedBytes = 0;
+        pages = [buffer];
+      }
       await this.#writePages(pages);
-      return pages.length;
     }
-    const buffer = (this.#buffer ??= alignedBuffers.take(bulkPieceBytesMax));
-    const part = bytes.subarray(0, buffer.length - this.#bufferedBytes);
-    buffer.set(part, this.#bufferedBytes);
-    this.#bufferedBytes += part.length;
-    if (this.#bufferedBytes === buffer.length) {
-      await this.#writePages(buffer);
-      this.#bufferedBytes = 0;
-    }
-    return part.length;
   }
 
   read(): Promise<number> {
     throw new TypeError("the file is open for writing");
   }
 
-  async finish(): Promise<void> {
-    if (this.#buffer) await writeAll(this.#options.file, this.#buffer.subarray(0, this.#bufferedBytes), this.#written);
+  finish(): Promise<void> {
+    const rest = this.#buffer?.subarray(0, this.#bufferedBytes);
     this.#bufferedBytes = 0;
-    this.#releaseBuffer();
+    return rest?.length ? this.#options.file.write([rest], this.#written) : done;
   }
 
   /** The sync also covers the direct writes, which may still be in the disk's own cache. */
   sync(): Promise<void> {
     assert(this.#bufferedBytes === 0, "a file must be finished before it is synced");
+    this.#releaseBuffer();
     return this.#options.file.sync();
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    const { file } = this.#options;
     this.#releaseBuffer();
-    const direct = await this.#directFile;
-    await Promise.all([direct?.close(), this.#options.file.close()]);
+    // The sync has reported any failure of the direct writes.
+    if (typeof this.#directFile === "object") this.#directFile.close().catch(noop);
+    return file.close();
   }
 
-  async #writePages(pages: Uint8Array): Promise<void> {
+  /** Copies as much as fits into the buffer. @returns the rest */
+  #collect(pieces: readonly Uint8Array[], buffer: Uint8Array): readonly Uint8Array[] {
+    const before = this.#bufferedBytes;
+    for (const piece of pieces) {
+      const part = piece.subarray(0, buffer.length - this.#bufferedBytes);
+      buffer.set(part, this.#bufferedBytes);
+      this.#bufferedBytes += part.length;
+    }
+    return piecesAfter(pieces, this.#bufferedBytes - before);
+  }
+
+  async #writePages(pages: readonly Uint8Array[]): Promise<void> {
     const { file, openDirect } = this.#options;
-    const direct = await (this.#directFile ??= openDirect().catch(() => undefined));
-    let bytesWritten = 0;
+    const position = this.#written;
+    this.#written += lengthOf(pages);
     try {
-      if (direct) bytesWritten = await direct.write(pages, this.#written);
+      this.#directFile ??= await openDirect();
+    } catch {
+      this.#directFile = "refused";
+    }
+    try {
+      if (this.#directFile !== "refused") return await this.#directFile.write(pages, position);
     } catch (error) {
       if (systemCodeOf(error) !== "EINVAL") throw error;
     }
-    if (bytesWritten < pages.length) await writeAll(file, pages.subarray(bytesWritten), this.#written + bytesWritten);
-    this.#written += pages.length;
+    await file.write(pages, position);
   }
 
   #releaseBuffer(): void {
     if (this.#buffer) alignedBuffers.giveBack(this.#buffer);
     this.#buffer = undefined;
   }
+}
+
+/** The whole, aligned pages with which the pieces begin. */
+function leadingPages(pieces: readonly Uint8Array[]): Uint8Array[] {
+  const pages: Uint8Array[] = [];
+  for (const piece of pieces) {
+    if (piece.length < pageBytes || !isAligned(piece)) break;
+    const excess = piece.length % pageBytes;
+    pages.push(piece.subarray(0, piece.length - excess));
+    if (excess > 0) break;
+  }
+  return pages;
 }

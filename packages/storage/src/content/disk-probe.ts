@@ -37,7 +37,7 @@ export function diskProbe({ fileSystem, directory, clock }: DiskProbeOptions): D
     const file = await fileSystem.create(path);
     try {
       const startedAtMs = clock.nowMs();
-      for (let written = 0; written < fileBytes;) written += await file.write(content.subarray(written), written);
+      await file.write([content], 0);
       await file.sync();
       return clock.nowMs() - startedAtMs;
     } finally {

@@ -19,15 +19,13 @@ export class DiskTrust {
    *
    * @throws QuorumError `internal`
    */
-  async sync(action: () => Promise<void>): Promise<void> {
-    this.check();
-    try {
-      await action();
-    } catch (cause) {
-      throw this.#fail(cause);
-    }
-    // If a concurrent sync failed, this one's success cannot be trusted either.
-    this.check();
+  sync(action: () => Promise<void>): Promise<void> {
+    if (this.#failure) return Promise.reject(this.#failure);
+    return action().then(
+      // If a concurrent sync failed, this one's success cannot be trusted either.
+      () => this.check(),
+      (cause: unknown) => Promise.reject(this.#fail(cause)),
+    );
   }
 
   /** Returns the error to report for an operation that failed before its sync. Anything other than a lack of space or

@@ -8,8 +8,6 @@ export interface FileSystem {
   /** Opens a file for reading. */
   open(path: string, options?: ReadOptions): Promise<OpenFile>;
   openDirectory(path: string): Promise<OpenDirectory>;
-  /** Creates a hard link. Never replaces an existing file. */
-  link(path: string, newPath: string): Promise<void>;
   rename(path: string, newPath: string): Promise<void>;
   unlink(path: string): Promise<void>;
   makeDirectory(path: string): Promise<void>;
@@ -27,8 +25,8 @@ export interface ReadOptions {
 }
 
 export interface OpenFile {
-  /** Returns the number of bytes written. */
-  write(bytes: Uint8Array, position: number): Promise<number>;
+  /** Writes all of the pieces, one after the other. */
+  write(pieces: readonly Uint8Array[], position: number): Promise<void>;
   /** Returns how many bytes were put into `target`; 0 at the end of the file. */
   read(target: Uint8Array, position: number): Promise<number>;
   /** Flushes buffered data; no writes may follow. Absent on files that do not buffer. */
@@ -44,10 +42,20 @@ export interface OpenDirectory {
   close(): Promise<void>;
 }
 
-export async function writeAll(file: OpenFile, bytes: Uint8Array, position: number): Promise<void> {
-  for (let total = 0; total < bytes.length;) {
-    const written = await file.write(bytes.subarray(total), position + total);
-    if (written === 0) throw new Error("the disk accepted no bytes");
-    total += written;
-  }
+export function lengthOf(pieces: readonly Uint8Array[]): number {
+  return pieces.reduce((sum, { length }) => sum + length, 0);
 }
+
+/** The pieces without their first `bytes` bytes. */
+export function piecesAfter(pieces: readonly Uint8Array[], bytes: number): readonly Uint8Array[] {
+  const rest: Uint8Array[] = [];
+  let toSkip = bytes;
+  for (const piece of pieces) {
+    if (toSkip < piece.length) rest.push(piece.subarray(toSkip));
+    toSkip = Math.max(0, toSkip - piece.length);
+  }
+  return rest;
+}
+
+/** For operations that had nothing to wait for. */
+export const done = Promise.resolve();

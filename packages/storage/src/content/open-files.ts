@@ -3,20 +3,22 @@
  * that is removed meanwhile is closed when its last reader has finished.
  */
 import type { OpenFile } from "./file-system.js";
-import { isMissing } from "./system-error.js";
 
-interface Entry {
-  /** Resolves to undefined if there is no such file. */
-  readonly file: Promise<OpenFile | undefined>;
+export interface SharedFile {
+  readonly path: string;
+  /** Rejects with a system error. */
+  readonly opening: Promise<OpenFile>;
+  /** Set by the first reader for which `opening` has resolved. */
+  file: OpenFile | undefined;
   readers: number;
-  isEvicted: boolean;
 }
 
 export class OpenFiles {
   readonly #openFile: (path: string) => Promise<OpenFile>;
   readonly #max: number;
   /** Keyed by path, least recently used first. */
-  readonly #entries = new Map<string, Entry>();
+  readonly #files = new Map<string, SharedFile>();
+  readonly #closings = new Set<Promise<void>>();
 
   /** @param options.max how many files stay open; a file that is being read is never closed to meet this limit */
   constructor(options: { readonly open: (path: string) => Promise<OpenFile>; readonly max: number }) {
@@ -24,63 +26,48 @@ export class OpenFiles {
     this.#max = options.max;
   }
 
-  /** Runs an action on the open file. Returns undefined if there is no such file. */
-  async use<T>(path: string, action: (file: OpenFile) => Promise<T>): Promise<T | undefined> {
-    const entry = this.#entries.get(path) ?? this.#open(path);
-    this.#entries.delete(path);
-    this.#entries.set(path, entry);
-    entry.readers += 1;
-    try {
-      const file = await entry.file;
-      return file && (await action(file));
-    } finally {
-      entry.readers -= 1;
-      if (entry.isEvicted) await this.#closeUnused(entry);
-      else await this.#trim();
+  /** The caller waits until the file is open, reads, and gives it back. */
+  take(path: string): SharedFile {
+    const shared = this.#files.get(path) ?? { path, opening: this.#openFile(path), file: undefined, readers: 0 };
+    this.#files.delete(path);
+    this.#files.set(path, shared);
+    shared.readers += 1;
+    return shared;
+  }
+
+  giveBack(shared: SharedFile): void {
+    shared.readers -= 1;
+    if (this.#files.get(shared.path) !== shared) return this.#closeUnused(shared);
+    // Missing files and failures are not cached.
+    if (!shared.file) this.#files.delete(shared.path);
+    for (const { path, readers } of this.#files.values()) {
+      if (this.#files.size <= this.#max) return;
+      if (readers === 0) this.#drop(path);
     }
   }
 
   /** Call when the file at this path is gone. Its descriptor is closed once the last reader finishes. */
   async forget(path: string): Promise<void> {
-    const entry = this.#entries.get(path);
-    if (!entry) return;
-    this.#entries.delete(path);
-    entry.isEvicted = true;
-    await this.#closeUnused(entry);
+    this.#drop(path);
+    await Promise.all(this.#closings);
   }
 
   /** Call only when no readers remain. */
   async close(): Promise<void> {
-    await Promise.all([...this.#entries.keys()].map((path) => this.forget(path)));
+    for (const path of this.#files.keys()) this.#drop(path);
+    await Promise.all(this.#closings);
   }
 
-  #open(path: string): Entry {
-    const openOrUndefined = async (): Promise<OpenFile | undefined> => {
-      try {
-        return await this.#openFile(path);
-      } catch (error) {
-        // Missing files and failures are not cached.
-        if (this.#entries.get(path) === entry) this.#entries.delete(path);
-        if (isMissing(error)) return undefined;
-        throw error;
-      }
-    };
-    const entry: Entry = { file: openOrUndefined(), readers: 0, isEvicted: false };
-    return entry;
+  #drop(path: string): void {
+    const shared = this.#files.get(path);
+    this.#files.delete(path);
+    if (shared) this.#closeUnused(shared);
   }
 
-  async #trim(): Promise<void> {
-    if (this.#entries.size <= this.#max) return;
-    for (const [path, { readers }] of this.#entries) {
-      if (readers > 0) continue;
-      await this.forget(path);
-      if (this.#entries.size <= this.#max) return;
-    }
-  }
-
-  async #closeUnused(entry: Entry): Promise<void> {
-    if (entry.readers > 0) return;
-    const file = await entry.file.catch(() => undefined);
-    await file?.close().catch(() => undefined);
+  #closeUnused({ file, readers }: SharedFile): void {
+    if (readers > 0 || !file) return;
+    const onClosed = (): void => void this.#closings.delete(closing);
+    const closing = file.close().then(onClosed, onClosed);
+    this.#closings.add(closing);
   }
 }

@@ -145,8 +145,7 @@ export class Rewriter implements Rewritable {
         for (;;) {
           const bytesRead = await source.read(piece, length);
           if (bytesRead === 0) break;
-          for (let written = 0; written < bytesRead;)
-            written += await target.write(piece.subarray(written, bytesRead), length + written);
+          await target.write([piece.subarray(0, bytesRead)], length);
           length += bytesRead;
         }
         await target.finish?.();

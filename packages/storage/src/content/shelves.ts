@@ -25,7 +25,8 @@ export function shelfNameOf(number: number): string {
 export interface Shelf {
   readonly name: string;
   readonly path: string;
-  files: number;
+  /** Every name that it has had. */
+  readonly names: Set<string>;
   readonly handle: OpenDirectory;
 }
 
@@ -36,7 +37,7 @@ export class Shelves {
   readonly #filesMax: number;
   /** The number of the newest shelf, which may not exist yet. */
   #newestNumber: number;
-  #newestFileCount: number;
+  #newestNames: Set<string>;
   #shelf: Shelf | undefined;
 
   constructor(options: {
@@ -44,30 +45,38 @@ export class Shelves {
     readonly fileSystem: FileSystem;
     readonly trust: DiskTrust;
     readonly filesMax: number;
-    /** The newest existing shelf and its file count. */
-    readonly newest: { readonly number: number; readonly files: number };
+    /** The newest existing shelf and its files. */
+    readonly newest: { readonly number: number; readonly names: readonly string[] };
   }) {
     this.#directory = options.directory;
     this.#fileSystem = options.fileSystem;
     this.#trust = options.trust;
     this.#filesMax = options.filesMax;
     this.#newestNumber = options.newest.number;
-    this.#newestFileCount = options.newest.files;
+    this.#newestNames = new Set(options.newest.names);
   }
 
-  /** Returns the shelf for new files, once its directory is durable. Calls must not overlap. */
-  async current(): Promise<Shelf> {
-    if ((this.#shelf?.files ?? this.#newestFileCount) >= this.#filesMax) await this.rotate();
+  /** The shelf for a new file, if it is open already. */
+  openFor(name: string): Shelf | undefined {
+    return this.#takes(name) ? this.#shelf : undefined;
+  }
+
+  /** Returns the shelf for a new file, once its directory is durable. Calls must not overlap. */
+  async findFor(name: string): Promise<Shelf> {
+    if (!this.#takes(name)) await this.#rotate();
     this.#shelf ??= await this.#open();
     return this.#shelf;
   }
 
-  /** Starts a new shelf, even if the current one is not full. Must not overlap with `current`. */
-  async rotate(): Promise<void> {
+  #takes(name: string): boolean {
+    return this.#newestNames.size < this.#filesMax && !this.#newestNames.has(name);
+  }
+
+  async #rotate(): Promise<void> {
     const previousNumber = this.#newestNumber;
     await this.close();
     this.#newestNumber += 1;
-    this.#newestFileCount = 0;
+    this.#newestNames = new Set();
     await this.removeEmpty([previousNumber]);
   }
 
@@ -84,9 +93,7 @@ export class Shelves {
   async close(): Promise<void> {
     const shelf = this.#shelf;
     this.#shelf = undefined;
-    if (!shelf) return;
-    this.#newestFileCount = shelf.files;
-    await shelf.handle.close().catch(() => undefined);
+    await shelf?.handle.close().catch(() => undefined);
   }
 
   async #open(): Promise<Shelf> {
@@ -102,7 +109,7 @@ export class Shelves {
     }
     // Keep the handle open: the kernel reports a failed write-back only to handles that were open when it failed.
     const handle = await this.#fileSystem.openDirectory(path);
-    return { name: shelfNameOf(this.#newestNumber), path, files: this.#newestFileCount, handle };
+    return { name: shelfNameOf(this.#newestNumber), path, names: this.#newestNames, handle };
   }
 
   #pathOf(number: number): string {

@@ -13,7 +13,7 @@ import { Buffer } from "node:buffer";
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import { assert, QuorumError } from "@quorumfs/core";
 import { plainBuffers } from "@quorumfs/platform";
-import { type FileSystem, type OpenFile, type ReadOptions, writeAll } from "../content/file-system.js";
+import type { FileSystem, OpenFile, ReadOptions } from "../content/file-system.js";
 import { algorithm, type DataKeys, nonceBytes, saltBytes, tagBytes } from "./data-keys.js";
 
 const format = 1;
@@ -69,7 +69,6 @@ export function encryptedFileSystem(options: {
 
   return {
     openDirectory: (path) => fileSystem.openDirectory(path),
-    link: (path, newPath) => fileSystem.link(path, newPath),
     rename: (path, newPath) => fileSystem.rename(path, newPath),
     unlink: (path) => fileSystem.unlink(path),
     makeDirectory: (path) => fileSystem.makeDirectory(path),
@@ -166,7 +165,7 @@ class EncryptedReader implements OpenFile {
     }
   }
 
-  write(): Promise<number> {
+  write(): Promise<void> {
     throw new TypeError("the file is open for reading");
   }
 
@@ -211,25 +210,23 @@ class EncryptedWriter implements OpenFile {
     this.#key = options.key;
   }
 
-  async write(bytes: Uint8Array, position: number): Promise<number> {
+  async write(pieces: readonly Uint8Array[], position: number): Promise<void> {
     assert(position === this.#length, "an encrypted file is written from its beginning to its end");
-    const accepted = bytes.subarray(0, (blocksMax - 1) * blockBytes);
     const blocks: Uint8Array[][] = [];
-    let start = 0;
-    while (this.#partialBlockBytes + accepted.length - start >= blockBytes) {
-      const end = start + blockBytes - this.#partialBlockBytes;
-      blocks.push([...this.#partialBlock.splice(0), accepted.subarray(start, end)]);
-      this.#partialBlockBytes = 0;
-      start = end;
-    }
-    if (start < accepted.length) {
+    for (const piece of pieces) {
+      let start = 0;
+      while (this.#partialBlockBytes + piece.length - start >= blockBytes) {
+        const end = start + blockBytes - this.#partialBlockBytes;
+        blocks.push([...this.#partialBlock.splice(0), piece.subarray(start, end)]);
+        this.#partialBlockBytes = 0;
+        start = end;
+      }
       // Copy, because the caller reuses its buffer once this resolves.
-      this.#partialBlock.push(Buffer.from(accepted.subarray(start)));
-      this.#partialBlockBytes += accepted.length - start;
+      if (start < piece.length) this.#partialBlock.push(Buffer.from(piece.subarray(start)));
+      this.#partialBlockBytes += piece.length - start;
+      this.#length += piece.length;
     }
-    this.#length += accepted.length;
-    if (blocks.length > 0) await this.#writeBlocks(blocks);
-    return accepted.length;
+    while (blocks.length > 0) await this.#writeBlocks(blocks.splice(0, blocksMax));
   }
 
   read(): Promise<number> {
@@ -262,7 +259,7 @@ class EncryptedWriter implements OpenFile {
         cipher.final();
         length += cipher.getAuthTag().copy(memory, length);
       }
-      await writeAll(this.#file, memory.subarray(0, length), this.#storedBytes);
+      await this.#file.write([memory.subarray(0, length)], this.#storedBytes);
       this.#storedBytes += length;
     } finally {
       plainBuffers.giveBack(memory);

@@ -72,7 +72,7 @@ describe("content files in a directory", () => {
   test("open removes drafts left by a crash and keeps published files", async () => {
     const directory = await temporaryDirectory();
     const at = await publishIn(directory.path, "aa", "whole");
-    // Simulates a crash mid-write, and another between linking the final name and removing the draft.
+    // Simulates a crash mid-write, and a draft that has outlived its final name.
     await writeFile(join(directory.path, "drafts", "bb.7"), "half");
     await writeFile(join(directory.path, "drafts", "aa.1"), "whole");
     const { files } = await opened({ in: directory });
@@ -85,14 +85,14 @@ describe("content files in a directory", () => {
     const { directory, files, fileSystem } = await opened();
     const at = await publish(files, "aa", Buffer.from("x"));
     const order = fileSystem.steps
-      .filter(({ operation }) => ["makeDirectory", "write", "sync", "link", "syncDirectory"].includes(operation))
+      .filter(({ operation }) => ["makeDirectory", "write", "sync", "rename", "syncDirectory"].includes(operation))
       .map(({ operation, path }) => `${operation} ${path.slice(directory.length + 1).replace(/\..*/, "")}`);
     expect(order).toEqual([
       "write drafts/aa",
       "sync drafts/aa",
       "makeDirectory 000000",
       "syncDirectory ",
-      `link ${at}`,
+      `rename ${at}`,
       "syncDirectory 000000",
     ]);
     expect(await readdir(join(directory, "drafts"))).toEqual([]);
@@ -144,6 +144,16 @@ describe("content files in a directory", () => {
     expect((await readdir(directory.path)).filter((name) => /^\d/.test(name)).sort()).toEqual(["000002", "000003"]);
   });
 
+  test("a name that the newest directory has, even from an earlier run, goes to the next one", async () => {
+    const directory = await temporaryDirectory();
+    const old = await publishIn(directory.path, "aa", "old");
+    const { files } = await opened({ in: directory });
+    const contents = ["one", "two", "three"];
+    const places = await Promise.all(contents.map((content) => publish(files, "aa", Buffer.from(content))));
+    const found = await Promise.all([old, ...places].map((place) => contentOf(files, place)));
+    expect(found.map(String)).toEqual(["old", ...contents]);
+  });
+
   test("quarantine stays within its limit by deleting the oldest files, across restarts", async () => {
     const directory = await temporaryDirectory();
     const kept = async (): Promise<string[]> =>
@@ -173,7 +183,7 @@ describe("content files in a directory", () => {
     );
     const idle = fileSystem.descriptors;
     for (const place of places) await contentOf(files, place);
-    expect(fileSystem.descriptors - idle).toBe(5);
+    await until(() => fileSystem.descriptors - idle === 5);
     const opens = fileSystem.count("open");
     for (const place of places.slice(-5)) await contentOf(files, place);
     expect(fileSystem.count("open")).toBe(opens);
@@ -197,7 +207,7 @@ describe("content files in a directory", () => {
     release();
     expect(await reading).toBe(7);
     expect(target.toString()).toBe("content");
-    expect(fileSystem.descriptors).toBe(idle);
+    await until(() => fileSystem.descriptors === idle);
   });
 
   test("concurrent reads and removals of the same files are safe", async () => {
@@ -274,7 +284,7 @@ describe("content files in a directory", () => {
     ["write", "EFBIG", undefined],
     ["create", "ENOSPC", undefined],
     ["create", "EMFILE", undefined],
-    ["link", "ENOSPC", undefined],
+    ["rename", "ENOSPC", undefined],
     ["makeDirectory", "ENOSPC", undefined],
   ] as const)("reports %s failing with %s as resource_exhausted, and recovers", async (operation, code, keys) => {
     const { directory, files, fileSystem } = await opened({ shelfFilesMax: 1, keys });

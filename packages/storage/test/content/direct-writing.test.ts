@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "@jest/globals";
 import { alignedBuffer } from "@quorumfs/platform";
 import { DirectWriter } from "../../src/content/direct-writing.js";
-import { type OpenFile, writeAll } from "../../src/content/file-system.js";
+import { lengthOf, type OpenFile } from "../../src/content/file-system.js";
 import { openContentFiles } from "../../src/index.js";
 import { cachedBytes, testCache } from "../page-cache.js";
 
@@ -22,10 +22,9 @@ describe("the writes of a new file", () => {
     const fileOf = (kind: string, taken: (length: number) => number): OpenFile => {
       open += 1;
       return {
-        write: async (part, position) => {
-          const length = taken(part.length);
-          writes.push(`${kind}${part.buffer === bytes.buffer ? "" : " copy"} ${position}+${length}`);
-          return length;
+        write: async (parts, position) => {
+          const length = taken(lengthOf(parts));
+          writes.push(`${kind}${parts[0]?.buffer === bytes.buffer ? "" : " copy"} ${position}+${length}`);
         },
         read: async () => 0,
         sync: async () => undefined,
@@ -37,7 +36,7 @@ describe("the writes of a new file", () => {
       openDirect: async () => (opens ? fileOf("direct", take) : Promise.reject(systemError("EINVAL"))),
     });
     try {
-      await writeAll(file, bytes, 0);
+      await file.write([bytes.subarray(0, mebi / 4), bytes.subarray(mebi / 4)], 0);
       await file.finish();
       return writes;
     } finally {
@@ -51,7 +50,7 @@ describe("the writes of a new file", () => {
   };
   const end = `cached copy ${2 * mebi}+10`;
 
-  test("aligned bytes are written directly without a copy, except for the tail", async () => {
+  test("aligned pieces are written directly in one call without a copy, except for the tail", async () => {
     expect(await writesOf(content)).toEqual([`direct 0+${2 * mebi}`, end]);
   });
 
@@ -67,7 +66,6 @@ describe("the writes of a new file", () => {
   test("falls back to the page cache if the file system refuses direct writes", async () => {
     expect(await writesOf(content, { opens: false })).toEqual([`cached 0+${2 * mebi}`, end]);
     expect(await writesOf(content, { take: failWith("EINVAL") })).toEqual([`cached 0+${2 * mebi}`, end]);
-    expect(await writesOf(content, { take: () => 1 })).toEqual(["direct 0+1", `cached 1+${2 * mebi - 1}`, end]);
   });
 
   test.each(["EIO", "ENOSPC"])("%s is reported", async (code) => {

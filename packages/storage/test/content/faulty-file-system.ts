@@ -4,7 +4,6 @@ export type Operation =
   | "create"
   | "open"
   | "openDirectory"
-  | "link"
   | "rename"
   | "unlink"
   | "makeDirectory"
@@ -67,10 +66,6 @@ export class FaultyFileSystem implements FileSystem {
     };
   }
 
-  link(path: string, newPath: string): Promise<void> {
-    return this.#step("link", newPath, () => this.#inner.link(path, newPath));
-  }
-
   rename(path: string, newPath: string): Promise<void> {
     return this.#step("rename", newPath, () => this.#inner.rename(path, newPath));
   }
@@ -102,7 +97,7 @@ export class FaultyFileSystem implements FileSystem {
   #file(file: OpenFile, path: string): OpenFile {
     this.descriptors += 1;
     return {
-      write: (bytes, position) => this.#step("write", path, () => file.write(bytes, position)),
+      write: (pieces, position) => this.#step("write", path, () => file.write(pieces, position)),
       read: (target, position) => this.#step("read", path, () => file.read(target, position)),
       sync: () => this.#step("sync", path, () => file.sync()),
       close: () => this.#close(path, file),

@@ -51,13 +51,14 @@ export class SimulatedContentFiles implements ContentFiles {
       this.#draftBytes -= length;
     };
     return {
-      write: async (bytes) => {
+      write: async (...pieces) => {
         assert(!ended, "a draft that was published or dropped is used again");
         await this.#simulateAccessDelay();
+        const bytes = Buffer.concat(pieces);
         if (volume.refusesFiles || bytes.byteLength > this.space().freeBytes) {
           throw new QuorumError({ code: "resource_exhausted", message: "the disk is full (ENOSPC)" });
         }
-        parts.push(Buffer.from(bytes));
+        parts.push(bytes);
         length += bytes.byteLength;
         this.#draftBytes += bytes.byteLength;
       },
