@@ -74,8 +74,7 @@ import type { ReceiptCheck } from "../large-files/check/receipt-check.js";
 import { ChunkExchange } from "./chunk-exchange.js";
 
 /**
- * Limit on concurrent reads. Each buffers up to 1 MiB including read-ahead (4 MiB for the first sixteen): 80 MiB in
- * total.
+ * Limit on concurrent reads. Each buffers up to 768 KiB (3 MiB for the first sixteen): 60 MiB in total.
  */
 const readsMax = 32;
 

@@ -17,7 +17,7 @@ import { stallMs } from "./write-call.js";
 import { ProgressWatch } from "./progress-watch.js";
 import type { SlowCalls } from "./slow-calls.js";
 
-/** Each read buffers up to four pieces. To bound memory, reads beyond this many at once use small pieces. */
+/** Each read buffers up to three pieces. To bound memory, reads beyond this many at once use small pieces. */
 const largeReadsMax = 16;
 
 export interface ReadCallOptions {
@@ -41,6 +41,9 @@ export interface ReadSource {
   readonly read: (pieceBytes: number) => AsyncIterable<StoredPiece>;
 }
 
+/** A piece is read while at most this many wait to be sent. */
+const unsentPiecesMax = 2;
+
 /** One ReadChunk call: a request, then pieces as fast as the caller takes them. */
 export class ReadCall {
   readonly #options: ReadCallOptions;
@@ -49,7 +52,11 @@ export class ReadCall {
   #ended = false;
   /** Pieces written to the stream but not sent yet. */
   #unsentPieces = 0;
-  #wake: () => void = noop;
+  /** Undefined until the call has its slot, and after the last piece. */
+  #pieces: AsyncIterator<StoredPiece> | undefined;
+  #isFirst = true;
+  #isReading = false;
+  #releaseSlot: () => void = noop;
 
   constructor(options: ReadCallOptions) {
     this.#options = options;
@@ -65,65 +72,93 @@ export class ReadCall {
       if (this.#hasRequest) return this.#fail(invalidArgument("a call can ask for only one chunk"));
       this.#hasRequest = true;
       this.#watch.stopWaiting();
-      this.#serve(request).catch((error: unknown) => this.#fail(error));
+      this.#admit(request);
     });
     this.#watch.wait();
   }
 
-  async #serve(request: ReadChunkRequest): Promise<void> {
-    const { stream, signal, counts, sourceOf, slowCalls } = this.#options;
-    const { reads, read, mayAssemble } = sourceOf(request);
-    const release = await reads.acquire(1, signal);
+  #admit(request: ReadChunkRequest): void {
+    const { sourceOf, signal } = this.#options;
+    try {
+      const source = sourceOf(request);
+      const release = source.reads.tryAcquire(1, signal);
+      if (release) return this.#serve(request, source, release);
+      source.reads
+        .acquire(1, signal)
+        .then((releaseSlot) => this.#serve(request, source, releaseSlot))
+        .catch(this.#fail);
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #serve(request: ReadChunkRequest, { reads, read, mayAssemble }: ReadSource, releaseSlot: () => void): void {
+    if (this.#ended) return releaseSlot();
+    const { stream, slowCalls } = this.#options;
     const isLarge = request.largePieces && stream.isBulk && reads.taken <= largeReadsMax;
     const stopWatchingPace = slowCalls.watch({
       bytes: isLarge || mayAssemble ? chunkBytesMax : 4 * pieceBytesMax,
       isWaitingForCaller: () => this.#watch.isWaiting,
-      releaseSlot: release,
+      releaseSlot,
     });
-    try {
-      let isFirst = true;
-      for await (const piece of read(isLarge ? bulkPieceBytesMax : pieceBytesMax)) {
-        await this.#untilUnsentAtMost(1);
-        if (this.#ended) return;
-        counts.bytesRead += piece.data.length;
-        this.#unsentPieces += 1;
-        stream.write(messageOf(piece, isFirst), () => {
-          piece.release?.();
-          this.#unsentPieces -= 1;
-          this.#wake();
-        });
-        isFirst = false;
-      }
+    this.#releaseSlot = () => {
+      stopWatchingPace();
+      releaseSlot();
+    };
+    this.#pieces = read(isLarge ? bulkPieceBytesMax : pieceBytesMax)[Symbol.asyncIterator]();
+    this.#advance();
+  }
+
+  /** Reads the next piece, unless the caller has to take some first. The last pieces hold the slot until they are sent. */
+  #advance(): void {
+    if (this.#ended || this.#isReading) return;
+    if (!this.#pieces && this.#unsentPieces === 0) return this.#end();
+    if (!this.#pieces || this.#unsentPieces > unsentPiecesMax) return this.#watch.wait();
+    this.#watch.stopWaiting();
+    this.#isReading = true;
+    this.#pieces.next().then(this.#onRead, (error: unknown) => {
+      this.#isReading = false;
+      this.#fail(error);
+      this.#releaseSlot();
+    });
+  }
+
+  readonly #onRead = (next: IteratorResult<StoredPiece>): void => {
+    const { stream, counts } = this.#options;
+    this.#isReading = false;
+    if (this.#ended) return this.#end();
+    if (next.done) {
+      this.#pieces = undefined;
       counts.chunksRead += 1;
       stream.end();
-      // The last pieces hold memory until they are sent.
-      await this.#untilUnsentAtMost(0);
-      this.#end();
-    } finally {
-      stopWatchingPace();
-      release();
+    } else {
+      const piece = next.value;
+      counts.bytesRead += piece.data.length;
+      this.#unsentPieces += 1;
+      stream.write(messageOf(piece, this.#isFirst), () => {
+        piece.release?.();
+        this.#unsentPieces -= 1;
+        this.#advance();
+      });
+      this.#isFirst = false;
     }
-  }
+    this.#advance();
+  };
 
-  /** Resolves when at most `pieces` pieces are unsent, or the call has ended. */
-  async #untilUnsentAtMost(pieces: number): Promise<void> {
-    while (this.#unsentPieces > pieces && !this.#ended) {
-      this.#watch.wait();
-      await new Promise<void>((resolve) => (this.#wake = resolve));
-      this.#watch.stopWaiting();
-    }
-  }
-
-  #fail(error: unknown): void {
+  readonly #fail = (error: unknown): void => {
     if (this.#ended) return;
     this.#end();
     this.#options.stream.fail(error);
-  }
+  };
 
+  /** A read that is under way keeps the slot, and ends the call again. */
   #end(): void {
     this.#ended = true;
     this.#watch.end();
-    this.#wake();
+    if (this.#isReading) return;
+    this.#pieces?.return?.().catch(noop);
+    this.#pieces = undefined;
+    this.#releaseSlot();
   }
 }
 

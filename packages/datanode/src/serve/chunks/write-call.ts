@@ -29,6 +29,9 @@ export const stallMs = 30_000;
  */
 const reportEveryMs = 10_000;
 
+/** A chunk's bytes go to the disk together, unless they come in more pieces than this, or slowly. */
+const gatheredPiecesMax = 16;
+
 export interface WriteCallOptions {
   readonly stream: ServedDuplex<WriteChunkResponse, WriteChunkRequest>;
   /** Aborted when the caller disconnects. */
@@ -53,10 +56,12 @@ export class WriteCall {
   #receivedBytes = 0;
   #receivedAtLastBlock = 0;
   #reportedAtMs: number;
-  #unwrittenBytes = 0;
+  /** The pieces that have arrived since the last write began. */
+  #gatheredPieces = 0;
+  #isWriting = false;
+  /** Whether the call has to give back the memory that is reserved for its whole chunk. */
+  #isSlow = false;
   #paused = false;
-  /** Serializes the writes. */
-  #writes: Promise<void> = Promise.resolve();
   #halfClosed = false;
   #ended = false;
   #stopWatchingPace: () => void = noop;
@@ -89,25 +94,35 @@ export class WriteCall {
     if (part.value.eager) stream.pause();
     this.#header = part.value;
     this.#watch.stopWaiting();
-    this.#begin(part.value).catch((error: unknown) => this.#fail(error));
+    this.#begin(part.value);
   }
 
-  async #begin(header: ChunkHeader): Promise<void> {
-    const { stream, keyOf, begin, slowCalls } = this.#options;
+  #begin(header: ChunkHeader): void {
+    const { keyOf, begin } = this.#options;
     const whole = header.whole && { size: header.whole.size, blocks: header.whole.blockCrc32c };
-    const content = { size: header.size, checksum: header.crc32c, whole };
-    const chunkWrite = await begin(keyOf(header), content);
-    if (chunkWrite === "held") return this.#finish(undefined);
-    if (this.#ended || this.#halfClosed) {
-      // Meanwhile the sender has disconnected, or closed its side without sending data.
-      await chunkWrite.discard();
-      return this.#fail(corruptedInTransit(`expected ${header.size} bytes, got 0`));
+    try {
+      begin(keyOf(header), { size: header.size, checksum: header.crc32c, whole }).then(
+        (chunk) => (chunk === "held" ? this.#finish(undefined) : this.#receive(header, chunk)),
+        this.#fail,
+      );
+    } catch (error) {
+      this.#fail(error);
     }
-    this.#chunk = chunkWrite;
+  }
+
+  #receive(header: ChunkHeader, chunk: ChunkWrite): void {
+    const { stream, slowCalls } = this.#options;
+    this.#chunk = chunk;
+    // Meanwhile the sender may have disconnected, or closed its side without sending data.
+    if (this.#ended) return void chunk.discard();
+    if (this.#halfClosed) return this.#fail(corruptedInTransit(`expected ${header.size} bytes, got 0`));
     this.#stopWatchingPace = slowCalls.watch({
       bytes: Math.min(header.size + blockBytes, bulkPieceBytesMax),
-      isWaitingForCaller: () => this.#watch.isWaiting && this.#unwrittenBytes === 0,
-      releaseSlot: () => chunkWrite.releaseBufferSpace(),
+      isWaitingForCaller: () => this.#watch.isWaiting && !this.#isWriting,
+      releaseSlot: () => {
+        this.#isSlow = true;
+        this.#advance(header, chunk);
+      },
     });
     this.#watch.wait();
     if (header.eager) stream.resume();
@@ -123,11 +138,15 @@ export class WriteCall {
     this.#receivedBytes += data.length;
     const { size } = this.#header;
     if (this.#receivedBytes > size) return this.#fail(invalidArgument(`got more than the expected ${size} bytes`));
+    if (data.length === 0) return;
     this.#countProgress(size);
-    this.#unwrittenBytes += data.length;
-    const isLast = this.#receivedBytes === size;
-    this.#writes = this.#writes.then(() => this.#write(chunk, data, isLast));
-    this.#pauseIfBehind();
+    const { counts, stream } = this.#options;
+    chunk.gather(data, () => {
+      counts.bytesWritten += data.length;
+      stream.reuse?.(data);
+    });
+    this.#gatheredPieces += 1;
+    this.#advance(this.#header, chunk);
   }
 
   /** Only whole blocks count as progress, so a sender cannot keep its reservation by trickling bytes. */
@@ -155,37 +174,38 @@ export class WriteCall {
     stream.write({ step: undefined, received: this.#receivedAtLastBlock });
   }
 
-  async #write(chunk: ChunkWrite, data: Uint8Array, isLast: boolean): Promise<void> {
+  /** Writes or commits if that is due. Stops reading while the next write has to wait for the disk. */
+  #advance(header: ChunkHeader, chunk: ChunkWrite): void {
     if (this.#ended) return;
-    const { counts, stream } = this.#options;
-    try {
-      await chunk.write(data);
-      counts.bytesWritten += data.length;
-      stream.reuse?.(data);
-      this.#unwrittenBytes -= data.length;
-      this.#resumeIfCaughtUp();
-      if (!isLast) return;
-      const receipt = await chunk.commit({ wantsReceipt: this.#header?.wantsReceipt });
-      counts.chunksWritten += 1;
-      this.#finish(receipt);
-    } catch (error) {
-      this.#fail(error);
-    }
+    const isComplete = this.#receivedBytes === header.size;
+    const isDue = this.#gatheredPieces >= (this.#isSlow ? 1 : gatheredPiecesMax);
+    if (this.#isWriting) return this.#setPaused(isDue && !isComplete);
+    if (isComplete) {
+      this.#isWriting = true;
+      chunk.commit(header).then((receipt) => {
+        this.#options.counts.chunksWritten += 1;
+        this.#finish(receipt);
+      }, this.#fail);
+    } else if (isDue) {
+      this.#isWriting = true;
+      this.#gatheredPieces = 0;
+      chunk.flush().then(() => {
+        this.#isWriting = false;
+        if (this.#isSlow) chunk.releaseBufferSpace();
+        this.#advance(header, chunk);
+      }, this.#fail);
+    } else if (this.#isSlow) chunk.releaseBufferSpace();
+    this.#setPaused(false);
   }
 
-  /** Stops reading while two pieces wait for the disk. */
-  #pauseIfBehind(): void {
-    if (this.#paused || this.#unwrittenBytes < 2 * this.#pieceBytesMax) return;
-    this.#paused = true;
-    this.#watch.stopWaiting();
-    this.#options.stream.pause();
-  }
-
-  #resumeIfCaughtUp(): void {
-    if (!this.#paused || this.#unwrittenBytes >= 2 * this.#pieceBytesMax) return;
-    this.#paused = false;
-    if (this.#receivedBytes < (this.#header?.size ?? 0)) this.#watch.wait();
-    this.#options.stream.resume();
+  #setPaused(paused: boolean): void {
+    if (paused === this.#paused) return;
+    const { stream } = this.#options;
+    this.#paused = paused;
+    if (paused || this.#receivedBytes === this.#header?.size) this.#watch.stopWaiting();
+    else this.#watch.wait();
+    if (paused) stream.pause();
+    else stream.resume();
   }
 
   #onEnd(error: Error | undefined): void {
@@ -208,11 +228,11 @@ export class WriteCall {
     stream.end();
   }
 
-  #fail(error: unknown): void {
+  readonly #fail = (error: unknown): void => {
     if (this.#ended) return;
     this.#abort();
     this.#options.stream.fail(error);
-  }
+  };
 
   #abort(): void {
     if (this.#ended) return;

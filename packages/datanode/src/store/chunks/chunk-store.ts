@@ -41,7 +41,6 @@ import {
   uploadKeyBytes,
   uploadKeyOf,
 } from "./chunk-key.js";
-import { ChunkFileReader } from "./read/chunk-file-reader.js";
 import { openChunkRow, openLeaseRow, openOwnerRow } from "./chunk-rows.js";
 import { DiskSpace } from "./write/disk-space.js";
 import { newFileName, type StoreMoment } from "./chunk-name.js";
@@ -109,7 +108,6 @@ export class ChunkStore {
   readonly digests: Pick<KeptDigests, "digestOf" | "countOf" | "subRangesOf" | "chunksIn">;
   readonly #options: ChunkStoreOptions;
   readonly #index: ChunkIndex;
-  readonly #fileReader: ChunkFileReader;
   readonly #damage: ChunkDamage;
   readonly #leases: UploadLeases;
   readonly #unfinishedUploads: UnfinishedUploads;
@@ -138,8 +136,9 @@ export class ChunkStore {
       onLateChunk: (ownerKey) => this.#keeper.onLateChunk(ownerKey),
       onFailure: (error) => this.#fail(error),
     });
-    const reader = new ChunkFileReader(files);
     const damage = new ChunkDamage(index, log);
+    const onUse = (uploadKey: Buffer): void => reaper.recordUse(uploadKey);
+    const reader: ChunkReader = new ChunkReader({ index, files, damage, onUse, adopt: (chunk) => writer.adopt(chunk) });
     const diskSpace = new DiskSpace({ files, disk, clock, fullBelow });
     const validityMs = (this.receiptValidityMs = receiptValidityMs(options));
     const receipts = new ReceiptIssuer({ self, newUploads: index.newUploads, validityMs, clock, random });
@@ -155,7 +154,6 @@ export class ChunkStore {
       log,
       retireAfterMs,
     });
-    const onUse = (uploadKey: Buffer) => reaper.recordUse(uploadKey);
     const leases = new UploadLeases({ index, damage, clock, leaseMs, onUse });
     const onDiskError = (error: QuorumError) => this.#fail(error);
     const drop = (select: () => readonly ChunkKey[]) => this.#drop(select);
@@ -171,7 +169,6 @@ export class ChunkStore {
       onStored: onChanged,
       onDiskError,
     });
-    const adopt = (chunk: ChunkKey) => writer.adopt(chunk);
     const onMissing = () => this.owed.notifyOwed();
     const onForeign = (chunk: ChunkKey) => this.#onForeign(chunk);
     this.#options = options;
@@ -179,12 +176,11 @@ export class ChunkStore {
     this.owed = new OwedChunks(index);
     this.ownerRound = new OwnerRound(disk, index);
     this.digests = index.digests;
-    this.#fileReader = reader;
     this.#damage = damage;
     this.#leases = leases;
     this.#unfinishedUploads = new UnfinishedUploads({ index, receipts, files, reader, leaseMs, clock });
     this.#writer = writer;
-    this.#chunkReader = new ChunkReader({ index, reader, damage, onUse, adopt });
+    this.#chunkReader = reader;
     this.#keeper = new ChunkKeeper({
       index,
       quarantine,
@@ -219,14 +215,14 @@ export class ChunkStore {
    * @throws QuorumError `resource_exhausted`: too many writers are waiting, or the disk is nearly full;
    * `invalid_argument`: a different chunk is stored under this key; `cancelled` by `signal`, which ends the wait
    */
-  async begin(
+  begin(
     key: ChunkKey,
     content: ChunkContent,
     signal: CancelSignal,
     sender: { readonly fromClient: boolean } = { fromClient: false },
   ): Promise<"held" | ChunkWrite> {
-    this.#checkOpen();
-    return this.#writer.begin(key, content, signal, sender);
+    const refusal = this.#refusal();
+    return refusal ? Promise.reject(refusal) : this.#writer.begin(key, content, signal, sender);
   }
 
   /**
@@ -304,7 +300,7 @@ export class ChunkStore {
   }
 
   /**
-   * Yields the whole blocks that overlap a range, in order. Reads one piece ahead.
+   * Yields the whole blocks that overlap a range, in order.
    *
    * @param range.length 0 reads to the end of the chunk
    * @param pieceBytes the maximum size of a piece, a multiple of the block size
@@ -314,7 +310,7 @@ export class ChunkStore {
     key: ChunkKey,
     range: { readonly offset: number; readonly length: number },
     pieceBytes = pieceBytesMax,
-  ): AsyncGenerator<StoredPiece, void, undefined> {
+  ): AsyncIterableIterator<StoredPiece> {
     return this.#chunkReader.read(key, range, pieceBytes);
   }
 
@@ -433,7 +429,7 @@ export class ChunkStore {
     const places = await this.#index.change((change) =>
       select().flatMap((key) => change.drop(chunkKeyBytes(key), nowMs) ?? []),
     );
-    for (const place of places) this.#fileReader.forget(place);
+    for (const place of places) this.#chunkReader.forget(place);
     // If the process crashes here, the files are removed after the next start.
     await files.remove(places);
     this.#diskSpace.onFilesDeleted();
@@ -590,8 +586,12 @@ export class ChunkStore {
   }
 
   #checkOpen(): void {
-    if (this.#failure) throw this.#failure;
-    if (this.#closing) throw stoppingError();
+    const refusal = this.#refusal();
+    if (refusal) throw refusal;
+  }
+
+  #refusal(): QuorumError | undefined {
+    return this.#failure ?? (this.#closing && stoppingError());
   }
 
   #fail(error: QuorumError): void {

@@ -63,6 +63,14 @@ export interface ChunkWrite {
    */
   write(bytes: Uint8Array): Promise<void>;
   /**
+   * Appends in memory, until the next {@link flush}, {@link write} or {@link commit}. Allowed during a flush.
+   *
+   * @param onWritten called when the bytes may be reused; never if the chunk is discarded first
+   */
+  gather(bytes: Uint8Array, onWritten: () => void): void;
+  /** Writes what has been gathered. One at a time. @throws as {@link write} */
+  flush(): Promise<void>;
+  /**
    * Makes the chunk durable: first its bytes, then the row that points to them.
    *
    * @returns a receipt, if one is wanted and this is the first piece of its upload here

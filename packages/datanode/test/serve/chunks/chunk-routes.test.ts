@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, test } from "@jest/globals";
+import { afterEach, describe, expect, jest, test } from "@jest/globals";
 import {
   bucketId,
   type CallOptions,
@@ -387,6 +387,27 @@ describe.each([
     expect(writer.steps).toEqual(["proceed", "stored"]);
   });
 
+  test.each([
+    [16, 1],
+    [40, 3],
+  ])("a chunk that arrives in %i pieces takes %i writes to its file", async (pieces, writes) => {
+    const server = await serve();
+    const { files, store } = server.node;
+    const create = files.create.bind(files);
+    const draft = create("aa");
+    const write = jest.spyOn(draft, "write");
+    files.create = () => draft;
+    const bytes = bytesOf(1, pieces * kib);
+    const writer = await openWriter(server);
+    writer.stream.write(headerOf(bytes));
+    await writer.step();
+    for (let at = 0; at < bytes.length; at += kib)
+      writer.stream.write({ part: { $case: "data", value: bytes.subarray(at, at + kib) } });
+    expect(await writer.ended).toBeUndefined();
+    expect(write.mock.calls.length).toBeLessThanOrEqual(writes);
+    expect(await store.verify(keyOf(1, 0))).toBe("intact");
+  });
+
   test("a slow disk applies backpressure to senders", async () => {
     const server = await serve();
     const { files } = server.node;
@@ -397,7 +418,8 @@ describe.each([
       const draft = create(name);
       return {
         ...draft,
-        write: async (bytes) => {
+        write: async (...pieces) => {
+          const bytes = Buffer.concat(pieces);
           await new Promise<void>((resolve) => waiting.push(resolve));
           taken += bytes.byteLength;
           await draft.write(bytes);

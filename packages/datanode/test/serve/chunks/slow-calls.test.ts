@@ -9,7 +9,10 @@ test("a read whose caller takes nothing gives its slot back, and goes on", async
   const clock = new VirtualClock();
   const reads = new Semaphore({ unitsMax: 1 });
   const stream = { onMessage: (deliver) => deliver({}), onEnd: noop, write: noop, end: noop, fail: jest.fn() };
-  const sourceOf = () => ({ reads, read: () => [{ data: new Uint8Array(1), checksums: [], offset: 0 }] });
+  async function* read() {
+    yield { data: new Uint8Array(1), checksums: [], offset: 0 };
+  }
+  const sourceOf = () => ({ reads, read });
   new ReadCall({ stream, signal: never, clock, slowCalls: new SlowCalls(clock), counts: {}, sourceOf });
   await settle();
   expect(reads.taken).toBe(1);

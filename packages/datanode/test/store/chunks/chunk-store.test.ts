@@ -1,7 +1,6 @@
 import { afterEach, describe, expect, jest, test } from "@jest/globals";
 import { chunkKeyBytes } from "../../../src/store/chunks/chunk-key.js";
 import { blockBytes, bucketId } from "@quorumfs/core";
-import { alignedBuffers } from "@quorumfs/platform";
 import { crc32c } from "@quorumfs/platform";
 import fc from "fast-check";
 import { bytesOf, contentOf, keyOf, never, owner, range, TestStore } from "./fixture.js";
@@ -297,14 +296,10 @@ describe("scans", () => {
   });
 });
 
-test("a read that stops early releases the buffer that it has read ahead", async () => {
+test("the first read of a small chunk gets its bytes and its footer at once", async () => {
   const node = await start();
-  await node.put(keyOf(1, 1), bytesOf(1, 4 * 1024 * 1024));
-  const giveBack = jest.spyOn(alignedBuffers, "giveBack");
-  const pieces = node.store.read(keyOf(1, 1), { offset: 0, length: 0 });
-  (await pieces.next()).value?.release?.();
-  await pieces.return();
-  await settle();
-  expect(giveBack).toHaveBeenCalledTimes(2);
-  giveBack.mockRestore();
+  await node.put(keyOf(1, 0), bytesOf(1, 200_000));
+  const read = jest.spyOn(node.files, "read");
+  expect((await node.bytes(keyOf(1, 0))).equals(bytesOf(1, 200_000))).toBe(true);
+  expect(read).toHaveBeenCalledTimes(1);
 });

@@ -13,7 +13,8 @@ import { uploadName } from "../upload-name.js";
  *
  * @returns "held" if the chunk is already durable here, so that nothing has to be written
  */
-export type FetchTarget = (content: ChunkContent, signal: CancelSignal) => Promise<"held" | ChunkWrite>;
+export type FetchTarget = (content: ChunkContent, signal: CancelSignal) => Promise<"held" | FetchWrite>;
+type FetchWrite = Omit<ChunkWrite, "gather" | "flush">;
 
 export interface FetchOptions {
   readonly into: FetchTarget;
@@ -152,7 +153,7 @@ export class ChunkFetch {
     source: {
       readonly node: NodeId;
       readonly content: ChunkContent;
-      readonly write: ChunkWrite;
+      readonly write: FetchWrite;
       readonly signal: CancelSignal;
     },
   ): Promise<void> {

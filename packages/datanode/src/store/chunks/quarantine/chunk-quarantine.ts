@@ -13,7 +13,7 @@ import { type ChunkKey, chunkKeyOf } from "../chunk-key.js";
 import { keyHashOf, originOf, type StoreMoment } from "../chunk-name.js";
 import { type ChunkRow, placeKey } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
-import type { ChunkFileReader } from "../read/chunk-file-reader.js";
+import type { ChunkReader } from "../read/chunk-reader.js";
 import { pageOf, prefixRange } from "../row-range.js";
 import type { Unindexed } from "./inventory.js";
 import { PlaceSet } from "./place-set.js";
@@ -34,7 +34,7 @@ const noFiles: Unindexed = { set: new PlaceSet(), list: () => [] };
 export interface ChunkQuarantineOptions {
   readonly index: ChunkIndex;
   readonly files: ContentFiles;
-  readonly reader: ChunkFileReader;
+  readonly reader: ChunkReader;
   /** The store as this process found it. */
   readonly opened: StoreMoment;
   readonly onFilesDeleted: () => void;

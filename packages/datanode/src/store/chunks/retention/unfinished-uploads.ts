@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { type Clock, type ContentFiles, isAbortable } from "@quorumfs/core";
 import type { ChunkIndex } from "../chunk-index.js";
 import { type FileOwner, ownerKeyBytes, uploadKeyBytes, uploadKeyOf } from "../chunk-key.js";
-import type { ChunkFileReader } from "../read/chunk-file-reader.js";
+import type { ChunkReader } from "../read/chunk-reader.js";
 import { openLeaseRow } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
 import type { ReceiptIssuer } from "./receipt-issuer.js";
@@ -19,7 +19,7 @@ export interface UnfinishedUploadsOptions {
   readonly index: ChunkIndex;
   readonly receipts: ReceiptIssuer;
   readonly files: ContentFiles;
-  readonly reader: ChunkFileReader;
+  readonly reader: ChunkReader;
   readonly leaseMs: number;
   readonly clock: Clock;
 }

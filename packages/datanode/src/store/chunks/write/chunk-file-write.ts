@@ -6,6 +6,7 @@ import {
   invalidArgument,
   noop,
   QuorumError,
+  type Semaphore,
 } from "@quorumfs/core";
 import { crc32c } from "@quorumfs/platform";
 import { encodeFooter } from "../chunk-file.js";
@@ -15,10 +16,8 @@ export interface ChunkFileWriteOptions {
   readonly draft: ContentDraft;
   readonly keyBytes: Uint8Array;
   readonly expected: ChunkContent;
-  /**
-   * Waits until this chunk may be made durable, since only a few may at once. @returns a function that frees the slot
-   */
-  readonly acquirePublishSlot: () => Promise<() => void>;
+  /** Only a few chunks may be made durable at once. */
+  readonly publishSlots: Semaphore;
   /** Adds the file, which is durable at this place, to the index. @returns its receipt, if it gets one */
   readonly addToIndex: (place: string, options: CommitOptions) => Promise<Uint8Array | undefined>;
   /** Called if the file cannot be written, or may not be durable. */
@@ -35,6 +34,7 @@ export class ChunkFileWrite implements ChunkWrite {
   #committing: Promise<Uint8Array | undefined> | undefined;
   #writing: Promise<void> | undefined;
   #size = 0;
+  readonly #gathered: { readonly bytes: Uint8Array; readonly onWritten: () => void }[] = [];
   /** The CRC-32C of each block so far; the last block may be incomplete. */
   readonly #blocks: number[] = [];
 
@@ -42,18 +42,27 @@ export class ChunkFileWrite implements ChunkWrite {
     this.#options = options;
   }
 
-  async write(bytes: Uint8Array): Promise<void> {
+  write(bytes: Uint8Array): Promise<void> {
+    this.gather(bytes, noop);
+    return this.flush();
+  }
+
+  /** Computes the checksums now, while the bytes are in the processor's cache. */
+  gather(bytes: Uint8Array, onWritten: () => void): void {
+    this.#addChecksums(bytes);
+    this.#gathered.push({ bytes, onWritten });
+  }
+
+  async flush(): Promise<void> {
     this.#checkOpen();
     const { draft, expected } = this.#options;
-    if (this.#size + bytes.length > expected.size) {
+    if (this.#size > expected.size) {
       await this.discard();
       throw invalidArgument(`the chunk was not stored: got more than the expected ${expected.size} bytes`);
     }
-    // Start the write first, so that the disk works while the checksums are computed.
-    this.#writing = draft.write(bytes);
-    this.#addChecksums(bytes);
+    const pieces = this.#gathered.splice(0);
     try {
-      await this.#writing;
+      await (this.#writing = draft.write(...pieces.map(({ bytes }) => bytes)));
     } catch (error) {
       const failure = await this.#handleFailure(error);
       if (this.#state === "open") this.#end();
@@ -61,6 +70,7 @@ export class ChunkFileWrite implements ChunkWrite {
     } finally {
       this.#writing = undefined;
     }
+    for (const { onWritten } of pieces) onWritten();
   }
 
   releaseBufferSpace(): void {
@@ -97,7 +107,7 @@ export class ChunkFileWrite implements ChunkWrite {
 
   async #commit(options: CommitOptions): Promise<Uint8Array | undefined> {
     this.#checkOpen();
-    const { draft, keyBytes, expected, addToIndex, acquirePublishSlot, onReceived } = this.#options;
+    const { draft, keyBytes, expected, addToIndex, publishSlots, onReceived } = this.#options;
     const size = this.#size;
     const blocks = this.#blocks;
     const checksum = checksumOfBlocks({ size, blocks });
@@ -110,9 +120,14 @@ export class ChunkFileWrite implements ChunkWrite {
     this.#state = "committing";
     let releaseSlot = noop;
     try {
-      releaseSlot = await acquirePublishSlot();
+      // Not cancellable: a complete chunk is committed even if its caller disconnects.
+      releaseSlot = publishSlots.tryAcquire() ?? (await publishSlots.acquire());
+      await draft.write(
+        ...this.#gathered.map(({ bytes }) => bytes),
+        encodeFooter(keyBytes, { size, checksum, blocks }),
+      );
+      for (const { onWritten } of this.#gathered.splice(0)) onWritten();
       onReceived();
-      await draft.write(encodeFooter(keyBytes, { size, checksum, blocks }));
       return await addToIndex(await draft.publish(), options);
     } catch (error) {
       throw await this.#handleFailure(error);

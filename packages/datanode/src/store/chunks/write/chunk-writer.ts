@@ -15,7 +15,7 @@ import { blocksIn, footerBytes } from "../chunk-file.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import { ChunkFileWrite, type ChunkFileWriteOptions } from "./chunk-file-write.js";
 import { type ChunkKey, chunkKeyBytes, uploadPartOf } from "../chunk-key.js";
-import type { ChunkFileReader } from "../read/chunk-file-reader.js";
+import type { ChunkReader } from "../read/chunk-reader.js";
 import type { ChunkRow } from "../chunk-rows.js";
 import type { ChunkContent, ChunkWrite, CommitOptions } from "../chunk.js";
 import type { DiskSpace } from "./disk-space.js";
@@ -40,7 +40,7 @@ const refusal = queueFullRefusal("uploads", 250);
 export interface ChunkWriterOptions {
   readonly index: ChunkIndex;
   readonly files: ContentFiles;
-  readonly reader: ChunkFileReader;
+  readonly reader: ChunkReader;
   readonly damage: ChunkDamage;
   readonly leases: UploadLeases;
   readonly receipts: ReceiptIssuer;
@@ -91,7 +91,8 @@ export class ChunkWriter {
     sender: { readonly fromClient: boolean },
   ): Promise<"held" | ChunkWrite> {
     const chunk = { ...checkedIncomingChunk(key, content), ...sender };
-    if (await this.#isHeld(chunk)) return "held";
+    const hasRow = () => this.#options.index.chunk(chunk.keyBytes) !== undefined;
+    if (hasRow() && (await this.#isHeld(chunk))) return "held";
     // Before the check for space, since the disk may be full of the very chunks that a rebuild asks for.
     if (!sender.fromClient && (await this.adopt(key, content))) return "held";
     const bytes = content.size + footerBytes({ size: content.size, keyBytes: chunk.keyBytes.length });
@@ -99,10 +100,11 @@ export class ChunkWriter {
     // A gateway's shard is new content, and frees no space.
     const isConversion = key.shard !== undefined && !sender.fromClient;
     diskSpace.check(isConversion);
-    const releaseBuffer = await this.#bufferSpace.acquire(bufferBytesOf(content), signal);
+    const freeBuffer = this.#bufferSpace.tryAcquire(bufferBytesOf(content), signal);
+    const releaseBuffer = freeBuffer ?? (await this.#bufferSpace.acquire(bufferBytesOf(content), signal));
     try {
       // The same chunk may have arrived from another sender while this one waited.
-      if (!(await this.#isHeld(chunk))) {
+      if (freeBuffer || !hasRow() || !(await this.#isHeld(chunk))) {
         return this.#openWrite(chunk, {
           releaseBuffer,
           addToIndex: (place, options) => this.#addToIndex(chunk, place, options),
@@ -166,7 +168,7 @@ export class ChunkWriter {
     if (row === undefined || row === "damaged") return false;
     checkSameContent(row, content);
     if (damage.has(keyBytes)) return false;
-    if (!(await reader.footerOf({ keyBytes, row }))) {
+    if (!(await reader.hasFooter({ keyBytes, row }))) {
       // Report damage, unless the chunk has just been removed or replaced.
       const currentRow = index.chunk(keyBytes);
       if (currentRow !== undefined && currentRow !== "damaged" && currentRow.place === row.place)
@@ -195,8 +197,7 @@ export class ChunkWriter {
       draft: files.create(newFileName(keyBytes)),
       keyBytes,
       expected: content,
-      // Not cancellable: a complete chunk is committed even if its caller disconnects.
-      acquirePublishSlot: () => this.#publishSlots.acquire(),
+      publishSlots: this.#publishSlots,
       addToIndex: callbacks.addToIndex,
       onDiskError,
       onReceived: callbacks.releaseBuffer,
