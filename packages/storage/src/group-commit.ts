@@ -95,9 +95,12 @@ export class GroupCommit {
     );
   }
 
-  /** Async, so that a synchronous throw from `apply` also becomes a rejection. */
-  async #applyGroup(group: Group): Promise<void> {
-    if (group.writes.length > 0) await this.#apply(group.writes);
+  #applyGroup({ writes }: Group): Promise<unknown> {
+    try {
+      return writes.length > 0 ? this.#apply(writes) : Promise.resolve();
+    } catch (cause) {
+      return Promise.reject(cause instanceof Error ? cause : new Error(String(cause)));
+    }
   }
 
   #fail(cause: unknown): void {

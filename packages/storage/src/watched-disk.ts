@@ -6,6 +6,7 @@ import { type Disk, QuorumError } from "@quorumfs/core";
  */
 export function watchedDisk(disk: Disk, onFailure: (error: QuorumError) => void): Disk {
   let failed = false;
+  let watched: Promise<void> | undefined;
   const fail = (thrown: unknown): void => {
     // Any other error is the caller's mistake, not a disk failure.
     if (failed || !(thrown instanceof QuorumError)) return;
@@ -15,12 +16,15 @@ export function watchedDisk(disk: Disk, onFailure: (error: QuorumError) => void)
   };
   return {
     table: (name) => disk.table(name),
-    commit: async (writes) => {
+    commit: (writes) => {
       try {
-        await disk.commit(writes);
+        const committing = disk.commit(writes);
+        // The commits of a group share one promise.
+        if (committing !== watched) committing.catch(fail);
+        return (watched = committing);
       } catch (thrown) {
         fail(thrown);
-        throw thrown;
+        return Promise.reject(thrown instanceof Error ? thrown : QuorumError.from(thrown));
       }
     },
     get commits() {

@@ -94,13 +94,25 @@ export class ChunkLane {
     return reply.value;
   }
 
-  async keep(request: KeepChunksRequest, options: CallOptions): Promise<void> {
-    if (!this.#canCarry(request.ranges)) {
-      await this.#bulk().unary(ChunkServiceService.keepChunks, request, options);
-      return;
-    }
-    const reply = await this.#call({ $case: "keep", value: request }, options);
-    if (reply?.$case !== "keep") throw failureOf(reply);
+  /** Fails as soon as one of the notices has failed. @param requests at least one */
+  keep(requests: readonly KeepChunksRequest[], options: Pick<CallOptions, "timeoutMs">): Promise<void> {
+    return new Promise((resolve, reject) => {
+      let waiting = requests.length;
+      const onApplied = (): void => {
+        waiting -= 1;
+        if (waiting === 0) resolve();
+      };
+      for (const value of requests) {
+        if (!this.#canCarry(value.ranges)) {
+          this.#bulk().unary(ChunkServiceService.keepChunks, value, options).then(onApplied, reject);
+          continue;
+        }
+        this.#lane.call({ id: 0, call: { $case: "keep", value } }, options, (error, response) => {
+          if (response?.reply?.$case === "keep") onApplied();
+          else reject(response ? failureOf(response.reply) : QuorumError.from(error));
+        });
+      }
+    });
   }
 
   close(): void {

@@ -22,12 +22,17 @@ const chunkStateBytes = 12;
 export interface ChunkExchangeOptions {
   readonly service: {
     statChunks(request: StatChunksRequest, call: CallContext): Promise<StatChunksResponse>;
-    keepChunks(request: KeepChunksRequest, call: CallContext): Promise<KeepChunksResponse>;
+    keepChunks(requests: readonly KeepChunksRequest[], call: CallContext): Promise<KeepChunksResponse>;
     receiptKey(call: CallContext): ReceiptKey;
     withdrawReceipt(request: WithdrawReceiptRequest, call: CallContext): WithdrawReceiptResponse;
   };
   readonly clock: Clock;
   readonly log: Log;
+}
+
+interface WaitingCall {
+  readonly call: ChunkCall;
+  readonly send: (reply: ChunkReply) => void;
 }
 
 /** Serves ExchangeCalls. Calls on a lane get the same responses as standalone calls. */
@@ -40,11 +45,30 @@ export class ChunkExchange {
   }
 
   serve(stream: Duplex<ExchangeCallsResponse, ExchangeCallsRequest>, context: CallContext): void {
-    const { clock, log } = this.#options;
+    const { service, clock, log } = this.#options;
     const refuse = ({ id }: ChunkCall, error: QuorumError): ChunkReply => ({
       id,
       reply: { $case: "refused", value: errorToDetail(error) },
     });
+    const answer = ({ call, send }: WaitingCall): void => {
+      this.#answer(call, context).then(send, (thrown: unknown) => {
+        const error = QuorumError.from(thrown);
+        if (error.code === "internal") log.error("lane.handler-failed", { error });
+        send(refuse(call, error));
+      });
+    };
+    const notices: (WaitingCall & { readonly request: KeepChunksRequest })[] = [];
+    const applyNotices = (): void => {
+      const batch = notices.splice(0);
+      const requests = batch.map(({ request }) => request);
+      service.keepChunks(requests, context).then(
+        (value) => {
+          for (const { call, send } of batch) send({ id: call.id, reply: { $case: "keep", value } });
+        },
+        // A notice may be applied twice, so each can be tried alone to find its own outcome.
+        () => batch.forEach(answer),
+      );
+    };
     const lane = serveLane(stream, {
       unpack: (frame: ExchangeCallsRequest) => frame.calls,
       pack: (replies): ExchangeCallsResponse => ({ replies }),
@@ -52,11 +76,9 @@ export class ChunkExchange {
       dispatch: (call, send) => {
         // A call without an id is not counted as in flight, so nothing would limit how many of them run.
         if (call.id === 0) return;
-        this.#answer(call, context).then(send, (thrown: unknown) => {
-          const error = QuorumError.from(thrown);
-          if (error.code === "internal") log.error("lane.handler-failed", { error });
-          send(refuse(call, error));
-        });
+        if (call.call?.$case !== "keep" || !fitsChunkLane(call.call.value.ranges)) return answer({ call, send });
+        // The notices of a frame are applied together.
+        if (notices.push({ call, send, request: call.call.value }) === 1) queueMicrotask(applyNotices);
       },
       refuse,
       clock,
@@ -80,6 +102,6 @@ export class ChunkExchange {
     if (!fitsChunkLane(call.value.ranges)) throw invalidArgument("the call names too many chunks; send it on its own");
     if (call.$case === "stat")
       return { id, reply: { $case: "stat", value: await service.statChunks(call.value, context) } };
-    return { id, reply: { $case: "keep", value: await service.keepChunks(call.value, context) } };
+    return { id, reply: { $case: "keep", value: await service.keepChunks([call.value], context) } };
   }
 }

@@ -62,7 +62,7 @@ import { SlowCalls } from "./slow-calls.js";
 import { WriteCall } from "./write-call.js";
 import { checkRanges } from "../../store/chunks/retention/chunk-set.js";
 import { queueFullRefusal } from "../../store/chunks/queue-full-refusal.js";
-import { applyNotice } from "../large-files/chunk-peers.js";
+import { applyNotices } from "../large-files/chunk-peers.js";
 import type { ChunkFetch } from "../large-files/fetch/chunk-fetch.js";
 import type { ChunkAssembler } from "../coding/chunk-assembler.js";
 import { shardsAtOnce } from "../coding/chunk-targets.js";
@@ -123,7 +123,7 @@ export function chunkRoutes(options: ChunkRoutesOptions): ChunkRoutes {
     duplexRoute(ChunkServiceService.readChunk, (stream, call) => service.readChunk(stream, call)),
     unaryRoute(ChunkServiceService.copyChunk, (request, call) => service.copyChunk(request, call)),
     unaryRoute(ChunkServiceService.statChunks, (request, call) => service.statChunks(request, call)),
-    unaryRoute(ChunkServiceService.keepChunks, (request, call) => service.keepChunks(request, call)),
+    unaryRoute(ChunkServiceService.keepChunks, (request, call) => service.keepChunks([request], call)),
     unaryRoute(ChunkServiceService.findPieces, (request, call) => service.findPieces(request, call)),
     unaryRoute(ChunkServiceService.listUploads, async (request, call) => service.listUploads(request, call)),
     unaryRoute(ChunkServiceService.abortUpload, (request, call) => service.abortUpload(request, call)),
@@ -177,11 +177,17 @@ class ChunkService {
    *
    * @returns "held" if the chunk is already stored, here or as shards
    */
-  async #begin(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
-    const { store, context, assembler } = this.#options;
+  #begin(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
+    const { store, context } = this.#options;
     const bucket = context.bucket(key.owner.bucket);
     const mustCompareShards = bucket?.store && bucket.versioning && !key.shard && !isNodeCall(call);
-    const shards = mustCompareShards ? await assembler.findShards(key, call.signal) : [];
+    if (mustCompareShards) return this.#beginUnlessCoded(key, content, call);
+    return store.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
+  }
+
+  async #beginUnlessCoded(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
+    const { store, assembler } = this.#options;
+    const shards = await assembler.findShards(key, call.signal);
     // A gateway that gives up on its shards sends copies in their place.
     const existingShard = shards.find(({ kept }) => kept) ?? (isGatewayCall(call) ? undefined : shards[0]);
     if (!existingShard) return store.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
@@ -288,16 +294,14 @@ class ChunkService {
     }
   }
 
-  async keepChunks(
-    { owner, version, ranges, adds, check }: KeepChunksRequest,
-    call: CallContext,
-  ): Promise<KeepChunksResponse> {
+  async keepChunks(requests: readonly KeepChunksRequest[], call: CallContext): Promise<KeepChunksResponse> {
     const { store, context, owedFiles } = this.#options;
     votingCaller(call, context);
-    if (!version) throw invalidArgument("a notice must have a version");
-    // With `adds`, the file has other versions whose chunks are not listed, so nothing is retired.
-    const notice = { owner: ownerFromWire(owner), version, ranges: rangesFromWire(ranges), adds, check };
-    await applyNotice(notice, { chunks: store, owedFiles });
+    const notices = requests.map(({ owner, version, ranges, adds, check }) => {
+      if (!version) throw invalidArgument("a notice must have a version");
+      return { owner: ownerFromWire(owner), version, ranges: rangesFromWire(ranges), adds, check };
+    });
+    await applyNotices(notices, { chunks: store, owedFiles });
     return {};
   }
 

@@ -9,7 +9,7 @@ import {
   SyncServiceService,
 } from "@quorumfs/proto";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
-import type { ChunkContent, StoredPiece } from "../../store/chunks/chunk.js";
+import type { ChosenVersion, ChunkContent, StoredPiece } from "../../store/chunks/chunk.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { Confirmation, OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import type { Peer, Peers } from "../../cluster/peers.js";
@@ -101,9 +101,14 @@ export class ChunkPeers {
     ranges: readonly ChunkRange[],
     { adds, check }: Pick<KeepNotice, "adds" | "check"> = {},
   ): Promise<void> {
-    if (this.#isLocal(node)) return applyNotice({ owner, version, ranges, adds, check }, this.#options);
-    const request = { owner: ownerMessage(owner), version, ranges: [...ranges], adds, check };
-    await this.#peer(node).chunks.keep(request, { timeoutMs: keepTimeoutMs });
+    await this.keepAll(node, [{ owner, version, ranges, adds, check }]);
+  }
+
+  /** Like {@link keep}, in one message and one commit. If it fails, some of the notices may have been applied. */
+  async keepAll(node: NodeId, notices: readonly KeepNotice[]): Promise<void> {
+    if (this.#isLocal(node)) return await applyNotices(notices, this.#options);
+    const requests = notices.map((notice) => ({ ...notice, ranges: [...notice.ranges] }));
+    await this.#peer(node).chunks.keep(requests, { timeoutMs: keepTimeoutMs });
   }
 
   /** The same object for as long as the node is known to have kept running. Undefined if it is not connected. */
@@ -162,24 +167,19 @@ export interface ChunkPeersOptions {
   readonly isLocal: (node: NodeId) => boolean;
 }
 
-export interface KeepNotice {
-  readonly owner: FileOwner;
-  readonly version: Ballot;
-  /** All chunks that this version references, including manifest pages. */
-  readonly ranges: readonly ChunkRange[];
-  /** The file has other versions, whose chunks must stay too. */
-  readonly adds?: boolean | undefined;
+export interface KeepNotice extends ChosenVersion {
   /** The sender cannot tell which chunks may go, so a node that has any of the file reads it itself. */
   readonly check?: boolean | undefined;
 }
 
-/** Resolves when the notice has had its effect on this node, durably. */
-export async function applyNotice(
-  { owner, version, ranges, adds, check }: KeepNotice,
+/** Resolves when the notices have had their effect on this node, durably. */
+export async function applyNotices(
+  notices: readonly KeepNotice[],
   { chunks, owedFiles }: Pick<ChunkPeersOptions, "chunks" | "owedFiles">,
 ): Promise<void> {
-  await chunks.keep(owner, version, ranges, { adds });
-  if (check && chunks.knowsOwner(owner)) await owedFiles.owe([owner], "check", { isRoutine: true });
+  await chunks.keepAll(notices);
+  const toCheck = notices.filter(({ check, owner }) => check && chunks.knowsOwner(owner)).map(({ owner }) => owner);
+  if (toCheck.length > 0) await owedFiles.owe(toCheck, "check", { isRoutine: true });
 }
 
 function ownerMessage({ bucket, path }: FileOwner): ChunkOwner {

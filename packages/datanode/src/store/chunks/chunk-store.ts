@@ -23,7 +23,15 @@ import {
 } from "@quorumfs/core";
 import type { StoredShard } from "@quorumfs/proto";
 import type { Jobs } from "../../jobs/jobs.js";
-import type { ChunkContent, ChunkEntry, ChunkWrite, ChunkUsage, KeepOptions, StoredPiece } from "./chunk.js";
+import type {
+  ChosenVersion,
+  ChunkContent,
+  ChunkEntry,
+  ChunkWrite,
+  ChunkUsage,
+  KeepOptions,
+  StoredPiece,
+} from "./chunk.js";
 import { ChunkDamage } from "./chunk-damage.js";
 import { ChunkIndex } from "./chunk-index.js";
 import type { SummaryRuns } from "./chunk-summary.js";
@@ -397,6 +405,12 @@ export class ChunkStore {
     const quarantines = options.quarantines === true && !this.isPinned(owner);
     if (quarantines) await this.quarantine.ready();
     await this.#keeper.keep(owner, version, ranges, { afterIdentityRound, adds, quarantines });
+  }
+
+  /** Like {@link keep}, for several files in one commit. */
+  async keepAll(notices: readonly ChosenVersion[]): Promise<void> {
+    this.#checkOpen();
+    await this.#keeper.keepAll(notices);
   }
 
   /** Whether a file's chunks must stay even if no version names them. */

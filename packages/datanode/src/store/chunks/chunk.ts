@@ -1,5 +1,6 @@
 import { checksumOfBlocks } from "@quorumfs/core";
-import type { ChunkKey } from "./chunk-key.js";
+import type { Ballot, ChunkRange } from "@quorumfs/core";
+import type { ChunkKey, FileOwner } from "./chunk-key.js";
 
 /** The size and checksum of a chunk, which the sender computed from the same bytes. */
 export interface ChunkContent {
@@ -104,6 +105,13 @@ export interface ChunkUsage {
   readonly reclaimableBytes: number;
   /** Bytes of uploads that no version references yet. */
   readonly uploadingBytes: number;
+}
+
+export interface ChosenVersion extends Pick<KeepOptions, "adds"> {
+  readonly owner: FileOwner;
+  readonly version: Ballot;
+  /** All chunks that this version references, including manifest pages. */
+  readonly ranges: readonly ChunkRange[];
 }
 
 export interface KeepOptions {

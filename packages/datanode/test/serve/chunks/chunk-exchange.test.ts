@@ -1,4 +1,4 @@
-import { afterEach, expect, test } from "@jest/globals";
+import { afterEach, expect, jest, test } from "@jest/globals";
 import { CancelSource, type ChunkRange, type Route, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { type ChunkCall, type ChunkReply, ChunkServiceService } from "@quorumfs/proto";
@@ -77,7 +77,7 @@ test("calls for up to 64 chunks share the lane, and larger ones are sent separat
   const { chunks } = await lane.stat(statOf(range(1, 1, 63), range(1, 0, 1)), options);
   expect(chunks.findIndex(({ size }) => size > 0)).toBe(63);
   expect(chunks[63]).toEqual({ size: 1000, crc32c: contentOf(bytes).checksum });
-  await lane.keep({ owner: { ...owner }, version, ranges: [range(1, 0, 1)] }, options);
+  await lane.keep([{ owner: { ...owner }, version, ranges: [range(1, 0, 1)] }], options);
   expect(store.usage()).toMatchObject({ bytes: 1000, uploadingBytes: 0 });
   expect(ownCalls.count).toBe(0);
   expect((await lane.stat(statOf(range(1, 0, 65)), options)).chunks).toHaveLength(65);
@@ -89,7 +89,7 @@ test("falls back to standalone calls for a node of release 0.1.0", async () => {
     serves: ({ method }) => method.path !== ChunkServiceService.exchangeCalls.path,
   });
   for (let call = 0; call < 20; call += 1) await lane.stat(statOf(range(1, 0, 1)), options);
-  await lane.keep({ owner: { ...owner }, version, ranges: [range(1, 0, 1)] }, options);
+  await lane.keep([{ owner: { ...owner }, version, ranges: [range(1, 0, 1)] }], options);
   expect(store.usage()).toMatchObject({ uploadingBytes: 0 });
   expect(ownCalls.count).toBe(21);
 });
@@ -99,7 +99,7 @@ test("a refused or cancelled call does not disturb other calls on the lane", asy
   await untilUp();
   const signal = new CancelSource();
   const outcomes = Promise.allSettled([
-    lane.keep({ owner: { ...owner }, version: undefined, ranges: [] }, options),
+    lane.keep([{ owner: { ...owner }, version: undefined, ranges: [] }], options),
     lane.stat(statOf(range(1, 0, 1)), { ...options, signal }),
     lane.stat(statOf(range(1, 0, 1)), options),
   ]);
@@ -141,4 +141,17 @@ test("a node closes its lanes when it stops", async () => {
   await new Promise((resolve) => stream.onMessage(resolve));
   await served.drain();
   expect(await ended).toBeUndefined();
+});
+
+test("the notices of one frame share a commit, and an invalid one fails alone", async () => {
+  const node = await start();
+  const keepOf = (id: number, more = {}): ChunkCall => {
+    const value = { owner: { ...owner, path: `file${id}` }, version, ranges: [range(1, 0, 1)], ...more };
+    return { id, call: { $case: "keep", value } };
+  };
+  const keepAll = jest.spyOn(node.store, "keepAll");
+  await exchange(node, [keepOf(1), keepOf(2), keepOf(3)]);
+  expect(keepAll).toHaveBeenCalledTimes(1);
+  const replies = await exchange(node, [keepOf(4), keepOf(5, { version: undefined })]);
+  expect(replies.map(({ id, reply }) => `${id} ${reply?.$case}`).sort()).toEqual(["4 keep", "5 refused"]);
 });

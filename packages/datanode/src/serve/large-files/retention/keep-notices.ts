@@ -33,8 +33,10 @@ const rangesMax = 65_536;
 export const noticeRangesMax = 100_000;
 // The notices of a batch share a message and a commit. A receiver can handle batches from 64 nodes at once.
 const batchMax = 16;
-// While files are written concurrently, notices are collected for this long, so that they cost few commits.
+// While files are written concurrently or fast, notices are collected for this long, so that they cost few commits.
 const gatherMs = 200;
+// So many notices within that time are still sent one by one.
+const singlesMax = 2;
 // More chunks than this are on most nodes anyway.
 const placedChunksMax = 1024;
 // A scheme has at least this many shards.
@@ -76,12 +78,20 @@ export class KeepNotices {
   }
 
   /** @param holders undefined stands for all nodes */
-  async #deliver(notice: KeepNotice, holders: ReadonlySet<NodeId> | undefined): Promise<boolean> {
+  #deliver(notice: KeepNotice, holders: ReadonlySet<NodeId> | undefined): Promise<boolean> {
     const { view } = this.#options.store;
     const unreached = new Set<number>(holders ?? view.nodes.keys());
     const recipients = [...(holders ?? view.nodes.keys())].filter((id) => view.nodes.get(id)?.state !== "down");
     let waiting = recipients.length;
-    const isDelivered = await new Promise<boolean>((resolve) => {
+    return new Promise<boolean>((onKnown) => {
+      let isKnown = false;
+      const resolve = (isDelivered: boolean): void => {
+        if (isKnown) return;
+        isKnown = true;
+        const { owner, version, adds } = notice;
+        if (isDelivered) this.#confirm({ owner, counter: version.counter, complete: !holders && !adds }, view);
+        onKnown(isDelivered);
+      };
       if (waiting === 0) resolve(false);
       for (const id of recipients) {
         this.notify(id, notice, (isReached) => {
@@ -93,9 +103,6 @@ export class KeepNotices {
         });
       }
     });
-    if (isDelivered)
-      this.#confirm({ owner: notice.owner, counter: notice.version.counter, complete: !holders && !notice.adds }, view);
-    return isDelivered;
   }
 
   /** @param done called once, with whether the node has applied this notice or a newer one */
@@ -105,7 +112,7 @@ export class KeepNotices {
     if (!queue) {
       queue = new NoticeQueue({
         clock: this.#options.clock,
-        send: ({ owner, version, ranges, ...flags }) => this.#options.peers.keep(node, owner, version, ranges, flags),
+        send: (notices) => this.#options.peers.keepAll(node, notices),
         onDropped: (droppedNotice, reason) => this.#onDropped(node, droppedNotice, reason),
       });
       this.#queues.set(node, queue);
@@ -151,7 +158,7 @@ export class KeepNotices {
 }
 
 export interface KeepNoticesOptions {
-  readonly peers: Pick<ChunkPeers, "keep" | "confirm">;
+  readonly peers: Pick<ChunkPeers, "keepAll" | "confirm">;
   readonly store: Pick<ClusterStore, "view">;
   readonly clock: Clock;
   readonly log: Log;
@@ -187,7 +194,7 @@ interface QueuedNotice {
 
 interface QueueOptions {
   readonly clock: Clock;
-  readonly send: (notice: KeepNotice) => Promise<void>;
+  readonly send: (notices: readonly KeepNotice[]) => Promise<void>;
   readonly onDropped: (notice: KeepNotice, reason: string) => void;
 }
 
@@ -197,6 +204,8 @@ class NoticeQueue {
   readonly #waiting = new Map<string, QueuedNotice>();
   #rangeCount = 0;
   #isSending = false;
+  /** When the latest single notices were sent. */
+  readonly #sentAtMs: number[] = [];
 
   constructor(options: QueueOptions) {
     this.#options = options;
@@ -228,14 +237,28 @@ class NoticeQueue {
   }
 
   async #sendAll(): Promise<void> {
+    const { clock, send, onDropped } = this.#options;
     this.#isSending = true;
     while (this.#waiting.size > 0) {
       const batch = this.#takeBatch();
-      await Promise.all(batch.map((queued) => this.#send(queued)));
-      // Pause only after concurrent writes, and not while a full batch is waiting.
-      if (batch.length > 1 && this.#waiting.size < batchMax) await pause(this.#options.clock, gatherMs);
+      let isReached = true;
+      try {
+        await send(batch.map(({ notice }) => notice));
+      } catch (thrown) {
+        isReached = false;
+        for (const { notice } of batch) onDropped(notice, QuorumError.from(thrown).message);
+      }
+      for (const { callbacks } of batch) for (const done of callbacks) done(isReached);
+      if ((batch.length > 1 || this.#isBusy()) && this.#waiting.size < batchMax) await pause(clock, gatherMs);
     }
     this.#isSending = false;
+  }
+
+  /** Notes that a single notice was sent. @returns whether they follow each other too closely */
+  #isBusy(): boolean {
+    const nowMs = this.#options.clock.nowMs();
+    if (this.#sentAtMs.push(nowMs) <= singlesMax) return false;
+    return nowMs - (this.#sentAtMs.shift() ?? -Infinity) < gatherMs;
   }
 
   #takeBatch(): readonly QueuedNotice[] {
@@ -246,16 +269,5 @@ class NoticeQueue {
       if (batch.push(queued) === batchMax) break;
     }
     return batch;
-  }
-
-  async #send({ notice, callbacks }: QueuedNotice): Promise<void> {
-    let isReached = true;
-    try {
-      await this.#options.send(notice);
-    } catch (thrown) {
-      isReached = false;
-      this.#options.onDropped(notice, QuorumError.from(thrown).message);
-    }
-    for (const done of callbacks) done(isReached);
   }
 }

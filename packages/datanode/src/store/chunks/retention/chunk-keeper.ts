@@ -24,6 +24,7 @@ import {
   zeroBallot,
 } from "@quorumfs/core";
 import { GenerationCache } from "../../records/generation-cache.js";
+import type { ChosenVersion } from "../chunk.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import {
   type ChunkKey,
@@ -94,6 +95,7 @@ interface Job extends Notice {
   /** `ownerKey` as a string, for use as a map key. */
   readonly mapKey: string;
   readonly hasStore: boolean;
+  steps?: Steps;
   /** Chunks to report to `onChanged` and `onForeign` once the current change is durable. */
   readonly changed: ChunkKey[];
   readonly foreign: ChunkKey[];
@@ -119,7 +121,8 @@ export class ChunkKeeper {
   readonly #options: ChunkKeeperOptions;
   /** The notices of one file are applied one after the other. */
   readonly #fileQueue = new KeyedQueue();
-  readonly #runningJobs = new Set<Promise<void>>();
+  readonly #runs = new Set<Promise<void>>();
+  #noticeCount = 0;
   /**
    * For recently scanned files, the chunks that their newest version references. All their other chunks are retired or
    * leased, so the next notice scans only the uploads that differ, however many retired chunks earlier appends have
@@ -149,59 +152,109 @@ export class ChunkKeeper {
     ranges: readonly ChunkRange[],
     options: Pick<Notice, "afterIdentityRound" | "adds" | "quarantines">,
   ): Promise<void> {
-    return this.#submit({ owner, version, referencedChunks: new ChunkSet(ranges), ...options });
+    return this.#submit([{ owner, version, referencedChunks: new ChunkSet(ranges), ...options }]);
+  }
+
+  /** See `ChunkStore.keepAll`. */
+  keepAll(notices: readonly ChosenVersion[]): Promise<void> {
+    return this.#submit(
+      notices.map(({ owner, version, ranges, adds = false }) => {
+        return {
+          owner,
+          version,
+          referencedChunks: new ChunkSet(ranges),
+          adds,
+          afterIdentityRound: false,
+          quarantines: false,
+        };
+      }),
+    );
   }
 
   /** See `ChunkStore.release`. */
   release(owner: FileOwner): Promise<void> {
-    return this.#submit({
-      owner,
-      version: undefined,
-      referencedChunks: new ChunkSet([]),
-      afterIdentityRound: true,
-      adds: false,
-      quarantines: false,
-    });
+    return this.#submit([
+      {
+        owner,
+        version: undefined,
+        referencedChunks: new ChunkSet([]),
+        afterIdentityRound: true,
+        adds: false,
+        quarantines: false,
+      },
+    ]);
   }
 
   /** Resolves when no notice is being applied. */
   async settled(): Promise<void> {
-    await Promise.allSettled(this.#runningJobs);
+    await Promise.allSettled(this.#runs);
   }
 
-  async #submit(notice: Notice): Promise<void> {
-    if (this.#runningJobs.size >= noticesMax) throw overloaded();
-    const ownerKey = ownerKeyBytes(notice.owner);
-    const mapKey = ownerKey.toString("latin1");
-    const hasStore = this.#options.hasStore(notice.owner.bucket);
-    const job: Job = { ...notice, ownerKey, mapKey, hasStore, changed: [], foreign: [], hasNewDebts: false };
-    const runningJob = this.#fileQueue.run(job.mapKey, () => this.#run(job));
-    this.#runningJobs.add(runningJob);
+  async #submit(notices: readonly Notice[]): Promise<void> {
+    if (this.#noticeCount + notices.length > noticesMax) throw overloaded();
+    const jobs = notices.map((notice): Job => {
+      const ownerKey = ownerKeyBytes(notice.owner);
+      const hasStore = this.#options.hasStore(notice.owner.bucket);
+      return {
+        ...notice,
+        ownerKey,
+        mapKey: ownerKey.toString("latin1"),
+        hasStore,
+        changed: [],
+        foreign: [],
+        hasNewDebts: false,
+      };
+    });
+    // The jobs whose files are free run together.
+    const ready: Job[] = [];
+    const runs: Promise<void>[] = [];
+    this.#noticeCount += jobs.length;
+    for (const job of jobs) {
+      if (this.#fileQueue.isTaken(job.mapKey)) runs.push(this.#runLater(job));
+      else this.#fileQueue.enter(job.mapKey, () => ready.push(job) > 0);
+    }
+    if (ready.length > 0) runs.push(this.#run(ready));
+    for (const run of runs) this.#runs.add(run);
     try {
-      await runningJob;
+      await (runs.length === 1 ? runs[0] : Promise.all(runs));
     } finally {
-      this.#runningJobs.delete(runningJob);
+      for (const run of runs) this.#runs.delete(run);
     }
   }
 
-  async #run(job: Job): Promise<void> {
+  #runLater(job: Job): Promise<void> {
+    return new Promise((resolve) => {
+      this.#fileQueue.enter(job.mapKey, () => {
+        resolve(this.#run([job]));
+        return true;
+      });
+    });
+  }
+
+  /** Runs jobs that have their files' turns, and ends those. */
+  async #run(jobs: readonly Job[]): Promise<void> {
     const { index, onChanged, onMissing, onForeign } = this.#options;
-    const { version } = job;
-    let steps: Steps | undefined;
-    const step = (change: IndexChange) => {
-      steps ??= version ? this.#apply(change, job, version) : this.#retireOthers(change, job);
-      return steps.next(change).done === true;
-    };
+    let unfinished = jobs;
+    const step = (change: IndexChange) =>
+      unfinished.filter((job) => {
+        job.steps ??= job.version ? this.#apply(change, job, job.version) : this.#retireOthers(change, job);
+        return job.steps.next(change).done !== true;
+      });
     try {
-      for (let done = false; !done;) {
-        done = await index.change(step);
-        for (const chunk of job.changed.splice(0)) onChanged(chunk);
-        for (const chunk of job.foreign.splice(0)) onForeign(chunk);
-        if (job.hasNewDebts) onMissing();
+      while (unfinished.length > 0) {
+        unfinished = await index.change(step);
+        for (const job of jobs) {
+          for (const chunk of job.changed.splice(0)) onChanged(chunk);
+          for (const chunk of job.foreign.splice(0)) onForeign(chunk);
+          if (job.hasNewDebts) onMissing();
+        }
       }
     } catch (thrown) {
-      this.#lastReferenced.delete(job.mapKey);
+      for (const { mapKey } of jobs) this.#lastReferenced.delete(mapKey);
       throw thrown;
+    } finally {
+      this.#noticeCount -= jobs.length;
+      for (const { mapKey } of jobs) this.#fileQueue.leave(mapKey);
     }
   }
 

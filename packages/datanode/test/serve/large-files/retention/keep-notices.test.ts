@@ -24,7 +24,8 @@ class Subject {
   constructor(down: readonly number[] = []) {
     this.notices = new KeepNotices({
       peers: {
-        keep: (node, { path }, { counter }) => this.#take({ node, path, counter }),
+        keepAll: (node, notices) =>
+          Promise.all(notices.map(({ owner: { path }, version: { counter } }) => this.#take({ node, path, counter }))),
         confirm: async (node) => void this.confirmed.push(node),
       },
       store: { view: clusterOf(3, down).view },
@@ -108,6 +109,17 @@ describe("KEEP notices", () => {
     expect(subject.sent).toHaveLength(3);
     await subject.clock.advance(1);
     expect(subject.sent).toHaveLength(8);
+  });
+
+  test("are collected too when one file follows another quickly", async () => {
+    subject = new Subject();
+    for (let file = 0; file < 10; file += 1) {
+      subject.tellFiles(file, file + 1);
+      await subject.clock.advance(10);
+    }
+    expect(subject.sent).toHaveLength(3);
+    await subject.clock.advance(200);
+    expect(subject.sent).toHaveLength(10);
   });
 
   test("are sent from a backlog sixteen at a time, without a pause", async () => {
