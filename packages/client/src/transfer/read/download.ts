@@ -165,8 +165,8 @@ export class Download {
   }
 
   #prefetch(): void {
-    // Start with one request: more would delay the first byte, and be wasted if the reader stops early.
-    while (this.#hasDelivered || this.#spans.length === 0) {
+    // Start with one chunk: more would delay the first byte, and be wasted if the reader stops early.
+    for (let hasMoreShards = false; this.#hasDelivered || this.#spans.length === 0 || hasMoreShards;) {
       const remainder = this.#remainder ?? this.#nextRemainder();
       if (!remainder) return;
       this.#remainder = remainder;
@@ -187,6 +187,7 @@ export class Download {
       );
       if (end === remainder.end) this.#remainder = undefined;
       else remainder.offset = end;
+      hasMoreShards = end === route?.end && end < remainder.end;
     }
   }
 

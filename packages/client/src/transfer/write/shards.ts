@@ -3,8 +3,19 @@
  * when all holders have answered. Nothing is retried: if one fails or is late, the chunk is written as copies, and the
  * DataNodes later complete the shards that did arrive.
  */
-import { assert, blockBytes, type CancelTimer, noop, QuorumError, type ShardPlace } from "@quorumfs/core";
+import {
+  assert,
+  blockBytes,
+  type CancelTimer,
+  checksumOfBlocks,
+  dataShardSpan,
+  type ShardId,
+  noop,
+  QuorumError,
+  type ShardPlace,
+} from "@quorumfs/core";
 import { crc32c, encodeShards, plainBuffers } from "@quorumfs/platform";
+import type { ChunkDigest } from "@quorumfs/proto";
 import type { BulkPeer } from "../../routing/bulk-peer.js";
 import type { TransferContext } from "../context.js";
 import type { ChunkStorage, OutgoingChunk } from "./chunk.js";
@@ -74,7 +85,7 @@ export class ShardUpload implements ChunkStorage {
       assert(bytes !== undefined, "every shard was encoded");
       const write: ChunkWrite = new ChunkWrite({
         peer,
-        header: { ...common, shard, size: bytes.length, crc32c: crc32c(bytes) },
+        header: { ...common, shard, size: bytes.length, crc32c: checksumOfShard(shard, bytes, whole) },
         bytes,
         clock: this.#context.clock,
         onProgress: noop,
@@ -144,6 +155,15 @@ export class ShardUpload implements ChunkStorage {
     for (const write of this.#writes) write.cancel();
     this.#writes.clear();
   }
+}
+
+/** A data shard that consists of the chunk's blocks is not read again. */
+function checksumOfShard(shard: ShardId, bytes: Uint8Array, whole: ChunkDigest): number {
+  const { offset, end } = dataShardSpan(shard, whole.size);
+  const isWholeBlocks = offset % blockBytes === 0 && (end % blockBytes === 0 || end === whole.size);
+  if (shard.number >= shard.data || !isWholeBlocks) return crc32c(bytes);
+  const blocks = whole.blockCrc32c.slice(offset / blockBytes, Math.ceil(end / blockBytes));
+  return checksumOfBlocks({ size: bytes.length, blocks });
 }
 
 function blockChecksums(bytes: Uint8Array): number[] {
