@@ -154,6 +154,14 @@ export const scenarios = {
       return { ...atOnce, filesWritten: written() };
     }),
 
+  /** The checksums of such data shards are computed from those of the blocks. */
+  wholeBlocks: () =>
+    onCluster({}, async ({ client, stored, readsBack }) => {
+      const aligned = Buffer.alloc(mib - 1, "the last block is short");
+      await client.put("box/a", aligned);
+      return { stored: stored(), readsBack: await readsBack(aligned) };
+    }),
+
   smallLastChunk: () =>
     onCluster({}, async ({ world, client, written, readsBack }) => {
       const long = Buffer.alloc(4 * mib + 1000, "a chunk and a bit");

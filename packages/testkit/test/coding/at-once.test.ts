@@ -6,6 +6,8 @@ const healed = { isSafe: true, later: 1.5, readsBack: true };
 
 const expectations = {
   plainPut: ["a put writes three shards and nothing else", { stored: 1.5, readsBack: true, filesWritten: 3 }],
+  // 1.5 MiB, in units of the usual content.
+  wholeBlocks: ["so does a put whose shards are whole blocks", { stored: 5, readsBack: true }],
   smallLastChunk: ["a small last chunk is written as copies", { shards: 3, filesWritten: 6, readsBack: true }],
   frozenDuringPart: ["a late holder leads to copies, which later become shards", healed],
   frozenDuringVersionedPart: ["so it does in a versioned bucket", healed],
