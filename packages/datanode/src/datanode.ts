@@ -111,6 +111,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const conflicts = new Conflicts({ disk, log });
   const changedBuckets = new ChangedBuckets({ next: digests, runId: local.identity.runId });
   const owedFiles = new OwedFiles({ disk, clock });
+  jobs.get("owner-checks").watch(() => ({ items: owedFiles.count }));
   const replica = new LocalReplica({
     conflicts,
     owedFiles,

@@ -20,6 +20,10 @@ export interface Work {
 export interface Backlog extends Work {
   /** Stopped by the operator. */
   readonly isPaused?: boolean;
+  /** For a backlog that is counted in other units than the rate; 0 if unknown. */
+  readonly remainingMs?: number;
+  /** What blocks the work right now; empty if nothing does. */
+  readonly obstacle?: string;
 }
 
 /** A job's own upper limits, which apply besides the throttle's. */
@@ -67,6 +71,7 @@ export class Job {
     const backlogs = this.#backlogs.map((backlog) => backlog());
     const backlogItems = backlogs.reduce((sum, { items = 0 }) => sum + items, 0);
     const backlogBytes = backlogs.reduce((sum, { bytes = 0 }) => sum + bytes, 0);
+    for (const { obstacle = "" } of backlogs) if (obstacle !== this.#lastError.lastError) this.fail(obstacle);
     const has = (wanted: string) => this.#passes.some((pass) => pass.state === wanted);
     let state: JobState = JobState.JOB_STATE_IDLE;
     if (backlogs.some(({ isPaused }) => isPaused)) state = JobState.JOB_STATE_PAUSED;
@@ -76,6 +81,8 @@ export class Job {
     const { items, bytes, ms } = this.#faded();
     const seconds = ms >= rateWindowMsMin && isActive ? ms / 1000 : Infinity;
     const share = backlogBytes > 0 && bytes > 0 ? backlogBytes / bytes : backlogItems / items;
+    const estimateMs =
+      backlogs.find(({ remainingMs }) => remainingMs !== undefined)?.remainingMs ?? share * seconds * 1000;
     return {
       name: this.#options.name,
       state,
@@ -83,9 +90,7 @@ export class Job {
       backlogBytes,
       itemsPerSecond: items / seconds,
       bytesPerSecond: bytes / seconds,
-      remainingMs: Number.isFinite(share * seconds)
-        ? Math.min(Math.ceil(share * seconds * 1000), Number.MAX_SAFE_INTEGER)
-        : 0,
+      remainingMs: Number.isSafeInteger(Math.ceil(estimateMs)) ? Math.ceil(estimateMs) : 0,
       ...this.#lastError,
     };
   }

@@ -11,8 +11,8 @@ import { type CancelSignal, type Clock, pause, RateLimiter } from "@quorumfs/cor
 export type Priority = "repair" | "upkeep";
 
 /** What a small item counts as. A record costs about 0.4 ms of CPU time, so the floor is a fifth of a core. */
-export const itemBytesMin = 32 * 1024;
-export const floorBytesPerSecond = 16 * 2 ** 20;
+const itemBytesMin = 32 * 1024;
+const floorBytesPerSecond = 16 * 2 ** 20;
 
 /** On a node that is never idle, background work keeps this share of what it would do alone. */
 export const shareWhenBusy = 1 / 5;

@@ -124,6 +124,12 @@ describe("a job's status", () => {
     expect(job.status).toMatchObject({ state: JobState.JOB_STATE_WAITING, bytesPerSecond: 0, remainingMs: 0 });
   });
 
+  test("takes the time left and the obstacle from a backlog that knows them", () => {
+    const job = start().jobs.get("takeover");
+    job.watch(() => ({ items: 5, remainingMs: 9000, obstacle: "no quorum" }));
+    expect(job.status).toMatchObject({ backlogItems: 5, remainingMs: 9000, lastError: "no quorum" });
+  });
+
   test("shows a failed pass as waiting, and keeps its error after the retry has succeeded", async () => {
     const job = start().jobs.get("quarantine");
     const failures = ["no quorum"];

@@ -111,6 +111,7 @@ export class FileDuties {
       });
       await Promise.all(tasks);
       await owedFiles.finish(finished);
+      this.#options.jobs.get("owner-checks").count({ items: finished.length });
       await this.#options.jobs.get("owner-checks").yieldToClients(signal);
     }
     this.#failures[kind] = failure;

@@ -72,6 +72,10 @@ export class Resync {
     const records = new RecordSource({ replica, context, gate, recent: digests.recent, clock, jobs });
     this.routes = resyncRoutes({ context, gate, digests, records });
     this.#records = new RecordCatchUp({ ...options, pace: jobs.get("catch-up") });
+    jobs.get("takeover").watch(() => {
+      const { joiningPartitions, remainingMs, obstacle } = options.rebalance();
+      return { items: joiningPartitions, remainingMs, obstacle };
+    });
     this.#catchUp = new CatchUp({
       ...options,
       records: this.#records,

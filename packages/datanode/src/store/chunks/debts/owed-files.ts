@@ -75,6 +75,10 @@ export class OwedFiles {
     this.#clock = clock;
   }
 
+  get count(): number {
+    return this.#table.count();
+  }
+
   /** At most one listener. */
   onOwed(listener: (reason: DutyReason, isRoutine?: boolean) => void): void {
     this.#listener = listener;
