@@ -186,12 +186,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     owedFiles,
     sync,
     damage: () => maintain.integrity.damage,
-    coding: () => {
-      const status = maintain.coding.status();
-      return status && { ...status, scanning: status.scanning || maintain.openShards.isPending };
-    },
+    coding: () => maintain.reconciler.codingStatus,
     quarantine: () => maintain.quarantine.usage,
-    onReview: (chunks) => maintain.coding.requestReview(chunks),
+    onReview: (chunks) => void store.chunks.owed.owe(chunks, { isRequested: true }).catch(noop),
     probe: options.probe,
     countsOperations: options.countsOperations ?? true,
   });

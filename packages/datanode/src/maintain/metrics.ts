@@ -61,8 +61,8 @@ function integrityMetrics(metrics: Metrics, sources: () => MaintenanceSources | 
     help: "Damaged records and chunks that have not been repaired yet.",
     labels: ["what"],
     read: one(({ integrity: { pendingRepairs } }) => [
-      { labels: { what: "record" }, value: pendingRepairs.records },
-      { labels: { what: "chunk" }, value: pendingRepairs.chunks },
+      { labels: { what: "record" }, value: pendingRepairs.record },
+      { labels: { what: "chunk" }, value: pendingRepairs.chunk },
     ]),
   });
   metrics.gauge({

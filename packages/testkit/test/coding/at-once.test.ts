@@ -88,9 +88,9 @@ const mutants = [
   [
     "shards of open uploads follow their table",
     "holdersLeave",
-    "datanode/src/maintain/open-shards.ts",
-    "await this.#send(view, open, signal);",
-    "",
+    "datanode/src/maintain/reconcile/chunk-review.ts",
+    "openSends.length > 0",
+    "false",
   ],
 ].map(([rule, scenario, file, find, replace]) => ({ rule, scenario, patches: [{ file, find, replace }] }));
 

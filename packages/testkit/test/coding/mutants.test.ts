@@ -6,7 +6,7 @@ import { playOneChunk } from "./one-chunk.js";
 import { scripts } from "./scripts.js";
 
 const nextStep = "core/src/coding/next-step.ts";
-const survey = "datanode/src/maintain/coding/survey.ts";
+const survey = "datanode/src/maintain/reconcile/survey.ts";
 
 describe("dropping pieces while schemes and holders change", () => {
   test("the chunk always has a complete set of copies or shards", async () => {
@@ -21,17 +21,17 @@ describe("dropping pieces while schemes and holders change", () => {
 
   test.each([
     ["every holder has confirmed its piece", nextStep, "missing.length === 0 &&", "missing.length <= 1 &&"],
-    ["only kept pieces count", survey, "reported.filter(({ kept }) => kept)", "reported"],
+    ["only kept pieces count", survey, "own ? reported.filter(({ kept }) => kept) : reported", "reported"],
     [
       "only pieces of the same content count",
       survey,
-      "this.pieces.filter((piece) => matchesContent(piece, content))",
-      "this.pieces",
+      "pieces.filter((piece) => content && matchesContent(piece, content))",
+      "pieces",
     ],
     ["confirmations carry the dropping node's revision", nextStep, "chunk.isInStep(node)", "true"],
     [
       "the deleting commit checks the revision again",
-      "datanode/src/maintain/coding/chunk-review.ts",
+      "datanode/src/maintain/reconcile/chunk-review.ts",
       "() => store.view.revision === view.revision",
       "() => true",
     ],
@@ -53,9 +53,23 @@ test.each([
   {
     rule: "only chunks that the chosen version names are coded",
     script: "spreadsReplacedChunk",
-    file: "datanode/src/maintain/coding/piece-delivery.ts",
+    file: "datanode/src/maintain/reconcile/piece-delivery.ts",
     find: "referencedChunks.has(task.chunk.upload, task.chunk.index)",
     replace: "true",
+  },
+  {
+    rule: "a node that was replaced keeps the chunks of its conflicts",
+    script: "dropsChunkOfConflict",
+    file: "datanode/src/maintain/reconcile/chunk-review.ts",
+    find: "conflicts.has(task.chunk.owner)",
+    replace: "false",
+  },
+  {
+    rule: "it drops no copy before it has checked its records for conflicts",
+    script: "dropsBeforeConflictIsKnown",
+    file: "datanode/src/maintain/reconcile/chunk-review.ts",
+    find: "foreign && hasRecordsToCheck()",
+    replace: "false",
   },
   {
     rule: "new parity must restore the chunk",

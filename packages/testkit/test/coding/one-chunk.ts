@@ -4,8 +4,7 @@
  */
 import { setImmediate } from "node:timers/promises";
 import { includesPiece } from "@quorumfs/core";
-import { ChunkReview } from "../../../datanode/src/maintain/coding/chunk-review.js";
-import { Survey } from "../../../datanode/src/maintain/coding/survey.js";
+import { ChunkReview } from "../../../datanode/src/maintain/reconcile/chunk-review.js";
 import { targetsOf } from "../../../datanode/src/serve/coding/chunk-targets.js";
 import { reportOf } from "../../../datanode/src/serve/coding/piece-peers.js";
 import { Prng } from "../../src/simulation/prng.js";
@@ -73,7 +72,7 @@ export async function playOneChunk(seed: number) {
       await step();
       return { pieces: reportedPieces, revision };
     };
-    const deliver = async (findings) => {
+    const deliver = async (_owner, findings) => {
       for (const { step: next, content } of findings) {
         for (const place of next.send) {
           await step();
@@ -82,17 +81,36 @@ export async function playOneChunk(seed: number) {
           for (const piece of random.chance(0.9) ? pieces : []) if (piece.node === place.node) piece.isKept = true;
         }
       }
-      return new Map();
     };
-    const parts = { self: { id }, store, chunks: { pieces: local }, clock };
-    return new ChunkReview({ ...parts, survey: new Survey({ ...parts, pieces: { find } }), delivery: { deliver } });
+    // A copy that is handed over can no longer be aborted.
+    const send = async ({ content }, places) => {
+      for (const place of places) {
+        await step();
+        const piece = pieces.find((each) => includesPiece([each], place));
+        if (piece && piece.checksum !== content.checksum) throw new Error("a different chunk is already stored");
+        if (piece) piece.isKept = true;
+        else pieces.push({ ...place, checksum: content.checksum, isKept: true });
+      }
+    };
+    return new ChunkReview({
+      self: { id },
+      store,
+      chunks: { pieces: local, has: () => false },
+      large: { pieces: { find } },
+      clock,
+      delivery: { deliver, send },
+      fetch: { fetch: async () => [] },
+      conflicts: { has: () => false },
+      hasRecordsToCheck: () => false,
+      onObstacle: () => undefined,
+    });
   }
 
   async function work(id) {
     const review = reviewOf(id);
     for (;;) {
       await step();
-      await review.advance([{ chunk, dueAtMs: 0 }], undefined);
+      await review.advance([{ chunk, debt: {} }], undefined);
     }
   }
 
@@ -100,7 +118,7 @@ export async function playOneChunk(seed: number) {
     const intactPieces = pieces.filter(({ checksum }) => checksum === rightChecksum);
     return views.some((view) => {
       const { copies, shards = copies } = targetsOf(view, chunk, size);
-      return shards.every((place) => includesPiece(intactPieces, place));
+      return [copies, shards].some((target) => target.every((place) => includesPiece(intactPieces, place)));
     });
   };
 

@@ -1,5 +1,6 @@
 /** Short scripted scenarios for single components of a DataNode. Each returns true if a guarantee was broken. */
-import { PieceDelivery } from "../../../datanode/src/maintain/coding/piece-delivery.js";
+import { ChunkReview } from "../../../datanode/src/maintain/reconcile/chunk-review.js";
+import { PieceDelivery } from "../../../datanode/src/maintain/reconcile/piece-delivery.js";
 import { buildPieces } from "../../../datanode/src/serve/coding/build-pieces.js";
 import {
   bytesOf,
@@ -34,17 +35,13 @@ async function spreadsReplacedChunk(): Promise<boolean> {
     assembler: { whole: async () => whole },
     pieces: { write: async () => (isSent = true) },
     peers: { keep: async () => undefined },
-    ownerWalks: { owners: async () => undefined },
+    ownerWalks: { check: async () => undefined },
   };
-  const delivery = new PieceDelivery({
-    self: { id: 1 },
-    large,
-    clock: { nowMs: () => 0 },
-    onDelivered: () => undefined,
-  });
-  const view = { buckets: new Map([[owner.bucket, {}]]) };
-  const step = { send: [{ node: 2, shard }] };
-  await delivery.deliver([{ task: { chunk: keyOf(1, 0) }, view, step, reported: [], content: {} }], never);
+  const view = { buckets: new Map([[owner.bucket, {}]]), isAnyVersionAtRisk: () => false };
+  const jobs = { get: () => ({ spend: async () => undefined }) };
+  const parts = { self: { id: 1 }, store: { view }, chunks: {}, large, jobs, clock: { nowMs: () => 0 } };
+  const finding = { task: { chunk: keyOf(1, 0) }, view, step: { send: [{ node: 2, shard }] }, local: [], reported: [] };
+  await new PieceDelivery(parts).deliver(owner, [finding], never);
   return isSent;
 }
 
@@ -85,4 +82,32 @@ async function confirmsDroppedShard(): Promise<boolean> {
   return pieces[0].length > 0;
 }
 
-export const scripts = { spreadsReplacedChunk, buildsParity, confirmsUnreadableShard, confirmsDroppedShard };
+/** Node 1 is no replica any more, and node 2 has confirmed its copy. Only a conflict on node 1 names the chunk. */
+async function dropsChunkOfConflict({ isConflictKnown }: { readonly isConflictKnown: boolean }): Promise<boolean> {
+  const node = await TestStore.open({ belongsHere: () => false });
+  await node.put(keyOf(1, 0), bytes);
+  const layout = { partitions: [{ nodes: [2], joining: [] }] };
+  const view = { revision: 1, layout, shardTables: [], buckets: new Map(), nodes: new Map() };
+  const pieces = [{ node: 2, chunk: 0, size: bytes.length, crc32c: checksum, kept: true }];
+  const review = new ChunkReview({
+    self: { id: 1 },
+    store: { view },
+    chunks: node.store,
+    large: { pieces: { find: async () => ({ pieces, revision: 1 }) } },
+    clock: node.clock,
+    conflicts: { has: () => isConflictKnown },
+    hasRecordsToCheck: () => !isConflictKnown,
+  });
+  await review.advance([{ chunk: keyOf(1, 0), debt: {} }], never);
+  await node.store.close();
+  return !node.store.has(keyOf(1, 0));
+}
+
+export const scripts = {
+  dropsChunkOfConflict: () => dropsChunkOfConflict({ isConflictKnown: true }),
+  dropsBeforeConflictIsKnown: () => dropsChunkOfConflict({ isConflictKnown: false }),
+  spreadsReplacedChunk,
+  buildsParity,
+  confirmsUnreadableShard,
+  confirmsDroppedShard,
+};

@@ -1,25 +1,27 @@
 /**
  * Deletes the data of partitions that this node no longer holds. Records are deleted at once, since nothing reads them;
- * chunks are deleted once their new replicas have them. A partition that the node rejoins is cleared of records first.
+ * the reconciler hands over the chunks. A partition that the node rejoins is cleared of records first.
  */
-import { assignmentAt, type Clock, type Log, type PartitionId } from "@quorumfs/core";
+import { assignmentAt, type Log, type PartitionId } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { LocalNode } from "../../cluster/local-node.js";
 import type { Jobs } from "../../jobs/jobs.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import type { ChunkDeparture } from "./chunk-departure.js";
+import type { Reconciler } from "../reconcile/reconciler.js";
 import type { LocalPartitions, PartitionVersion } from "../../cluster/local-partitions.js";
 import type { Worker } from "../../jobs/worker.js";
+
+/** How often to look whether the chunks are gone. */
+const pollMs = 250;
 
 export interface PartitionCleanupOptions {
   readonly self: Pick<LocalNode, "member">;
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
   readonly localPartitions: LocalPartitions;
   readonly replica: Pick<LocalReplica, "partitions">;
-  readonly chunks: Pick<ChunkDeparture, "run">;
+  readonly reconciler: Pick<Reconciler, "hasHandedOver">;
   /** Saves what must outlast the records of these partitions. */
   readonly keepConflicts: (partitions: ReadonlySet<PartitionId>, signal: AbortSignal) => Promise<void>;
-  readonly clock: Clock;
   readonly log: Log;
   readonly jobs: Jobs;
 }
@@ -30,9 +32,6 @@ export class PartitionCleanup {
   readonly #unsubscribe: () => void;
   /** Partitions whose records are gone, and whose chunks may not be. */
   readonly #clearedOfRecords = new Set<PartitionId>();
-  /** Partitions that received chunks after this node had dropped them. */
-  readonly #withForeignData = new Set<PartitionId>();
-  #obstacle = "";
 
   constructor(options: PartitionCleanupOptions) {
     const { store } = options;
@@ -51,26 +50,20 @@ export class PartitionCleanup {
     await this.#worker.close();
   }
 
-  /** Reports data of a partition that this node does not hold. */
-  onForeignData(partition: PartitionId): void {
-    this.#withForeignData.add(partition);
-    this.#worker.wake();
-  }
-
   /** Number of partitions that have moved away but may still have data here. */
   get pendingCount(): number {
     return this.#options.localPartitions.dropping.filter((partition) => this.#joiningLayoutOf(partition) === undefined)
       .length;
   }
 
-  /** Explains to the user why a chunk cannot be dropped; empty if nothing is blocked. */
-  get obstacle(): string {
-    return this.#obstacle;
+  /** Whether records that are about to go may yet show a conflict, whose chunks must stay. */
+  get hasRecordsToCheck(): boolean {
+    return this.#options.localPartitions.dropping.some((partition) => !this.#clearedOfRecords.has(partition));
   }
 
   /** @returns whether nothing is left to do */
   async #pass(signal: AbortSignal): Promise<boolean> {
-    const { localPartitions, log } = this.#options;
+    const { localPartitions, reconciler, log } = this.#options;
     const dropping = localPartitions.dropping;
     for (const partition of this.#clearedOfRecords)
       if (!dropping.includes(partition)) this.#clearedOfRecords.delete(partition);
@@ -87,25 +80,12 @@ export class PartitionCleanup {
     await localPartitions.begin(rejoined);
     // They get records again now, which have to go if the node loses them once more.
     for (const { partition } of rejoined) this.#clearedOfRecords.delete(partition);
-    for (const partition of this.#withForeignData) {
-      if (localPartitions.holds(partition)) this.#withForeignData.delete(partition);
-      else departed.add(partition);
-    }
-    if (departed.size === 0) {
-      this.#obstacle = "";
-      return true;
-    }
-    const blocked = await this.#options.chunks.run(departed, signal);
-    if (signal.aborted) return false;
-    const finished = [...departed].filter((partition) => !blocked.has(partition));
+    const finished = [...departed].filter((partition) => reconciler.hasHandedOver(partition));
     await localPartitions.forget(finished);
-    for (const partition of finished) this.#withForeignData.delete(partition);
-    const [firstBlocked] = blocked;
-    this.#obstacle = firstBlocked
-      ? `partition ${firstBlocked[0]}: cannot hand over its chunks: ${firstBlocked[1]}`
-      : "";
-    log.info("leaving.dropped", { partitions: departed.size - blocked.size, left: blocked.size });
-    return blocked.size === 0;
+    if (finished.length > 0)
+      log.info("leaving.dropped", { partitions: finished.length, left: departed.size - finished.length });
+    if (finished.length < departed.size) this.#worker.wakeWithin(pollMs);
+    return true;
   }
 
   async #dropRecords(dropping: readonly PartitionId[], signal: AbortSignal): Promise<void> {

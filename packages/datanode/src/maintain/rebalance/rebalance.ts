@@ -1,18 +1,15 @@
-import { chunkPartition, type Clock, type Log } from "@quorumfs/core";
+import { type Clock, type Log } from "@quorumfs/core";
 import type { Jobs } from "../../jobs/jobs.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { LocalNode } from "../../cluster/local-node.js";
-import type { ChunkFetch } from "../../serve/large-files/fetch/chunk-fetch.js";
-import type { ChunkPeers } from "../../serve/large-files/chunk-peers.js";
 import type { Conflicts } from "../../store/records/conflicts.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { Peers } from "../../cluster/peers.js";
 import type { VoteLinks } from "../../vote/coordinator/vote-links.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
-import { ChunkDeparture } from "./chunk-departure.js";
-import { ChunkTakeover } from "./chunk-takeover.js";
+import type { Reconciler } from "../reconcile/reconciler.js";
 import { FileTakeover } from "./file-takeover.js";
 import type { LocalPartitions, PartitionVersion } from "../../cluster/local-partitions.js";
 import { PartitionCleanup } from "./leaving.js";
@@ -44,8 +41,6 @@ export interface RebalanceOptions extends Pick<MovedConflictsOptions, "whenWitne
   readonly replica: LocalReplica;
   readonly context: ReplicaContext;
   readonly chunks: ChunkStore;
-  readonly chunkPeers: ChunkPeers;
-  readonly fetch: ChunkFetch;
   readonly coordinator: Coordinator;
   readonly links: VoteLinks;
   readonly peers: Peers;
@@ -54,33 +49,26 @@ export interface RebalanceOptions extends Pick<MovedConflictsOptions, "whenWitne
   readonly jobs: Jobs;
   /** Asks the SuperNode for the newest view. */
   readonly refresh: () => Promise<void>;
-  /** Whether this node may hold shards that belong elsewhere. */
-  readonly hasPiecesToHandOver: () => boolean;
-  /**
-   * Called when partitions are fully copied. At that point this node does not know which versions reference their
-   * chunks.
-   */
+  readonly reconciler: Reconciler;
+  /** Called when partitions are fully copied. */
   readonly onSynced: () => void;
 }
 
 /** Wires together a DataNode's handling of partition moves. */
 export class Rebalance {
+  readonly cleanup: PartitionCleanup;
+  readonly #options: RebalanceOptions;
   readonly #takeover: Takeover;
-  readonly #cleanup: PartitionCleanup;
-  readonly #hasPiecesToHandOver: () => boolean;
   #joinedRecords = 0;
   #joinedBytes = 0;
 
   constructor(options: RebalanceOptions) {
     const { self, jobs } = options;
-    this.#hasPiecesToHandOver = options.hasPiecesToHandOver;
+    this.#options = options;
     const files = new FileTakeover(options);
     const pace = jobs.get("takeover");
     const onFileCopied = (bytes: number): void => {
       this.#joinedRecords += 1;
-      this.#joinedBytes += bytes;
-    };
-    const onFetched = (bytes: number): void => {
       this.#joinedBytes += bytes;
     };
     this.#takeover = new Takeover({
@@ -94,30 +82,21 @@ export class Rebalance {
           );
         },
       },
-      chunks: {
-        run: (partitions, signal) =>
-          new ChunkTakeover({ ...options, self: self.id, pace, onFetched }).run(partitions, signal),
-      },
     });
-    const departure = new ChunkDeparture({ ...options, pace });
-    this.#cleanup = new PartitionCleanup({
+    this.cleanup = new PartitionCleanup({
       ...options,
-      chunks: departure,
       keepConflicts: (partitions, signal) => keepMovedConflicts(options, partitions, signal),
-    });
-    options.chunks.onForeign(({ upload, index }) => {
-      this.#cleanup.onForeignData(chunkPartition(options.store.view.layout, upload, index));
     });
   }
 
   start(): void {
-    this.#cleanup.start();
+    this.cleanup.start();
     this.#takeover.start();
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
-    await Promise.all([this.#takeover.close(), this.#cleanup.close()]);
+    await Promise.all([this.#takeover.close(), this.cleanup.close()]);
   }
 
   /** The joint partitions that are fully and durably copied. */
@@ -126,14 +105,17 @@ export class Rebalance {
   }
 
   status(): RebalanceStatus {
+    const { reconciler, jobs } = this.#options;
+    const { joinedBytes, isHandingOver } = reconciler.status;
+    const joiningPartitions = this.#takeover.pendingCount;
     return {
-      joiningPartitions: this.#takeover.pendingCount,
+      joiningPartitions,
       joinedRecords: this.#joinedRecords,
-      joinedBytes: this.#joinedBytes,
-      remainingMs: this.#takeover.remainingMs,
+      joinedBytes: this.#joinedBytes + joinedBytes,
+      remainingMs: joiningPartitions > 0 ? jobs.get("chunks").status.remainingMs : 0,
       // The SuperNode lets a node leave when this is 0.
-      leavingPartitions: this.#cleanup.pendingCount || (this.#hasPiecesToHandOver() ? 1 : 0),
-      obstacle: this.#takeover.obstacle || this.#cleanup.obstacle,
+      leavingPartitions: this.cleanup.pendingCount || (isHandingOver ? 1 : 0),
+      obstacle: this.#takeover.obstacle,
     };
   }
 }

@@ -18,6 +18,7 @@ import {
 import type { Peers } from "../../cluster/peers.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
+import { groupBy } from "../reconcile/grouping.js";
 import { type PulledRecord, pullRecords } from "../resync/pull-records.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
 
@@ -85,15 +86,7 @@ export class RecordWindows {
     signal: AbortSignal,
   ): Promise<RecordWindow> {
     const { self } = this.#options;
-    const bySource = new Map<NodeId, WindowPartition[]>([[self, [...partitions]]]);
-    for (const partition of partitions) {
-      for (const node of partition.sources) {
-        if (node === self) continue;
-        const nodePartitions = bySource.get(node);
-        if (nodePartitions) nodePartitions.push(partition);
-        else bySource.set(node, [partition]);
-      }
-    }
+    const bySource = groupBy(partitions, ({ sources }) => [self, ...sources]);
     const listings = new Map<NodeId, Listing>();
     const failures = new Map<NodeId, QuorumError>();
     await Promise.all(

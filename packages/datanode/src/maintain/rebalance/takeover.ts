@@ -2,33 +2,26 @@
  * Takes over the partitions that this node is joining: copies records, then chunks, until it has all that the joint
  * layout requires. Failures are retried for as long as the layout is current.
  */
-import { assignmentsOf, type Clock, layoutNumberAt, type Log, type PartitionId } from "@quorumfs/core";
+import { assignmentsOf, layoutNumberAt, type Log, type PartitionId } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { LocalNode } from "../../cluster/local-node.js";
-import type { ChunkTakeover } from "./chunk-takeover.js";
+import { type ChunkTakeoverOptions, listChunks } from "./chunk-takeover.js";
 import type { LocalPartitions, PartitionVersion } from "../../cluster/local-partitions.js";
-import type { PassResult, RecordTakeover } from "./record-takeover.js";
+import type { RecordTakeover } from "./record-takeover.js";
 import type { Jobs } from "../../jobs/jobs.js";
 import type { Worker } from "../../jobs/worker.js";
 
-/**
- * Partitions whose chunks are fetched together. Each batch costs one scan on the sources, and is one step of progress.
- */
-const partitionsPerChunkBatch = 128;
+/** How often to look whether the owed chunks have arrived. */
+const pollMs = 250;
 
-export interface TakeoverOptions {
-  readonly self: Pick<LocalNode, "member">;
+export interface TakeoverOptions extends ChunkTakeoverOptions {
+  readonly self: Pick<LocalNode, "id" | "member">;
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
   readonly localPartitions: LocalPartitions;
   readonly records: Pick<RecordTakeover, "run">;
-  readonly chunks: Pick<ChunkTakeover, "run">;
-  readonly clock: Clock;
   readonly log: Log;
   readonly jobs: Jobs;
-  /**
-   * Called when partitions are fully copied. At that point this node does not know which versions reference their
-   * chunks.
-   */
+  /** Called when partitions are fully copied. */
   readonly onSynced: () => void;
 }
 
@@ -38,9 +31,9 @@ export class Takeover {
   readonly #unsubscribes: readonly (() => void)[];
   /** By partition, the joint layout for which the records have been copied. */
   readonly #recordsDone = new Map<PartitionId, number>();
+  /** The same for the chunks that have been listed, and are owed until they are here. */
+  readonly #chunksListed = new Map<PartitionId, number>();
   #obstacle = "";
-  /** Start time and progress of the current takeover. */
-  #progress: { readonly sinceMs: number; done: number } | undefined;
 
   constructor(options: TakeoverOptions) {
     const { store, localPartitions } = options;
@@ -75,14 +68,6 @@ export class Takeover {
     return this.#joiningPartitions().filter((version) => !this.#options.localPartitions.isSynced(version)).length;
   }
 
-  /** Estimated time to finish copying; 0 if unknown or idle. */
-  get remainingMs(): number {
-    const { pendingCount } = this;
-    if (!this.#progress || this.#progress.done === 0 || pendingCount === 0) return 0;
-    const elapsedMs = this.#options.clock.nowMs() - this.#progress.sinceMs;
-    return Math.round((elapsedMs / this.#progress.done) * pendingCount);
-  }
-
   /** Explains to the user what blocks a partition; empty if nothing does. */
   get obstacle(): string {
     return this.#obstacle;
@@ -101,69 +86,45 @@ export class Takeover {
 
   /** @returns whether nothing is left to do */
   async #pass(signal: AbortSignal): Promise<boolean> {
-    const { localPartitions, clock } = this.#options;
+    const { localPartitions, records, chunks, store, clock, log, onSynced } = this.#options;
     const pending = this.#joiningPartitions().filter((version) => !localPartitions.isSynced(version));
-    this.#pruneRecordsDone(pending);
-    if (pending.length === 0) {
-      this.#progress = undefined;
-      this.#obstacle = "";
-      return true;
-    }
-    this.#progress ??= { sinceMs: clock.nowMs(), done: 0 };
     // A partition is not held until it has been cleared of old data, which wakes the worker again.
-    const heldPartitions = pending.filter(({ partition }) => localPartitions.holds(partition));
+    let ready = pending.filter(({ partition }) => localPartitions.holds(partition));
     const blocked = new Map<PartitionId, string>();
-    await this.#takeRecords(heldPartitions, blocked, signal);
-    await this.#takeChunks(heldPartitions, blocked, signal);
-    this.#reportObstacle(blocked);
-    return blocked.size === 0;
-  }
-
-  async #takeRecords(
-    heldPartitions: readonly PartitionVersion[],
-    blocked: Map<PartitionId, string>,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const pending = heldPartitions.filter(({ partition, layout }) => this.#recordsDone.get(partition) !== layout);
-    if (pending.length === 0 || signal.aborted) return;
-    const { log, records, clock } = this.#options;
-    const startMs = clock.nowMs();
-    const result = await records.run(pending, signal);
-    for (const { partition, layout } of result.done) this.#recordsDone.set(partition, layout);
-    for (const [partition, reason] of result.blocked) blocked.set(partition, reason);
-    const elapsedMs = Math.round(clock.nowMs() - startMs);
-    log.info("takeover.records", { partitions: pending.length, done: result.done.length, elapsedMs });
-  }
-
-  async #takeChunks(
-    heldPartitions: readonly PartitionVersion[],
-    blocked: Map<PartitionId, string>,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { chunks, localPartitions, log, onSynced, store } = this.#options;
-    const readyForChunks = heldPartitions.filter(
-      ({ partition, layout }) => this.#recordsDone.get(partition) === layout,
+    const steps = [
+      { name: "records", done: this.#recordsDone, run: (due: PartitionVersion[]) => records.run(due, signal) },
+      {
+        name: "chunks",
+        done: this.#chunksListed,
+        run: (due: PartitionVersion[]) => listChunks(this.#options, due, signal),
+      },
+    ];
+    for (const { name, done, run } of steps) {
+      const isDone = ({ partition, layout }: PartitionVersion) => done.get(partition) === layout;
+      const due = ready.filter((version) => !isDone(version));
+      if (due.length > 0 && !signal.aborted) {
+        const startMs = clock.nowMs();
+        const result = await run(due);
+        for (const { partition, layout } of result.done) done.set(partition, layout);
+        for (const [partition, reason] of result.blocked) blocked.set(partition, reason);
+        const elapsedMs = Math.round(clock.nowMs() - startMs);
+        log.info(`takeover.${name}`, { partitions: due.length, done: result.done.length, elapsedMs });
+      }
+      ready = ready.filter(isDone);
+    }
+    const synced = ready.filter(
+      ({ partition, layout }) =>
+        layoutNumberAt(store.view.layout, partition) === layout && !chunks.owed.groups("listed").has(partition),
     );
-    for (let from = 0; from < readyForChunks.length && !signal.aborted; from += partitionsPerChunkBatch) {
-      const isCurrent = ({ partition, layout }: PartitionVersion): boolean =>
-        layoutNumberAt(store.view.layout, partition) === layout;
-      const batch = readyForChunks.slice(from, from + partitionsPerChunkBatch).filter(isCurrent);
-      if (batch.length === 0) continue;
-      const result: PassResult = await chunks.run(batch, signal);
-      for (const [partition, reason] of result.blocked) blocked.set(partition, reason);
-      const done = result.done.filter(isCurrent);
-      if (done.length === 0) continue;
-      await localPartitions.markSynced(done);
-      if (this.#progress) this.#progress.done += done.length;
-      log.info("takeover.synced", { partitions: done.length });
+    if (synced.length > 0) {
+      await localPartitions.markSynced(synced);
+      log.info("takeover.synced", { partitions: synced.length });
       onSynced();
     }
-  }
-
-  #pruneRecordsDone(pending: readonly PartitionVersion[]): void {
-    const pendingIds = new Set(pending.map(({ partition }) => partition));
-    for (const partition of this.#recordsDone.keys())
-      if (!pendingIds.has(partition)) this.#recordsDone.delete(partition);
+    // A blocked partition has the worker's back-off, since its retry starts another scan.
+    if (synced.length < ready.length && blocked.size === 0) this.#worker.wakeWithin(pollMs);
+    this.#reportObstacle(blocked);
+    return blocked.size === 0;
   }
 
   #reportObstacle(blocked: ReadonlyMap<PartitionId, string>): void {

@@ -32,10 +32,10 @@ import { digestBytes, groupOf } from "../../store/chunks/kept-digests.js";
 import { votingCaller } from "../../vote/replica/caller.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { malformed } from "../../vote/replica/wire-check.js";
-import { pullChunks } from "../rebalance/pull-chunks.js";
+import { oweListedChunks } from "../rebalance/pull-chunks.js";
 import type { DigestDifference } from "../resync/compare-digests.js";
 import { SeenDifferences } from "../resync/seen-differences.js";
-import { byFile } from "./file-duties.js";
+import { byFile } from "./grouping.js";
 
 /** Limits an answer to 2 MiB if all groups differ. */
 const groupsMax = 1024;
@@ -104,7 +104,9 @@ export class ChunkComparison {
     const answer = await this.#differencesFrom(peer, signal);
     if (answer === "not-ready") return answer;
     if (answer === "earlier-release") {
-      if (compared.isFirst) await this.#compareLists(peer, signal);
+      // A peer without digests can only list all its copies.
+      if (compared.isFirst && peer.partitions.length > 0)
+        await oweListedChunks({ ...this.#options, ...peer, signal }, { isMissing: true });
       compared.isFirst = false;
       return "compared";
     }
@@ -213,27 +215,10 @@ export class ChunkComparison {
     }
   }
 
-  /** A peer without digests can only list all its copies. */
-  async #compareLists({ channel, partitions }: Peer, signal: AbortSignal): Promise<void> {
-    const { chunks, clock } = this.#options;
-    if (partitions.length === 0) return;
-    for await (const page of pullChunks({ channel, partitions, clock, signal })) {
-      await chunks.owed.owe(page.map(({ key }) => key).filter((key) => !chunks.has(key)));
-    }
-  }
-
   async #record(onlyTheirs: readonly ChunkKey[], onlyOurs: readonly ChunkKey[]): Promise<void> {
-    const { store, chunks, owedFiles } = this.#options;
-    // A copy that is here lacks only its KEEP. In a coded bucket, a shard may be missing beside it.
-    const isHere = (chunk: ChunkKey) => chunks.has(chunk) && !store.view.buckets.get(chunk.owner.bucket)?.store;
-    const doubtful = byFile([...onlyOurs, ...onlyTheirs.filter(isHere)], ({ owner }) => owner);
-    await Promise.all([
-      chunks.owed.owe(onlyTheirs.filter((chunk) => !isHere(chunk))),
-      owedFiles.owe(
-        doubtful.map(({ owner }) => owner),
-        "check",
-      ),
-    ]);
+    const { chunks, owedFiles } = this.#options;
+    const owners = byFile(onlyOurs, ({ owner }) => owner).map(({ owner }) => owner);
+    await Promise.all([chunks.owed.owe(onlyTheirs, { isMissing: true }), owedFiles.owe(owners, "check")]);
   }
 }
 

@@ -1,197 +1,164 @@
-/**
- * Fetches the copies and shards that this node owes (`owed-chunks.ts`), least protected first.
- *
- * The order is not stored, because it changes whenever a node goes down. A long queue is read several times instead:
- * each time, the holders say how many pieces each chunk has, and those with more to spare are left for the next time.
- */
+/** Works off the chunks that this node owes a review (`owed-chunks.ts`): least protected first, in batches. */
 import { setMaxListeners } from "node:events";
-import { type Clock, type Log, noop, QuorumError, Semaphore } from "@quorumfs/core";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { LocalNode } from "../../cluster/local-node.js";
-import type { Job } from "../../jobs/job.js";
-import type { Jobs } from "../../jobs/jobs.js";
-import { findChunksMax } from "../../serve/coding/piece-peers.js";
-import type { LargeContent } from "../../serve/large-files/large-content.js";
-import { lacksPages } from "../../serve/large-files/manifest-pages.js";
-import { logFieldsOf } from "../../store/chunks/chunk-damage.js";
-import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import { isRecent } from "../../store/chunks/debts/debt-row.js";
-import type { DebtKind } from "../../store/chunks/debts/owed-chunks.js";
-import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
+import { shardGroups } from "@quorumfs/core";
+import type { CodingStatus, DegradedChunks } from "@quorumfs/proto";
 import type { Worker } from "../../jobs/worker.js";
-import { findLacks, type Lack } from "./chunk-search.js";
-import { byFile, filesAtOnce, lostRetryMs, retryLongestMs } from "./file-duties.js";
+import { findChunksMax } from "../../serve/coding/piece-peers.js";
+import { type ChunkDebt, type Debt, type Lane, lanes } from "../../store/chunks/debts/owed-chunks.js";
+import { groupOf } from "../../store/chunks/kept-digests.js";
+import { ChunkReview, type ChunkReviewOptions, quickAttemptsMax } from "./chunk-review.js";
+import { lostRetryMs } from "./file-duties.js";
+import { PieceDelivery } from "./piece-delivery.js";
+import { PieceFetch, type PieceFetchOptions } from "./piece-fetch.js";
 
-/** A write needs only W replicas, so the others often hear of a chunk while the client is still sending it to them. */
+/** Enough for a write to reach its last replica, and for its KEEP to reach all, so that they pick the same driver. */
 const arrivalMs = 500;
 
-/** Four chunks of the full size at once, or up to 32 smaller ones. */
-const inFlightBytesMax = 16 * 2 ** 20;
-const chunkBytesMin = inFlightBytesMax / 32;
+/** A long queue of stuck chunks is retried at 50 a second, unless something suggests that the obstacle is gone. */
+const stuckMsMin = 4000;
+const stuckMsPerChunk = 20;
 
-export interface ChunkDebtsOptions {
-  readonly self: Pick<LocalNode, "id">;
-  readonly store: Pick<ClusterStore, "view">;
-  readonly chunks: Pick<ChunkStore, "owed" | "begin" | "isFull">;
-  readonly large: Pick<LargeContent, "pieces" | "fetch" | "ownerWalks" | "owedFiles">;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly jobs: Jobs;
-}
+/** How often waiting chunks are checked for being due. */
+const tickMs = 250;
 
-interface Pass {
-  readonly signal: AbortSignal;
-  /** The chunks of the current page that are here or not needed, and those that nobody has. */
-  readonly settled: ChunkKey[];
-  readonly unfound: ChunkKey[];
-  failure: string;
-}
+/** A batch of work takes about a second, so more urgent chunks never wait long. */
+const workChunksMax = 64;
+
+export type ChunkDebtsOptions = PieceFetchOptions & Pick<ChunkReviewOptions, "conflicts" | "hasRecordsToCheck">;
+
+type Concern = "owed" | "foreign" | "coding";
 
 export class ChunkDebts {
+  readonly fetch: PieceFetch;
+  /** The last reason why a chunk was left unfinished. */
+  readonly obstacles: Record<Concern, string> = { owed: "", foreign: "", coding: "" };
   readonly #options: ChunkDebtsOptions;
-  readonly #workers: Readonly<Record<DebtKind, Worker>>;
-  readonly #fileSlots = new Semaphore({ unitsMax: filesAtOnce });
-  readonly #inFlight = new Semaphore({ unitsMax: inFlightBytesMax });
-  readonly #job: Job;
-  #failure = "";
+  readonly #delivery: PieceDelivery;
+  readonly #review: ChunkReview;
+  readonly #worker: Worker;
+  /** Stuck and lost chunks that were last tried before this time are due. */
+  #retryBeforeMs = 0;
 
   constructor(options: ChunkDebtsOptions) {
     const { chunks, jobs } = options;
-    this.#job = jobs.get("chunks");
-    this.#job.watch(() => ({ items: chunks.owed.count("owed") + chunks.owed.count("unfound") }));
+    const { owed } = chunks;
     this.#options = options;
-    const workerOf = (kind: DebtKind) =>
-      this.#job.worker({ name: `${kind}-chunks`, retryLongestMs, work: (signal) => this.#pass(kind, signal) });
-    this.#workers = { owed: workerOf("owed"), unfound: workerOf("unfound") };
-    chunks.owed.onOwed(() => this.#workers.owed.wakeWithin(arrivalMs));
+    this.fetch = new PieceFetch(options);
+    this.#delivery = new PieceDelivery(options);
+    const onObstacle = ({ isMissing, isListed, isDamaged, isForeign }: Debt, reason: string) => {
+      const concern = isMissing || isListed || isDamaged ? "owed" : isForeign ? "foreign" : "coding";
+      this.obstacles[concern] = reason;
+      jobs.get(({ owed: "chunks", foreign: "leaving", coding: "coding" } as const)[concern]).fail(reason);
+    };
+    this.#review = new ChunkReview({ ...options, fetch: this.fetch, delivery: this.#delivery, onObstacle });
+    this.#worker = jobs.get("chunks").worker({ work: (signal) => this.#pass(signal) });
+    owed.onOwed(({ isDamaged }) => (isDamaged ? this.#worker.wake() : this.#worker.wakeWithin(arrivalMs)));
+    jobs
+      .get("chunks")
+      .watch(() => ({ items: owed.count("owed") + owed.count("listed") + owed.count("degradedChunks") }));
+    jobs.get("leaving").watch(() => ({ items: owed.count("foreign") }));
+    jobs.get("coding").watch(() => ({ bytes: owed.count("convertingBytes") }));
   }
 
-  /** Explains to the user why a chunk cannot be fetched; empty if nothing is blocked. */
-  get obstacle(): string {
-    const { owed } = this.#options.chunks;
-    if (this.#failure !== "" && owed.count("owed") > 0) return this.#failure;
-    const unfound = owed.count("unfound");
-    return unfound > 0 ? `no running DataNode has ${unfound} of the chunks that belong here` : "";
+  get codingStatus(): Omit<CodingStatus, "scanning"> {
+    const { chunks, jobs, clock } = this.#options;
+    const { owed } = chunks;
+    const oldestSecond = [...owed.groups("conversions").keys()].reduce((a, b) => Math.min(a, b), Infinity);
+    return {
+      ...chunks.pieces.usage(),
+      waitingBytes: owed.count("waitingBytes"),
+      convertingBytes: owed.count("convertingBytes"),
+      leavingBytes: owed.count("leavingBytes"),
+      backlogMs: Math.max(1, Math.ceil(clock.wallMs() - oldestSecond * 1000)),
+      degraded: this.#degraded(),
+      doneBytes: this.#delivery.doneBytes,
+      bytesPerSecond: jobs.get("coding").status.bytesPerSecond + jobs.get("chunks").status.bytesPerSecond,
+      obstacle: this.obstacles.coding,
+    };
   }
 
   start(): void {
-    for (const worker of Object.values(this.#workers)) worker.start();
+    this.retryNow();
+    this.#worker.start();
   }
 
   retryNow(): void {
-    for (const worker of Object.values(this.#workers)) worker.wake();
+    this.#retryBeforeMs = this.#options.clock.wallMs();
+    this.#worker.wake();
   }
 
   /** Idempotent. */
-  async close(): Promise<void> {
-    await Promise.all(Object.values(this.#workers).map((worker) => worker.close()));
+  close(): Promise<void> {
+    return this.#worker.close();
   }
 
-  async #pass(kind: DebtKind, signal: AbortSignal): Promise<boolean> {
-    const { chunks } = this.#options;
+  async #pass(signal: AbortSignal): Promise<boolean> {
+    const { owed } = this.#options.chunks;
     setMaxListeners(0, signal);
-    const pass: Pass = { signal, settled: [], unfound: [], failure: "" };
-    let spareMax: number | undefined = chunks.owed.count(kind) > findChunksMax ? 0 : Infinity;
-    while (spareMax !== undefined && !signal.aborted) spareMax = await this.#fetchAll(kind, spareMax, pass);
-    if (kind === "owed") this.#failure = pass.failure;
-    if (chunks.owed.count("unfound") > 0) this.#workers.unfound.wakeWithin(lostRetryMs);
-    this.#job.fail(this.obstacle);
-    return pass.failure === "";
+    for (let batch = await this.#next(); batch && !signal.aborted; batch = await this.#next()) {
+      const { tasks, isRanked } = batch;
+      const outcomes = await (isRanked ? this.#review.advance(tasks, signal) : this.#review.rank(tasks, signal));
+      if (signal.aborted) break;
+      await owed.settle(outcomes);
+      const wasStuck = ({ debt }: ChunkDebt) =>
+        (debt.attempts ?? 0) > quickAttemptsMax && (debt.isMissing || debt.isListed);
+      if (tasks.some((task) => wasStuck(task) && isRanked && !outcomes.get(task))) this.retryNow();
+      if (!isRanked) await this.#options.jobs.get("chunks").yieldToClients(signal);
+    }
+    const { obstacles } = this;
+    if (owed.count("owed") + owed.count("listed") === 0) obstacles.owed = "";
+    if (owed.count("foreign") === 0) obstacles.foreign = "";
+    if (owed.count("retrying") === 0) obstacles.coding = "";
+    if (owed.count("all") > 0) this.#worker.wakeWithin(tickMs);
+    return true;
   }
 
-  /** Fetches the chunks that can lose at most `spareMax` more pieces. @returns the least `spare` of the others */
-  async #fetchAll(kind: DebtKind, spareMax: number, pass: Pass): Promise<number | undefined> {
-    const { self, store, chunks, large, clock } = this.#options;
-    const { signal } = pass;
-    let nextSpare: number | undefined;
-    for await (const page of chunks.owed.pages(kind, findChunksMax)) {
-      if (signal.aborted) return undefined;
-      if (chunks.isFull) {
-        await this.#forgiveUnneeded(kind, signal).catch(noop);
-        pass.failure = `the disk is nearly full: no space for ${chunks.owed.count(kind)} chunks`;
-        return undefined;
+  /** The chunks of the first lane that has some that are due. */
+  async #next(): Promise<{ readonly tasks: readonly ChunkDebt[]; readonly isRanked: boolean } | undefined> {
+    const { chunks, clock } = this.#options;
+    const { owed } = chunks;
+    const nowMs = clock.wallMs();
+    const retryBeforeMs = Math.min(nowMs, this.#retryBeforeMs);
+    const dueBeforeMs: Partial<Record<Lane, number>> = {
+      new: nowMs - arrivalMs + 1,
+      stuck: Math.max(retryBeforeMs, nowMs - Math.max(stuckMsMin, owed.count("stuck") * stuckMsPerChunk)),
+      young: chunks.isLowOnSpace ? Infinity : nowMs,
+      lost: Math.max(retryBeforeMs, nowMs - lostRetryMs),
+    };
+    for (const lane of lanes) {
+      const untilMs = dueBeforeMs[lane];
+      const isRanked = untilMs === undefined;
+      let tasks = await owed.first(lane, isRanked ? workChunksMax : findChunksMax, { untilMs });
+      // A time in the future shows that the clock was set back.
+      if (tasks.length === 0 && !isRanked && lane !== "young")
+        tasks = await owed.first(lane, findChunksMax, { fromMs: clock.wallMs() + arrivalMs });
+      if (tasks.length > 0) return { tasks, isRanked };
+    }
+    return undefined;
+  }
+
+  /** Shards on a node that is down are no debt, so the first of their holders that is not reports whole partitions. */
+  #degraded(): DegradedChunks[] {
+    const { self, store, chunks } = this.#options;
+    const { owed, digests, pieces } = chunks;
+    const { shards, shardBytes } = pieces.usage();
+    const groups = new Map<number, DegradedChunks>();
+    const add = (spare: number, count: number, bytes: number) => {
+      const before = groups.get(spare) ?? { chunks: 0, bytes: 0 };
+      if (count > 0)
+        groups.set(spare, { spare, chunks: before.chunks + count, bytes: before.bytes + Math.round(bytes) });
+    };
+    for (const [spare, count] of owed.groups("degradedChunks"))
+      add(spare, count, owed.groups("degradedBytes").get(spare) ?? 0);
+    for (const table of store.view.shardTables) {
+      const { scheme } = table;
+      for (const [partition, holders] of shardGroups(table).entries()) {
+        const left = holders.filter((node) => store.view.nodes.get(node)?.state !== "down");
+        if (!scheme || left.length === holders.length || left[0] !== self.id) continue;
+        const count = digests.countOf(groupOf(scheme, partition)) / holders.filter((node) => node === self.id).length;
+        add(Math.max(-1, left.length - scheme.data), Math.ceil(count), (count * scheme.data * shardBytes) / shards);
       }
-      const due = page.filter(({ sinceMs }) => !isRecent(sinceMs, clock.wallMs(), arrivalMs)).map(({ chunk }) => chunk);
-      if (due.length < page.length) this.#workers[kind].wakeWithin(arrivalMs);
-      const lacks = await findLacks(due, { self: self.id, view: store.view, pieces: large.pieces, signal });
-      for (const { spare } of lacks) if (spare > spareMax) nextSpare = Math.min(nextSpare ?? spare, spare);
-      const urgent = lacks.filter(({ spare }) => spare <= spareMax).sort((a, b) => Math.sign(a.spare - b.spare) || 0);
-      const files = byFile(urgent, ({ chunk }) => chunk.owner);
-      await Promise.all(files.map(({ owner, items }) => this.#fileSlots.run(() => this.#fetchOf(owner, items, pass))));
-      await Promise.all([chunks.owed.forgive(pass.settled.splice(0)), chunks.owed.markUnfound(pass.unfound.splice(0))]);
-      await this.#job.yieldToClients(signal);
     }
-    return nextSpare;
-  }
-
-  /** Lets a full disk that lacks nothing get in sync. Stops at the first chunk that it does lack. */
-  async #forgiveUnneeded(kind: DebtKind, signal: AbortSignal): Promise<void> {
-    const { self, store, chunks, large } = this.#options;
-    for await (const page of chunks.owed.pages(kind, 1)) {
-      for (const { chunk } of page) {
-        const [lack] = await findLacks([chunk], { self: self.id, view: store.view, pieces: large.pieces, signal });
-        const ranges = await large.ownerWalks.check(chunk.owner, signal);
-        if (signal.aborted || !ranges || (lack?.piece && new ChunkSet(ranges).has(chunk.upload, chunk.index))) return;
-        await chunks.owed.forgive([chunk]);
-      }
-    }
-  }
-
-  async #fetchOf(owner: FileOwner, lacks: readonly Lack[], pass: Pass): Promise<void> {
-    const { ownerWalks, owedFiles } = this.#options.large;
-    try {
-      // The node that has the chunk may have missed that the file was replaced.
-      const ranges = await ownerWalks.check(owner, pass.signal);
-      if (!ranges) return void pass.unfound.push(...lacks.map(({ chunk }) => chunk));
-      const named = new ChunkSet(ranges);
-      const wanted = lacks.filter(({ chunk, piece }) => piece && named.has(chunk.upload, chunk.index));
-      pass.settled.push(...lacks.filter((lack) => !wanted.includes(lack)).map(({ chunk }) => chunk));
-      const areStored = await Promise.all(wanted.map((lack) => this.#fetch(lack, pass)));
-      // A KEEP leaves no trace on a node that is no replica and has no piece, so a new shard needs another one.
-      if (wanted.some(({ piece }, at) => piece?.shard && areStored[at])) await owedFiles.owe([owner], "check");
-    } catch (thrown) {
-      if (lacksPages(thrown)) pass.unfound.push(...lacks.map(({ chunk }) => chunk));
-      else pass.failure ||= `cannot read a file whose chunks are missing: ${QuorumError.from(thrown).message}`;
-    }
-  }
-
-  /** Never throws. @returns whether the piece is durable here */
-  async #fetch({ chunk, piece, spare, source, isCertain }: Lack, pass: Pass): Promise<boolean> {
-    const { chunks, large, log } = this.#options;
-    const { signal } = pass;
-    if (spare < 0 && isCertain) {
-      pass.unfound.push(chunk);
-      return false;
-    }
-    if (source?.shard && source.kept) {
-      // Computing the shard again would take k times the traffic.
-      pass.failure ||= `DataNode ${source.node} has yet to hand over a shard`;
-      return false;
-    }
-    const key = { ...chunk, shard: piece?.shard };
-    const release = await this.#inFlight.acquire(Math.max(source?.size ?? inFlightBytesMax / 4, chunkBytesMin));
-    try {
-      await large.fetch.restore(key, {
-        into: async (content, writeSignal) => {
-          await this.#job.spend(content.size, signal);
-          return chunks.begin(key, content, writeSignal);
-        },
-        ...(source && { from: source.node, expected: { size: source.size, checksum: source.crc32c } }),
-        signal,
-      });
-      log.debug("chunk.fetched", logFieldsOf(key));
-      pass.settled.push(chunk);
-      return true;
-    } catch (thrown) {
-      const { code, message: reason } = QuorumError.from(thrown);
-      log.debug("chunk.fetch-failed", { ...logFieldsOf(key), code, reason });
-      // Releases before 0.3.0 cannot be asked for their pieces, so only the fetch shows that they have none.
-      if (code === "not_found" && spare < 0) pass.unfound.push(chunk);
-      else pass.failure ||= `cannot fetch a chunk: ${reason}`;
-      return false;
-    } finally {
-      release();
-    }
+    return [...groups.values()].sort((a, b) => a.spare - b.spare);
   }
 }

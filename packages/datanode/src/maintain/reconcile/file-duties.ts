@@ -9,6 +9,7 @@ import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import { isRecent } from "../../store/chunks/debts/debt-row.js";
 import type { Duty, DutyKind, DutyReason, OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import type { Worker } from "../../jobs/worker.js";
+import { byFile } from "./grouping.js";
 
 /**
  * The replicas of a file leave its notice to the coordinator for a while. A removal waits for the next ones, because
@@ -20,9 +21,9 @@ const delaysMs: Readonly<Record<DutyReason, number>> = { check: 0, version: 10_0
 const pageDuties = 256;
 
 /** Enough reads at once to hide their round trips, and to let their KEEPs share commits. */
-export const filesAtOnce = 32;
+const filesAtOnce = 32;
 
-export const retryLongestMs = 10_000;
+const retryLongestMs = 10_000;
 
 /** How often the work is retried that needs lost data. */
 export const lostRetryMs = 600_000;
@@ -105,7 +106,7 @@ export class FileDuties {
           const { code, message: reason } = QuorumError.from(thrown);
           log.debug("owner.check-failed", { bucket: owner.bucket, path: owner.path, code, reason });
           if (lacksPages(thrown)) worker.wakeWithin(lostRetryMs);
-          else if (kind === "notice" && wasOvertaken(thrown)) worker.wakeWithin(delaysMs.removed);
+          else if (wasOvertaken(thrown)) worker.wakeWithin(delaysMs.removed);
           else failure ||= `cannot check the chunks of a file: ${reason}`;
         }
       });
@@ -114,6 +115,7 @@ export class FileDuties {
       this.#options.jobs.get("owner-checks").count({ items: finished.length });
       await this.#options.jobs.get("owner-checks").yieldToClients(signal);
     }
+    this.#options.jobs.get("owner-checks").fail(failure);
     this.#failures[kind] = failure;
     if (kind === "check" && failure === "") this.#checks.done = checksAdded;
     return failure === "";
@@ -125,17 +127,4 @@ export class FileDuties {
     if (has("check")) await walks.check(owner, signal);
     else await walks.announce(owner, { isRemoval: has("removed"), signal });
   }
-}
-
-/** Groups items by their file, in the order in which the files first appear. */
-export function byFile<Item>(items: readonly Item[], ownerOf: (item: Item) => FileOwner) {
-  const files = new Map<string, { readonly owner: FileOwner; readonly items: Item[] }>();
-  for (const item of items) {
-    const owner = ownerOf(item);
-    const name = `${owner.bucket}/${owner.path}`;
-    const file = files.get(name) ?? { owner, items: [] };
-    files.set(name, file);
-    file.items.push(item);
-  }
-  return [...files.values()];
 }

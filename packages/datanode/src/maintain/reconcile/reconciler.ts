@@ -3,11 +3,10 @@
  * and comparisons only record debts; the work is done from those records, so it survives failures and restarts.
  */
 import { Buffer } from "node:buffer";
-import { type Disk, type Route, unaryRoute } from "@quorumfs/core";
-import { SyncServiceService } from "@quorumfs/proto";
+import { holdersOf, type Route, unaryRoute } from "@quorumfs/core";
+import { type CodingStatus, SyncServiceService } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { ownerFromWire } from "../../store/chunks/chunk-wire.js";
 import { votingCaller } from "../../vote/replica/caller.js";
 import type { Worker } from "../../jobs/worker.js";
@@ -16,11 +15,11 @@ import { ChunkComparison, type ChunkComparisonOptions } from "./chunk-comparison
 import { ChunkDebts, type ChunkDebtsOptions } from "./chunk-debts.js";
 import { FileDuties } from "./file-duties.js";
 import { OwnerChecks } from "./owner-checks.js";
+import { PlacementSweep, type PlacementSweepOptions } from "./placement-sweep.js";
 
-export interface ReconcilerOptions extends ChunkDebtsOptions, Pick<ChunkComparisonOptions, "context" | "isLocal"> {
+export interface ReconcilerOptions
+  extends ChunkDebtsOptions, PlacementSweepOptions, Pick<ChunkComparisonOptions, "context" | "isLocal"> {
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
-  readonly chunks: ChunkStore;
-  readonly disk: Disk;
   /** The incarnation of this run. */
   readonly run: number;
   readonly uploadLeaseMs: number;
@@ -31,6 +30,9 @@ export interface ReconcilerStatus {
   readonly owedChunks: number;
   /** Whether unfinished work may yet show that more is missing. */
   readonly isChecking: boolean;
+  /** Whether copies or shards may be here that another node needs before this one can leave. */
+  readonly isHandingOver: boolean;
+  readonly joinedBytes: number;
   /** Explains to the user what blocks progress; empty if nothing does. */
   readonly obstacle: string;
 }
@@ -40,6 +42,7 @@ export class Reconciler {
   readonly comparison: ChunkComparison;
   readonly #options: ReconcilerOptions;
   readonly #debts: ChunkDebts;
+  readonly #sweep: PlacementSweep;
   readonly #duties: FileDuties;
   readonly #ownerChecks: OwnerChecks;
   readonly #digestRebuilds: Worker;
@@ -52,12 +55,14 @@ export class Reconciler {
     this.#options = options;
     this.comparison = new ChunkComparison({ ...options, owedFiles, isReady: () => this.#areDigestsReady });
     this.#debts = new ChunkDebts(options);
+    this.#sweep = new PlacementSweep(options);
     this.#duties = new FileDuties({ ...options, owedFiles, walks });
     this.#ownerChecks = new OwnerChecks({ ...options, walks });
     this.#digestRebuilds = jobs
       .get("digests")
       .worker({ name: "chunk-digests", work: (signal) => this.#rebuild(signal) });
     this.#unsubscribe = store.onInstalled((view, before) => {
+      this.#sweep.onView(view);
       if (!isWorthRetrying(view, before)) return;
       this.#debts.retryNow();
       this.#duties.retryNow();
@@ -71,11 +76,33 @@ export class Reconciler {
   }
 
   get status(): ReconcilerStatus {
+    const { self, store, chunks } = this.#options;
+    const { owed } = chunks;
+    const { obstacles, fetch } = this.#debts;
+    const hasLeft = self.member !== undefined && !holdersOf(store.view.layout).has(self.id);
+    const lost = owed.count("lost");
     return {
-      owedChunks: this.#options.chunks.owed.count("owed"),
+      // The missing files are owed too, but a node that has lost them for good is not in sync either.
+      owedChunks: Math.max(owed.count("owed"), chunks.lostChunks),
       isChecking: this.#duties.isPending,
-      obstacle: this.#debts.obstacle || this.#duties.obstacle,
+      isHandingOver: owed.count("foreign") > 0 || (hasLeft && (this.#isScanning || owed.count("leavingBytes") > 0)),
+      joinedBytes: fetch.joinedBytes,
+      obstacle:
+        obstacles.owed ||
+        (obstacles.foreign && `cannot hand over its chunks: ${obstacles.foreign}`) ||
+        (lost > 0 ? `no running DataNode has ${lost} of the chunks that belong here` : this.#duties.obstacle),
     };
+  }
+
+  /** Undefined while no bucket uses erasure coding. */
+  get codingStatus(): CodingStatus | undefined {
+    const isUsed = [...this.#options.store.view.buckets.values()].some(({ store }) => store);
+    return isUsed ? { ...this.#debts.codingStatus, scanning: this.#isScanning } : undefined;
+  }
+
+  /** Whether no copy of a partition that has moved away still has to go. */
+  hasHandedOver(partition: number): boolean {
+    return !this.#sweep.isPending && !this.#options.chunks.owed.groups("foreign").has(partition);
   }
 
   start(): void {
@@ -94,8 +121,12 @@ export class Reconciler {
     await Promise.all(this.#parts.map((part) => part.close()));
   }
 
+  get #isScanning(): boolean {
+    return this.#sweep.isPending || this.#options.chunks.owed.count("swept") > 0;
+  }
+
   get #parts() {
-    return [this.#digestRebuilds, this.#debts, this.#duties, this.#ownerChecks];
+    return [this.#digestRebuilds, this.#debts, this.#sweep, this.#duties, this.#ownerChecks];
   }
 
   /** Earlier releases do not update the digests. So each run records its number, and one that finds a gap rebuilds. */
@@ -104,6 +135,7 @@ export class Reconciler {
     const lastRun = new IntegrityRow({ disk, log, name: "chunk-digests" });
     const isContinued = !this.#areDigestsReady && lastRun.read()?.toString() === String(run - 1);
     if (!isContinued) {
+      this.#sweep.restart();
       await chunks.rebuildDigests(signal);
       // Earlier releases record no debts either, and leave the KEEPs that all holders have missed to the next start.
       if (!this.#areDigestsReady && run > 1) this.#ownerChecks.checkAll();
@@ -118,5 +150,8 @@ export class Reconciler {
 /** Whether a node has come up or the layout has changed, so that failed work may now succeed. */
 export function isWorthRetrying(view: ClusterView, before: ClusterView): boolean {
   if (view.layoutNumber !== before.layoutNumber) return true;
-  return [...view.nodes.values()].some(({ id, state }) => state === "up" && before.nodes.get(id)?.state !== "up");
+  return [...view.nodes.values()].some(({ id, state, incarnation }) => {
+    const earlier = before.nodes.get(id);
+    return state === "up" && (earlier?.state !== "up" || earlier.incarnation !== incarnation);
+  });
 }

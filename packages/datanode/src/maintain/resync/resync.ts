@@ -86,11 +86,10 @@ export class Resync {
   }
 
   get status(): SyncStatus {
-    const { chunks, reconciler, rebalance } = this.#options;
+    const { reconciler, rebalance } = this.#options;
     const { state, obstacle, ...progress } = this.#catchUp.status;
     const rebalanceStatus = rebalance();
-    const { owedChunks, isChecking, obstacle: chunkObstacle } = reconciler.status;
-    const behindChunks = owedChunks + chunks.lostChunks;
+    const { owedChunks: behindChunks, isChecking, obstacle: chunkObstacle } = reconciler.status;
     const checkedState = isChecking ? SyncState.SYNC_STATE_COMPARING : state;
     const chunkState = behindChunks > 0 ? SyncState.SYNC_STATE_CATCHING_UP : checkedState;
     return {

@@ -1,112 +1,77 @@
 /**
  * Tracks the damage that was found, repaired, or is pending on this node. It is durable, so that a repair
- * outlives the process and no count ever goes back. Only committed state is reported.
+ * outlives the process and no count ever goes back. Only committed counts are reported.
  *
  *     table      key                     value
  *     "upkeep"   "damage"                four f64: records damaged, records repaired, chunks damaged, chunks repaired
  *     "damaged"  "r" or "c", item's key  empty; the row marks this record or chunk as damaged
  */
 import { Buffer } from "node:buffer";
-import type { Disk, Log, Table, TableWrite } from "@quorumfs/core";
+import type { Disk, Log, Table } from "@quorumfs/core";
 import type { DamageCounts } from "@quorumfs/proto";
+import { pagesOf, prefixRange } from "../../store/chunks/row-range.js";
 import { IntegrityRow } from "./integrity-row.js";
 
 export type DamageKind = "record" | "chunk";
 
-const prefixes: Readonly<Record<DamageKind, Buffer>> = { record: Buffer.from("r"), chunk: Buffer.from("c") };
-const rowBytes = 4 * 8;
-const zeroCounts: DamageCounts = { recordsDamaged: 0, recordsRepaired: 0, chunksDamaged: 0, chunksRepaired: 0 };
+/** `gone`: no longer needed. */
+export type DamageEnd = "repaired" | "gone";
+
+const countNames = ["recordsDamaged", "recordsRepaired", "chunksDamaged", "chunksRepaired"] as const;
+const pageItems = 256;
 
 export class DamageLedger {
+  /** Totals since the store was created. They never decrease, even after a crash. */
+  counts: DamageCounts = { recordsDamaged: 0, recordsRepaired: 0, chunksDamaged: 0, chunksRepaired: 0 };
+  readonly pendingCounts: Record<DamageKind, number> = { record: 0, chunk: 0 };
   readonly #disk: Disk;
   readonly #countsRow: IntegrityRow;
-  readonly #pendingTable: Table;
-  #writtenCounts: DamageCounts;
-  #durableCounts: DamageCounts;
+  readonly #table: Table;
+  readonly #writtenCounts: DamageCounts;
+  /** The rows that are being committed, by key in Latin-1. */
+  readonly #committing = new Map<string, { readonly isPending: boolean }>();
 
   constructor(options: { readonly disk: Disk; readonly log: Log }) {
     this.#disk = options.disk;
     this.#countsRow = new IntegrityRow({ ...options, name: "damage" });
-    this.#pendingTable = options.disk.table("damaged");
+    this.#table = options.disk.table("damaged");
     const row = this.#countsRow.read();
-    this.#writtenCounts = this.#durableCounts = (row && decode(row)) ?? zeroCounts;
+    if (row?.length === 8 * countNames.length)
+      for (const [at, name] of countNames.entries()) this.counts[name] = row.readDoubleLE(8 * at);
+    this.#writtenCounts = { ...this.counts };
+    for (const kind of ["record", "chunk"] as const)
+      for (const page of this.pending(kind)) this.pendingCounts[kind] += page.length;
   }
 
-  /** Totals since the store was created. They never decrease, even after a crash. */
-  get counts(): DamageCounts {
-    return this.#durableCounts;
+  /** The keys of the damaged items that begin with `prefix`. Each page is read when it is asked for. */
+  *pending(kind: DamageKind, prefix: Uint8Array = Buffer.alloc(0)): Generator<readonly Buffer[]> {
+    for (const page of pagesOf(this.#table, pageItems, prefixRange(rowKeyOf(kind, prefix))))
+      yield page.map(({ key }) => key.subarray(1));
   }
 
-  /** The keys of damaged items that are neither repaired nor dropped, at most `max`. */
-  *pending(kind: DamageKind, max: number): Generator<Buffer> {
-    const prefix = prefixes[kind];
-    let remaining = max;
-    for (const { key } of this.#pendingTable.range({ start: prefix, end: Buffer.of((prefix[0] ?? 0) + 1) })) {
-      if (remaining <= 0) return;
-      remaining -= 1;
-      yield Buffer.from(key.subarray(1));
-    }
-  }
-
-  /** Records damage. It persists across restarts until {@link recordRepair} or {@link recordDrop}. */
-  recordDamage(kind: DamageKind, key: Uint8Array): Promise<void> {
-    const { recordsDamaged, chunksDamaged } = this.#writtenCounts;
-    const updatedCounts =
-      kind === "record" ? { recordsDamaged: recordsDamaged + 1 } : { chunksDamaged: chunksDamaged + 1 };
-    return this.#commit(updatedCounts, { kind, key, value: new Uint8Array(0) });
-  }
-
-  /** Records a repair that was verified by reading it back. */
-  recordRepair(kind: DamageKind, key: Uint8Array): Promise<void> {
-    const { recordsRepaired, chunksRepaired } = this.#writtenCounts;
-    const updatedCounts =
-      kind === "record" ? { recordsRepaired: recordsRepaired + 1 } : { chunksRepaired: chunksRepaired + 1 };
-    return this.#commit(updatedCounts, { kind, key, value: undefined });
-  }
-
-  /** Records that the damaged item is no longer needed. */
-  recordDrop(kind: DamageKind, key: Uint8Array): Promise<void> {
-    return this.#commit({}, { kind, key, value: undefined });
-  }
-
-  async #commit(
-    updatedCounts: Partial<DamageCounts>,
-    row: { readonly kind: DamageKind; readonly key: Uint8Array; readonly value: Uint8Array | undefined },
-  ): Promise<void> {
-    const counts = (this.#writtenCounts = { ...this.#writtenCounts, ...updatedCounts });
-    const writes: readonly TableWrite[] = [
-      this.#countsRow.write(encode(counts)),
-      { table: this.#pendingTable, key: Buffer.concat([prefixes[row.kind], row.key]), value: row.value },
-    ];
-    await this.#disk.commit(writes);
-    this.#durableCounts = maxOf(this.#durableCounts, counts);
+  /**
+   * Records that an item is damaged, or that its damage has ended.
+   *
+   * @returns undefined if that is known already; otherwise a promise that resolves when it is durable
+   */
+  record(kind: DamageKind, itemKey: Uint8Array, state: "damaged" | DamageEnd): Promise<void> | undefined {
+    const key = rowKeyOf(kind, itemKey);
+    const [name, entry] = [key.toString("latin1"), { isPending: state === "damaged" }];
+    if ((this.#committing.get(name)?.isPending ?? this.#table.get(key) !== undefined) === entry.isPending) return;
+    this.#committing.set(name, entry);
+    this.pendingCounts[kind] += entry.isPending ? 1 : -1;
+    if (state !== "gone") this.#writtenCounts[`${kind}s${entry.isPending ? "Damaged" : "Repaired"}`] += 1;
+    const counts = { ...this.#writtenCounts };
+    const row = Buffer.allocUnsafe(8 * countNames.length);
+    for (const [at, countName] of countNames.entries()) row.writeDoubleLE(counts[countName], 8 * at);
+    const value = entry.isPending ? new Uint8Array(0) : undefined;
+    return this.#disk.commit([this.#countsRow.write(row), { table: this.#table, key, value }]).then(() => {
+      if (this.#committing.get(name) === entry) this.#committing.delete(name);
+      if (countNames.every((each) => counts[each] >= this.counts[each])) this.counts = counts;
+    });
   }
 }
 
-function maxOf(a: DamageCounts, b: DamageCounts): DamageCounts {
-  return {
-    recordsDamaged: Math.max(a.recordsDamaged, b.recordsDamaged),
-    recordsRepaired: Math.max(a.recordsRepaired, b.recordsRepaired),
-    chunksDamaged: Math.max(a.chunksDamaged, b.chunksDamaged),
-    chunksRepaired: Math.max(a.chunksRepaired, b.chunksRepaired),
-  };
-}
-
-function encode(counts: DamageCounts): Buffer {
-  const row = Buffer.allocUnsafe(rowBytes);
-  const { recordsDamaged, recordsRepaired, chunksDamaged, chunksRepaired } = counts;
-  let offset = 0;
-  for (const count of [recordsDamaged, recordsRepaired, chunksDamaged, chunksRepaired])
-    offset = row.writeDoubleLE(count, offset);
-  return row;
-}
-
-function decode(row: Buffer): DamageCounts | undefined {
-  if (row.length !== rowBytes) return undefined;
-  return {
-    recordsDamaged: row.readDoubleLE(0),
-    recordsRepaired: row.readDoubleLE(8),
-    chunksDamaged: row.readDoubleLE(16),
-    chunksRepaired: row.readDoubleLE(24),
-  };
+function rowKeyOf(kind: DamageKind, itemKey: Uint8Array): Buffer {
+  return Buffer.concat([Buffer.from(kind === "record" ? "r" : "c"), itemKey]);
 }

@@ -1,45 +1,36 @@
-/** Protects a DataNode's stored data: scrubs it in the background and repairs any damage. */
-import type { Clock, Disk, Log, LogFields, Random, Route } from "@quorumfs/core";
+/**
+ * Protects a DataNode's stored data: scrubs it in the background, and notes all damage in the ledger. A damaged chunk
+ * becomes a debt of the reconciler. A damaged record is repaired here, and retried until a good copy is available.
+ */
+import { type Clock, type Disk, type Log, noop, QuorumError, type Route, Semaphore } from "@quorumfs/core";
 import type { DamageCounts } from "@quorumfs/proto";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { Jobs } from "../../jobs/jobs.js";
+import type { Worker } from "../../jobs/worker.js";
+import type { ConditionWatch } from "../../observe/condition-watch.js";
+import type { EventOutbox } from "../../observe/event-outbox.js";
+import { logFieldsOf } from "../../store/chunks/chunk-damage.js";
 import { type ChunkKey, chunkKeyBytes, chunkKeyOf } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { ConditionWatch, DamagedKind } from "../../observe/condition-watch.js";
-import type { EventOutbox } from "../../observe/event-outbox.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
 import { recordKey } from "../../store/records/record-key.js";
-import type { Worker } from "../../jobs/worker.js";
+import type { RecordRepair } from "../../vote/coordinator/record-repair.js";
 import { isWorthRetrying } from "../reconcile/reconciler.js";
-import type { ChunkRepair } from "./chunk-repair.js";
 import { ChunkWalk } from "./chunk-walk.js";
-import { DamageLedger } from "./damage-ledger.js";
+import { type DamageEnd, DamageLedger } from "./damage-ledger.js";
 import { fileOfKey } from "./damaged-file-key.js";
-import { lostFilesWorker } from "./lost-files.js";
 import { maintenanceRoutes } from "./maintenance-routes.js";
 import { PromiseWalk } from "./promise-walk.js";
 import { RecordWalk } from "./record-walk.js";
-import { type RepairOutcome, RepairQueue } from "./repair-queue.js";
 import { Scrub, type ScrubReport } from "./scrub.js";
-
-/** Gets a record, or its content, back from the other replicas. */
-export interface RecordRepairer {
-  /** Returns `repaired` only if the record was read back from the disk intact. */
-  repair(file: DamagedFile): Promise<RepairOutcome>;
-}
 
 export interface DataIntegrityOptions {
   readonly disk: Disk;
-  readonly chunks: Pick<
-    ChunkStore,
-    "entries" | "verify" | "usage" | "onDamage" | "lostChunks" | "reportLost" | "onLost"
-  >;
-  readonly chunkRepair: Pick<ChunkRepair, "repair">;
-  readonly recordRepair: RecordRepairer;
+  readonly chunks: ChunkStore;
+  readonly recordRepair: Pick<RecordRepair, "repair">;
   /** Reports returning nodes, which may have a good copy, and supplies bucket names. */
-  readonly cluster: Pick<ClusterStore, "onInstalled" | "view">;
+  readonly store: Pick<ClusterStore, "onInstalled" | "view">;
   readonly clock: Clock;
-  readonly random: Random;
   readonly log: Log;
   readonly scrubPeriodMs: number;
   readonly jobs: Jobs;
@@ -50,84 +41,61 @@ export interface DataIntegrityOptions {
   readonly onScrubbed: () => void;
 }
 
-// Concurrent repairs. A record costs one voting round. A chunk costs 4 MiB of network traffic and two disk passes, so
-// two run at once to overlap their waits.
+/** A record costs one voting round. */
 const recordRepairsAtOnce = 4;
-const chunkRepairsAtOnce = 2;
+
+/** A retry reads all damaged records, or all rows of the chunk index. */
+const retryLongestMs = 60_000;
+
+const lostFilesPerCommit = 256;
 
 export class DataIntegrity {
   readonly routes: readonly Route[];
   readonly #options: DataIntegrityOptions;
-  readonly #log: Log;
   readonly #ledger: DamageLedger;
   readonly #scrub: Scrub;
-  readonly #recordRepairs: RepairQueue<DamagedFile>;
-  readonly #chunkRepairs: RepairQueue<ChunkKey>;
+  readonly #recordRepairs: Worker;
   readonly #lostFiles: Worker;
   readonly #unsubscribe: () => void;
+  #hasResumed = false;
 
   constructor(options: DataIntegrityOptions) {
-    const { disk, chunks, chunkRepair, recordRepair, clock, random, log } = options;
+    const { disk, chunks, store, events, clock } = options;
     this.#options = options;
-    this.#log = log;
-    const ledger = (this.#ledger = new DamageLedger({ disk, log }));
-    this.#recordRepairs = new RepairQueue<DamagedFile>({
-      kind: "record",
-      ledger,
-      clock,
-      random,
-      log,
-      concurrency: recordRepairsAtOnce,
-      encode: ({ bucket, path }) => recordKey(bucket, path).bytes,
-      decode: fileOfKey,
-      describe: ({ bucket, path }) => ({ bucket, path }),
-      onRepaired: (file) => this.#reportRepaired("record", this.#nameOf(file)),
-      repair: (file) => recordRepair.repair(file),
-    });
-    this.#chunkRepairs = new RepairQueue<ChunkKey>({
-      kind: "chunk",
-      ledger,
-      clock,
-      random,
-      log,
-      concurrency: chunkRepairsAtOnce,
-      encode: chunkKeyBytes,
-      decode: chunkKeyOf,
-      describe: describeChunk,
-      onRepaired: (key) => this.#reportRepaired("chunk", this.#nameOfChunk(key)),
-      repair: (key, signal) => chunkRepair.repair(key, signal),
-    });
-    // No log line here: the store has already logged the damage.
+    const ledger = (this.#ledger = new DamageLedger(options));
+    const job = options.jobs.get("damage");
+    job.watch(() => ({ items: ledger.pendingCounts.record }));
+    this.#recordRepairs = job.worker({ retryLongestMs, work: (signal) => this.#repairRecords(signal) });
+    this.#lostFiles = job.worker({ name: "lost-files", retryLongestMs, work: (signal) => this.#oweLost(signal) });
+    const onLost = (count: number) => {
+      events.notice("node.chunks-lost", `chunk files are missing from the disk: ${count}`, { chunks: count });
+      this.#lostFiles.wake();
+    };
+    if (chunks.lostChunks > 0) onLost(chunks.lostChunks);
+    chunks.onLost(onLost);
+    // No log line here: the store has already logged the damage. A failed commit stops the node anyway.
     chunks.onDamage((key) => {
-      if (this.#chunkRepairs.add(key)) options.conditions.found("chunk", this.#nameOfChunk(key));
+      if (!ledger.record("chunk", chunkKeyBytes(key), "damaged")?.catch(noop)) return;
+      chunks.owed.owe([key], { isDamaged: true }).catch(noop);
+      options.conditions.found("chunk", `chunk ${key.index} of ${this.#nameOf(key.owner)}`);
     });
-    this.#lostFiles = lostFilesWorker({ ...options, isCongested: () => this.#chunkRepairs.isCongested });
     const onDamage = (file: DamagedFile) => this.onRecordDamage(file);
     this.#scrub = new Scrub({
+      ...options,
       walks: [new RecordWalk({ disk, clock, onDamage }), new PromiseWalk({ disk, onDamage }), new ChunkWalk(chunks)],
-      disk,
-      clock,
-      log,
       periodMs: options.scrubPeriodMs,
-      jobs: options.jobs,
-      isCongested: () => this.#recordRepairs.isCongested || this.#chunkRepairs.isCongested,
       onStarted: (bytes, by) => {
-        if (by === undefined) options.events.notice("scrub.started", `checking ${bytes} bytes`, { bytes });
-        else options.events.notice("scrub.started", `checking ${bytes} bytes; started by ${by}`, { bytes, by });
+        if (by === undefined) events.notice("scrub.started", `checking ${bytes} bytes`, { bytes });
+        else events.notice("scrub.started", `checking ${bytes} bytes; started by ${by}`, { bytes, by });
       },
       onCompleted: ({ records, chunks: chunksRead, bytes, elapsedMs }) => {
         const message = `checked ${records} records and ${chunksRead} chunks in ${Math.round(elapsedMs / 1000)} s`;
-        options.events.notice("scrub.completed", message, {
-          records,
-          chunks: chunksRead,
-          bytes,
-          elapsed_ms: elapsedMs,
-        });
+        events.notice("scrub.completed", message, { records, chunks: chunksRead, bytes, elapsed_ms: elapsedMs });
         options.onScrubbed();
       },
     });
-    this.#unsubscribe = options.cluster.onInstalled((view, before) => {
-      if (isWorthRetrying(view, before)) this.#retryRepairs();
+    this.#unsubscribe = store.onInstalled((view, before) => {
+      if (isWorthRetrying(view, before)) this.#recordRepairs.wake();
     });
     this.routes = maintenanceRoutes({ scrub: this.#scrub, damage: () => ledger.counts });
   }
@@ -138,8 +106,8 @@ export class DataIntegrity {
   }
 
   /** Items waiting for repair. */
-  get pendingRepairs(): { readonly records: number; readonly chunks: number } {
-    return { records: this.#recordRepairs.size, chunks: this.#chunkRepairs.size };
+  get pendingRepairs(): DamageLedger["pendingCounts"] {
+    return this.#ledger.pendingCounts;
   }
 
   get scrub(): ScrubReport {
@@ -148,49 +116,83 @@ export class DataIntegrity {
 
   /** Called when a read, a vote or a listing finds a damaged record. */
   onRecordDamage({ bucket, path }: DamagedFile): void {
-    if (!this.#recordRepairs.add({ bucket, path })) return;
-    this.#log.error("record.damaged", { bucket, path });
+    const recorded = this.#ledger.record("record", recordKey(bucket, path).bytes, "damaged");
+    if (!recorded) return;
+    recorded.then(() => this.#recordRepairs.wake(), noop);
+    this.#options.log.error("record.damaged", { bucket, path });
     this.#options.conditions.found("record", this.#nameOf({ bucket, path }));
+  }
+
+  damagedPiecesOf(chunk: ChunkKey): readonly ChunkKey[] {
+    return [...this.#ledger.pending("chunk", chunkKeyBytes(chunk))].flat().flatMap((key) => chunkKeyOf(key) ?? []);
+  }
+
+  async onChunkMended(key: ChunkKey, end: DamageEnd): Promise<void> {
+    await this.#ledger.record("chunk", chunkKeyBytes(key), end);
+    this.#options.log.info(end === "gone" ? "chunk.repair-dropped" : "chunk.repaired", logFieldsOf(key));
+    if (end === "repaired")
+      this.#options.conditions.repaired("chunk", `chunk ${key.index} of ${this.#nameOf(key.owner)}`);
   }
 
   /** Resumes the previous process's repairs and scrub. */
   start(): void {
-    this.#recordRepairs.resume();
-    this.#chunkRepairs.resume();
-    this.#scrub.resume();
+    this.#recordRepairs.start();
     this.#lostFiles.start();
+    this.#scrub.resume();
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
     this.#unsubscribe();
-    await Promise.all([
-      this.#scrub.close(),
-      this.#lostFiles.close(),
-      this.#recordRepairs.close(),
-      this.#chunkRepairs.close(),
-    ]);
+    await Promise.all([this.#scrub.close(), this.#lostFiles.close(), this.#recordRepairs.close()]);
   }
 
-  #reportRepaired(kind: DamagedKind, itemName: string): void {
-    this.#options.conditions.repaired(kind, itemName);
+  /** @returns whether all are repaired */
+  async #repairRecords(signal: AbortSignal): Promise<boolean> {
+    const { recordRepair, conditions, jobs, log } = this.#options;
+    const slots = new Semaphore({ unitsMax: recordRepairsAtOnce });
+    const repair = async (key: Buffer, file = fileOfKey(key)) => {
+      try {
+        if (signal.aborted) return;
+        const outcome = file ? await recordRepair.repair(file) : "gone";
+        if (outcome === "failed") return;
+        await this.#ledger.record("record", key, outcome);
+        log.info(outcome === "gone" ? "record.repair-dropped" : "record.repaired", { ...file });
+        if (file && outcome === "repaired") conditions.repaired("record", this.#nameOf(file));
+        await jobs.get("damage").spend(0, signal);
+      } catch (thrown) {
+        const { message: reason } = QuorumError.from(thrown);
+        log.debug("record.repair-failed", { ...file, reason });
+        jobs.get("damage").fail(reason);
+      }
+    };
+    for (const page of this.#ledger.pending("record"))
+      await Promise.all(page.map((key) => slots.run(() => repair(key))));
+    return this.#ledger.pendingCounts.record === 0;
+  }
+
+  /** Owes the chunks whose files are missing, and at the start those whose damage an earlier run has only noted. */
+  async #oweLost(signal: AbortSignal): Promise<boolean> {
+    const { chunks } = this.#options;
+    for (const page of this.#hasResumed ? [] : this.#ledger.pending("chunk")) {
+      if (signal.aborted) return false;
+      await chunks.owed.owe(
+        page.flatMap((key) => chunkKeyOf(key) ?? []),
+        { isDamaged: true },
+      );
+    }
+    this.#hasResumed = true;
+    let count = 0;
+    for await (const _ of chunks.reportLost()) {
+      if (signal.aborted) return false;
+      // Waits for the debts so far, which were queued earlier.
+      if ((count += 1) % lostFilesPerCommit === 0) await chunks.owed.settle(new Map());
+    }
+    return chunks.lostChunks === 0;
   }
 
   /** The name shown to users. */
   #nameOf({ bucket, path }: Pick<DamagedFile, "bucket" | "path">): string {
-    return `${this.#options.cluster.view.buckets.get(bucket)?.name ?? `#${bucket}`}/${path}`;
+    return `${this.#options.store.view.buckets.get(bucket)?.name ?? `#${bucket}`}/${path}`;
   }
-
-  #nameOfChunk({ owner, index }: ChunkKey): string {
-    return `chunk ${index} of ${this.#nameOf(owner)}`;
-  }
-
-  #retryRepairs(): void {
-    this.#recordRepairs.retryNow();
-    this.#chunkRepairs.retryNow();
-  }
-}
-
-function describeChunk({ owner, upload, index }: ChunkKey): LogFields {
-  return { bucket: owner.bucket, path: owner.path, upload: Buffer.from(upload).toString("hex"), index };
 }

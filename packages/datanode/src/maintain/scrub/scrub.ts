@@ -3,9 +3,9 @@
  * other copies are still good (Bairavasundaram et al., FAST 2008). The position, the findings and a pause survive
  * restarts.
  *
- * Damage is handed to the repair queues; the pass does not wait for repairs.
+ * Damage is only reported; the pass does not wait for repairs.
  */
-import { type Clock, type Disk, invalidArgument, type Log, noop, pause, QuorumError, Semaphore } from "@quorumfs/core";
+import { type Clock, type Disk, invalidArgument, type Log, noop, QuorumError, Semaphore } from "@quorumfs/core";
 import type { Job } from "../../jobs/job.js";
 import type { Worker } from "../../jobs/worker.js";
 import type { Jobs } from "../../jobs/jobs.js";
@@ -34,9 +34,6 @@ const timerMsMax = 3_600_000;
 // A store that cannot be read rarely recovers soon.
 const retryLongestMs = 60_000;
 
-// Long enough for a few repairs to finish.
-const congestedPauseMs = 1000;
-
 const firstPosition = new Uint8Array(0);
 
 export interface ScrubOptions {
@@ -48,8 +45,6 @@ export interface ScrubOptions {
   /** Interval between the starts of two passes; 0 disables automatic passes. */
   readonly periodMs: number;
   readonly jobs: Jobs;
-  /** Whether the repair queues are nearly full, so that the scrub should wait. */
-  readonly isCongested: () => boolean;
   /** Called when a pass starts. @param by who requested it; undefined if it was scheduled */
   readonly onStarted?: (bytes: number, by: string | undefined) => void;
   /** Called when a pass is complete. */
@@ -171,8 +166,7 @@ export class Scrub {
       if (!this.#isStored) await this.#save();
       while (!signal.aborted && this.#isPassDue()) {
         if (!this.#progress.isUnderWay) this.#beginPass(0);
-        if (this.#options.isCongested()) await pause(this.#options.clock, congestedPauseMs, signal);
-        else if (await this.#step(signal)) await this.#complete();
+        if (await this.#step(signal)) await this.#complete();
       }
     });
     return true;

@@ -34,8 +34,7 @@ export interface ChunkTables {
   readonly owners: Table;
   readonly quarantine: Table;
   readonly digests: Table;
-  readonly owed: Table;
-  readonly unfound: Table;
+  readonly debts: Table;
   readonly summary: Table;
 }
 
@@ -57,6 +56,7 @@ export interface ChunkIndexOptions {
   readonly partitionOf: (upload: Uint8Array, index: number) => number;
   /** Called when a chunk arrives for an upload that is already kept. The newest version may no longer reference it. */
   readonly onLateChunk: (ownerKey: Buffer) => void;
+  readonly onAdded: IndexChangeOptions["onAdded"];
   /** Called once if a commit fails; the index then accepts no further changes. */
   readonly onFailure: (error: QuorumError) => void;
 }
@@ -102,8 +102,7 @@ export class ChunkIndex {
       owners: disk.table("chunk-owners"),
       quarantine: disk.table("chunk-quarantine"),
       digests: disk.table("chunk-digests"),
-      owed: disk.table("chunk-owed"),
-      unfound: disk.table("chunk-unfound"),
+      debts: disk.table("chunk-debts"),
       summary: disk.table("chunk-summary"),
     };
     this.digests = new KeptDigests(this.tables.digests, options.partitionOf);
@@ -114,11 +113,11 @@ export class ChunkIndex {
     this.#changeOptions = {
       tables: this.tables,
       digests: this.digests,
-      wallMs: () => clock.wallMs(),
       newUploads: this.newUploads,
       newLeaseEndMs,
       keptTimestampOf,
       onLateChunk,
+      onAdded: options.onAdded,
       onDamagedRow: () => this.noteDamagedRow(),
     };
   }
@@ -281,6 +280,7 @@ export class ChunkIndex {
       this.#committingChange = undefined;
       change.addTo(this.totals);
       for (const entry of change.toggledEntries) this.digests.toggle(entry);
+      for (const effect of change.effects) effect();
       for (const complete of completions) complete();
     }
     this.#isRunning = false;

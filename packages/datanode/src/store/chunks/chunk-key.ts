@@ -75,11 +75,6 @@ export function isShardKey(chunkKey: Uint8Array): boolean {
   return chunkKey.length === ownerEnd + uploadIdBytes + indexBytes + shardIdBytes;
 }
 
-/** The prefix of all keys of a bucket. */
-export function bucketKeyBytes(bucket: BucketId): Buffer {
-  return ownerKeyBytes({ bucket, path: "" }).subarray(0, bucketBytes);
-}
-
 /** The bucket of any of these keys. */
 export function bucketPartOf(key: Buffer): BucketId {
   return bucketId(key.readUInt32BE(0));

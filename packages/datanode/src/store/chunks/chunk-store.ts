@@ -106,7 +106,7 @@ export interface ChunkStoreOptions {
 }
 
 export class ChunkStore {
-  /** The copies and shards of erasure-coded buckets. */
+  /** The copy and the shards of each chunk. */
   readonly pieces: LocalPieces;
   readonly quarantine: ChunkQuarantine;
   readonly receipts: ReceiptIssuer;
@@ -125,7 +125,6 @@ export class ChunkStore {
   readonly #reaper: Reaper;
   readonly #inventory: Inventory;
   readonly #diskSpace: DiskSpace;
-  #onForeign: (chunk: ChunkKey) => void = () => undefined;
   #isOpen = false;
   #failure: QuorumError | undefined;
   #closing: Promise<void> | undefined;
@@ -133,17 +132,20 @@ export class ChunkStore {
   private constructor(options: ChunkStoreOptions) {
     const { disk, files, clock, random, log, fullBelow, leaseMs, retireAfterMs, belongsHere } = options;
     const { opened, self = () => 0, hasStore = () => false } = options;
-    const index = new ChunkIndex({
+    const partitionOf = options.partitionOf ?? partitionOfChunk;
+    const index: ChunkIndex = new ChunkIndex({
       disk,
       clock,
       leaseMs,
       hasStore,
       runs: options.runs,
       owesInventory: () => this.#owesInventory,
-      partitionOf: options.partitionOf ?? partitionOfChunk,
+      partitionOf,
+      onAdded: (change, key, bytes) => owed.onPiece(change, key, bytes),
       onLateChunk: (ownerKey) => this.#keeper.onLateChunk(ownerKey),
       onFailure: (error) => this.#fail(error),
     });
+    const owed = (this.owed = new OwedChunks({ index, clock, partitionOf, belongsHere, hasStore }));
     const damage = new ChunkDamage(index, log);
     const onUse = (uploadKey: Buffer): void => reaper.recordUse(uploadKey);
     const reader: ChunkReader = new ChunkReader({ index, files, damage, onUse, adopt: (chunk) => writer.adopt(chunk) });
@@ -165,8 +167,7 @@ export class ChunkStore {
     const leases = new UploadLeases({ index, damage, clock, leaseMs, onUse });
     const onDiskError = (error: QuorumError) => this.#fail(error);
     const drop = (select: () => readonly ChunkKey[]) => this.#drop(select);
-    const pieces = (this.pieces = new LocalPieces({ index, damage, hasStore, drop }));
-    const onChanged = (chunk: ChunkKey) => pieces.notifyChanged(chunk);
+    this.pieces = new LocalPieces({ index, damage, drop });
     const onFilesDeleted = () => diskSpace.onFilesDeleted();
     const quarantine = (this.quarantine = new ChunkQuarantine({ index, files, reader, opened, onFilesDeleted }));
     const parts = { index, files, reader, damage, leases, receipts, diskSpace, quarantine };
@@ -174,14 +175,10 @@ export class ChunkStore {
       ...parts,
       newFileName: (key) => newFileName(key, { ...opened, commits: disk.commits }, random),
       log,
-      onStored: onChanged,
       onDiskError,
     });
-    const onMissing = () => this.owed.notifyOwed();
-    const onForeign = (chunk: ChunkKey) => this.#onForeign(chunk);
     this.#options = options;
     this.#index = index;
-    this.owed = new OwedChunks(index);
     this.ownerRound = new OwnerRound(disk, index);
     this.digests = index.digests;
     this.#damage = damage;
@@ -189,16 +186,7 @@ export class ChunkStore {
     this.#unfinishedUploads = new UnfinishedUploads({ index, receipts, files, reader, leaseMs, clock });
     this.#writer = writer;
     this.#chunkReader = reader;
-    this.#keeper = new ChunkKeeper({
-      index,
-      quarantine,
-      clock,
-      belongsHere,
-      hasStore,
-      onChanged,
-      onMissing,
-      onForeign,
-    });
+    this.#keeper = new ChunkKeeper({ index, quarantine, owed, clock, belongsHere, hasStore });
     this.#reaper = reaper;
     this.#inventory = new Inventory({ ...options, index, reader });
     this.#diskSpace = diskSpace;
@@ -207,6 +195,7 @@ export class ChunkStore {
   /** Compares the rows with the files, and starts garbage collection. */
   static async open(options: ChunkStoreOptions): Promise<ChunkStore> {
     const store = new ChunkStore(options);
+    await store.owed.load();
     const { unindexed, lost } = await store.#inventory.take();
     store.quarantine.open(unindexed);
     store.#damage.markLost(lost);
@@ -425,16 +414,6 @@ export class ChunkStore {
     return row !== undefined && row !== "damaged" && row.retiredAtMs === 0 && !this.#damage.has(keyBytes);
   }
 
-  /**
-   * Removes chunks that have moved to other nodes, skipping any that still belong here. Pass a few hundred at most.
-   * Resolves when the deletion of their rows is durable.
-   *
-   * @throws QuorumError `unavailable`: the disk failed
-   */
-  dropForeign(keys: readonly ChunkKey[]): Promise<void> {
-    return this.#drop(() => keys.filter(({ upload, index }) => !this.#options.belongsHere(upload, index)));
-  }
-
   /** @param select called inside the index change that deletes the chunks */
   async #drop(select: () => readonly ChunkKey[]): Promise<void> {
     this.#checkOpen();
@@ -564,14 +543,6 @@ export class ChunkStore {
   /** Writers waiting for buffer space. */
   get waitingWrites(): number {
     return this.#writer.waiting;
-  }
-
-  /**
-   * Reports a referenced chunk that is here although this node is not its replica, because it was in transit when its
-   * partition moved. A chunk may be reported repeatedly. At most one listener.
-   */
-  onForeign(listener: (chunk: ChunkKey) => void): void {
-    this.#onForeign = listener;
   }
 
   /** Reports a damaged chunk, possibly repeatedly. At most one listener. */

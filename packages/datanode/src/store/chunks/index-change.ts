@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { type Ballot, type Table, type TableWrite, type UploadStanding, zeroBallot } from "@quorumfs/core";
 import { asBuffer } from "../records/as-buffer.js";
-import { isShardKey, indexedPartOf, ownerPartOf, uploadPartOf } from "./chunk-key.js";
+import { isShardKey, ownerPartOf, uploadPartOf } from "./chunk-key.js";
 import type { ChunkTables } from "./chunk-index.js";
 import {
   type ChunkRow,
@@ -18,8 +18,6 @@ import {
   retiredKey,
 } from "./chunk-rows.js";
 import { type ChunkTotals, lastShelfKey, noTotals } from "./chunk-summary.js";
-import { encodeDebtRow } from "./debts/debt-row.js";
-import type { DebtKind } from "./debts/owed-chunks.js";
 import type { KeptDigests, ToggledEntry } from "./kept-digests.js";
 import { type KeyRange, pageOf, prefixRange, type RowEntry } from "./row-range.js";
 
@@ -34,7 +32,6 @@ interface Upload {
 export interface IndexChangeOptions {
   readonly tables: ChunkTables;
   readonly digests: Pick<KeptDigests, "entryOf">;
-  readonly wallMs: () => number;
   /** See `ChunkIndex.newUploads`. */
   readonly newUploads: Set<string>;
   /** When a lease that begins now will end, by the wall clock. */
@@ -43,6 +40,8 @@ export interface IndexChangeOptions {
   readonly keptTimestampOf: (uploadKey: Buffer) => number | undefined;
   /** Called when a chunk arrives for an upload that is already kept. */
   readonly onLateChunk: (ownerKey: Buffer) => void;
+  /** Called within the change that adds a piece. */
+  readonly onAdded: (change: IndexChange, key: Buffer, bytes: number) => void;
   /** Called when a row is replaced or deleted whose share of the totals is unknown. */
   readonly onDamagedRow: () => void;
 }
@@ -55,6 +54,8 @@ export interface IndexChangeOptions {
 export class IndexChange {
   /** The entries that this change adds to the digests, or removes from them. */
   readonly toggledEntries: ToggledEntry[] = [];
+  /** What has to run once this change is durable. */
+  readonly effects: (() => void)[] = [];
   readonly #options: IndexChangeOptions;
   readonly #tables: ChunkTables;
   readonly #pendingWrites = new Map<Table, Map<string, TableWrite>>();
@@ -179,11 +180,11 @@ export class IndexChange {
   addChunk(key: Buffer, row: ChunkRow): void {
     const uploadKey = uploadPartOf(key);
     this.#putChunk(key, row);
-    this.forgive(indexedPartOf(key));
     this.#addToTotals(key, 1, row.size);
     this.addPlace(row.place, key);
     this.#ensureOwnerRow(uploadKey);
     if (!this.#addLeasedBytes(uploadKey, row.size)) this.#reportIfLate(uploadKey);
+    this.#options.onAdded(this, key, row.size);
   }
 
   /** Points the chunk at a different file. */
@@ -279,22 +280,13 @@ export class IndexChange {
     this.#put(this.#tables.summary, lastShelfKey, Buffer.from(shelf, "latin1"));
   }
 
-  /** Owes a chunk, unless it is known that nobody has it. @returns whether the debt is new */
-  owe(key: Buffer): boolean {
-    const isNew = !this.#get(this.#tables.owed, key) && !this.#get(this.#tables.unfound, key);
-    if (isNew) this.fileDebt(key, "owed");
-    return isNew;
+  debtRow(key: Buffer): Buffer | undefined {
+    return this.#get(this.#tables.debts, key);
   }
 
-  /** Only a chunk that is owed can become unfound, since it may have arrived during the search. */
-  fileDebt(key: Buffer, kind: DebtKind): void {
-    if (Boolean(this.#get(this.#tables.owed, key)) === (kind === "owed")) return;
-    this.forgive(key);
-    this.#put(this.#tables[kind], key, encodeDebtRow(this.#options.wallMs()));
-  }
-
-  forgive(key: Buffer): void {
-    for (const table of [this.#tables.owed, this.#tables.unfound]) if (this.#get(table, key)) this.#delete(table, key);
+  /** Without a row, deletes it. */
+  setDebtRow(key: Buffer, row?: Buffer): void {
+    this.#put(this.#tables.debts, key, row);
   }
 
   /** @param entryKey as made by {@link retiredKey} */

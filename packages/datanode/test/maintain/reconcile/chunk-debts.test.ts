@@ -15,11 +15,20 @@ afterEach(async () => {
 /** Node 1 owes `count` chunks. Node 2 has them all, and node 3 those with an even index. */
 async function owe(count: number, restore: (index: number) => void) {
   node = await TestStore.open();
+  await node.store.owed.owe(
+    Array.from({ length: count }, (_, index) => keyOf(1, index)),
+    { isMissing: true },
+  );
+  return start(count, restore);
+}
+
+function start(count: number, restore: (index: number) => void) {
   const calls = { finds: 0, reads: 0 };
   const has = (holder: number, index: number) => holder === 2 || (holder === 3 && index % 2 === 0);
   const find = async (holder, chunks) => {
     calls.finds += 1;
     return {
+      revision: 1,
       pieces: chunks.flatMap(({ index }, chunk) =>
         has(holder, index) ? [{ node: holder, chunk, size: 1, crc32c: 1, kept: true }] : [],
       ),
@@ -39,29 +48,61 @@ async function owe(count: number, restore: (index: number) => void) {
     jobs: new Jobs({ clock: node.clock, log: silentLog }),
   });
   debts.start();
-  await node.store.owed.owe(Array.from({ length: count }, (_, index) => keyOf(1, index)));
   return calls;
+}
+
+/** A batch takes more turns of the event loop than one step of the clock allows for. */
+async function pass(ms: number): Promise<void> {
+  for (let step = 0; step < 20; step += 1) await node.clock.advance(ms / 20);
 }
 
 test.each([10, 600])("of %d owed chunks, those with one copy are fetched first, in batches", async (count) => {
   const fetched: number[] = [];
   const calls = await owe(count, (index) => fetched.push(index));
-  await node.clock.advance(1000);
+  await pass(1000);
   expect(fetched.map((index) => index % 2).join("")).toBe("1".repeat(count / 2) + "0".repeat(count / 2));
-  expect(node.store.owed.count("owed")).toBe(0);
-  expect(calls.finds + calls.reads).toBeLessThanOrEqual(20);
+  expect(node.store.owed.count("all")).toBe(0);
+  expect(calls.finds + calls.reads).toBeLessThanOrEqual(40);
 });
 
-test("a chunk that cannot be fetched stays owed, says why, and does not hold up the others", async () => {
+test("a chunk that cannot be fetched stays owed across a restart, says why, and holds up no other", async () => {
   let isFailing = true;
-  await owe(3, (index) => {
+  const restore = (index: number) => {
     if (isFailing && index === 1) throw new QuorumError({ code: "unavailable", message: "no answer" });
-  });
-  await node.clock.advance(30_000);
+  };
+  await owe(3, restore);
+  await pass(30_000);
+  await debts.close();
+  node = await node.restart(node.disk.crash());
   expect(node.missing).toEqual([keyOf(1, 1)]);
-  expect(debts.obstacle).toBe("cannot fetch a chunk: no answer");
+  expect(node.store.owed.count("owed")).toBe(1);
+  start(3, restore);
+  await pass(1000);
+  expect(debts.obstacles.owed).toBe("cannot fetch a chunk: no answer");
   isFailing = false;
-  await node.clock.advance(10_000);
+  await pass(10_000);
   expect(node.missing).toEqual([]);
-  expect(debts.obstacle).toBe("");
+  expect(debts.obstacles.owed).toBe("");
+});
+
+test("a review that began before a new cause does not end the debt", async () => {
+  await owe(1, () => undefined);
+  await debts.close();
+  const { owed } = node.store;
+  const [task] = await owed.first("new", 1);
+  await owed.owe([keyOf(1, 0)], { isDamaged: true });
+  await owed.settle(new Map([[task, undefined]]));
+  expect(await owed.first("new", 9)).toMatchObject([{ debt: { isMissing: true, isDamaged: true } }]);
+});
+
+test("a debt is paid although its row is damaged, or the clock was far ahead", async () => {
+  const fetched: number[] = [];
+  await owe(2, (index) => fetched.push(index));
+  const { owed } = node.store;
+  const [, second] = await owed.first("new", 2);
+  await owed.settle(new Map([[second, { ...second, lane: "stuck", atMs: 2 * second.atMs }]]));
+  node.disk.table("chunk-debts").rows[0].value.fill(0);
+  await pass(1000);
+  expect(fetched.toSorted()).toEqual([0, 1]);
+  expect(owed.count("owed")).toBe(0);
 });

@@ -6,11 +6,9 @@ import type { ChunkKey } from "../../../src/store/chunks/chunk-key.js";
 import type { ChunkEntry } from "../../../src/store/chunks/chunk.js";
 import { ClusterStore } from "../../../src/cluster/cluster-store.js";
 import type { DamagedFile } from "../../../src/store/records/file-table.js";
-import type { RepairOutcome } from "../../../src/maintain/scrub/repair-queue.js";
 import { DataIntegrity } from "../../../src/maintain/scrub/data-integrity.js";
 import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 import { MemoryNetwork } from "../../../../rpc/test/support/memory-network.js";
-import { CountingRandom } from "../../support/small-cluster.js";
 import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const chunkKey: ChunkKey = {
@@ -25,6 +23,13 @@ class FakeChunks {
   damaged = new Set<number>();
   chunks = 0;
   report: (key: ChunkKey) => void = () => undefined;
+
+  readonly lostChunks = 0;
+  readonly owed = { owe: async (keys: readonly ChunkKey[]) => void owedChunks.push(...keys) };
+
+  onLost(): void {}
+
+  async *reportLost() {}
 
   onDamage(listener: (key: ChunkKey) => void): void {
     this.report = listener;
@@ -57,8 +62,8 @@ let integrity: DataIntegrity;
 let channel: Channel;
 let scrubbed: number;
 let triedRecords: DamagedFile[];
-let triedChunks: ChunkKey[];
-let outcome: RepairOutcome;
+let owedChunks: ChunkKey[];
+let outcome: "repaired" | "failed";
 /** The reported events. */
 let reported: string[];
 
@@ -69,7 +74,7 @@ beforeEach(async () => {
   cluster = new ClusterStore({ disk, log: silentLog });
   scrubbed = 0;
   triedRecords = [];
-  triedChunks = [];
+  owedChunks = [];
   outcome = "repaired";
   reported = [];
   await open();
@@ -80,21 +85,14 @@ async function open(): Promise<void> {
   integrity = new DataIntegrity({
     disk,
     chunks,
-    chunkRepair: {
-      repair: async (key) => {
-        triedChunks.push(key);
-        return outcome;
-      },
-    },
     recordRepair: {
       repair: async (file) => {
         triedRecords.push(file);
         return outcome;
       },
     },
-    cluster,
+    store: cluster,
     clock,
-    random: new CountingRandom(),
     log: silentLog,
     scrubPeriodMs: 86_400_000,
     jobs: new Jobs({ clock, log: silentLog }),
@@ -176,12 +174,13 @@ describe("MaintenanceService", () => {
 });
 
 describe("repairs", () => {
-  test("damage found by a scrub is repaired, counted and reported", async () => {
+  test("a damaged chunk that a scrub finds is owed, counted and reported", async () => {
     chunks.chunks = 3;
     chunks.damaged = new Set([1]);
     await startScrub();
     await clock.advance(5000);
-    expect(triedChunks).toEqual([{ ...chunkKey, upload: new Uint8Array(chunkKey.upload), index: 1 }]);
+    expect(owedChunks).toEqual([{ ...chunkKey, index: 1 }]);
+    await integrity.onChunkMended(owedChunks[0], "repaired");
     const damage = { recordsDamaged: 0, recordsRepaired: 0, chunksDamaged: 1, chunksRepaired: 1 };
     expect(await getScrub()).toMatchObject({ state: ScrubState.SCRUB_STATE_IDLE, damage });
     expect(integrity.damage).toEqual(damage);
@@ -205,9 +204,9 @@ describe("repairs", () => {
     chunks.report(chunkKey);
     integrity.onRecordDamage({ bucket: bucketId(1), path: "a/ü" });
     await settle();
-    expect(triedChunks).toHaveLength(1);
+    expect(owedChunks).toHaveLength(1);
     expect(triedRecords).toEqual([{ bucket: 1, path: "a/ü" }]);
-    expect(integrity.damage).toEqual({ recordsDamaged: 1, recordsRepaired: 1, chunksDamaged: 1, chunksRepaired: 1 });
+    expect(integrity.damage).toEqual({ recordsDamaged: 1, recordsRepaired: 1, chunksDamaged: 1, chunksRepaired: 0 });
     expect(reported.filter((text) => text.startsWith("found"))).toHaveLength(2);
     expect(reported).toContain("repaired record: #1/a/ü");
   });
@@ -218,15 +217,15 @@ describe("repairs", () => {
     integrity.onRecordDamage({ bucket: bucketId(1), path: "a/ü" });
     await settle();
     await integrity.close();
-    triedChunks = [];
+    owedChunks = [];
     triedRecords = [];
     outcome = "repaired";
     disk = disk.crash();
     await open();
     await settle();
-    expect(triedChunks).toEqual([{ ...chunkKey, upload: new Uint8Array(chunkKey.upload) }]);
+    expect(owedChunks).toEqual([{ ...chunkKey, upload: new Uint8Array(chunkKey.upload) }]);
     expect(triedRecords).toEqual([{ bucket: 1, path: "a/ü" }]);
-    expect(integrity.damage).toEqual({ recordsDamaged: 1, recordsRepaired: 1, chunksDamaged: 1, chunksRepaired: 1 });
+    expect(integrity.damage).toEqual({ recordsDamaged: 1, recordsRepaired: 1, chunksDamaged: 1, chunksRepaired: 0 });
   });
 
   test("failed repairs are retried at once when a node returns", async () => {
@@ -235,14 +234,14 @@ describe("repairs", () => {
     chunks.report(chunkKey);
     integrity.onRecordDamage({ bucket: bucketId(1), path: "a" });
     await clock.advance(3_600_000);
-    const before = triedChunks.length;
+    const before = triedRecords.length;
     outcome = "repaired";
     await cluster.install({ ...clusterWith(NodeState.NODE_STATE_DOWN, 2), replicas: 2 });
     await settle();
-    expect(triedChunks).toHaveLength(before);
+    expect(triedRecords).toHaveLength(before);
     await cluster.install(clusterWith(NodeState.NODE_STATE_UP, 3));
     await settle();
-    expect(integrity.damage).toEqual({ recordsDamaged: 1, recordsRepaired: 1, chunksDamaged: 1, chunksRepaired: 1 });
+    expect(integrity.damage).toEqual({ recordsDamaged: 1, recordsRepaired: 1, chunksDamaged: 1, chunksRepaired: 0 });
   });
 });
 

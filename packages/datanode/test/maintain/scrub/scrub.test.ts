@@ -68,17 +68,15 @@ function open(
     readonly walk?: FakeWalk;
     readonly periodMs?: number;
     readonly isBusy?: () => boolean;
-    readonly isCongested?: () => boolean;
   } = {},
 ): Subject {
   const { clock = new VirtualClock(), disk = new MemoryDisk(), periodMs = 14 * dayMs, isBusy = () => false } = options;
   const { items = 10, itemBytes = mebibyte, walk = new FakeWalk(clock, { items, itemBytes }) } = options;
-  const { isCongested = () => false } = options;
   const completed: number[] = [];
   const onCompleted = () => completed.push(clock.nowMs());
   const ports = { disk, clock, log: silentLog };
   const jobs = new Jobs({ ...ports, isBusy });
-  const scrub = new Scrub({ walks: [walk], ...ports, periodMs, jobs, isCongested, onCompleted });
+  const scrub = new Scrub({ walks: [walk], ...ports, periodMs, jobs, onCompleted });
   opened.push(scrub);
   scrub.resume();
   return { scrub, walk, clock, disk, completed };
@@ -197,18 +195,6 @@ describe("scrub: rate", () => {
     await clock.advance(10_000);
     expect(walk.checked.length).toBeGreaterThanOrEqual(15);
   });
-});
-
-test("waits while the repair queue is congested", async () => {
-  let congested = false;
-  const { walk, clock } = open({ isCongested: () => congested });
-  await clock.advance(3500);
-  congested = true;
-  await clock.advance(3_600_000);
-  expect(walk.order).toEqual([0, 1, 2, 3]);
-  congested = false;
-  await clock.advance(60_000);
-  expect(walk.order).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
 });
 
 describe("scrub: pause and restart", () => {

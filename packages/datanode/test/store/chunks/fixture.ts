@@ -59,7 +59,6 @@ export class TestStore {
   readonly disk: MemoryDisk;
   readonly files: MemoryContentFiles;
   readonly store: ChunkStore;
-  readonly foreign: ChunkKey[] = [];
   readonly damaged: ChunkKey[] = [];
   readonly failures: Error[];
 
@@ -75,7 +74,6 @@ export class TestStore {
     this.files = parts.files;
     this.store = parts.store;
     this.failures = parts.failures;
-    this.store.onForeign((chunk) => this.foreign.push(chunk));
     this.store.onDamage((chunk) => this.damaged.push(chunk));
   }
 
@@ -110,7 +108,18 @@ export class TestStore {
 
   /** The chunks that the store owes. */
   get missing(): readonly (ChunkKey | undefined)[] {
-    return [...this.disk.table("chunk-owed").range({ start: Buffer.of(0) })].map(({ key }) => chunkKeyOf(key));
+    return this.#debtsWith("isMissing");
+  }
+
+  /** The chunks that the store has to hand over. */
+  get foreign(): readonly (ChunkKey | undefined)[] {
+    return this.#debtsWith("isForeign");
+  }
+
+  #debtsWith(cause: string) {
+    const rows = [...this.disk.table("chunk-debts").range({ start: Buffer.of(0), end: Buffer.from("c") })];
+    const caused = rows.filter(({ value }) => JSON.parse(Buffer.from(value).toString())[cause]);
+    return caused.map(({ key }) => chunkKeyOf(key.subarray(9)));
   }
 
   /** Reopens the store on the same disks. @param disk after a crash, the state that was durable */

@@ -30,6 +30,18 @@ async function syncOf({ fs }, node: number) {
   return (await fs.nodes()).find(({ id }) => id === node).load.sync;
 }
 
+/** Large enough to be coded. */
+const codable = Buffer.alloc(2 ** 18 + 1, "shards");
+const coded = { store: { scheme: "2+1", afterMs: 0 } };
+
+/** Adds a fourth node to three, and starts to move everything off the first. */
+async function drainFirst(disaster, beforeMove = () => undefined): Promise<void> {
+  await disaster.add(1);
+  await disaster.world.sleep(2000);
+  beforeMove();
+  await disaster.fs.layout.drain(1);
+}
+
 /** @returns a function that makes room again */
 function fillDisk(disaster, node: number): () => void {
   const { volume } = disaster.node(node);
@@ -121,8 +133,8 @@ export const stories = {
 
   "a node that lacks shards is not in sync until it has them": () =>
     play({ ...three, replicas: 1, partitions: 8 }, async (disaster) => {
-      await create(disaster, { store: { scheme: "2+1", afterMs: 0 } });
-      await disaster.fs.put(names[0], Buffer.alloc(2 ** 18 + 1, "shards"));
+      await create(disaster, coded);
+      await disaster.fs.put(names[0], codable);
       // No KEEP can make this node owe anything, since it is no replica of the chunk.
       const node = [1, 2, 3].find((id) => disaster.node(id).volume.files.size === 0);
       await disaster.world.sleep(5000);
@@ -150,8 +162,12 @@ export const stories = {
       await disaster.restart(3);
       await disaster.world.sleep(5000);
       assert.equal((await syncOf(disaster, 3)).behindChunks, names.length);
+      // It misses the KEEPs, and so do the digests: all that it knows is its debts.
+      await disaster.node(3).stop();
       for (const name of names) await disaster.fs.delete(name);
+      await disaster.world.sleep(15_000);
       makeRoom();
+      await disaster.restart(3);
       await inSync(disaster);
       assert.equal(disaster.node(3).volume.files.size, 0, "the chunks were spread");
     }),
@@ -307,6 +323,92 @@ export const stories = {
         assert(keeps > 0 && keeps <= keepsMax, `${keeps} notices were sent`);
         assert.equal(pieces(disaster), copies, "copies are left");
       }
+    }),
+
+  "a move waits for the chunks, also across a restart of the new node": () =>
+    play(three, async (disaster) => {
+      await create(disaster);
+      await fill(disaster);
+      await drainFirst(disaster, () => void (disaster.node(4).volume.refusesFiles = true));
+      await disaster.world.sleep(5000);
+      await disaster.kill(4);
+      await disaster.restart(4);
+      await disaster.world.sleep(5000);
+      assert((await syncOf(disaster, 4)).joiningPartitions > 0, "the move has ended");
+      disaster.node(4).volume.refusesFiles = false;
+      await inSync(disaster);
+      const counts = [1, 2, 3, 4].map((node) => disaster.node(node).volume.files.size);
+      assert.deepEqual(counts, [0, 6, 6, 6]);
+    }),
+
+  "a copy that has moved away stays until every replica has it, also across a restart": () =>
+    play(three, async (disaster) => {
+      await create(disaster);
+      await fill(disaster);
+      await disaster.node(1).stop();
+      await drainFirst(disaster);
+      while ((await disaster.fs.layout.show()).shares.some(({ node, partitions }) => node === 1 && partitions > 0))
+        await disaster.world.sleep(1000);
+      await disaster.node(4).stop();
+      disaster.node(4).volume.loseChunks();
+      disaster.node(4).volume.refusesFiles = true;
+      await disaster.restart(4, 1);
+      await disaster.world.sleep(10_000);
+      await disaster.kill(1);
+      await disaster.restart(1);
+      await disaster.world.sleep(5000);
+      assert.equal(disaster.node(1).volume.files.size, names.length, "the copies are gone");
+      assert.match((await syncOf(disaster, 1)).obstacle, /cannot hand over/);
+      disaster.node(4).volume.refusesFiles = false;
+      await inSync(disaster);
+      assert.equal(disaster.node(1).volume.files.size, 0);
+    }),
+
+  "the shards of a lost node are reported, and rebuilt on a successor that holds another one": () =>
+    play(four, async (disaster) => {
+      await create(disaster, { store: { scheme: "3+1", afterMs: 0 } });
+      for (const name of names) await disaster.fs.put(name, codable);
+      await disaster.world.sleep(15_000);
+      await disaster.kill(4);
+      const [{ spare, chunks }] = (await disaster.fs.status()).coding.degraded;
+      assert.deepEqual({ spare, chunks }, { spare: 0, chunks: names.length });
+      await disaster.fs.layout.remove(4, { lost: true });
+      await disaster.untilLayoutSettled();
+      await disaster.world.sleep(2000);
+      const shards = [1, 2, 3].reduce((sum, node) => sum + disaster.node(node).volume.files.size, 0);
+      assert.equal(shards, 4 * names.length, "shards are missing");
+    }),
+
+  "an owed chunk is fetched while the versions of its file are purged one after the other": () =>
+    play(three, async (disaster) => {
+      const { fs, world } = disaster;
+      await create(disaster, { versioning: "enabled" });
+      const versionIds: string[] = [];
+      for (let count = 0; count < 40; count += 1)
+        versionIds.push((await fs.put(names[0], large("old"))).file.versionId);
+      const { volume } = disaster.node(3);
+      volume.refusesFiles = true;
+      await fs.put(names[0], large("missed"));
+      await world.sleep(100);
+      volume.refusesFiles = false;
+      for (const untilMs = world.nowMs + 3000; world.nowMs < untilMs;) {
+        versionIds.push((await fs.put(names[0], large("new"))).file.versionId);
+        await fs.delete(names[0], { versionId: versionIds.shift() });
+      }
+      const isFetched = [...volume.files.values()].some((file) => file.includes("missed;"));
+      assert(isFetched, "the fetch has starved");
+    }),
+
+  "no coded chunk is looked at again when a node restarts": () =>
+    play(four, async (disaster) => {
+      await create(disaster, coded);
+      for (const name of names) await disaster.fs.put(name, codable);
+      await disaster.world.sleep(15_000);
+      const mentions = countMentions(disaster);
+      await disaster.kill(4);
+      await disaster.restart(4);
+      await inSync(disaster);
+      assert.equal(mentions.count, 0, "chunks were reviewed");
     }),
 
   "no file is read again after its write, or after a restart": () =>

@@ -1,89 +1,258 @@
 /**
- * The chunks of which this node should hold a piece, and may not (PROTOCOL.md, "Keeping chunks in place"). Part of the
- * storage format:
+ * The queue of chunks that this node has to review (PROTOCOL.md, "Keeping chunks in place"). The table `chunk-debts` is
+ * part of the storage format:
  *
- *     chunk-owed      chunk → f64 owed since (wall ms)
- *     chunk-unfound   the same, for chunks that no running node could deliver
+ *     lane (u8), time (f64, high byte first), chunk → the `Debt`, as JSON
+ *     "c", chunk                                    → its lane and time
  *
- * A row is added in the commit of the KEEP that names the chunk, and removed in the commit that stores it. It needs no
- * checksum, since it only makes this node read the file.
+ * The rows need no checksum, since they only make this node look at the chunk.
  */
-import type { Buffer } from "node:buffer";
-import { noop } from "@quorumfs/core";
+import { Buffer } from "node:buffer";
+import { type BucketId, type Clock, noop } from "@quorumfs/core";
 import type { ChunkIndex } from "../chunk-index.js";
-import { type ChunkKey, chunkKeyBytes, chunkKeyOf } from "../chunk-key.js";
-import { pagesOf } from "../row-range.js";
-import { isValidOwner, sinceOf } from "./debt-row.js";
+import { type ChunkKey, chunkKeyBytes, chunkKeyOf, indexedPartOf, uploadPartOf } from "../chunk-key.js";
+import type { IndexChange } from "../index-change.js";
+import { pageOf, prefixRange, type RowEntry } from "../row-range.js";
+import { isValidOwner } from "./debt-row.js";
 
-export type DebtKind = "owed" | "unfound";
+/**
+ * In the order in which they are served. Chunks in `new`, `stuck`, `young` and `lost` wait to be looked at. Those in
+ * the other lanes wait for work, by how many more pieces they can lose.
+ */
+export const lanes = ["no-spare", "new", "stuck", "young", "lost", "one-spare", "more-spare", "protected"] as const;
+export type Lane = (typeof lanes)[number];
 
-export interface ChunkDebt {
+/** Why a chunk is in the queue, and what it adds to this node's status. */
+export interface Debt {
+  /** A piece of it may belong here. */
+  readonly isMissing?: boolean | undefined;
+  /** An old replica of a partition that this node is joining has it. */
+  readonly isListed?: boolean | undefined;
+  readonly isDamaged?: boolean | undefined;
+  /** Its copy is here, but its partition has moved away. */
+  readonly isForeign?: boolean | undefined;
+  /** No running node could deliver it, so this node does not wait for it. */
+  readonly isLost?: boolean | undefined;
+  /** Its placement has changed, and nobody has looked at it yet, or its upload is open and lacks pieces. */
+  readonly isSwept?: boolean | undefined;
+  /** Another holder wants it coded now. */
+  readonly isRequested?: boolean | undefined;
+  /** The reviews in a row that have left it unfinished. */
+  readonly attempts?: number | undefined;
+  /** Since when there has been work to do, by the wall clock. */
+  readonly sinceMs?: number | undefined;
+  readonly waitingBytes?: number;
+  readonly convertingBytes?: number;
+  readonly leavingBytes?: number;
+  /** Set if it has lost pieces, and this node is the one to report that. */
+  readonly degraded?: { readonly spare: number; readonly bytes: number } | undefined;
+  /** Changes with each new cause, so that a review that began earlier cannot end the debt. */
+  readonly stamp?: number | undefined;
+}
+
+export interface Filing {
+  readonly lane: Lane;
+  /** When it entered the lane; in `young`, when it leaves. */
+  readonly atMs: number;
+  readonly debt: Debt;
+}
+
+export interface ChunkDebt extends Filing {
   readonly chunk: ChunkKey;
-  readonly sinceMs: number;
+}
+
+const positionBytes = 9;
+const indexPrefix = Buffer.from("c");
+
+/** What a debt adds to the totals: for each counter, the amount and the group in which it counts. */
+function amountsOf({ lane, debt }: Filing, partition: number) {
+  const { waitingBytes = 0, convertingBytes = 0, leavingBytes = 0, sinceMs = 0, isLost = false, degraded } = debt;
+  return [
+    ["all", 1, 0],
+    ["stuck", Number(lane === "stuck"), 0],
+    ["retrying", Number((debt.attempts ?? 0) > 0), 0],
+    ["owed", Number(!isLost && (debt.isMissing === true || debt.isDamaged === true)), 0],
+    ["listed", Number(!isLost && debt.isListed === true), partition],
+    ["foreign", Number(!isLost && debt.isForeign === true), partition],
+    ["lost", Number(isLost), 0],
+    ["swept", Number(debt.isSwept === true), 0],
+    ["waitingBytes", waitingBytes, 0],
+    ["convertingBytes", convertingBytes, 0],
+    ["leavingBytes", leavingBytes, 0],
+    ["conversions", Number(convertingBytes + leavingBytes > 0), Math.floor(sinceMs / 1000)],
+    ["degradedChunks", degraded ? 1 : 0, degraded?.spare ?? 0],
+    ["degradedBytes", degraded?.bytes ?? 0, degraded?.spare ?? 0],
+  ] as const;
+}
+
+type Counter = ReturnType<typeof amountsOf>[number][0];
+
+export interface OwedChunksOptions {
+  readonly index: ChunkIndex;
+  readonly clock: Clock;
+  readonly partitionOf: (upload: Uint8Array, index: number) => number;
+  readonly belongsHere: (upload: Uint8Array, index: number) => boolean;
+  readonly hasStore: (bucket: BucketId) => boolean;
 }
 
 export class OwedChunks {
-  readonly #index: ChunkIndex;
-  #listener: () => void = noop;
+  readonly #options: OwedChunksOptions;
+  /** Covers durable rows only. */
+  readonly #totals = new Map<Counter, Map<number, number>>();
+  #listener: (debt: Debt) => void = noop;
 
-  constructor(index: ChunkIndex) {
-    this.#index = index;
+  constructor(options: OwedChunksOptions) {
+    this.#options = options;
   }
 
-  count(kind: DebtKind): number {
-    return this.#index.tables[kind].count();
+  /** Call it once, before the first change. */
+  async load(): Promise<void> {
+    const { index } = this.#options;
+    for await (const row of index.scan(index.tables.debts, { start: Buffer.of(0), end: indexPrefix }))
+      this.#count(decode(row), 1);
   }
 
-  /** Called after chunks have become owed. At most one listener. */
-  onOwed(listener: () => void): void {
+  /** A counter's totals by group, without those that are 0. */
+  groups(counter: Counter): ReadonlyMap<number, number> {
+    return this.#totals.get(counter) ?? new Map();
+  }
+
+  count(counter: Counter): number {
+    return [...this.groups(counter).values()].reduce((sum, amount) => sum + amount, 0);
+  }
+
+  /** Called when a new cause is durable. At most one listener. */
+  onOwed(listener: (debt: Debt) => void): void {
     this.#listener = listener;
   }
 
-  /** Notifies the {@link onOwed} listener. Only the chunk store calls this. */
-  notifyOwed(): void {
-    this.#listener();
-  }
-
-  /** Owes chunks that another node keeps, also if they were not found before. Resolves when that is durable. */
-  async owe(chunks: readonly ChunkKey[]): Promise<void> {
+  /** Adds a cause to these chunks' debts, and ends their wait. Resolves when that is durable. */
+  async owe(chunks: readonly ChunkKey[], cause: Debt): Promise<void> {
     if (chunks.length === 0) return;
-    await this.#file(chunks, "owed");
-    this.#listener();
+    await this.#options.index.change((change) => {
+      for (const chunk of chunks) this.#add(change, indexedPartOf(chunkKeyBytes(chunk)), cause);
+    });
   }
 
-  markUnfound(chunks: readonly ChunkKey[]): Promise<void> {
-    return this.#file(chunks, "unfound");
+  /** A KEEP names a chunk that belongs here and is missing. */
+  onMissing(change: IndexChange, chunkKey: Buffer): void {
+    if (!this.#find(change, chunkKey)?.debt.isMissing) this.#add(change, chunkKey, { isMissing: true });
   }
 
-  forgive(chunks: readonly ChunkKey[]): Promise<void> {
-    return this.#forgive(chunks.map(chunkKeyBytes));
+  /** A piece was stored, or a KEEP has named it. Once it is kept, it may have to be coded or handed over. */
+  onPiece(change: IndexChange, pieceKey: Buffer, bytes: number): void {
+    const [piece, chunkKey] = [chunkKeyOf(pieceKey), indexedPartOf(pieceKey)];
+    if (!piece || change.keptAtMs(uploadPartOf(pieceKey)) === undefined) return this.forgive(change, chunkKey);
+    const isCoded = this.#options.hasStore(piece.owner.bucket);
+    const isForeign = !piece.shard && !this.#options.belongsHere(piece.upload, piece.index);
+    if (!isCoded && !isForeign) return this.forgive(change, chunkKey);
+    const cause = { ...(isForeign && { isForeign }), ...(isCoded && { convertingBytes: bytes }) };
+    this.#add(change, chunkKey, { ...cause, isMissing: false, isListed: false });
   }
 
-  /** In key order, so that the chunks of a file are together. Each page is read when it is asked for. */
-  async *pages(kind: DebtKind, chunksMax: number): AsyncGenerator<readonly ChunkDebt[]> {
-    for (const page of pagesOf(this.#index.tables[kind], chunksMax)) {
-      const debts: ChunkDebt[] = [];
-      const invalidKeys: Buffer[] = [];
-      for (const { key, value } of page) {
-        const chunk = chunkKeyOf(key);
-        if (chunk && isValidOwner(chunk.owner) && chunkKeyBytes(chunk).equals(key))
-          debts.push({ chunk, sinceMs: sinceOf(value) });
-        else invalidKeys.push(key);
+  /** Ends a debt, unless a piece that is here still needs work. */
+  forgive(change: IndexChange, chunkKey: Buffer): void {
+    const before = this.#find(change, chunkKey);
+    if (before && !before.debt.isDamaged && !before.debt.isForeign) this.#move(change, before.chunk, before, undefined);
+  }
+
+  /** The keys of a file's chunks that have a debt. */
+  chunksOf(change: IndexChange, ownerKey: Buffer): readonly Buffer[] {
+    const range = prefixRange(Buffer.concat([indexPrefix, ownerKey]));
+    return change.rows(this.#options.index.tables.debts, range, Infinity).map(({ key }) => key.subarray(1));
+  }
+
+  /** The first debts of a lane whose time is at least `fromMs`, and below `untilMs`. */
+  async first(
+    lane: Lane,
+    max: number,
+    { fromMs = 0, untilMs = Infinity }: { fromMs?: number; untilMs?: number | undefined } = {},
+  ): Promise<readonly ChunkDebt[]> {
+    const { index } = this.#options;
+    const range = { start: positionOf(lane, fromMs), end: positionOf(lane, Math.max(fromMs, untilMs)) };
+    const rows = pageOf(index.tables.debts, range, max);
+    const debts = rows.map(decode);
+    const invalidRows = rows.filter((_, at) => !debts[at]);
+    if (invalidRows.length > 0) await index.change((change) => invalidRows.map(({ key }) => change.setDebtRow(key)));
+    return debts.filter((debt) => debt !== undefined);
+  }
+
+  /** Files each debt anew, or ends it, unless it has got a new cause since {@link first} returned it. */
+  settle(outcomes: ReadonlyMap<ChunkDebt, Filing | undefined>): Promise<void> {
+    return this.#options.index.change((change) => {
+      for (const [before, next] of outcomes) {
+        const key = queueKeyOf(before.chunk, before);
+        const value = change.debtRow(key);
+        if (value && decode({ key, value })?.debt.stamp === before.debt.stamp)
+          this.#move(change, before.chunk, before, next);
       }
-      await this.#forgive(invalidKeys);
-      yield debts;
+    });
+  }
+
+  #add(change: IndexChange, chunkKey: Buffer, cause: Debt): void {
+    const [chunk, before] = [chunkKeyOf(chunkKey), this.#find(change, chunkKey)];
+    if (!chunk) return;
+    const nowMs = this.#options.clock.wallMs();
+    const sinceMs = Math.min(nowMs, before?.debt.sinceMs ?? nowMs);
+    const debt = { ...before?.debt, ...cause, isLost: false, sinceMs, stamp: (before?.debt.stamp ?? 0) + 1 };
+    const isWaiting = !before || before.lane === "stuck" || before.lane === "young" || before.lane === "lost";
+    // Nothing that is on its way can mend damage, so it does not wait.
+    const position = isWaiting ? ({ lane: "new", atMs: cause.isDamaged ? 0 : nowMs } as const) : before;
+    this.#move(change, chunk, before, { ...position, debt });
+    change.effects.push(() => this.#listener(cause));
+  }
+
+  #find(change: IndexChange, chunkKey: Buffer): ChunkDebt | undefined {
+    const position = change.debtRow(Buffer.concat([indexPrefix, chunkKey]));
+    const key = position && Buffer.concat([position, chunkKey]);
+    const value = key && change.debtRow(key);
+    return key && value && decode({ key, value });
+  }
+
+  #move(change: IndexChange, chunk: ChunkKey, before: ChunkDebt | undefined, next: Filing | undefined): void {
+    if (before) change.setDebtRow(queueKeyOf(chunk, before));
+    if (next) change.setDebtRow(queueKeyOf(chunk, next), Buffer.from(JSON.stringify(next.debt)));
+    change.setDebtRow(Buffer.concat([indexPrefix, chunkKeyBytes(chunk)]), next && positionOf(next.lane, next.atMs));
+    change.effects.push(() => {
+      this.#count(before, -1);
+      this.#count(next && { ...next, chunk }, 1);
+      // A row that was damaged after it had been counted leaves a rest.
+      if (this.groups("all").size === 0) this.#totals.clear();
+    });
+  }
+
+  #count(debt: ChunkDebt | undefined, sign: number): void {
+    if (!debt) return;
+    const partition = this.#options.partitionOf(debt.chunk.upload, debt.chunk.index);
+    for (const [counter, amount, group] of amountsOf(debt, partition)) {
+      const groups = this.#totals.get(counter) ?? new Map<number, number>();
+      const total = (groups.get(group) ?? 0) + sign * amount;
+      this.#totals.set(counter, groups);
+      if (total > 0) groups.set(group, total);
+      else groups.delete(group);
     }
   }
+}
 
-  #file(chunks: readonly ChunkKey[], kind: DebtKind): Promise<void> {
-    return this.#index.change((change) => {
-      for (const chunk of chunks) change.fileDebt(chunkKeyBytes(chunk), kind);
-    });
-  }
+function positionOf(lane: Lane, atMs: number): Buffer {
+  const position = Buffer.allocUnsafe(positionBytes);
+  position.writeDoubleBE(atMs, position.writeUInt8(lanes.indexOf(lane)));
+  return position;
+}
 
-  #forgive(keys: readonly Buffer[]): Promise<void> {
-    return this.#index.change((change) => {
-      for (const key of keys) change.forgive(key);
-    });
+function queueKeyOf(chunk: ChunkKey, { lane, atMs }: Filing): Buffer {
+  return Buffer.concat([positionOf(lane, atMs), chunkKeyBytes(chunk)]);
+}
+
+/** @returns undefined if the key is invalid */
+function decode({ key, value }: RowEntry): ChunkDebt | undefined {
+  const [lane, chunk] = [lanes[key[0] ?? lanes.length], chunkKeyOf(key.subarray(positionBytes))];
+  if (!lane || !chunk || !isValidOwner(chunk.owner)) return undefined;
+  const filing = { lane, atMs: key.readDoubleBE(1), debt: {} };
+  if (!queueKeyOf(chunk, filing).equals(key)) return undefined;
+  try {
+    return { ...filing, chunk, debt: { ...(JSON.parse(value.toString()) as Debt) } };
+  } catch {
+    return { ...filing, chunk, debt: { isMissing: true } };
   }
 }

@@ -27,7 +27,6 @@ import { GenerationCache } from "../../records/generation-cache.js";
 import type { ChosenVersion } from "../chunk.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import {
-  type ChunkKey,
   chunkKeyOf,
   type FileOwner,
   indexedKeyBytes,
@@ -37,6 +36,7 @@ import {
   uploadPartOf,
 } from "../chunk-key.js";
 import { openChunkRow } from "../chunk-rows.js";
+import type { OwedChunks } from "../debts/owed-chunks.js";
 import type { IndexChange } from "../index-change.js";
 import type { ChunkQuarantine } from "../quarantine/chunk-quarantine.js";
 import { type KeyRange, prefixRange, rangeAfter, type RowEntry } from "../row-range.js";
@@ -67,12 +67,7 @@ export interface ChunkKeeperOptions {
   readonly belongsHere: (upload: Uint8Array, index: number) => boolean;
   /** Whether the bucket may have shards. */
   readonly hasStore: (bucket: BucketId) => boolean;
-  /** Erasure-coded buckets only: called when a copy or shard of this chunk is marked as referenced, or retired. */
-  readonly onChanged: (chunk: ChunkKey) => void;
-  /** Called when a referenced chunk belongs here but is missing, and so has become owed. */
-  readonly onMissing: () => void;
-  /** Called for a referenced chunk that is here although this node is not its replica. */
-  readonly onForeign: (chunk: ChunkKey) => void;
+  readonly owed: OwedChunks;
 }
 
 interface Notice {
@@ -96,10 +91,6 @@ interface Job extends Notice {
   readonly mapKey: string;
   readonly hasStore: boolean;
   steps?: Steps;
-  /** Chunks to report to `onChanged` and `onForeign` once the current change is durable. */
-  readonly changed: ChunkKey[];
-  readonly foreign: ChunkKey[];
-  hasNewDebts: boolean;
 }
 
 /** The chunks of one upload that a notice lists. */
@@ -195,15 +186,7 @@ export class ChunkKeeper {
     const jobs = notices.map((notice): Job => {
       const ownerKey = ownerKeyBytes(notice.owner);
       const hasStore = this.#options.hasStore(notice.owner.bucket);
-      return {
-        ...notice,
-        ownerKey,
-        mapKey: ownerKey.toString("latin1"),
-        hasStore,
-        changed: [],
-        foreign: [],
-        hasNewDebts: false,
-      };
+      return { ...notice, ownerKey, mapKey: ownerKey.toString("latin1"), hasStore };
     });
     // The jobs whose files are free run together.
     const ready: Job[] = [];
@@ -233,7 +216,7 @@ export class ChunkKeeper {
 
   /** Runs jobs that have their files' turns, and ends those. */
   async #run(jobs: readonly Job[]): Promise<void> {
-    const { index, onChanged, onMissing, onForeign } = this.#options;
+    const { index } = this.#options;
     let unfinished = jobs;
     const step = (change: IndexChange) =>
       unfinished.filter((job) => {
@@ -241,14 +224,7 @@ export class ChunkKeeper {
         return job.steps.next(change).done !== true;
       });
     try {
-      while (unfinished.length > 0) {
-        unfinished = await index.change(step);
-        for (const job of jobs) {
-          for (const chunk of job.changed.splice(0)) onChanged(chunk);
-          for (const chunk of job.foreign.splice(0)) onForeign(chunk);
-          if (job.hasNewDebts) onMissing();
-        }
-      }
+      while (unfinished.length > 0) unfinished = await index.change(step);
     } catch (thrown) {
       for (const { mapKey } of jobs) this.#lastReferenced.delete(mapKey);
       throw thrown;
@@ -301,8 +277,8 @@ export class ChunkKeeper {
 
   /** Marks the upload as kept and revives its referenced chunks. @returns whether any is here, or should be */
   #protect(change: IndexChange, job: Job, { upload, start, end, isNew }: ReferencedSpan): boolean {
-    const { owner, ownerKey, hasStore, changed, foreign } = job;
-    const { index, belongsHere } = this.#options;
+    const { ownerKey, hasStore } = job;
+    const { index, owed, belongsHere } = this.#options;
     const uploadKey = Buffer.concat([ownerKey, upload]);
     const lastKey = indexedKeyBytes(uploadKey, end - 1);
     let keys = change.chunk(lastKey) ? [lastKey] : [];
@@ -313,16 +289,12 @@ export class ChunkKeeper {
     }
     const indexOf = (key: Buffer) => key.readUInt32BE(uploadKey.length);
     const localIndices = new Set(keys.map(indexOf));
-    const copyIndices = hasStore ? new Set(keys.filter((key) => !isShardKey(key)).map(indexOf)) : localIndices;
     let isAnyMissing = false;
     for (let chunkIndex = start; chunkIndex < end; chunkIndex += 1) {
-      if (copyIndices.has(chunkIndex) && !belongsHere(upload, chunkIndex))
-        foreign.push({ owner, upload, index: chunkIndex });
       if (isNew && !localIndices.has(chunkIndex) && belongsHere(upload, chunkIndex)) {
-        if (change.owe(indexedKeyBytes(uploadKey, chunkIndex))) job.hasNewDebts = true;
+        owed.onMissing(change, indexedKeyBytes(uploadKey, chunkIndex));
         isAnyMissing = true;
       }
-      if (isNew && hasStore && localIndices.has(chunkIndex)) changed.push({ owner, upload, index: chunkIndex });
     }
     if (localIndices.size === 0 && !isAnyMissing) return false;
     change.updateUpload(uploadKey, () => keptStanding);
@@ -330,12 +302,15 @@ export class ChunkKeeper {
       const row = change.chunk(key);
       if (row !== undefined && row !== "damaged" && row.retiredAtMs > 0) change.revive(key, row);
       else change.updateDigests(key);
+      const isForeign = !isShardKey(key) && !belongsHere(upload, indexOf(key));
+      if (isForeign || (isNew && hasStore)) owed.onPiece(change, key, typeof row === "object" ? row.size : 0);
     }
     return true;
   }
 
   *#retireOthers(firstChange: IndexChange, job: Job): Steps {
     const { tables } = this.#options.index;
+    const { owed } = this.#options;
     const { ownerKey, mapKey, referencedChunks } = job;
     let change = firstChange;
     this.#filesWithUnknownVersion.delete(mapKey);
@@ -355,19 +330,11 @@ export class ChunkKeeper {
         if (range) change = yield;
       }
     }
-    // A full disk fetches nothing, and would never find out that its debts are obsolete.
-    for (const table of [tables.owed, tables.unfound]) {
-      for (let range: KeyRange | undefined = prefixRange(ownerKey); range;) {
-        const page = change.rows(table, range, stepRows);
-        for (const { key } of page) {
-          const chunk = chunkKeyOf(key);
-          // Only a kept upload is known to be older than this notice.
-          const isKept = change.keptAtMs(uploadPartOf(key)) !== undefined;
-          if (chunk && isKept && !referencedChunks.has(chunk.upload, chunk.index)) change.forgive(key);
-        }
-        range = rangeAfter(range, page, stepRows);
-        if (range) change = yield;
-      }
+    for (const key of owed.chunksOf(change, ownerKey)) {
+      const chunk = chunkKeyOf(key);
+      // Only a kept upload is known to be older than this notice.
+      const isKept = change.keptAtMs(uploadPartOf(key)) !== undefined;
+      if (chunk && isKept && !referencedChunks.has(chunk.upload, chunk.index)) owed.forgive(change, key);
     }
     // Forget the uploads that are no longer referenced and have no chunks here.
     for (const prefix of prefixes) {
@@ -386,7 +353,7 @@ export class ChunkKeeper {
   /** @param scan.uploadsWithChunks collects the uploads that have an unreferenced chunk here */
   #retire(
     change: IndexChange,
-    { owner, ownerKey, referencedChunks, afterIdentityRound, quarantines, hasStore, changed }: Job,
+    { owner, ownerKey, referencedChunks, afterIdentityRound, quarantines }: Job,
     { page, uploadsWithChunks }: { readonly page: readonly RowEntry[]; readonly uploadsWithChunks: Set<string> },
   ): void {
     const nowMs = Math.floor(this.#options.clock.wallMs());
@@ -403,7 +370,6 @@ export class ChunkKeeper {
       if (!row) change.dropDamaged(key);
       else if (quarantines && !isAbortable(upload)) this.#options.quarantine.take(change, key, row, nowMs);
       else change.retire(key, row, nowMs);
-      if (hasStore) changed.push(chunk);
     }
   }
 }

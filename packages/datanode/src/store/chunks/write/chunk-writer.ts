@@ -48,8 +48,6 @@ export interface ChunkWriterOptions {
   readonly quarantine: ChunkQuarantine;
   readonly newFileName: (chunkKey: Buffer) => string;
   readonly log: Log;
-  /** Called when a new or repaired copy or shard is durable. */
-  readonly onStored: (key: ChunkKey) => void;
   readonly onDiskError: (error: QuorumError) => void;
 }
 
@@ -212,7 +210,7 @@ export class ChunkWriter {
 
   /** Adds a chunk to the index once its file is durable. @returns its receipt, if it gets one */
   async #addToIndex(chunk: IncomingChunk, place: string, options: CommitOptions): Promise<Uint8Array | undefined> {
-    const { index, damage, leases, receipts, onStored } = this.#options;
+    const { index, damage, leases, receipts } = this.#options;
     const { key, keyBytes, content } = chunk;
     // Read a shard back before adding its row, because other nodes drop their copies once they see the row.
     if (key.shard) await this.#readBack(chunk, place);
@@ -230,8 +228,8 @@ export class ChunkWriter {
       if (row !== undefined) leases.renew(change, uploadPartOf(keyBytes), [keyBytes]);
       return row;
     });
-    if (previousRow === undefined) onStored(key);
-    else if (previousRow !== "damaged" && !(wasDamaged && isSameContent(previousRow, content))) {
+    if (previousRow === undefined) return receipt;
+    if (previousRow !== "damaged" && !(wasDamaged && isSameContent(previousRow, content))) {
       // Two callers sent the same chunk at the same time, and this one was slower.
       await this.#removeFile(place);
       checkSameContent(previousRow, content);
@@ -240,8 +238,8 @@ export class ChunkWriter {
   }
 
   async #adoptFile(chunk: IncomingChunk, place: string): Promise<boolean> {
-    const { index, quarantine, damage, leases, onStored } = this.#options;
-    const { key, keyBytes, content } = chunk;
+    const { index, quarantine, damage, leases } = this.#options;
+    const { keyBytes, content } = chunk;
     const adoption = await index.change((change) => {
       const row = change.chunk(keyBytes);
       const hasRow = typeof row === "object";
@@ -257,7 +255,6 @@ export class ChunkWriter {
     });
     if (!adoption) return false;
     if (adoption.previousRow) await this.#onReplaced(chunk, adoption.previousRow);
-    else onStored(key);
     return true;
   }
 
@@ -286,7 +283,6 @@ export class ChunkWriter {
   async #onReplaced({ key, keyBytes }: IncomingChunk, previousRow: ChunkRow | "damaged"): Promise<void> {
     const { files, reader, damage, log } = this.#options;
     damage.forget(keyBytes);
-    this.#options.onStored(key);
     log.info("chunk.replaced", { ...logFieldsOf(key) });
     // The file of a damaged row is unknown; the inventory of the next start finds it.
     if (previousRow === "damaged") return;

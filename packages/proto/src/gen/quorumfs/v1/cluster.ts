@@ -316,6 +316,8 @@ export interface CodingStatus {
   bytesPerSecond: number;
   /** Why the last failed step failed; empty if no chunk is waiting for a retry. */
   obstacle: string;
+  /** The age of the oldest chunk among converting_bytes and leaving_bytes; at least 1. Earlier releases leave it out. */
+  backlogMs?: number | undefined;
 }
 
 export interface DegradedChunks {
@@ -1594,6 +1596,7 @@ function createBaseCodingStatus(): CodingStatus {
     doneBytes: 0,
     bytesPerSecond: 0,
     obstacle: "",
+    backlogMs: undefined,
   };
 }
 
@@ -1628,6 +1631,9 @@ export const CodingStatus: MessageFns<CodingStatus> = {
     }
     if (message.obstacle !== "") {
       writer.uint32(82).string(message.obstacle);
+    }
+    if (message.backlogMs !== undefined) {
+      writer.uint32(88).uint64(message.backlogMs);
     }
     return writer;
   },
@@ -1725,6 +1731,14 @@ export const CodingStatus: MessageFns<CodingStatus> = {
             message.obstacle = reader.string();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.backlogMs = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1752,6 +1766,7 @@ export const CodingStatus: MessageFns<CodingStatus> = {
     message.doneBytes = object.doneBytes ?? 0;
     message.bytesPerSecond = object.bytesPerSecond ?? 0;
     message.obstacle = object.obstacle ?? "";
+    message.backlogMs = object.backlogMs ?? undefined;
     return message;
   },
 };

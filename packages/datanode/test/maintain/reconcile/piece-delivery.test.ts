@@ -1,5 +1,5 @@
 import { expect, jest, test } from "@jest/globals";
-import { PieceDelivery } from "../../../src/maintain/coding/piece-delivery.js";
+import { PieceDelivery } from "../../../src/maintain/reconcile/piece-delivery.js";
 import { owner, upload } from "../../serve/large-files/fixture.js";
 import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
@@ -15,6 +15,10 @@ test.each([
   const view = { buckets: new Map([[owner.bucket, { id: owner.bucket }]]), isAnyVersionAtRisk: () => isAtRisk };
   // Node 2 has the piece already, but does not know that a version references it.
   const finding = { task: { chunk }, view, reported: [{ node: 2 }], step: { send: [{ node: 2 }] } };
-  await new PieceDelivery({ large, clock: new VirtualClock() }).deliver([finding], new AbortController().signal);
+  await new PieceDelivery({ large, store: { view }, clock: new VirtualClock() }).deliver(
+    owner,
+    [finding],
+    new AbortController().signal,
+  );
   expect(keep.mock.calls).toEqual([[2, owner, version, ranges, { adds: isAtRisk }]]);
 });

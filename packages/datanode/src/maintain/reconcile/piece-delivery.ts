@@ -1,0 +1,99 @@
+/** Stores copies and shards on the nodes that lack them. */
+import { compareBallots, includesPiece, type NodeId, type PiecePlace, sameShard, Semaphore } from "@quorumfs/core";
+import type { JobName, Jobs } from "../../jobs/jobs.js";
+import { buildPieces } from "../../serve/coding/build-pieces.js";
+import type { BuiltPiece } from "../../serve/coding/piece-peers.js";
+import type { ChunkContent } from "../../store/chunks/chunk.js";
+import type { FileOwner } from "../../store/chunks/chunk-key.js";
+import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
+import type { Finding, SurveyOptions } from "./survey.js";
+
+/** Each chunk takes up to 12 MiB. Handling several at once overlaps their waits for the network and the disks. */
+const chunksAtOnce = 4;
+
+const readTimeoutMs = 10_000;
+
+export interface PieceDeliveryOptions extends SurveyOptions {
+  readonly jobs: Jobs;
+}
+
+export class PieceDelivery {
+  /** The bytes of the chunks whose coding steps this node has carried out. */
+  doneBytes = 0;
+  readonly #options: PieceDeliveryOptions;
+  readonly #chunkSlots = new Semaphore({ unitsMax: chunksAtOnce });
+
+  constructor(options: PieceDeliveryOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Sends what the steps of one file's chunks ask for, if the file still needs them.
+   *
+   * @throws QuorumError the first failure, once the other chunks have been tried
+   */
+  async deliver(owner: FileOwner, findings: readonly Finding[], signal: AbortSignal): Promise<void> {
+    const { large, chunks, store, clock } = this.#options;
+    const bucket = store.view.buckets.get(owner.bucket);
+    if (!bucket) return;
+    const readFile = () =>
+      large.needed.read({ bucket, path: owner.path, deadlineMs: clock.nowMs() + readTimeoutMs }, signal);
+    // This node may have missed that the file was replaced, and must not spread its chunks again.
+    const file = await readFile();
+    const referencedChunks = new ChunkSet(file?.ranges ?? []);
+    const needed = findings.filter(({ task }) => referencedChunks.has(task.chunk.upload, task.chunk.index));
+    if (needed.length < findings.length) await large.ownerWalks.check(owner, signal);
+    const sendings = needed.map(async (finding) => {
+      // A piece that exists but is not kept needs only the KEEP.
+      const places = finding.step.send.filter((place) => !includesPiece(finding.reported, place));
+      if (places.length === 0) return;
+      const isUrgent = finding.step.spare !== undefined || chunks.isLowOnSpace;
+      await this.send(finding, places, isUrgent ? "chunks" : "coding", signal);
+      this.doneBytes += finding.content?.size ?? 0;
+    });
+    await Promise.allSettled(sendings);
+    const receivers = new Set(needed.flatMap(({ step }) => step.send.map(({ node }) => node)));
+    if (!file || receivers.size === 0) return;
+    // A piece counts only once it is kept. The KEEP must not retire chunks of versions that the file may have lost.
+    const adds = file.lacksRemoval === true || findings.some(({ view }) => view.isAnyVersionAtRisk(bucket, owner.path));
+    await Promise.allSettled(
+      [...receivers].map((node) => large.peers.keep(node, owner, file.value.version, file.ranges, { adds })),
+    );
+    // The KEEP of a newer version may have reached the receivers before the pieces did.
+    const currentFile = await readFile();
+    if (!currentFile || compareBallots(currentFile.value.version, file.value.version) !== 0)
+      await large.ownerWalks.announce(owner, { isRemoval: true, signal });
+    await Promise.all(sendings);
+  }
+
+  /** Resolves when these pieces of a chunk are durable on their nodes. @throws QuorumError */
+  send(finding: Finding, places: readonly PiecePlace<NodeId>[], job: JobName, signal: AbortSignal): Promise<void> {
+    const { large, jobs } = this.#options;
+    return this.#chunkSlots.run(async () => {
+      await jobs.get(job).spend(finding.content?.size ?? 0, signal);
+      const pieces = await this.#build(finding, places, signal);
+      const writes = places.map(async ({ node, shard }, at) => {
+        if (pieces[at]) await large.pieces.write(node, { ...finding.task.chunk, shard }, pieces[at], signal);
+      });
+      await Promise.allSettled(writes);
+      await Promise.all(writes);
+    }, signal);
+  }
+
+  /** Pieces that only have to move are read as they are. Anything else is computed from the whole chunk. */
+  async #build(finding: Finding, places: readonly PiecePlace[], signal: AbortSignal): Promise<readonly BuiltPiece[]> {
+    const { self, large } = this.#options;
+    const { task, local, reported: known, content: expected } = finding;
+    const shards = places.map(({ shard }) => shard);
+    const stored = shards.map((shard) => local.find(({ key }) => shard && sameShard(key.shard, shard))?.content);
+    if (!stored.every((content): content is ChunkContent => content !== undefined))
+      return buildPieces(await large.assembler.whole(task.chunk, { expected, known, signal }), shards);
+    return Promise.all(
+      stored.map(async ({ size, checksum, whole }, at) => {
+        const bytes = Buffer.allocUnsafeSlow(size);
+        await large.pieces.read(self.id, { ...task.chunk, shard: shards[at] }, { offset: 0, target: bytes }, signal);
+        return { bytes, content: { size, checksum, whole } };
+      }),
+    );
+  }
+}
