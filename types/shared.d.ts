@@ -1890,6 +1890,8 @@ interface CodingInfo {
   readonly convertingBytes: number;
   /** Shards and copies that will be dropped once others have confirmed theirs. */
   readonly leavingBytes: number;
+  /** The age of the oldest chunk that is being converted or dropped; undefined if a DataNode does not report it. */
+  readonly backlogMs?: number | undefined;
   /** Chunks that have lost shards or copies, the least protected first. */
   readonly degraded: readonly DegradedChunks[];
   /** The estimated time to repair those that can be read; undefined if there are none, or repair is not progressing. */

@@ -11,6 +11,8 @@ const pollEveryMs = 1000;
 const pollTimeoutMs = 5000;
 // A restarted node still shows its old state until its next heartbeat, half a second later.
 const pollsInARow = 2;
+// How old a report of a DataNode may be.
+const reportAgeMsMax = 2000;
 
 type Poll =
   | { readonly kind: "waiting"; readonly obstacles: readonly Obstacle[]; readonly cause?: QuorumError }
@@ -39,9 +41,14 @@ Exit codes: 0 all are in sync, 4 timed out and some are not, 5 timed out and the
     const untilMs = clock.nowMs() + config.timeoutMs;
     let lastReported = "";
     let inSyncPolls = 0;
+    const conversions = { sinceMs: clock.nowMs() };
     while (!stopping.aborted) {
       // Give the last poll time for an answer too, or a healthy SuperNode would be blamed.
-      const result = await poll(context, Math.max(pollEveryMs, Math.min(pollTimeoutMs, untilMs - clock.nowMs())));
+      const result = await poll(
+        context,
+        conversions,
+        Math.max(pollEveryMs, Math.min(pollTimeoutMs, untilMs - clock.nowMs())),
+      );
       inSyncPolls = result.kind === "in_sync" ? inSyncPolls + 1 : 0;
       if (result.kind === "in_sync") {
         if (inSyncPolls >= pollsInARow) return printer.one({ inSync: true, nodes: result.nodes }, inSyncText(result));
@@ -56,17 +63,19 @@ Exit codes: 0 all are in sync, 4 timed out and some are not, 5 timed out and the
   },
 });
 
-async function poll(context: Context, timeoutMs: number): Promise<Poll> {
+/** @param conversions those that began after this time are left out, because constant writes never end them all */
+async function poll(context: Context, conversions: { sinceMs: number }, timeoutMs: number): Promise<Poll> {
   const call = { timeoutMs, signal: context.signal };
   try {
     const cluster = await context.cluster();
     const status = await cluster.status(call);
     const goneList = await emptyDownNodes(cluster, status, call);
     const countedNodes = status.nodes.filter((node) => !goneList.includes(node));
+    if (status.change || status.coding?.scanning) conversions.sinceMs = context.clock.nowMs();
     const obstacles = [
       ...countedNodes.flatMap((node) => obstacleOf(node) ?? []),
       ...changeObstacle(status),
-      ...codingObstacle(status),
+      ...codingObstacle(status, context.clock.nowMs() - conversions.sinceMs),
     ];
     if (obstacles.length > 0) return { kind: "waiting", obstacles };
     if (!status.ready) return { kind: "waiting", obstacles: [{ what: status.condition }] };
@@ -88,12 +97,13 @@ function changeObstacle({ change }: ClusterStatus): readonly Obstacle[] {
 }
 
 /** Chunks that are only waiting for their bucket's `--after` delay are fully protected, so they are no obstacle. */
-function codingObstacle({ coding, nodes }: ClusterStatus): readonly Obstacle[] {
+function codingObstacle({ coding, nodes }: ClusterStatus, waitedMs: number): readonly Obstacle[] {
   if (!coding) return [];
-  const { scanning, degraded, convertingBytes, leavingBytes } = coding;
+  const { scanning, degraded, convertingBytes, leavingBytes, backlogMs = Infinity } = coding;
   const detail = describeCoding({ ...coding, scanning: false, waitingBytes: 0 }).join(", ");
   if (degraded.length > 0) return [{ what: "shards need repair", detail }];
-  if (convertingBytes + leavingBytes > 0) return [{ what: "chunks are being converted", detail }];
+  if (convertingBytes + leavingBytes > 0 && backlogMs + reportAgeMsMax > waitedMs)
+    return [{ what: "chunks are being converted", detail }];
   const hasAllReports = !scanning && nodes.every(({ load }) => !load || load.coding);
   return hasAllReports ? [] : [{ what: "DataNodes are checking their chunks" }];
 }

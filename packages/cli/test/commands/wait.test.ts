@@ -70,6 +70,15 @@ it("waits for shards to be checked, repaired, converted and dropped, but not for
   ]);
 });
 
+it.each([
+  ["ends although constant writes are being coded", 1500, 0],
+  ["goes on while a chunk from before it is being converted", 3_600_000, 4],
+])("the wait %s", async (_what, backlogMs, code) => {
+  const coding = { scanning: false, degraded: [], convertingBytes: 5, leavingBytes: 7, backlogMs };
+  cluster.looks = [{ nodes: [{}], coding }];
+  expect(await wait(["--timeout", "20s"])).toMatchObject({ code });
+});
+
 describe("wait --in-sync", () => {
   it("reports each obstacle once, and ends when all nodes are in sync", async () => {
     cluster.looks = [

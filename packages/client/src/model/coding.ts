@@ -19,6 +19,8 @@ export interface CodingInfo {
   readonly convertingBytes: number;
   /** Shards and copies that will be dropped once others have confirmed theirs. */
   readonly leavingBytes: number;
+  /** The age of the oldest chunk that is being converted or dropped; undefined if a DataNode does not report it. */
+  readonly backlogMs?: number | undefined;
   /** Chunks that have lost shards or copies, the least protected first. */
   readonly degraded: readonly DegradedChunks[];
   /** The estimated time to repair those that can be read; undefined if there are none, or repair is not progressing. */
@@ -47,6 +49,7 @@ export function toCodingInfo(reports: readonly CodingStatus[]): CodingInfo {
     degraded.set(spare, { spare, chunks: subtotal.chunks + chunks, bytes: subtotal.bytes + bytes });
   }
   const repairMs = Math.max(0, ...reports.map(repairMsOf));
+  const backlogMs = Math.max(0, ...reports.map((report) => report.backlogMs ?? Infinity));
   return {
     scanning: reports.some(({ scanning }) => scanning),
     shards: sum(({ shards }) => shards),
@@ -54,6 +57,7 @@ export function toCodingInfo(reports: readonly CodingStatus[]): CodingInfo {
     waitingBytes: sum(({ waitingBytes }) => waitingBytes),
     convertingBytes: sum(({ convertingBytes }) => convertingBytes),
     leavingBytes: sum(({ leavingBytes }) => leavingBytes),
+    backlogMs: Number.isFinite(backlogMs) ? backlogMs : undefined,
     degraded: [...degraded.values()].sort((a, b) => a.spare - b.spare),
     repairMs: repairMs > 0 && Number.isFinite(repairMs) ? repairMs : undefined,
     doneBytes: sum(({ doneBytes }) => doneBytes),
