@@ -105,7 +105,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const jobs = new Jobs({ isBusy, fixedRate: () => local.store.view.jobBytesPerSecond, clock, log });
   const catchUpLimit = { itemsPerSecond: config.catchUpRecordsPerSecond, bytesPerSecond: config.catchUpBytesPerSecond };
   for (const name of ["catch-up", "chunks"] as const) jobs.get(name).limit = () => catchUpLimit;
-  const digests = new Digests({ disk, run: local.identity.incarnation, jobs, partitions, ...ports });
+  const { incarnation: run, summarizedSince } = local.identity;
+  const digests = new Digests({ disk, run, summarizedSince, jobs, partitions, ...ports });
   const onTombstone = (modifiedAtMs: number) => maintain.tombstones.onTombstone(modifiedAtMs);
   const changeLog = new ChangeLog({ disk, clock, feedOf: (bucket) => local.store.view.feedOf(bucket) });
   const conflicts = new Conflicts({ disk, log });

@@ -12,7 +12,7 @@
  *     2, number     changes     the epoch, then changes that were made since its checkpoint
  *     3, bucket     totals      the totals of its partitions at the start of the epoch; no row means no files
  *
- * The digests are valid only in the run directly after the one that stored them: an older release does not update them,
+ * The digests are valid only if no older release has run since they were stored: it does not update them,
  * and would silently leave them stale. Releases whose changes have 12 bytes read the 0 as the run, and rebuild.
  */
 import { Buffer } from "node:buffer";
@@ -65,6 +65,8 @@ export interface DigestLogOptions {
   readonly disk: Disk;
   /** The incarnation of this run. */
   readonly run: number;
+  /** No earlier release has run since this incarnation. Default: the previous one. */
+  readonly summarizedSince?: number;
   /** Rows of changes between two checkpoints. */
   readonly rowsMax?: number;
 }
@@ -273,7 +275,9 @@ export class DigestLog {
       if (kind === keyKinds.totals) this.#storedBuckets.add(bucketId(number));
     }
     if (first?.kind !== keyKinds.state || first.value.length !== stateOffsets.end) return undefined;
-    if (first.value.readUInt32LE(stateOffsets.run) !== this.#options.run - 1) return undefined;
+    const { run, summarizedSince = run - 1 } = this.#options;
+    const storedRun = first.value.readUInt32LE(stateOffsets.run);
+    if (storedRun < summarizedSince || storedRun >= run) return undefined;
     this.#epoch = first.value.readDoubleLE(0);
     const digests = new DigestTable(partitionCount);
     this.#areTotalsStored = first.value[stateOffsets.hasTotals] === 1;

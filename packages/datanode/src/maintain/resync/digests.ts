@@ -74,6 +74,7 @@ export interface DigestsOptions {
   /** Records scanned per step. */
   readonly stepRecords?: number;
   /** See `DigestLogOptions`. */
+  readonly summarizedSince?: number;
   readonly rowsMax?: number;
 }
 

@@ -232,6 +232,13 @@ describe("stored digests", () => {
     expect(new Subject(before.disk.crash(), partitionCount, 2).digests.isReady).toBe(true);
   });
 
+  test("are loaded after a start that has failed", async () => {
+    const { disk, clock } = await new Subject(new MemoryDisk(), partitionCount, 1).counted();
+    await settle();
+    const options = { disk: disk.crash(), clock, log: silentLog, jobs: new Jobs({ clock, log: silentLog }) };
+    expect(new Digests({ ...options, run: 3, summarizedSince: 1 }).isReady).toBe(true);
+  });
+
   test("are not loaded if a damaged record was found and they have not been rebuilt since", async () => {
     const before = await new Subject(new MemoryDisk(), partitionCount, 1).counted();
     before.digests.invalidated();
