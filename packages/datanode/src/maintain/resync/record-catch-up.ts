@@ -100,8 +100,8 @@ export class RecordCatchUp {
     const counts: Record<FetchOutcome, number> = { held: 0, unneeded: 0, full: 0, failed: 0 };
     const inFlight = new Semaphore({ unitsMax: bytesMax });
     for (const record of records) {
-      // For a large file, only the manifest is fetched here.
-      const bytes = Math.min(record.size, inlineBytesMax);
+      // For a large file, only the manifest is fetched here, which has a few bytes for each MiB.
+      const bytes = record.size > inlineBytesMax ? Math.min(record.size / 2 ** 16, inlineBytesMax) : record.size;
       const release = await inFlight.acquire(Math.max(bytes, bytesMin));
       await pace.spend(bytes, signal);
       if (signal.aborted) {
