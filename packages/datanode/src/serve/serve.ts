@@ -72,7 +72,13 @@ export class Serving {
     const lister = (this.lister = new Lister({ store, ranges, coordinator, clock, refresh: follow }));
     const history = (this.history = new VersionHistory({ coordinator, lister }));
     const admission = new Admission(limits, clock);
-    const loadMeter = (this.loadMeter = new LoadMeter({ ...options, admission, replica, chunks }));
+    const loadMeter = (this.loadMeter = new LoadMeter({
+      ...options,
+      admission,
+      transfers: traffic.clients,
+      replica,
+      chunks,
+    }));
     const large = (this.large = new LargeContent({
       chunks,
       coordinator,

@@ -1,6 +1,7 @@
 import type { Clock, ContentFiles, Disk } from "@quorumfs/core";
 import type { CodingStatus, DamageCounts, Load, QuarantineUsage, SyncStatus } from "@quorumfs/proto";
 import type { Admission } from "./admission.js";
+import type { TrafficCounts } from "../../observe/chunk-traffic.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 
@@ -17,6 +18,8 @@ export interface Probe {
 
 export interface LoadMeterOptions {
   readonly admission: Admission;
+  /** The chunks that clients have read and written. */
+  readonly transfers: Pick<TrafficCounts, "bytesRead" | "bytesWritten">;
   readonly replica: LocalReplica;
   readonly chunks: Pick<ChunkStore, "usage" | "isFull">;
   readonly disk: Disk;
@@ -35,9 +38,12 @@ export interface LoadMeterOptions {
 // Counting records means inspecting pending writes, so it is done every few seconds instead of on every heartbeat.
 const recordsEverySamples = 10;
 
-// Background work yields when operations queue up or the event loop lags. Neither happens on an idle node.
+// Background work yields when operations queue up or the event loop lags.
 const busyOperations = 32;
 const busyDelayMs = 20;
+
+/** After this long without a client, a lag is caused by the background work itself, and delays nobody. */
+const clientsGoneMs = 5000;
 
 /** For a node with a metadata directory: reports the store's volume as that, and the chunks' volume as its disk. */
 export function withMetadataApart(load: Load, content: Pick<ContentFiles, "space">): Load {
@@ -53,7 +59,8 @@ export class LoadMeter {
   #sampledAtMs: number;
   #samples = 0;
   #records = 0;
-  #eventLoopDelayMs = 0;
+  #isLagging = false;
+  #clientWork = { count: 0, atMs: -Infinity };
 
   constructor(options: LoadMeterOptions) {
     this.#options = options;
@@ -62,18 +69,20 @@ export class LoadMeter {
 
   /** Whether background work should yield to client traffic. */
   get isBusy(): boolean {
-    return this.#options.admission.inFlight >= busyOperations || this.#eventLoopDelayMs >= busyDelayMs;
+    return this.#options.admission.inFlight >= busyOperations || this.#isLagging;
   }
 
   /** The load since the previous sample. */
   sample(): Load {
-    const { admission, replica, chunks, disk, clock, probe, damage, sync } = this.#options;
+    const { admission, transfers, replica, chunks, disk, clock, probe, damage, sync } = this.#options;
     const { eventLoopDelayMs, cpuFraction, residentBytes } = probe.sample();
-    this.#eventLoopDelayMs = eventLoopDelayMs;
     if (this.#samples % recordsEverySamples === 0) this.#records = replica.recordCount;
     this.#samples += 1;
     const { freeBytes, totalBytes, reusableBytes = 0 } = disk.space();
     const nowMs = clock.nowMs();
+    const count = admission.finished + admission.inFlight + transfers.bytesRead + transfers.bytesWritten;
+    if (count !== this.#clientWork.count) this.#clientWork = { count, atMs: nowMs };
+    this.#isLagging = eventLoopDelayMs >= busyDelayMs && nowMs - this.#clientWork.atMs < clientsGoneMs;
     const elapsedS = Math.max(0.001, (nowMs - this.#sampledAtMs) / 1000);
     const operationsPerSecond = (admission.finished - this.#finishedAtLastSample) / elapsedS;
     this.#sampledAtMs = nowMs;

@@ -19,8 +19,9 @@ function subject() {
   const store = { usage: () => usage, isFull: true };
   const ports = { disk, clock, probe: { sample: () => ({ ...process }) } };
   const counts = { damage: () => damage, sync: () => sync };
-  const meter = new LoadMeter({ admission, replica, chunks: store, ...counts, ...ports });
-  return { meter, admission, process };
+  const transfers = { bytesRead: 0, bytesWritten: 0 };
+  const meter = new LoadMeter({ admission, transfers, replica, chunks: store, ...counts, ...ports });
+  return { meter, admission, process, transfers, clock };
 }
 
 test("a load sample reports storage use and damage", () => {
@@ -47,9 +48,20 @@ test("the node is busy when operations queue up", () => {
   expect(meter.isBusy).toBe(false);
 });
 
-test("the node is busy when the last sample showed event loop lag", () => {
-  const { meter, process } = subject();
+test("lag does not make a node busy that has had no client for five seconds", async () => {
+  const { meter, process, transfers, clock } = subject();
   process.eventLoopDelayMs = 25;
+  transfers.bytesWritten = 1;
+  meter.sample();
+  await clock.advance(5000);
+  meter.sample();
+  expect(meter.isBusy).toBe(false);
+});
+
+test("the node is busy when the last sample showed event loop lag", () => {
+  const { meter, process, transfers } = subject();
+  process.eventLoopDelayMs = 25;
+  transfers.bytesRead = 1;
   expect(meter.isBusy).toBe(false);
   meter.sample();
   expect(meter.isBusy).toBe(true);
