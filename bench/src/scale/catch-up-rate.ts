@@ -45,8 +45,7 @@ async function measure() {
   let missedMs = 0;
   await cluster.restart(2, async () => void (missedMs = await upload(files)));
   const startedAt = performance.now();
-  await untilInSync(client);
+  await untilInSync(client, 3 * files);
   const catchUpMs = performance.now() - startedAt;
-  if ((await client.nodes()).some(({ load }) => load?.chunks !== 3 * files)) throw new Error("a node lacks chunks");
   return { uploadMs, missedMs, catchUpMs, metadataBytes: (storeBytes() - bytesBefore) / (2 * files) };
 }

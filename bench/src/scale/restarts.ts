@@ -7,6 +7,7 @@ import { bucketId } from "@quorumfs/core";
 import { openLmdbDisk } from "@quorumfs/storage";
 import { type Cost, generatePhotos, growth, measureRestarts, shared } from "@quorumfs/testkit";
 import { BenchCluster } from "../bench-cluster.js";
+import { sleep } from "../load.js";
 import { cpuMicroseconds, residentMemory } from "../proc.js";
 import { untilInSync } from "./in-sync.js";
 
@@ -58,7 +59,9 @@ async function measureRealStart(chunks: number) {
   const { id } = await client.buckets.create("box");
   const restart = async (meanwhile?: (directory: string) => Promise<void>) => {
     const { pid } = await cluster.restart(0, meanwhile);
-    await untilInSync(client);
+    // The SuperNode reports the load of the previous run until the first heartbeat.
+    await sleep(1000);
+    await untilInSync(client, chunks);
     return { cpuMs: (cpuMicroseconds([pid]) ?? NaN) / 1000, ownBytes: residentMemory(pid)?.ownBytes ?? NaN };
   };
   const counting = await restart((directory) => writeStore(directory, generatePhotos(bucketId(id), chunks)));
