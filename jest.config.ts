@@ -2,9 +2,11 @@
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import vm from "node:vm";
 import type { Config } from "jest";
 
-const shared = {
+/** Test files share their modules, which Node.js loads behind Jest's back; see scripts/test-runtime.cjs. */
+const fast = {
   // Jest names its caches after this. All projects share them, so that the files are indexed once.
   id: createHash("sha256").update(__dirname).digest("hex").slice(0, 32),
   testEnvironment: "<rootDir>/scripts/test-environment.mjs",
@@ -12,6 +14,26 @@ const shared = {
   // scripts/test-loader.mjs compiles the sources.
   transform: {},
 } satisfies Config;
+
+/** Jest's own module system and environment. Only with these can it measure coverage and notice changed files. */
+const stock = {
+  id: `${fast.id}-stock`,
+  extensionsToTreatAsEsm: [".ts"],
+  transform: { "\\.ts$": "<rootDir>/scripts/test-transformer.mjs" },
+  moduleNameMapper: {
+    "^@quorumfs/([a-z0-9-]+)$": "<rootDir>/packages/$1/src/index.ts",
+    "^@quorumfs/([a-z0-9-]+)/([a-z-]+)$": ["<rootDir>/packages/$1/src/$2/index.ts", "<rootDir>/packages/$1/src/$2.ts"],
+    "^fast-check$": "<rootDir>/scripts/seeded-fast-check.mjs",
+    // Our sources import "./name.js" and mean "./name.ts".
+    "^(\\.\\.?/.*)\\.js$": "$1",
+  },
+  coveragePathIgnorePatterns: ["/node_modules/", "/test/", "/scripts/", "/proto/src/gen/"],
+} satisfies Config;
+
+const stockFlag = process.argv.find((flag) => /^--(coverage|collect-?coverage|watch|watch-?all)(=true)?$/i.test(flag));
+if (stockFlag && !vm.SourceTextModule) {
+  throw new Error(`${stockFlag} needs a flag of Node.js; use: npm run jest -- ${stockFlag}`);
+}
 
 // Signs that a test depends on the real clock, network or disk, or has a time limit of its own.
 const realTime =
@@ -62,8 +84,9 @@ const patterns = {
 const config: Config = {
   // For all projects: Jest reads it only here. Whole clusters start, and wait until a dead node is noticed.
   testTimeout: 60_000,
+  coverageProvider: "v8",
   projects: Object.entries(patterns).map(([name, own], index, all) => ({
-    ...shared,
+    ...(stockFlag ? stock : fast),
     displayName: name,
     testRegex: own.map((pattern) => `${pattern}.*\\.test\\.ts$`),
     testPathIgnorePatterns: ["/node_modules/", ...all.slice(0, index).flatMap(([, earlier]) => earlier)],

@@ -58,13 +58,18 @@ function isTypeScript(url) {
   return /^file:[^?]*\.ts(\?|$)/.test(url);
 }
 
+/** @returns `code` and its source `map` */
+export function transform(source, filename) {
+  return require("@swc/core").transformSync(source, { ...swcOptions, filename });
+}
+
 /** @returns the path of the compiled module in the cache */
 function compile(url) {
   const filename = fileURLToPath(url);
   const source = readFileSync(filename, "utf8");
   const path = join(cache, createHash("sha256").update(compiler).update(filename).update(source).digest("hex"));
   if (existsSync(path)) return path;
-  const { code, map } = require("@swc/core").transformSync(source, { ...swcOptions, filename });
+  const { code, map } = transform(source, filename);
   mkdirSync(cache, { recursive: true });
   writeWhole(`${path}.map`, map);
   writeWhole(path, code);
