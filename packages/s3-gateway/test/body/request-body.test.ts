@@ -5,6 +5,7 @@ import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "@jest/globals";
 import type { Clock } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import type { Authentication } from "../../src/auth/authenticate.js";
 import type { PayloadSignature } from "../../src/auth/payload-signature.js";
 import { type BodyOptions, openBody, type RequestBody } from "../../src/body/request-body.js";
@@ -187,19 +188,19 @@ describe.each(["whole", "pieces"] as const)("a body, read as %s", (way) => {
   });
 
   it("times out if the client stalls for a minute", async () => {
-    const { clock, pass, timers } = handClock();
+    const clock = new VirtualClock();
     const { open, request, socket } = await send({ ...hello, body: "hel", options: { clock } });
     let ended: unknown = "not yet";
     const reading = read(open(), way).catch((thrown: unknown) => (ended = thrown));
-    await until("it waits for the client", () => timers() === 1);
-    pass(59_000);
+    await until("it waits for the client", () => clock.timers === 1);
+    clock.advanceSync(59_000);
     const before = request.socket.bytesRead;
     socket.write("l");
     await until("another byte has come", () => request.socket.bytesRead > before);
-    pass(59_999);
-    await until("it waits for the rest", () => timers() === 1);
+    clock.advanceSync(59_999);
+    await until("it waits for the rest", () => clock.timers === 1);
     expect(ended).toBe("not yet");
-    pass(1);
+    clock.advanceSync(1);
     await reading;
     expect(ended).toMatchObject({ code: "RequestTimeout" });
   });
@@ -264,13 +265,13 @@ describe("a body", () => {
   });
 
   it("neither ends nor times out while its sink is busy with the last piece", async () => {
-    const { clock, pass } = handClock();
+    const clock = new VirtualClock();
     const { open, request } = await send({ ...hello, options: { clock } });
     let [release, outcome] = [() => {}, "not yet"];
     const reading = open().writeTo(() => new Promise((resolve) => (release = resolve)));
     void reading.then(() => (outcome = "ended"));
     await until("all of it has come", () => request.complete && request.isPaused());
-    pass(120_000);
+    clock.advanceSync(120_000);
     await until("the loop has turned", () => true);
     expect(outcome).toBe("not yet");
     release();
@@ -282,26 +283,3 @@ describe("a body", () => {
     expect(() => body.check()).toThrow("not been read");
   });
 });
-
-/** A manually advanced clock. */
-function handClock(): { readonly clock: Clock; readonly pass: (ms: number) => void; readonly timers: () => number } {
-  let nowMs = 0;
-  const timers = new Set<{ readonly atMs: number; readonly action: () => void }>();
-  const clock: Clock = {
-    ...systemClock(),
-    nowMs: () => nowMs,
-    after: (delayMs, action) => {
-      const timer = { atMs: nowMs + delayMs, action };
-      timers.add(timer);
-      return () => void timers.delete(timer);
-    },
-  };
-  const pass = (ms: number): void => {
-    nowMs += ms;
-    for (const timer of [...timers].filter(({ atMs }) => atMs <= nowMs)) {
-      timers.delete(timer);
-      timer.action();
-    }
-  };
-  return { clock, pass, timers: () => timers.size };
-}
