@@ -148,7 +148,7 @@ async function runJest(project, step) {
 }
 
 function variedFiles() {
-  const search = ["grep", "--untracked", "--files-with-matches", "-e", "isSoak", "-e", "playSeeds", "--", "*.test.ts"];
+  const search = ["grep", "--untracked", "--files-with-matches", "-E", "isSoak|playSeeds|/fuzz.js", "--", "*.test.ts"];
   return execFileSync("git", search, { cwd: root, encoding: "utf8" }).trim().split("\n");
 }
 

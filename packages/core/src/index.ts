@@ -47,6 +47,7 @@ export * from "./file/feed-retention.js";
 export * from "./file/path.js";
 export * from "./file/path-column.js";
 export * from "./file/s3-upload-records.js";
+export { quoteJson } from "./file/quote.js";
 export * from "./flow/back-off.js";
 export * from "./flow/cancel-source.js";
 export * from "./flow/keyed-queue.js";

@@ -4,6 +4,7 @@
  * condition would open more than its author meant to.
  */
 import { invalidArgument } from "../errors/invalid-argument.js";
+import { quoteJson } from "../file/quote.js";
 import { anonymousName } from "./access-key.js";
 import type { Right } from "./access-rule.js";
 
@@ -196,9 +197,7 @@ function stringsOf(value: unknown, name: string): string[] {
 }
 
 function unsupported(what: string, value: unknown, instead: string): Error {
-  return policyError(
-    `has ${what} ${JSON.stringify(value ?? null).slice(0, 200)}, which is not supported; use ${instead}`,
-  );
+  return policyError(`has ${what} ${quoteJson(value)}, which is not supported; use ${instead}`);
 }
 
 function policyError(fault: string): Error {

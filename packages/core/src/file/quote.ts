@@ -6,3 +6,13 @@ export function quote(text: string): string {
   const json = JSON.stringify(text.length > 80 ? `${text.slice(0, 77)}...` : text);
   return json.replace(unescapedControl, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
 }
+
+/** The beginning of a parsed JSON value, for a message. Printing all of a deeply nested one would overflow the stack. */
+export function quoteJson(value: unknown): string {
+  const lengthMax = 200;
+  let values = 0;
+  return JSON.stringify(value ?? null, (_name, part: unknown) => (++values > lengthMax ? null : part)).slice(
+    0,
+    lengthMax,
+  );
+}

@@ -4,7 +4,7 @@
  * https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-HTTPPOSTConstructPolicy.html
  */
 import { createHmac } from "node:crypto";
-import { type AccessCredential, anonymousName } from "@quorumfs/core";
+import { type AccessCredential, anonymousName, quoteJson } from "@quorumfs/core";
 import type { SizeRange } from "../body/checked-body.js";
 import { S3Error } from "../s3-error.js";
 import { type Credentials, identityOf } from "./authenticate.js";
@@ -135,7 +135,7 @@ function parseCondition(condition: unknown): readonly Condition[] {
 function parseOperation([name, first, second, ...rest]: readonly unknown[]): Condition {
   const kind = typeof name === "string" ? name.toLowerCase() : "";
   if (rest.length === 0 && kind === "content-length-range") {
-    const [min, max] = [Number(first ?? Number.NaN), Number(second ?? Number.NaN)];
+    const [min, max] = [numberOf(first), numberOf(second)];
     if (Number.isSafeInteger(min) && Number.isSafeInteger(max) && min >= 0 && max >= min) {
       return { kind: "size", range: { min, max } };
     }
@@ -144,7 +144,12 @@ function parseOperation([name, first, second, ...rest]: readonly unknown[]): Con
   if (rest.length === 0 && isText && (kind === "eq" || kind === "starts-with")) {
     return { kind, field: first.slice(1).toLowerCase(), value: second };
   }
-  throw invalidPolicy(`this is not a valid condition: ${JSON.stringify([name, first, second, ...rest]).slice(0, 200)}`);
+  throw invalidPolicy(`this is not a valid condition: ${quoteJson([name, first, second, ...rest])}`);
+}
+
+/** Some clients send sizes as strings. Converting an object could throw. */
+function numberOf(value: unknown): number {
+  return typeof value === "number" || typeof value === "string" ? Number(value) : Number.NaN;
 }
 
 /** @returns the sizes that all conditions allow */
