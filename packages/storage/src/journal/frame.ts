@@ -14,7 +14,7 @@
  * In an encrypted store, everything after the number is encrypted, with a tag of 16 bytes at the end. Checksum and
  * length are those of the encrypted frame, so a wrong bit is found and corrected in the same way.
  */
-import { assert, AssertionError, type TableWrite } from "@quorumfs/core";
+import { assert, AssertionError, QuorumError, type TableWrite } from "@quorumfs/core";
 import { crc32 } from "@quorumfs/platform";
 import type { FrameCipher } from "../encryption/frame-cipher.js";
 import { flippedBit, isSingleBit } from "./flipped-bit.js";
@@ -134,7 +134,11 @@ function writeLengthAndChecksum(frame: Buffer, length: number): void {
   frame.writeUInt32LE(crc32(frame.subarray(lengthOffset, length)), crcOffset);
 }
 
-/** Decodes the frame at `offset`, if it is intact. */
+/**
+ * Decodes the frame at `offset`, if it is intact.
+ *
+ * @throws QuorumError `corrupt` if its checksum matches, but it is not a frame that we could have written
+ */
 export function decodeFrame(
   bytes: Buffer,
   offset: number,
@@ -149,7 +153,22 @@ export function decodeFrame(
   if (crc32(frame.subarray(lengthOffset)) !== frame.readUInt32LE(crcOffset)) return undefined;
   const end = offset + Math.ceil(length / frameAlign) * frameAlign;
   const text = cipher ? decryptFrame(frame, cipher) : frame;
-  return text && { frame: { number: frame.readUIntLE(numberOffset, 6), writes: [...framedWrites(text)] }, end };
+  const number = frame.readUIntLE(numberOffset, 6);
+  return text && { frame: { number, writes: checkedWrites(text, number) }, end };
+}
+
+function checkedWrites(frame: Buffer, number: number): readonly FramedWrite[] {
+  try {
+    return [...framedWrites(frame)];
+  } catch (cause) {
+    if (!(cause instanceof RangeError || cause instanceof AssertionError)) throw cause;
+    const advice = "move only the store's own directory away, and start the node again";
+    throw new QuorumError({
+      code: "corrupt",
+      message: `frame ${number} of the journal is malformed; ${advice}`,
+      cause,
+    });
+  }
 }
 
 /**
@@ -197,7 +216,7 @@ function tryDecode(frame: Buffer, salt: Uint8Array, cipher: FrameCipher | undefi
   try {
     return decodeFrame(frame, 0, salt, cipher)?.frame;
   } catch (error) {
-    if (error instanceof RangeError || error instanceof AssertionError) return undefined;
+    if (error instanceof QuorumError && error.code === "corrupt") return undefined;
     throw error;
   }
 }
@@ -236,4 +255,5 @@ export function* framedWrites(frame: Buffer): Generator<FramedWrite> {
     yield { table, key, value: isPut ? { frame, start, end } : undefined };
     offset = end;
   }
+  assert(offset === frame.readUInt32LE(lengthOffset), "a frame ends with its last write");
 }
