@@ -85,6 +85,7 @@ describe("a FUSE session", () => {
     ["a lock", opcodes.setlk, struct(1n, 0n, 0n, 0n, 1, 0, 0n), 37],
     ["an exchange of names", opcodes.rename2, Buffer.concat([struct(1n, 2, 0), Buffer.from("a\0b\0")]), 22],
     ["a name that is not UTF-8", opcodes.lookup, [0xff, 0], 84],
+    ["a name without an end", opcodes.unlink, "ff", 22],
     ["an unknown request", 4000, "", 38],
   ])("refuses %s", async (_what, opcode, body, errno) => {
     expect((await start().send(opcode, body)).error).toBe(errno);

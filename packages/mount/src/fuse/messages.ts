@@ -51,11 +51,15 @@ const writeBytesMax = 1024 * 1024;
 const pageBytes = 4096;
 /** The kernel refuses to read into a smaller buffer. */
 export const requestBytesMax = writeBytesMax + pageBytes;
+/** The kernel reads as many pages at once as it writes, and its pages have at most 64 KiB. */
+export const readBytesMax = (writeBytesMax / pageBytes) * 64 * 1024;
+export const requestHeaderBytes = 40;
 
 const nsPerSecond = 1_000_000_000n;
 // Shown for directory entries that have no inode yet. Programs skip entries with the number 0.
 const unknownInode = 0xffffffff;
 
+/** Its methods throw SystemError `EINVAL` if the body is too short. */
 export class Request {
   readonly opcode: number;
   readonly unique: bigint;
@@ -72,15 +76,26 @@ export class Request {
     this.uid = message.readUInt32LE(24);
     this.gid = message.readUInt32LE(28);
     this.pid = message.readUInt32LE(32);
-    this.body = message.subarray(40);
+    this.body = message.subarray(requestHeaderBytes);
   }
 
   u32(offset: number): number {
+    this.#require(offset, 4);
     return this.body.readUInt32LE(offset);
   }
 
   u64(offset: number): number {
-    return Number(this.body.readBigUInt64LE(offset));
+    return Number(this.bigU64(offset));
+  }
+
+  bigU64(offset: number): bigint {
+    this.#require(offset, 8);
+    return this.body.readBigUInt64LE(offset);
+  }
+
+  bytes(offset: number, length: number): Buffer {
+    this.#require(offset, length);
+    return this.body.subarray(offset, offset + length);
   }
 
   /**
@@ -90,10 +105,15 @@ export class Request {
    */
   text(offset: number, skipped = 0): string {
     const end = this.body.indexOf(0, offset);
+    if (end < 0) throw new SystemError("EINVAL");
     if (skipped > 0) return this.text(end + 1, skipped - 1);
     const bytes = this.body.subarray(offset, end);
     if (!isUtf8(bytes)) throw new SystemError("EILSEQ");
     return bytes.toString();
+  }
+
+  #require(offset: number, length: number): void {
+    if (offset < 0 || offset + length > this.body.length) throw new SystemError("EINVAL");
   }
 }
 
@@ -122,7 +142,7 @@ export function changesOf(request: Request): Partial<Metadata> & { readonly size
     ...(has(1) && { uid: request.u32(76) }),
     ...(has(2) && { gid: request.u32(80) }),
     ...(has(3) && { size: request.u64(16) }),
-    ...(has(5) && { mtimeNs: request.body.readBigInt64LE(40) * nsPerSecond + BigInt(request.u32(60)) }),
+    ...(has(5) && { mtimeNs: BigInt.asIntN(64, request.bigU64(40)) * nsPerSecond + BigInt(request.u32(60)) }),
     isOpen: has(6),
   };
 }
@@ -132,10 +152,9 @@ const lockTypes = ["read", "write", "unlock"] as const;
 
 /** Decodes `fuse_lk_in`. */
 export function lockOf(request: Request): Lock {
-  const { body } = request;
   const type = lockTypes[request.u32(32)];
   if (!type) throw new SystemError("EINVAL");
-  const [owner, first, last] = [body.readBigUInt64LE(8), body.readBigUInt64LE(16), body.readBigUInt64LE(24)];
+  const [owner, first, last] = [request.bigU64(8), request.bigU64(16), request.bigU64(24)];
   return { family: request.u32(40) & 1 ? "flock" : "fcntl", type, owner, first, last, pid: request.u32(36) };
 }
 
@@ -180,7 +199,7 @@ const features = {
 
 /** Whether the kernel that sent this INIT knows FUSE_EXPIRE_ONLY. Before 7.38, it ignores the flag and evicts. */
 export function knowsExpireOnly(init: Request): boolean {
-  return init.u32(4) >= 38;
+  return init.body.length >= 8 && init.u32(4) >= 38;
 }
 
 /** Asynchronous reads stay off: a file's reads then arrive in order, which our own read-ahead needs. */

@@ -17,6 +17,7 @@ import {
   type opcodes,
   openModeOf,
   openReply,
+  readBytesMax,
   type Request,
   spaceReply,
   struct,
@@ -142,10 +143,13 @@ export function operationsOf(
       return [entry(file.inode), opened(file)];
     },
     open: async (request, caller) => opened(await files.open(inodeOf(request), openModeOf(request.u32(0)), caller)),
-    read: (request, caller) => openFiles.of(request).inode.read(request.u64(8), request.u32(16), caller),
+    read(request, caller) {
+      if (request.u32(16) > readBytesMax) throw new SystemError("EINVAL");
+      return openFiles.of(request).inode.read(request.u64(8), request.u32(16), caller);
+    },
     async write(request, caller) {
       const file = openFiles.of(request);
-      const bytes = request.body.subarray(40, 40 + request.u32(16));
+      const bytes = request.bytes(40, request.u32(16));
       // `fcntl` can change O_APPEND after the open.
       const { appends, syncs } = openModeOf(request.u32(32));
       const isAppend = appends && !(request.u32(20) & writeFromCache);
@@ -155,7 +159,7 @@ export function operationsOf(
       return struct(bytes.length, 0);
     },
     flush(request, caller) {
-      const [file, owner] = [openFiles.of(request), request.body.readBigUInt64LE(16)];
+      const [file, owner] = [openFiles.of(request), request.bigU64(16)];
       return files.flush(file, caller).finally(() => files.locks.onClose(file, owner));
     },
     fsync: (request, caller) => files.sync(openFiles.of(request).inode, caller),
@@ -203,7 +207,7 @@ export function operationsOf(
       return xattrReply(Buffer.from(names.map((name) => `${name}\0`).join("")), request.u32(0));
     },
     setxattr(request, caller) {
-      const [value, flags] = [request.body.subarray(request.body.length - request.u32(0)), request.u32(4)];
+      const [value, flags] = [request.bytes(request.body.length - request.u32(0), request.u32(0)), request.u32(4)];
       const condition = flags & (xattrCreate | xattrReplace) ? { exists: (flags & xattrReplace) !== 0 } : {};
       return fs.setExtended(inodeOf(request), { name: request.text(8), value, ...condition }, caller);
     },

@@ -12,6 +12,7 @@ import {
   message,
   opcodes,
   Request,
+  requestHeaderBytes,
   storePagesNotification,
 } from "./messages.js";
 import { type Operation, operationsOf } from "./operations.js";
@@ -104,11 +105,22 @@ export class Session {
 
   /** Handles one request. The caller may reuse `bytes` afterwards. */
   receive(bytes: Uint8Array): void {
+    if (bytes.length < requestHeaderBytes) return this.#options.log.warn("mount.failed", { errno: "EINVAL" });
     // Node.js serves small buffers from a pool of its own.
     const copy =
       bytes.length < Buffer.poolSize / 2 ? Buffer.allocUnsafe(bytes.length) : plainBuffers.take(bytes.length);
     copy.set(bytes);
     const request = new Request(copy);
+    try {
+      this.#dispatch(request);
+    } catch (thrown) {
+      // The kernel expects no reply to the requests that can fail here.
+      if (!(thrown instanceof SystemError)) throw thrown;
+      this.#options.log.warn("mount.failed", { errno: thrown.code });
+    }
+  }
+
+  #dispatch(request: Request): void {
     const { inodes } = this.#fs;
     switch (request.opcode) {
       case opcodes.init:
@@ -120,10 +132,10 @@ export class Session {
         for (let at = 8; at < request.body.length; at += 16) inodes.forget(request.u64(at), request.u64(at + 8));
         return;
       case opcodes.interrupt:
-        return this.#interrupt(request.body.readBigUInt64LE(0));
+        return this.#interrupt(request.bigU64(0));
       default:
         // Reuse the buffer only after a success: after a failure, an abandoned transfer may still be reading it.
-        void this.#answer(request).then((succeeded) => succeeded && plainBuffers.giveBack(copy));
+        void this.#answer(request).then((succeeded) => succeeded && plainBuffers.giveBack(request.body));
     }
   }
 
