@@ -3,7 +3,7 @@ import { rm } from "node:fs/promises";
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { connect as connectSocket } from "node:net";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
+import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { type Channel, inlineBytesMax, type Method, QuorumError, silentLog } from "@quorumfs/core";
 import { openLmdbDisk } from "@quorumfs/storage";
@@ -21,6 +21,10 @@ import {
 import { errorFromDetail, grpcNetwork } from "@quorumfs/rpc";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 
+// No test here is about speed, so the limits are only against hanging.
+const timeoutMs = 60_000;
+jest.setTimeout(5 * timeoutMs);
+
 let cluster: LocalCluster;
 let client: QuorumFs;
 let clusterId: string;
@@ -28,20 +32,23 @@ const channels: Channel[] = [];
 const network = grpcNetwork({ log: silentLog });
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
-  client = await cluster.client();
+  cluster = await startCluster({ nodes: 3, timeoutMs, dataNode: { voteTimeoutMs: timeoutMs } });
+  client = await cluster.client({ timeoutMs });
   clusterId = (await client.status()).clusterId;
 });
 
 afterEach(async () => {
   for (const channel of channels.splice(0)) channel.close();
   // After every test, the cluster must still work.
-  await cluster.ready();
+  await cluster.ready(timeoutMs);
   const { acknowledged } = await client.put("files/unharmed", randomBytes(8));
   expect(acknowledged.length).toBeGreaterThanOrEqual(2);
 });
 
 afterAll(() => cluster.close());
+
+const until = (what: string, condition: () => boolean | Promise<boolean>) =>
+  cluster.waitUntil(what, condition, timeoutMs);
 
 const addressOf = (id: number): string => {
   const node = cluster.nodes.find((candidate) => candidate.id === id);
@@ -158,7 +165,6 @@ describe("gRPC messages", () => {
 });
 
 describe("requests that our clients never send", () => {
-  const timeoutMs = 5_000;
   const put = (request: Partial<PutRequest>) =>
     errorOf(channelTo(addressOf(1)).unary(FileServiceService.put, PutRequest.fromPartial(request), { timeoutMs }));
 
@@ -235,8 +241,8 @@ describe("requests that our clients never send", () => {
         FileRequest.fromPartial({ id: 3, operation: { $case: "stat", value: { bucket: "files", path: "none" } } }),
       ],
     });
-    await cluster.waitUntil("the valid request is answered", () => answers.some(({ id }) => id === 3));
-    await cluster.waitUntil("the empty request is refused", () => answers.some(({ id }) => id === 1));
+    await until("the valid request is answered", () => answers.some(({ id }) => id === 3));
+    await until("the empty request is refused", () => answers.some(({ id }) => id === 1));
     expect(answers.find(({ id }) => id === 1)?.result).toMatchObject({ $case: "error" });
     session.cancel();
   });
@@ -246,8 +252,7 @@ describe("requests that our clients never send", () => {
     const putsOfEach = 1_000;
     const codes = new Map<string, number>();
     let answered = 0;
-    let firstRefusalMs: number | undefined;
-    let startedMs = performance.now();
+    let answeredBeforeRefusal: number | undefined;
     const stat = FileRequest.fromPartial({
       id: 0xffff,
       operation: { $case: "stat", value: { bucket: "files", path: "none" } },
@@ -258,7 +263,7 @@ describe("requests that our clients never send", () => {
         for (const { result } of responses) {
           const code = result?.$case === "error" ? errorFromDetail(result.value).code : "done";
           codes.set(code, (codes.get(code) ?? 0) + 1);
-          if (code === "resource_exhausted") firstRefusalMs ??= performance.now() - startedMs;
+          if (code === "resource_exhausted") answeredBeforeRefusal ??= answered;
           answered += 1;
         }
       });
@@ -272,18 +277,17 @@ describe("requests that our clients never send", () => {
       });
       return { session, requests };
     });
-    await cluster.waitUntil("all sessions are connected", () => answered === sessions);
+    await until("all sessions are connected", () => answered === sessions);
     codes.clear();
-    startedMs = performance.now();
     for (const { session, requests } of floods) session.write({ requests });
-    await cluster.waitUntil("all requests are answered", () => answered === sessions * (1 + putsOfEach), 30_000);
+    await until("all requests are answered", () => answered === sessions * (1 + putsOfEach));
     for (const { session } of floods) session.cancel();
     // Admitted requests may still fail, since this machine runs three DataNodes and the clients.
     const possible = ["done", "resource_exhausted", "quorum_unavailable", "unknown_outcome"];
     expect(possible).toEqual(expect.arrayContaining([...codes.keys()]));
     expect(codes.get("resource_exhausted")).toBeGreaterThan(1_000);
-    // Most of this limit is the time that a single thread needs to send and receive all the requests.
-    expect(firstRefusalMs).toBeLessThan(10_000);
+    // A refusal does not wait in line behind the work.
+    expect(answeredBeforeRefusal).toBeLessThan((sessions * putsOfEach) / 2);
   });
 
   test("a client that never reads gets backpressure instead of unbounded buffering", async () => {
@@ -318,11 +322,11 @@ describe("requests that our clients never send", () => {
       if (held) break;
     }
     // Other clients are still served.
-    await client.put("files/meanwhile", "x", { timeoutMs: 5_000 });
+    await client.put("files/meanwhile", "x", { timeoutMs });
     expect(process.memoryUsage().rss - before).toBeLessThan(600 * 2 ** 20);
     expect(asked).toBeGreaterThan(0);
     session.cancel();
-  }, 30_000);
+  });
 });
 
 describe("votes", () => {
@@ -341,7 +345,7 @@ describe("votes", () => {
       error = thrown;
     });
     stream.write({ requests: [...requests] });
-    await cluster.waitUntil("all votes are answered", () => ended || answers.length >= requests.length);
+    await until("all votes are answered", () => ended || answers.length >= requests.length);
     stream.cancel();
     return { answers, error };
   }
@@ -404,7 +408,7 @@ describe("votes", () => {
   test("range reads and scans from a client fail with permission_denied", async () => {
     const channel = channelTo(addressOf(1));
     const range = { bucket: 1, prefix: "", after: "", limit: 10, layout: 1 };
-    expect((await errorOf(channel.unary(ReplicaServiceService.rangeRead, range, { timeoutMs: 2_000 }))).code).toBe(
+    expect((await errorOf(channel.unary(ReplicaServiceService.rangeRead, range, { timeoutMs }))).code).toBe(
       "permission_denied",
     );
   });
@@ -431,7 +435,7 @@ describe("members", () => {
           metricsAddress: "",
           fileRules: 1,
         },
-        { timeoutMs: 2_000 },
+        { timeoutMs },
       ),
     );
     expect(error.code).toBe("permission_denied");
@@ -462,7 +466,7 @@ describe("members", () => {
           metricsAddress: "",
           fileRules: 1,
         },
-        { timeoutMs: 2_000 },
+        { timeoutMs },
       ),
     );
     expect(error.code).toBe("permission_denied");
@@ -474,7 +478,7 @@ describe("members", () => {
 describe("a flipped bit", () => {
   /** Repeats the put until all three nodes have it, since a node that has just restarted may miss a write. */
   const putOnAll = (name: string, content: Uint8Array) =>
-    cluster.waitUntil(`${name} is on all three nodes`, async () => {
+    until(`${name} is on all three nodes`, async () => {
       await client.put(name, content);
       return (await cluster.replicaCount(name)) === 3;
     });
@@ -512,7 +516,7 @@ describe("a flipped bit", () => {
     await cluster.stop(2);
     await damage({ node: 2, table, path, fromEnd });
     await cluster.restart(2);
-    await cluster.ready();
+    await cluster.ready(timeoutMs);
     for (let round = 0; round < 10; round += 1) {
       const got = await client.get(`files/${path}`);
       expect(Buffer.compare(got.content, content)).toBe(0);
@@ -524,15 +528,16 @@ describe("a flipped bit", () => {
 
   test("two damaged records out of three leave no quorum, and the error says why", async () => {
     await putOnAll("files/damaged-twice", randomBytes(10));
-    for (const node of [1, 2]) {
-      await cluster.stop(node);
-      await damage({ node, table: "records", path: "damaged-twice", fromEnd: 60 });
-      await cluster.restart(node);
-    }
-    await cluster.ready();
-    const { code, details } = await errorOf(client.get("files/damaged-twice", { timeoutMs: 3_000 }));
-    expect(["quorum_unavailable", "corrupt"]).toContain(code);
-    expect(details.nodes?.map(({ node }) => node).sort()).toEqual([1, 2]);
-    for (const { reason } of details.nodes ?? []) expect(reason).toContain("damaged");
+    // Both are damaged before either returns. The first could otherwise be repaired from the other two.
+    for (const node of [1, 2]) await cluster.stop(node);
+    for (const node of [1, 2]) await damage({ node, table: "records", path: "damaged-twice", fromEnd: 60 });
+    await Promise.all([1, 2].map((node) => cluster.restart(node)));
+    await cluster.ready(timeoutMs);
+    // Every read must fail. Until the nodes have reconnected, the error gives that as the reason.
+    let error: QuorumError;
+    do error = await errorOf(client.get("files/damaged-twice", { timeoutMs: 1_000 }));
+    while (!error.details.nodes?.every(({ reason }) => reason.includes("damaged")));
+    expect(["quorum_unavailable", "corrupt"]).toContain(error.code);
+    expect(error.details.nodes?.map(({ node }) => node).sort()).toEqual([1, 2]);
   });
 });
