@@ -10,6 +10,7 @@ import { unclaimedBlocks } from "./manual/blocks.js";
 import { describeContainers } from "./manual/containers.js";
 import { describeOneMachine } from "./manual/one-machine.js";
 import { describeSecurity } from "./manual/security.js";
+import { describeServerFlags } from "./manual/server-flags.js";
 import { describeServers } from "./manual/servers.js";
 import { describeServices } from "./manual/services.js";
 import { describeSuperNodes } from "./manual/supernodes.js";
@@ -26,6 +27,7 @@ describe("installed", () => {
   describeSuperNodes(installation);
   describeSecurity(installation);
   describeServers(installation);
+  describeServerFlags(installation);
   (isSoak ? describe : describe.skip)("separate", () => describeServices(installation));
   describePackage(installation);
   describeUpgrade(installation);

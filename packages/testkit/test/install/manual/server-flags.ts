@@ -1,0 +1,54 @@
+/** Tests the blocks that show single flags of `quorumfs-server`, on a machine without peers. */
+import { expect } from "@jest/globals";
+import { describeHosts } from "./hosts.js";
+
+export function describeServerFlags(installation): void {
+  describeHosts("flags of the server", { installation, numbers: [11, 12] }, (host, step) => {
+    const login = (dataDir) => `quorumfs login 127.0.0.1 --secret-file ${dataDir}/secret >&2`;
+
+    step("docs/ENCRYPTION.md", "openssl rand", "turn on encryption", async (block) => {
+      await host(11).run("mkdir /etc/quorumfs");
+      const server = await host(11).serve(block);
+      await host(11).run(`${login("/data")}; echo "Bring milk." | quorumfs put - files/a`);
+      await server.stop();
+      await host(11).run("test -s /data/datanode/data-keys.json; ! grep -r 'Bring milk' /data");
+    });
+
+    step("docs/ENCRYPTION.md", "vault kv get", "take the key from a command", async (block) => {
+      await host(11).run("cat > /usr/local/bin/vault; chmod +x /usr/local/bin/vault", {
+        input: "#!/bin/sh\ncat /etc/quorumfs/node-1.key\n",
+      });
+      await (await host(11).serve(block, { env: { QUORUMFS_DATA_DIR: "/data" } })).stop();
+    });
+
+    step("docs/ENCRYPTION.md", "--old-key", "change the key", async (block) => {
+      await host(11).run("umask 077; cp /etc/quorumfs/node-1.key old.key; openssl rand -hex 32 > new.key");
+      const server = await host(11).serve(block);
+      await server.said(/encryption\.completed/);
+      expect(await host(11).run("quorumfs cat files/a")).toBe("Bring milk.\n");
+      await server.stop();
+    });
+
+    step("docs/MACHINES.md", "--processes auto", "use all cores", async ({ text }) => {
+      // A limit on the cores keeps the test small on a large machine.
+      const cores =
+        '$(awk \'/Cpus_allowed_list/ { split($2, n, /[-,]/); print n[1] (n[2] ? "," n[2] : "") }\' /proc/self/status)';
+      const server = await host(12).serve(`taskset --cpu-list ${cores} ${text}`);
+      expect(await host(12).run(`${login("data/server")}; quorumfs node list`)).toContain("n1");
+      await server.stop();
+    });
+
+    step("docs/SECURITY.md", "--console-cert", "give the console a certificate that browsers know", async (block) => {
+      const live = "/etc/letsencrypt/live/console.example.com";
+      await host(11).run(`mkdir -p ${live}; cd ${live}
+        openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=console.example.com \\
+          -addext subjectAltName=DNS:console.example.com -keyout privkey.pem -out fullchain.pem`);
+      const server = await host(11).serve(block);
+      await host(12).run("cat > trusted.pem; echo 10.0.0.11 console.example.com >> /etc/hosts", {
+        input: await host(11).run(`cat ${live}/fullchain.pem`),
+      });
+      expect(await host(12).run("curl -fsS --cacert trusted.pem https://console.example.com:7080/")).toContain("<html");
+      await server.stop();
+    });
+  });
+}
