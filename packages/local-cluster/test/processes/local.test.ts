@@ -11,6 +11,7 @@ import { temporaryDirectory, type TemporaryDirectory } from "../../src/adapters/
 import { waitUntil } from "../../src/cluster/wait-until.js";
 import { binary, buildOnce, buildTimeoutMs } from "../support/built.js";
 import { isAlive, Program } from "../support/program.js";
+import { VerifiedWorkload } from "../support/workload.js";
 
 const host = "127.0.0.1";
 let directory: TemporaryDirectory;
@@ -156,6 +157,20 @@ describe("quorumfs-local", () => {
       withClient(async (client) => (await client.nodes()).every(({ state }) => state === "up")),
     );
   });
+
+  test("a verified workload has no failed operation when a DataNode is killed by its printed pid", async () => {
+    await using program = local("--ephemeral", ...noGateway);
+    await program.said(/^ready /m);
+    await using workload = new VerifiedWorkload(`${host}:${port}`, ["--files", "64"]);
+    await workload.performed(200);
+    process.kill(Number(/kill -9 (\d+)/.exec(program.stdout)?.[1]), "SIGKILL");
+    await program.said(/DataNode 3 .*SIGKILL/);
+    await workload.performed(500);
+    await workload.expectNoFailure();
+    program.signal("SIGINT");
+    expect(await program.ended).toEqual({ code: 0, signal: null });
+    await portsAreFree();
+  }, 180_000);
 
   test("its children exit when it is killed with SIGKILL", async () => {
     await using program = local(...oneNode("small"));

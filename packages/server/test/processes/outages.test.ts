@@ -41,8 +41,8 @@ const memberOf = (victim: number | "supernode") => {
   return member;
 };
 
-// Runs only in `npm run test:soak`, to save time. In CI, the nemesis test kills both kinds of process under a verified
-// load.
+// Runs only in `npm run test:soak`, to save time. In CI, the test of `quorumfs-local` kills a DataNode under a verified
+// load, and the nemesis test both kinds of process.
 (isSoak ? describe : describe.skip)("kill -9 during a verified workload", () => {
   test.each([[1], ["supernode" as const]])(
     "killing %s causes no failed operation and no consistency violation",
