@@ -1,3 +1,4 @@
+import { PassThrough } from "node:stream";
 import { describe, expect, it } from "@jest/globals";
 import { chunkBytesMax, firstPageIndex, inlineBytesMax, noop, QuorumError } from "@quorumfs/core";
 import type { ByteSink } from "../../src/index.js";
@@ -28,6 +29,14 @@ describe("content", () => {
     lifetime.end(cancelled);
     await expect(writing).rejects.toBe(cancelled);
     expect(returned).toBe(1);
+  });
+
+  it("catches the error of a Node stream that fails before it is read", async () => {
+    const [stream, cause] = [new PassThrough(), new Error("no such file")];
+    const content = contentOf(stream);
+    expect(stream.listenerCount("error")).toBe(1);
+    stream.destroy(cause);
+    await expect(content.writeTo(noop)).rejects.toMatchObject({ cause });
   });
 
   it("starts again after it has proved too large for a record, even if the source reuses its memory", async () => {

@@ -38,10 +38,10 @@ export async function getFile(context: TransferContext, name: string, call: GetC
         `${file.name} has ${length} bytes; get returns up to ${bufferedBytesMax} (256 MiB), use read for larger files`,
       );
     }
+    const content = Buffer.allocUnsafeSlow(length);
     const read = new FileRead(context, found, { call, verb: "get" });
     try {
       await read.start();
-      const content = Buffer.allocUnsafeSlow(length);
       await read.writeTo(fillerOf(content), { checksHash: true });
       return { file, content, offset, acknowledged, replicas, durability };
     } catch (thrown) {

@@ -182,6 +182,9 @@ function sourceOf(content: Exclude<FileContent, string> | ByteSource, lifetime: 
 }
 
 function pulling(iterator: Iterator<Uint8Array> | AsyncIterator<Uint8Array>, lifetime: Lifetime): ByteSource {
+  // At once: until its first read, a Node stream has no listener for its errors, and cannot be released.
+  let pending = iterator.next();
+  Promise.resolve(pending).catch(noop);
   // Nobody waits for this, and an error is ignored: the transfer has its own.
   const release = async (): Promise<unknown> => iterator.return?.();
   const keep = lifetime.onEnd(() => void release().catch(noop));
@@ -189,7 +192,7 @@ function pulling(iterator: Iterator<Uint8Array> | AsyncIterator<Uint8Array>, lif
   return {
     async writeTo(sink) {
       try {
-        for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) {
+        for (let next = await pending; next.done !== true; next = await (pending = iterator.next())) {
           const waiting = sink(next.value);
           if (waiting) await waiting;
         }
