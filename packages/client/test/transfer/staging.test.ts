@@ -69,6 +69,16 @@ test("sources that deliver in every turn of a busy event loop are not taken for 
   expect(seen.peakBytes).toBeLessThan(64 * mebibyte);
 });
 
+test("a chunk that is complete does not count as slow while it waits to be sent", async () => {
+  const { clock, staging, seen, uploads } = setUp();
+  const chunk = new StagedChunk(staging, { lifetime: new Lifetime(), timeoutMs: 30_000 });
+  await chunk.append(content);
+  await clock.advance(1000);
+  chunk.markComplete();
+  await clock.settle(uploads(20, 1));
+  expect(seen.files).toBe(0);
+});
+
 test.each([50, 1000])("sources that pause for %i ms are spilled, and get their bytes back", async (pauseMs) => {
   const { clock, staging, seen, uploads } = setUp();
   await clock.settle(uploads(40, pauseMs));

@@ -248,13 +248,15 @@ export class StagedChunk implements Spillable {
   /** Copies the bytes. @returns a promise only if the caller has to wait for room */
   append(bytes: Uint8Array): Promise<void> | undefined {
     this.#isOpen = true;
-    this.stopStarving();
+    // The source has delivered, so the time until the write is not its fault.
+    this.#starvedMs = this.starvedMs;
+    this.#starvedSinceMs = undefined;
     return this.#staging.admit(this, () => this.#write(bytes), this.#scope);
   }
 
-  /** The source has delivered, so the time until the next write is not its fault. */
-  stopStarving(): void {
-    this.#starvedMs = this.starvedMs;
+  /** The chunk now waits only for a send buffer. However slow its source was, that is no reason to spill others. */
+  markComplete(): void {
+    this.#starvedMs = 0;
     this.#starvedSinceMs = undefined;
   }
 

@@ -84,7 +84,7 @@ export class Upload {
     let size = staged.size;
     /** @param last completes the chunk without being staged, so content that is in memory is copied only once */
     const sendChunk = async (last: Uint8Array): Promise<void> => {
-      staged.stopStarving();
+      staged.markComplete();
       const buffer = await this.buffer(staged.size + last.length);
       try {
         const reading = staged.moveTo(buffer.extend(staged.size));
