@@ -1,20 +1,10 @@
-import {
-  closeSync,
-  constants,
-  fdatasync,
-  fstatSync,
-  fsyncSync,
-  openSync,
-  readFileSync,
-  write,
-  writeSync,
-} from "node:fs";
+import { closeSync, constants, fdatasync, fstatSync, fsyncSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { alignedBuffer } from "@quorumfs/platform";
 import { isMissing, systemCodeOf } from "../content/system-error.js";
 import { BlockingWrites } from "../journal/blocking-writes.js";
 import { frameAlign } from "../journal/frame.js";
+import { writeAll } from "./node-file-system.js";
 import { syncDirectory } from "./sync-directory.js";
 
 /**
@@ -76,20 +66,18 @@ export class JournalFile {
   }
 
   /** Resolves when the frame is durable. Calls must not overlap. */
-  async append(frame: Buffer): Promise<void> {
+  append(frame: Buffer): Promise<void> {
     const offset = this.#offset;
     this.#offset += frame.length;
-    if (this.#direct && frame.length <= smallFrameBytesMax) {
-      const { files, buffer } = this.#direct;
-      buffer.set(frame);
-      try {
-        return await this.#write(files[this.#current], buffer.subarray(0, frame.length), offset);
-      } catch (error) {
-        if (!isDirectIoUnsupported(error)) throw error;
-        this.#closeDirect();
-      }
-    }
-    await this.#write(this.#files[this.#current], frame, offset);
+    if (!this.#direct || frame.length > smallFrameBytesMax)
+      return this.#write(this.#files[this.#current], frame, offset);
+    const { files, buffer } = this.#direct;
+    buffer.set(frame);
+    return this.#write(files[this.#current], buffer.subarray(0, frame.length), offset).catch((error: unknown) => {
+      if (!isDirectIoUnsupported(error)) throw error;
+      this.#closeDirect();
+      return this.#write(this.#files[this.#current], frame, offset);
+    });
   }
 
   /** Switches to the start of the other segment, whose contents must already be in the tables. */
@@ -108,16 +96,17 @@ export class JournalFile {
     this.#direct = undefined;
   }
 
-  async #write(file: number, frame: Uint8Array, offset: number): Promise<void> {
-    const fromMs = performance.now();
-    if (frame.length <= smallFrameBytesMax && this.#blocking?.isAllowed(fromMs)) {
-      writeAllSync(file, frame, offset);
-      this.#blocking.record({ fromMs, untilMs: performance.now() });
-      return;
-    }
-    for (let totalWritten = 0; totalWritten < frame.length;)
-      totalWritten += await writeSome(file, frame.subarray(totalWritten), offset + totalWritten);
-    if (!usesDsync) await promisify(fdatasync)(file);
+  #write(file: number, frame: Uint8Array, offset: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const fromMs = performance.now();
+      if (frame.length <= smallFrameBytesMax && this.#blocking?.isAllowed(fromMs)) {
+        writeAllSync(file, frame, offset);
+        this.#blocking.record({ fromMs, untilMs: performance.now() });
+        return resolve();
+      }
+      const end = (error: Error | null): void => (error ? reject(error) : resolve());
+      writeAll(file, [frame], offset, (error) => (error || usesDsync ? end(error) : fdatasync(file, end)));
+    });
   }
 }
 
@@ -131,16 +120,6 @@ function openSegments(directory: string, flags: number): Segments {
  */
 function isDirectIoUnsupported(error: unknown): boolean {
   return systemCodeOf(error) === "EINVAL";
-}
-
-function writeSome(file: number, bytes: Uint8Array, offset: number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    write(file, bytes, 0, bytes.length, offset, (error, written) => {
-      if (error) reject(error);
-      else if (written === 0) reject(new Error("the disk accepted no bytes"));
-      else resolve(written);
-    });
-  });
 }
 
 /**

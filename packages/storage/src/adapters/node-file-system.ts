@@ -90,7 +90,7 @@ class NodeDirectory implements OpenDirectory {
 
 type End = (error: Error | null) => void;
 
-function writeAll(descriptor: number, pieces: readonly Uint8Array[], position: number, end: End): void {
+export function writeAll(descriptor: number, pieces: readonly Uint8Array[], position: number, end: End): void {
   const length = lengthOf(pieces);
   if (length === 0) return end(null);
   writev(descriptor, pieces, position, (error, written) => {

@@ -396,10 +396,10 @@ export class ChunkStore {
     await this.#keeper.keep(owner, version, ranges, { afterIdentityRound, adds, quarantines });
   }
 
-  /** Like {@link keep}, for several files in one commit. */
-  async keepAll(notices: readonly ChosenVersion[]): Promise<void> {
-    this.#checkOpen();
-    await this.#keeper.keepAll(notices);
+  /** Like {@link keep}, for several files in one commit. Invalid ranges throw at once. */
+  keepAll(notices: readonly ChosenVersion[]): Promise<void> {
+    const refusal = this.#refusal();
+    return refusal ? Promise.reject(refusal) : this.#keeper.keepAll(notices);
   }
 
   /** Whether a file's chunks must stay even if no version names them. */
