@@ -2,8 +2,8 @@ import { Clock, ConnectOptions, Log, Network, QuorumError, QuorumFs, Random, Tra
 
 /** A file that is being written. It becomes visible only once it is published. */
 interface ContentDraft {
-  /** Appends; resolves when the bytes may be reused by the caller. One write at a time. */
-  write(bytes: Uint8Array): Promise<void>;
+  /** Appends the pieces; resolves when the caller may reuse them. One write at a time. */
+  write(...pieces: readonly Uint8Array[]): Promise<void>;
   /**
    * Makes the file durable under its final name: fsync, rename, fsync of the directory; drafts that are published at
    * the same time share fsyncs where possible. Nothing is ever replaced or truncated.
@@ -36,6 +36,7 @@ interface ContentFiles {
    * Reads from `offset` into `target`, until that is full or the file ends.
    *
    * @param options.bypassCache reads the disk itself and leaves the page cache alone, where that is possible
+   * @param options.enoughBytes a read that has got this many need not look for more
    * @returns the number of bytes read; undefined if there is no such file
    */
   read(
@@ -44,6 +45,7 @@ interface ContentFiles {
     target: Uint8Array,
     options?: {
       readonly bypassCache?: boolean;
+      readonly enoughBytes?: number;
     },
   ): Promise<number | undefined>;
   /** Allocates memory that a read with `bypassCache` can fill without a copy. Absent if any memory will do. */
