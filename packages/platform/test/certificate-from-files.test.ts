@@ -46,7 +46,7 @@ function manualClock(): Clock & { readonly pass: () => void; readonly isWaiting:
 }
 
 async function pollOnce(clock: ReturnType<typeof manualClock>): Promise<void> {
-  clock.advance();
+  clock.pass();
   while (!clock.isWaiting()) await new Promise((resolve) => setImmediate(resolve));
 }
 

@@ -104,11 +104,14 @@ describe("while clients write to three DataNodes", () => {
 
   test("a removed node exits on its own, and its store cannot rejoin", async () => {
     const id = nodeIdOf(2);
+    // Without a fourth node, the removal would be refused once this one has replaced its predecessor.
+    await cluster.addNode();
+    await cluster.ready();
     await client.layout.remove(id);
     await cluster.waitUntil("the node has exited", () => !cluster.nodes[1]?.running);
     expect(cluster.nodes[1]?.failure).toBeUndefined();
     await cluster.restart(2);
-    expect(nodeIdOf(2)).toBe(id + 1);
+    expect(nodeIdOf(2)).toBe(id + 2);
     expect(setAside(2)).toEqual(["set-aside-1", "set-aside-2"]);
   });
 });

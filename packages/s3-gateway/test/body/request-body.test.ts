@@ -3,7 +3,6 @@ import { createHash } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "@jest/globals";
-import type { Clock } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import type { Authentication } from "../../src/auth/authenticate.js";

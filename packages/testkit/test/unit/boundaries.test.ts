@@ -71,11 +71,12 @@ const parts: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
   datanode: {
     machine: [],
     observe: [],
-    store: ["observe"],
+    jobs: [],
+    store: ["observe", "jobs"],
     cluster: ["observe", "store"],
     vote: ["observe", "store", "cluster"],
-    serve: ["observe", "store", "cluster", "vote"],
-    maintain: ["observe", "store", "cluster", "vote", "serve"],
+    serve: ["observe", "jobs", "store", "cluster", "vote"],
+    maintain: ["observe", "jobs", "store", "cluster", "vote", "serve"],
   },
 };
 
