@@ -209,6 +209,8 @@ export const stories = {
       const name = `history/${pathWithHeadIn(lostPartition, versioned.id, "file", 2)}`;
       for (const text of ["first", "second", "third"]) await fs.put(name, text);
       for (let index = 0; index < 16; index += 1) await fs.put(`box/${index}`, large(`${index}`));
+      // The KEEPs go out in batches. A chunk that misses its KEEP would stay until its lease ends.
+      await disaster.world.sleep(1000);
       await disaster.kill(1);
       assert.equal((await disaster.recover(1)).partitionsWithoutSurvivor, 1);
       await disaster.untilLayoutSettled();
