@@ -52,7 +52,8 @@ async function readWholeObject(call: Call, version: ObjectVersion): Promise<Answ
   const { file, length } = download;
   const facts = factsOf(file);
   const headers = { ...objectHeaders(call, file, facts), ...overrideHeaders(call), ...wholeObjectHeaders(call, facts) };
-  return { status: 200, headers: { "Content-Length": length, ...headers }, body: download.content ?? download };
+  // The length comes last, because Node.js garbles a Content-Disposition that follows it and is not ASCII.
+  return { status: 200, headers: { ...headers, "Content-Length": length }, body: download.content ?? download };
 }
 
 /** Takes one round trip, since the range does not depend on the object's size. */
