@@ -67,6 +67,21 @@ function withFailedHolder(how: "frozen" | "killed", moment: "part" | "completion
   });
 }
 
+/** A put stores its chunk but never votes. Another with the same request id and other bytes takes the other form. */
+function withOtherBytes(first: "copies" | "shards") {
+  return onCluster({}, async ({ world, cluster, client: gateway, stored, readsBack }) => {
+    const { client: plain } = await cluster.connect();
+    const [earlier, later] = first === "copies" ? [plain, gateway] : [gateway, plain];
+    const attributes = () => {
+      throw new Error("the writer has died");
+    };
+    await outcomeOf(earlier.put("box/a", Buffer.alloc(content.length, "other"), { requestId: uploadId, attributes }));
+    const outcome = await outcomeOf(later.put("box/a", content, { requestId: uploadId }));
+    await world.sleep(1_000);
+    return outcome === "done" ? { read: await outcomeOf(readsBack()) } : [outcome, stored()];
+  });
+}
+
 const scheme = { data: 2, parity: 1 };
 const chunk = { upload: new Uint8Array(16), index: 0, bytes: mib };
 const extent = { upload: chunk.upload, first: 0, checksums: [7], chunkBytes: mib, lastBytes: mib };
@@ -187,6 +202,9 @@ export const scenarios = {
       }
       return outcomeOf(complete(storedPart));
     }),
+
+  shardsBesideOtherCopies: () => withOtherBytes("copies"),
+  copiesBesideOtherShards: () => withOtherBytes("shards"),
 
   abort: () =>
     onCluster({}, async ({ client, stored, part }) => {

@@ -14,6 +14,8 @@ const expectations = {
   killedBeforeCompletion: ["a holder that dies before the vote leads to copies", healed],
   frozenBeforeCompletion: ["a holder that freezes before the vote leads to copies", healed],
   holderCutOff: ["a write succeeds although no coordinator reaches all holders", "done"],
+  shardsBesideOtherCopies: ["a holder refuses a shard if it has a copy with other bytes", ["invalid_argument", 3]],
+  copiesBesideOtherShards: ["and a copy if it has a shard of other bytes", ["invalid_argument", 1.5]],
   abort: ["an abort frees the shards", [1.5, 0]],
   abortAfterQuestion: ["an abort leaves shards that a coordinator has counted", 1.5],
   lease: ["shards stay while their lease is renewed, and go when it ends", [1.5, 0]],
@@ -84,6 +86,13 @@ const mutants = [
     "datanode/src/store/chunks/write/chunk-writer.ts",
     "key.shard !== undefined && !sender.fromClient",
     "key.shard !== undefined",
+  ],
+  [
+    "a node's pieces of one chunk have the same content",
+    "shardsBesideOtherCopies",
+    "datanode/src/store/chunks/write/chunk-writer.ts",
+    "chunk.fromClient && this.#hasOtherContent(change, chunk)",
+    "false",
   ],
   [
     "shards of open uploads follow their table",

@@ -14,15 +14,17 @@ import { type ChunkDamage, logFieldsOf } from "../chunk-damage.js";
 import { blocksIn, footerBytes } from "../chunk-file.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import { ChunkFileWrite, type ChunkFileWriteOptions } from "./chunk-file-write.js";
-import { type ChunkKey, chunkKeyBytes, uploadPartOf } from "../chunk-key.js";
+import { type ChunkKey, chunkKeyBytes, indexedPartOf, uploadPartOf } from "../chunk-key.js";
 import type { ChunkReader } from "../read/chunk-reader.js";
-import type { ChunkRow } from "../chunk-rows.js";
-import type { ChunkContent, ChunkWrite, CommitOptions } from "../chunk.js";
+import { type ChunkRow, openChunkRow } from "../chunk-rows.js";
+import { type ChunkContent, type ChunkWrite, type CommitOptions, wholeContentOf } from "../chunk.js";
+import type { IndexChange } from "../index-change.js";
 import type { DiskSpace } from "./disk-space.js";
 import type { ChunkQuarantine } from "../quarantine/chunk-quarantine.js";
 import { queueFullRefusal } from "../queue-full-refusal.js";
 import type { ReceiptIssuer } from "../retention/receipt-issuer.js";
 import type { UploadLeases } from "../retention/upload-leases.js";
+import { prefixRange } from "../row-range.js";
 
 /**
  * Limit on incoming bytes: eight chunks, enough to keep a disk busy, and half of the node's memory budget for content.
@@ -216,7 +218,8 @@ export class ChunkWriter {
     if (key.shard) await this.#readBack(chunk, place);
     const wasDamaged = damage.has(keyBytes);
     let receipt: Uint8Array | undefined;
-    const previousRow = await index.change((change): ChunkRow | "damaged" | undefined => {
+    const previousRow = await index.change((change): ChunkRow | "damaged" | "conflict" | undefined => {
+      if (chunk.fromClient && this.#hasOtherContent(change, chunk)) return "conflict";
       const row = change.chunk(keyBytes);
       // An upload that is known here may be abortable on disk, or may have had its vote already.
       if (options.wantsReceipt && !change.upload(uploadPartOf(keyBytes))) receipt = receipts.issue(chunk);
@@ -229,12 +232,26 @@ export class ChunkWriter {
       return row;
     });
     if (previousRow === undefined) return receipt;
+    if (previousRow === "conflict") {
+      await this.#removeFile(place);
+      throw differentChunkError();
+    }
     if (previousRow !== "damaged" && !(wasDamaged && isSameContent(previousRow, content))) {
       // Two callers sent the same chunk at the same time, and this one was slower.
       await this.#removeFile(place);
       checkSameContent(previousRow, content);
     } else await this.#onReplaced(chunk, previousRow);
     return receipt;
+  }
+
+  /** A chunk's copy and its shards have different keys, but must have the same content: a read may use any of them. */
+  #hasOtherContent(change: IndexChange, { keyBytes, content }: IncomingChunk): boolean {
+    if (!change.upload(uploadPartOf(keyBytes))) return false;
+    const pieces = prefixRange(indexedPartOf(keyBytes));
+    return change.rows(this.#options.index.tables.chunks, pieces, Infinity).some(({ key, value }) => {
+      const row = openChunkRow(key, value);
+      return row !== undefined && !isSameContent(wholeContentOf(row), wholeContentOf(content));
+    });
   }
 
   async #adoptFile(chunk: IncomingChunk, place: string): Promise<boolean> {
@@ -328,12 +345,15 @@ function bufferBytesOf({ size }: ChunkContent): number {
   return Math.max(size, blockBytes);
 }
 
-function isSameContent(row: ChunkRow, content: ChunkContent): boolean {
+function isSameContent(row: ChunkContent, content: ChunkContent): boolean {
   return row.size === content.size && row.checksum === content.checksum;
 }
 
 /** @throws QuorumError `invalid_argument` */
 function checkSameContent(row: ChunkRow, content: ChunkContent): void {
-  if (!isSameContent(row, content))
-    throw invalidArgument("a different chunk is already stored under this upload and index");
+  if (!isSameContent(row, content)) throw differentChunkError();
+}
+
+function differentChunkError(): QuorumError {
+  return invalidArgument("a different chunk is already stored under this upload and index");
 }
