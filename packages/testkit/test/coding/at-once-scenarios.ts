@@ -206,6 +206,18 @@ export const scenarios = {
   shardsBesideOtherCopies: () => withOtherBytes("copies"),
   copiesBesideOtherShards: () => withOtherBytes("shards"),
 
+  /** A gateway repeats a put with other bytes that have the same CRCs, while the version is still copies. */
+  forgedShards: () =>
+    onCluster({ bucket: { versioning: "enabled" } }, async ({ world, cluster, client, readsBack }) => {
+      const { client: plain } = await cluster.connect();
+      const polynomial = Buffer.from("f176ec0501", "hex");
+      const forged = content.map((byte, at) => byte ^ (polynomial[at] ?? 0));
+      await plain.put("box/a", content, { requestId: uploadId });
+      await outcomeOf(client.put("box/a", forged, { requestId: uploadId }));
+      await world.sleep(30_000);
+      return readsBack().catch(({ code }) => code);
+    }),
+
   abort: () =>
     onCluster({}, async ({ client, stored, part }) => {
       await part();

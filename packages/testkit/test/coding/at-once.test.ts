@@ -16,6 +16,7 @@ const expectations = {
   holderCutOff: ["a write succeeds although no coordinator reaches all holders", "done"],
   shardsBesideOtherCopies: ["a holder refuses a shard if it has a copy with other bytes", ["invalid_argument", 3]],
   copiesBesideOtherShards: ["and a copy if it has a shard of other bytes", ["invalid_argument", 1.5]],
+  forgedShards: ["in a versioned bucket, a repeated put cannot replace a version's copies with other shards", true],
   abort: ["an abort frees the shards", [1.5, 0]],
   abortAfterQuestion: ["an abort leaves shards that a coordinator has counted", 1.5],
   lease: ["shards stay while their lease is renewed, and go when it ends", [1.5, 0]],
@@ -73,6 +74,7 @@ const mutants = [
     "false ? undefined",
   ],
   ["a key puts no copy beside open shards", "copyBesideShards", routes, ": shards[0]", ": undefined"],
+  ["a version's chunk takes no new shards", "forgedShards", routes, "kept || !sameScheme(shard, key.shard)", "false"],
   [
     "a client that is refused again writes copies",
     "holderCutOff",

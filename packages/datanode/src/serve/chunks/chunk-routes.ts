@@ -12,6 +12,7 @@ import {
   QuorumError,
   type Right,
   type Route,
+  sameScheme,
   sameShard,
   Semaphore,
   type ServedDuplex,
@@ -95,7 +96,7 @@ export interface ChunkRoutesOptions {
   readonly traffic: ChunkTraffic;
   readonly audit: FileAudit;
   readonly fetch: Pick<ChunkFetch, "copy">;
-  readonly assembler: Pick<ChunkAssembler, "read" | "findShards">;
+  readonly assembler: Pick<ChunkAssembler, "read" | "findShards" | "findPieces">;
   readonly pieces: Pick<PiecePeers, "findHere">;
   readonly receipts: Pick<ReceiptCheck, "withdraw">;
   readonly withdraw: Withdraw;
@@ -180,8 +181,17 @@ class ChunkService {
   #begin(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
     const { store, context } = this.#options;
     const bucket = context.bucket(key.owner.bucket);
-    const mustCompareShards = bucket?.store && bucket.versioning && !key.shard && !isNodeCall(call);
-    if (mustCompareShards) return this.#beginUnlessCoded(key, content, call);
+    const mustCompare = bucket?.store && bucket.versioning && !isNodeCall(call);
+    if (!mustCompare) return store.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
+    return key.shard ? this.#beginIfNew(key, content, call) : this.#beginUnlessCoded(key, content, call);
+  }
+
+  /** An S3 client can repeat a request id with other bytes, whose shards would take the place of the version's pieces. */
+  async #beginIfNew(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
+    const { store, assembler } = this.#options;
+    const pieces = await assembler.findPieces({ ...key, shard: undefined }, call.signal);
+    if (pieces.some(({ kept, shard }) => kept || !sameScheme(shard, key.shard)))
+      throw unavailable("this chunk is stored already; write it as copies");
     return store.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
   }
 

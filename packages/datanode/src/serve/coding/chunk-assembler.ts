@@ -11,6 +11,7 @@ import {
   dataShardSpan,
   invalidArgument,
   type NodeId,
+  type PiecePlace,
   QuorumError,
   sameScheme,
   type Scheme,
@@ -24,7 +25,7 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ChunkContent, ChunkDigest, StoredPiece } from "../../store/chunks/chunk.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import { shardPlacesOf } from "./chunk-targets.js";
+import { shardPlacesOf, targetsOf } from "./chunk-targets.js";
 import type { PiecePeers, ReportedPiece } from "./piece-peers.js";
 import { isReadable, searchPieces } from "./piece-search.js";
 
@@ -135,15 +136,25 @@ export class ChunkAssembler {
 
   /** The shards of the chunk on the holders that are up. */
   async findShards(chunk: ChunkKey, signal: CancelSignal): Promise<readonly ReportedPiece[]> {
+    const pieces = await this.#findAt(shardPlacesOf(this.#options.store.view, chunk), chunk, signal);
+    return pieces.filter(({ shard }) => shard);
+  }
+
+  /** The copies and shards of the chunk on the replicas and holders that are up. */
+  findPieces(chunk: ChunkKey, signal: CancelSignal): Promise<readonly ReportedPiece[]> {
+    const { view } = this.#options.store;
+    return this.#findAt([...targetsOf(view, chunk, 0).copies, ...shardPlacesOf(view, chunk)], chunk, signal);
+  }
+
+  async #findAt(places: readonly PiecePlace<NodeId>[], chunk: ChunkKey, signal: CancelSignal) {
     const { pieces, store } = this.#options;
-    const holders = new Set(shardPlacesOf(store.view, chunk).map(({ node }) => node));
+    const holders = new Set(places.map(({ node }) => node));
     const answers = await Promise.allSettled(
       [...holders]
         .filter((node) => store.view.nodes.get(node)?.state === "up")
         .map((node) => pieces.find(node, [chunk], { signal })),
     );
-    const reportedPieces = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value.pieces : []));
-    return reportedPieces.filter(({ shard }) => shard);
+    return answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value.pieces : []));
   }
 
   /** Undefined unless this node has a copy, or a data shard with all blocks of the range. */
