@@ -9,6 +9,9 @@ const mebibyte = 1024 * 1024;
 const content = pattern(3 * mebibyte);
 const pieceBytes = 250_001;
 
+/** How long a source needs for its next piece. */
+type PauseMs = number | (() => number);
+
 /** @param lateMs how long a busy event loop delays the timers of the staging area */
 function setUp(lateMs = 0) {
   const clock = new VirtualClock();
@@ -34,14 +37,14 @@ function setUp(lateMs = 0) {
     after: (ms: number, action: () => void) => clock.after(ms + lateMs, action),
   } as Clock;
   const staging = new Staging({ clock: lateClock, log: silentLog, newSpillFile });
-  const upload = async (index: number, pauseMs: number, lifetime: Lifetime): Promise<void> => {
+  const upload = async (index: number, pauseMs: PauseMs, lifetime: Lifetime): Promise<void> => {
     const bytes = content.subarray(index);
     const chunk = new StagedChunk(staging, { lifetime, timeoutMs: 30_000 });
     try {
       for (let at = 0; at < bytes.length; at += pieceBytes) {
         await chunk.append(bytes.subarray(at, at + pieceBytes));
         seen.peakBytes = Math.max(seen.peakBytes, staging.takenBytes);
-        await lifetime.race(pause(pauseMs));
+        await lifetime.race(pause(typeof pauseMs === "number" ? pauseMs : pauseMs()));
       }
       const target = Buffer.alloc(chunk.size);
       await chunk.moveTo(target);
@@ -50,7 +53,7 @@ function setUp(lateMs = 0) {
       chunk.close();
     }
   };
-  const uploads = (count: number, pauseMs: number, lifetime = new Lifetime()) =>
+  const uploads = (count: number, pauseMs: PauseMs, lifetime = new Lifetime()) =>
     Promise.all(Array.from({ length: count }, (_, index) => upload(index, pauseMs, lifetime)));
   return { clock, staging, seen, disk, uploads };
 }
@@ -69,6 +72,17 @@ test("sources that deliver in every turn of a busy event loop are not taken for 
   expect(seen.peakBytes).toBeLessThan(64 * mebibyte);
 });
 
+test("sources that share a fast link are not taken for slow", async () => {
+  const { clock, seen, uploads } = setUp();
+  // 60 MiB/s in all, so that sixteen need 800 ms for their chunks.
+  let freeAtMs = 0;
+  const pauseMs = () => (freeAtMs = Math.max(freeAtMs, clock.nowMs()) + 4) - clock.nowMs();
+  await clock.settle(uploads(16, pauseMs));
+  await clock.settle(uploads(40, pauseMs));
+  expect(seen.files).toBe(0);
+  expect(seen.peakBytes).toBeLessThan(64 * mebibyte);
+});
+
 test("a chunk that is complete does not count as slow while it waits to be sent", async () => {
   const { clock, staging, seen, uploads } = setUp();
   const chunk = new StagedChunk(staging, { lifetime: new Lifetime(), timeoutMs: 30_000 });
@@ -79,7 +93,7 @@ test("a chunk that is complete does not count as slow while it waits to be sent"
   expect(seen.files).toBe(0);
 });
 
-test.each([50, 1000])("sources that pause for %i ms are spilled, and get their bytes back", async (pauseMs) => {
+test.each([100, 1000])("sources that pause for %i ms are spilled, and get their bytes back", async (pauseMs) => {
   const { clock, staging, seen, uploads } = setUp();
   await clock.settle(uploads(40, pauseMs));
   await clock.quiet();

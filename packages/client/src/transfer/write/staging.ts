@@ -28,7 +28,7 @@ export interface StagingOptions {
 
 /** What the staging area needs of a chunk. */
 export interface Spillable {
-  /** How long it has waited for its source, in total. */
+  /** How long it has waited for its source, less what the source has made up for. */
   readonly starvedMs: number;
   /** Moves its pages to disk, and gives them back. */
   spill(): Promise<void>;
@@ -48,6 +48,11 @@ const spillAboveBytes = 8 * chunkBytesMax;
 const leadersMax = 4;
 /** A source is slow if a chunk has waited for it this long. */
 const slowMs = 500;
+/**
+ * While there is room, fast sources seem slow because they share a link or a processor. So until uploads have to wait,
+ * and the leaders have these for themselves, a source that keeps up this rate (1 MiB/s) makes up for its delays.
+ */
+const steadyBytesPerMs = 1049;
 /** Each spill waits for a turn of the event loop, in which hundreds of sources may deliver. */
 const spillsMax = 64;
 const spillRetryMs = 5_000;
@@ -78,6 +83,11 @@ export class Staging {
   /** Memory in use. */
   get takenBytes(): number {
     return this.#takenBytes;
+  }
+
+  /** Whether uploads are waiting for pages. */
+  get isCrowded(): boolean {
+    return this.#waiters.size > 0;
   }
 
   /**
@@ -249,7 +259,7 @@ export class StagedChunk implements Spillable {
   append(bytes: Uint8Array): Promise<void> | undefined {
     this.#isOpen = true;
     // The source has delivered, so the time until the write is not its fault.
-    this.#starvedMs = this.starvedMs;
+    this.#starvedMs = Math.max(0, this.starvedMs - (this.#staging.isCrowded ? 0 : bytes.length / steadyBytesPerMs));
     this.#starvedSinceMs = undefined;
     return this.#staging.admit(this, () => this.#write(bytes), this.#scope);
   }
