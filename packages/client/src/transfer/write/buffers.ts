@@ -77,12 +77,11 @@ export class UploadBuffers {
    * @param expectedBytes the expected content size, if known; the buffer holds at least that, up to a chunk
    */
   async take(lifetime: Lifetime, expectedBytes: number = chunkBytesMax): Promise<ChunkBuffer> {
-    lifetime.check();
-    const capacity = capacities.find((each) => each >= expectedBytes) ?? chunkBytesMax;
-    if (this.#waiters.size === 0 && this.#takenBytes + capacity <= uploadBytesMax) return this.#lend(capacity);
+    const free = this.tryTake(lifetime, expectedBytes);
+    if (free) return free;
     return new Promise((resolve, reject) => {
       const waiter = {
-        capacity,
+        capacity: capacityFor(expectedBytes),
         take: (buffer: ChunkBuffer): void => {
           unsubscribe();
           resolve(buffer);
@@ -96,6 +95,13 @@ export class UploadBuffers {
       this.#waiters.add(waiter);
       this.#abandonStragglers();
     });
+  }
+
+  /** Like {@link take}, but returns undefined instead of waiting. */
+  tryTake(lifetime: Lifetime, expectedBytes: number): ChunkBuffer | undefined {
+    lifetime.check();
+    const capacity = capacityFor(expectedBytes);
+    return this.#waiters.size === 0 && this.#takenBytes + capacity <= uploadBytesMax ? this.#lend(capacity) : undefined;
   }
 
   #lend(capacity: number): ChunkBuffer {
@@ -170,6 +176,10 @@ export class UploadBuffers {
     this.#stragglers.clear();
     this.#free = [];
   }
+}
+
+function capacityFor(bytes: number): number {
+  return capacities.find((capacity) => capacity >= bytes) ?? chunkBytesMax;
 }
 
 /** The bytes of one chunk being uploaded. All replicas are sent from the same memory. */

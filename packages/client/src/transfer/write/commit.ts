@@ -90,12 +90,12 @@ export class CommitTurns {
 
   /** @throws QuorumError what `vote` throws, or the error that ended the lifetime before it began */
   async run<Result>(scope: TransferScope, vote: () => Promise<Result>): Promise<Result> {
-    const mustWait = this.#turns.taken === turnsMax;
-    const turn = this.#turns.acquire();
-    const passOn = (): void => void turn.then((release) => release());
+    const freeTurn = this.#turns.tryAcquire();
+    const turn = freeTurn ? undefined : this.#turns.acquire();
+    const passOn = freeTurn ?? ((): void => void turn?.then((release) => release()));
     let cancelTimer = noop;
     try {
-      if (mustWait) await this.#wait(turn, scope);
+      if (turn) await this.#wait(turn, scope);
       scope.lifetime.check();
       cancelTimer = this.#clock.after(turnMsMax, passOn);
       const result = await vote();

@@ -250,6 +250,10 @@ export class StagedChunk implements Spillable {
     return this.#size;
   }
 
+  get isSpilled(): boolean {
+    return this.#file !== undefined;
+  }
+
   get starvedMs(): number {
     const sinceMs = this.#starvedSinceMs;
     return this.#starvedMs + (sinceMs === undefined ? 0 : this.#staging.sourceMs - sinceMs);

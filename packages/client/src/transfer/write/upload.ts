@@ -78,13 +78,30 @@ export class Upload {
    */
   async write(source: (sink: ByteSink) => unknown, options: WriteOptions): Promise<Extent | undefined> {
     const { first, hash, head } = options;
-    const { staging } = this.#context;
+    const { staging, buffers } = this.#context;
+    const { lifetime, resume } = this.#options;
     const checksums: number[] = [];
     let staged = head ?? new StagedChunk(staging, this.#options);
     let size = staged.size;
-    /** @param last completes the chunk without being staged, so content that is in memory is copied only once */
-    const sendChunk = async (last: Uint8Array): Promise<void> => {
+    const complete = (buffer: ChunkBuffer, last: Uint8Array): ChunkBuffer => {
+      buffer.append(last);
+      if (staged === head) hash?.update(buffer.bytes);
+      staged = new StagedChunk(staging, this.#options);
+      return buffer;
+    };
+    /**
+     * @param last completes the chunk without being staged, so content that is in memory is copied only once
+     * @returns a promise only if the source has to pause: for a buffer, a spill file, or a resumed upload's inventory
+     */
+    const sendChunk = (last: Uint8Array): Promise<void> | undefined => {
       staged.markComplete();
+      const buffer = resume || staged.isSpilled ? undefined : buffers.tryTake(lifetime, staged.size + last.length);
+      if (!buffer) return sendChunkLater(last);
+      void staged.moveTo(buffer.extend(staged.size));
+      checksums.push(this.#sendNew(first + checksums.length, complete(buffer, last)));
+      return undefined;
+    };
+    const sendChunkLater = async (last: Uint8Array): Promise<void> => {
       const buffer = await this.buffer(staged.size + last.length);
       try {
         const reading = staged.moveTo(buffer.extend(staged.size));
@@ -93,10 +110,7 @@ export class Upload {
         this.giveBack(buffer);
         throw thrown;
       }
-      buffer.append(last);
-      if (staged === head) hash?.update(buffer.bytes);
-      staged = new StagedChunk(staging, this.#options);
-      checksums.push(await this.send(first + checksums.length, buffer));
+      checksums.push(await this.send(first + checksums.length, complete(buffer, last)));
     };
     const sink = (piece: Uint8Array): Promise<void> | undefined => {
       if (piece.length === 0) return undefined;
@@ -105,7 +119,10 @@ export class Upload {
       if (staged !== head) hash?.update(part);
       size += part.length;
       if (part.length < roomBytes && size !== options.size) return staged.append(part);
-      return part === piece ? sendChunk(part) : sendChunk(part).then(() => sink(piece.subarray(roomBytes)));
+      const waiting = sendChunk(part);
+      if (part === piece) return waiting;
+      const rest = piece.subarray(roomBytes);
+      return waiting ? waiting.then(() => sink(rest)) : sink(rest);
     };
     try {
       await source(sink);
@@ -151,17 +168,17 @@ export class Upload {
     const { resume, progress } = this.#options;
     const bytes = buffer.size;
     const checksum = buffer.checksum();
-    if (resume && (await this.#isDurable(index, { bytes, checksum }, buffer))) {
-      this.giveBack(buffer);
-      progress?.add(bytes, { resumed: true });
-    } else {
-      this.#start(index, {
-        checksum,
-        buffer,
-        mayCode: this.#context.writeShards === true,
-        onQuorum: () => progress?.add(bytes),
-      });
-    }
+    if (!resume || !(await this.#isDurable(index, { bytes, checksum }, buffer)))
+      return this.#sendNew(index, buffer, checksum);
+    this.giveBack(buffer);
+    progress?.add(bytes, { resumed: true });
+    return checksum;
+  }
+
+  #sendNew(index: number, buffer: ChunkBuffer, checksum = buffer.checksum()): number {
+    const bytes = buffer.size;
+    const onQuorum = () => this.#options.progress?.add(bytes);
+    this.#start(index, { checksum, buffer, mayCode: this.#context.writeShards === true, onQuorum });
     return checksum;
   }
 
@@ -200,11 +217,11 @@ export class Upload {
         this.#pending.delete(chunk);
         if (error) lifetime.end(error);
         else onQuorum();
-        this.#wake();
+        if (this.#pending.size === 0) this.#wake();
       },
       onReleased: () => {
         this.#unreleased.delete(chunk);
-        this.#wake();
+        if (this.#unreleased.size === 0) this.#wake();
       },
     });
     this.#pending.add(chunk);
