@@ -71,6 +71,11 @@ export class Download {
   #split: { readonly piece: Uint8Array; readonly offset: number } | undefined;
   #hasDelivered = false;
   #wake: () => void = noop;
+  readonly #notify = (): void => {
+    const wake = this.#wake;
+    this.#wake = noop;
+    wake();
+  };
 
   constructor(context: TransferContext, options: DownloadOptions) {
     const { extents, range, lifetime } = options;
@@ -79,7 +84,7 @@ export class Download {
     this.#share = new ReadShare(context.readAhead, () => this.#rewind());
     this.#position = range.offset;
     this.#chunks = chunksOf(extents, range);
-    lifetime.onEnd(() => this.#wake());
+    lifetime.onEnd(this.#notify);
     // The reader is away until its first read. Fetching starts before that.
     this.#share.onDelivered(0);
     lifetime.finally(() => {
@@ -122,6 +127,12 @@ export class Download {
     const change = new Promise<void>((resolve) => (this.#wake = resolve));
     if (this.#share.needsTurn) void this.#fetchInTurn(change);
     return change;
+  }
+
+  /** Like {@link changed}, but calls `listener` in the socket's event that has brought the bytes. It must not throw. */
+  whenChanged(listener: () => void): void {
+    if (this.#share.needsTurn) void this.changed().then(listener);
+    else this.#wake = listener;
   }
 
   /** Holds a turn until the first bytes are there. */
@@ -227,6 +238,7 @@ export class Download {
   ): void {
     const { name, owner, timeoutMs } = this.#options;
     const { chunkCache } = this.#context;
+    let isStarted = false;
     const options = {
       name,
       owner,
@@ -235,7 +247,10 @@ export class Download {
       route,
       timeoutMs,
       onChange: (): void => {
-        if (this.#spans[0] === read) this.#wake();
+        if (this.#spans[0] !== read) return;
+        // The listener takes bytes and starts reads, which only a running SpanRead is prepared for at this point.
+        if (isStarted && read instanceof SpanRead) this.#notify();
+        else queueMicrotask(this.#notify);
       },
     };
     let read: SpanRead | CachedSpanRead | DecodingRead;
@@ -244,6 +259,7 @@ export class Download {
     else read = new SpanRead(this.#context, options);
     this.#spans.push(read);
     read.start();
+    isStarted = true;
   }
 
   /** Gives up what was fetched ahead. The next read requests it again. */

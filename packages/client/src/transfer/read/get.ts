@@ -1,4 +1,5 @@
 /** Reads one version of a file, whole or in part: into a buffer, into a sink, or as a stream. */
+import { AsyncResource } from "node:async_hooks";
 import { createHash, type Hash } from "node:crypto";
 import { ReadableStream } from "node:stream/web";
 import { invalidArgument, isContentHash, QuorumError } from "@quorumfs/core";
@@ -125,6 +126,7 @@ class FileRead {
   #download: Download | undefined;
   #lease: LeaseRenewal | undefined;
   #hash: Hash | undefined;
+  #isInSink = false;
   /** Whether the read has failed because its version is gone. */
   wasOverwritten = false;
 
@@ -165,26 +167,45 @@ class FileRead {
   /** Lends each piece to `sink`, and reuses its memory afterwards. @throws also what `sink` throws */
   async writeTo(sink: ByteSink, { checksHash }: { readonly checksHash: boolean }): Promise<void> {
     if (checksHash) this.#startHash();
-    let isInSink = false;
     try {
-      while (this.#remainingBytes > 0) {
-        const piece = this.#take();
-        if (!piece) {
-          await this.#download?.changed();
-          continue;
-        }
-        isInSink = true;
-        const waiting = sink(piece);
-        if (waiting) await waiting;
-        isInSink = false;
-        if (this.#download) plainBuffers.giveBack(piece);
-      }
+      await this.#pushAll(sink);
       this.#finish();
     } catch (thrown) {
-      if (!isInSink) throw await this.#fail(thrown);
+      if (!this.#isInSink) throw await this.#fail(thrown);
       this.#cancel(thrown);
       throw thrown;
     }
+  }
+
+  /** A piece goes from the DataNode's socket to an idle sink in one call. */
+  #pushAll(sink: ByteSink): Promise<void> {
+    return new Promise((resolve, reject) => {
+      // The caller gets back whatever its sink throws, even if that is no Error.
+      const fail: (thrown: unknown) => void = reject;
+      const onTaken = (piece: Uint8Array): void => {
+        this.#isInSink = false;
+        if (this.#download) plainBuffers.giveBack(piece);
+      };
+      const push = (taken?: Uint8Array): void => {
+        try {
+          if (taken) onTaken(taken);
+          while (this.#remainingBytes > 0) {
+            const piece = this.#take();
+            if (!piece) return this.#download?.whenChanged(() => callerScope.runInAsyncScope(push));
+            this.#isInSink = true;
+            const waiting = sink(piece);
+            if (waiting) return void Promise.resolve(waiting).then(() => push(piece), fail);
+            onTaken(piece);
+          }
+          resolve();
+        } catch (thrown) {
+          fail(thrown);
+        }
+      };
+      // The sink sees its caller's AsyncLocalStorage, not that of whoever opened the socket.
+      const callerScope = new AsyncResource("quorumfs.read");
+      push();
+    });
   }
 
   /** Fetches only as fast as it is read. */
