@@ -28,14 +28,14 @@ export async function optionAttributes(
   { key, headers, identity }: Pick<Call, "key" | "identity"> & Pick<RequestHead, "headers">,
 ): Promise<Attributes> {
   const { settings } = call.context;
-  const bucket = await call.bucketInfo();
+  const bucket = call.knownBucket ?? (await call.bucketInfo());
   const {
     "x-amz-acl": acl,
     "x-amz-storage-class": storageClass = "STANDARD",
     // Use only cached settings, so that writes continue while the SuperNode is down.
     [encryptionHeader]: encryption = settings.peek(bucket).settings.encryption,
   } = headers;
-  await checkStorageClass(call, storageClass);
+  checkStorageClass(bucket, storageClass);
   if (encryption !== undefined) requireEncryption(call);
   if (isPublicAcl(acl)) {
     const cachedSettings = await settings.of(bucket);

@@ -15,8 +15,10 @@ export interface ObjectVersion {
 
 /** The version in the request's query. @throws S3Error `NoSuchBucket`, and the same errors as {@link resolveVersion} */
 export async function requestedVersion(call: Call, right: AccessRequest["right"]): Promise<ObjectVersion> {
-  await call.bucketInfo();
-  return resolveVersion(call, call.parameter("versionId"), { right, bucket: call.bucket, path: call.key });
+  if (!call.knownBucket) await call.bucketInfo();
+  const versionId = call.parameter("versionId");
+  if (!versionId) return { name: `${call.bucket}/${call.key}` };
+  return resolveVersion(call, versionId, { right, bucket: call.bucket, path: call.key });
 }
 
 /**

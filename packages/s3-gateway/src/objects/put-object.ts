@@ -5,7 +5,7 @@ import { checksumHeaders, expirationHeader } from "./object-headers.js";
 import { storeObject, requestedChecksum } from "./store-object.js";
 
 export async function putObject(call: Call): Promise<Answer> {
-  await call.bucketInfo();
+  if (!call.knownBucket) await call.bucketInfo();
   const { key, identity, headers } = call;
   const offset = headers["x-amz-write-offset-bytes"];
   if (offset !== undefined) return appendObject(call, offset);

@@ -2,9 +2,8 @@
  * An object's storage class is stored in an attribute for S3 clients. DataNodes do not read attributes, so the class is
  * also encoded in the upload id, which is part of each chunk's name.
  */
-import type { FileInfo } from "@quorumfs/client";
+import type { BucketInfo, FileInfo } from "@quorumfs/client";
 import { withStorageClass } from "@quorumfs/core";
-import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { reservedPrefix } from "./content-facts.js";
 
@@ -20,9 +19,9 @@ const classPattern = /^[A-Z][A-Z0-9_]{0,31}$/;
 const cheaperClasses = ["REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR"];
 
 /** @throws S3Error `InvalidStorageClass` */
-export async function checkStorageClass(call: Call, storageClass: string): Promise<void> {
+export function checkStorageClass(bucket: BucketInfo, storageClass: string): void {
   if (storageClass === "STANDARD") return;
-  const bucketClasses = Object.keys((await call.bucketInfo()).store?.classes ?? {});
+  const bucketClasses = Object.keys(bucket.store?.classes ?? {});
   const accepted = bucketClasses.length > 0 ? bucketClasses : cheaperClasses;
   if (accepted.includes(storageClass)) return;
   throw new S3Error("InvalidStorageClass", `The storage class is not valid; use STANDARD, ${accepted.join(", ")}.`);

@@ -138,6 +138,11 @@ export class Call {
     return parameterOf(this.head, name);
   }
 
+  /** The bucket, if the cached view has it. Otherwise {@link bucketInfo} has to ask the cluster. */
+  get knownBucket(): BucketInfo | undefined {
+    return this.context.buckets.find(this.bucket);
+  }
+
   /** @throws S3Error `NoSuchBucket` */
   bucketInfo(): Promise<BucketInfo> {
     return this.context.buckets.require(this.bucket);
