@@ -54,12 +54,13 @@ export class Semaphore {
    * @throws QuorumError `resource_exhausted` if the queue is full; `cancelled` if `signal` aborts the wait; the reason
    *   given to {@link close}
    */
-  async acquire(units = 1, signal?: CancelSignal): Promise<() => void> {
-    const release = this.tryAcquire(units, signal);
-    if (release) return release;
-    if (this.#waiters.size >= this.#waitingMax) throw this.#queueFullError();
-    await this.#wait(units, signal);
-    return this.#releaserOf(units);
+  acquire(units = 1, signal?: CancelSignal): Promise<() => void> {
+    return new Promise((resolve, reject) => {
+      const release = this.tryAcquire(units, signal);
+      if (release) return resolve(release);
+      if (this.#waiters.size >= this.#waitingMax) throw this.#queueFullError();
+      this.#wait(units, signal, { onEnter: () => resolve(this.#releaserOf(units)), onRefused: reject });
+    });
   }
 
   /** Like {@link acquire}, but returns undefined instead of waiting. */
@@ -85,7 +86,7 @@ export class Semaphore {
   /** Resolves when all current holders and waiters have released their units. */
   async settled(): Promise<void> {
     if (this.#unitsTaken === 0) return;
-    await this.#wait(this.#unitsMax, undefined);
+    await new Promise<void>((onEnter, onRefused) => this.#wait(this.#unitsMax, undefined, { onEnter, onRefused }));
     this.#release(this.#unitsMax);
   }
 
@@ -104,32 +105,34 @@ export class Semaphore {
     };
   }
 
-  #wait(units: number, signal: CancelSignal | undefined): Promise<void> {
-    return new Promise<void>((resolve, reject) => {
-      const leaveQueue = (): void => {
-        this.#waiters.delete(waiter);
-        signal?.removeEventListener("abort", abandon);
-      };
-      const waiter: Waiter = {
-        units,
-        enter: () => {
-          leaveQueue();
-          this.#unitsTaken += units;
-          resolve();
-        },
-        refuse: (error) => {
-          leaveQueue();
-          reject(error);
-        },
-      };
-      const abandon = (): void => {
-        waiter.refuse(cancelledError());
-        // The waiters behind the one that gave up may fit now.
-        this.#admit();
-      };
-      this.#waiters.add(waiter);
-      signal?.addEventListener("abort", abandon, { once: true });
-    });
+  #wait(
+    units: number,
+    signal: CancelSignal | undefined,
+    { onEnter, onRefused }: { readonly onEnter: () => void; readonly onRefused: (error: QuorumError) => void },
+  ): void {
+    const leaveQueue = (): void => {
+      this.#waiters.delete(waiter);
+      signal?.removeEventListener("abort", abandon);
+    };
+    const waiter: Waiter = {
+      units,
+      enter: () => {
+        leaveQueue();
+        this.#unitsTaken += units;
+        onEnter();
+      },
+      refuse: (error) => {
+        leaveQueue();
+        onRefused(error);
+      },
+    };
+    const abandon = (): void => {
+      waiter.refuse(cancelledError());
+      // The waiters behind the one that gave up may fit now.
+      this.#admit();
+    };
+    this.#waiters.add(waiter);
+    signal?.addEventListener("abort", abandon, { once: true });
   }
 
   #release(units: number): void {
