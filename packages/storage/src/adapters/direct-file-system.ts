@@ -3,7 +3,7 @@ import { DirectReader } from "../content/direct-reading.js";
 import { DirectWriter } from "../content/direct-writing.js";
 import type { FileSystem, OpenFile } from "../content/file-system.js";
 import { systemCodeOf } from "../content/system-error.js";
-import { nodeFileSystem, openFile } from "./node-file-system.js";
+import { createFlags, nodeFileSystem, openFile } from "./node-file-system.js";
 
 /**
  * The operating system's files, with direct I/O on Linux for all writes and for the reads that ask for it. That saves
@@ -20,15 +20,14 @@ export function directFileSystem(): FileSystem {
 
 function create(path: string): Promise<OpenFile> {
   const openDirect = () => openFile(path, constants.O_WRONLY | constants.O_DIRECT);
-  return nodeFileSystem.create(path).then((file) => new DirectWriter({ file, openDirect }));
+  return openFile(path, createFlags, (file) => new DirectWriter({ file, openDirect }));
 }
 
-async function openUncached(path: string): Promise<OpenFile> {
+function openUncached(path: string): Promise<OpenFile> {
   const openCached = () => nodeFileSystem.open(path);
-  try {
-    return new DirectReader({ file: await openFile(path, constants.O_RDONLY | constants.O_DIRECT), openCached });
-  } catch (error) {
+  const wrap = (file: OpenFile) => new DirectReader({ file, openCached });
+  return openFile(path, constants.O_RDONLY | constants.O_DIRECT, wrap).catch((error: unknown) => {
     if (systemCodeOf(error) === "EINVAL") return openCached();
     throw error;
-  }
+  });
 }

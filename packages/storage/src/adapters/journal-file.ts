@@ -1,5 +1,6 @@
 import { closeSync, constants, fdatasync, fstatSync, fsyncSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { noop } from "@quorumfs/core";
 import { alignedBuffer } from "@quorumfs/platform";
 import { isMissing, systemCodeOf } from "../content/system-error.js";
 import { BlockingWrites } from "../journal/blocking-writes.js";
@@ -33,6 +34,8 @@ export interface JournalOptions {
   readonly directIo?: boolean;
 }
 
+type End = (error: unknown) => void;
+
 type Segments = readonly [number, number];
 
 /**
@@ -65,18 +68,38 @@ export class JournalFile {
     return this.#offset > labelBytes && this.#offset + bytes > segmentBytes;
   }
 
-  /** Resolves when the frame is durable. Calls must not overlap. */
-  append(frame: Buffer): Promise<void> {
+  /**
+   * Resolves when the frame is durable. Calls must not overlap.
+   *
+   * @param onDurable runs first; what it throws fails the append
+   */
+  append(frame: Buffer, onDurable: () => void = noop): Promise<void> {
     const offset = this.#offset;
     this.#offset += frame.length;
-    if (!this.#direct || frame.length > smallFrameBytesMax)
-      return this.#write(this.#files[this.#current], frame, offset);
-    const { files, buffer } = this.#direct;
-    buffer.set(frame);
-    return this.#write(files[this.#current], buffer.subarray(0, frame.length), offset).catch((error: unknown) => {
-      if (!isDirectIoUnsupported(error)) throw error;
-      this.#closeDirect();
-      return this.#write(this.#files[this.#current], frame, offset);
+    return new Promise((resolve, reject) => {
+      const fail: End = reject;
+      const end: End = (error) => {
+        if (error) return fail(error);
+        try {
+          onDurable();
+          resolve();
+        } catch (thrown) {
+          fail(thrown);
+        }
+      };
+      const writeCached = () => this.#write(this.#files[this.#current], frame, offset, end);
+      if (!this.#direct || frame.length > smallFrameBytesMax) return writeCached();
+      const { files, buffer } = this.#direct;
+      buffer.set(frame);
+      this.#write(files[this.#current], buffer.subarray(0, frame.length), offset, (error) => {
+        if (!error || !isDirectIoUnsupported(error)) return end(error);
+        try {
+          this.#closeDirect();
+          writeCached();
+        } catch (thrown) {
+          fail(thrown);
+        }
+      });
     });
   }
 
@@ -96,17 +119,17 @@ export class JournalFile {
     this.#direct = undefined;
   }
 
-  #write(file: number, frame: Uint8Array, offset: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const fromMs = performance.now();
-      if (frame.length <= smallFrameBytesMax && this.#blocking?.isAllowed(fromMs)) {
-        writeAllSync(file, frame, offset);
-        this.#blocking.record({ fromMs, untilMs: performance.now() });
-        return resolve();
-      }
-      const end = (error: Error | null): void => (error ? reject(error) : resolve());
-      writeAll(file, [frame], offset, (error) => (error || usesDsync ? end(error) : fdatasync(file, end)));
-    });
+  #write(file: number, frame: Uint8Array, offset: number, end: End): void {
+    const fromMs = performance.now();
+    if (frame.length > smallFrameBytesMax || !this.#blocking?.isAllowed(fromMs))
+      return writeAll(file, [frame], offset, (error) => (error || usesDsync ? end(error) : fdatasync(file, end)));
+    try {
+      writeAllSync(file, frame, offset);
+    } catch (error) {
+      return end(error);
+    }
+    this.#blocking.record({ fromMs, untilMs: performance.now() });
+    end(null);
   }
 }
 

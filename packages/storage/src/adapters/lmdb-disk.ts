@@ -219,13 +219,19 @@ class JournaledDisk implements Disk, Rewritable {
     this.#unlock();
   }
 
-  async #apply(writes: readonly TableWrite[]): Promise<void> {
+  #apply(writes: readonly TableWrite[]): Promise<void> {
     const bytes = frameBytes(writes);
-    if (this.#journal.wouldFill(bytes)) {
-      // Back-pressure: wait until the other segment has been applied to the tables.
-      await this.#checkpointing;
-      this.#checkpoint();
-    }
+    return this.#journal.wouldFill(bytes) ? this.#appendToNextSegment(writes, bytes) : this.#append(writes, bytes);
+  }
+
+  async #appendToNextSegment(writes: readonly TableWrite[], bytes: number): Promise<void> {
+    // Back-pressure: wait until the other segment has been applied to the tables.
+    await this.#checkpointing;
+    this.#checkpoint();
+    await this.#append(writes, bytes);
+  }
+
+  #append(writes: readonly TableWrite[], bytes: number): Promise<void> {
     // The active layer owns the frame's memory, so the layers must not be switched until the frame has been added.
     this.#isAppending = true;
     const frame = encodeFrame(
@@ -234,14 +240,15 @@ class JournaledDisk implements Disk, Rewritable {
     );
     const stored = this.#cipher ? encryptFrame(frame, this.#cipher) : frame;
     const sinceMs = performance.now();
-    await this.#journal.append(stored);
-    this.#isAppending = false;
-    this.#onCommit?.({ writes: writes.length, bytes: stored.length, elapsedMs: performance.now() - sinceMs });
-    this.#lastFrameNumber += 1;
-    this.#activeLayer.addFrame(frame);
-    this.#updateLayers();
-    if (this.#isCheckpointDue) this.#checkpoint();
-    else this.#checkpointTimer ??= setTimeout(() => this.#checkpointWhenDue(), this.#settleMs).unref();
+    return this.#journal.append(stored, () => {
+      this.#isAppending = false;
+      this.#onCommit?.({ writes: writes.length, bytes: stored.length, elapsedMs: performance.now() - sinceMs });
+      this.#lastFrameNumber += 1;
+      this.#activeLayer.addFrame(frame);
+      this.#updateLayers();
+      if (this.#isCheckpointDue) this.#checkpoint();
+      else this.#checkpointTimer ??= setTimeout(() => this.#checkpointWhenDue(), this.#settleMs).unref();
+    });
   }
 
   /** Defers to an append in progress: its frame belongs to this segment and must be applied with this layer. */

@@ -10,9 +10,11 @@ import {
   piecesAfter,
 } from "../content/file-system.js";
 
+export const createFlags = constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL;
+
 /** The real file system. Uses raw descriptors, because `FileHandle` costs several times as much per small operation. */
 export const nodeFileSystem: FileSystem = {
-  create: (path) => openFile(path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL),
+  create: (path) => openFile(path, createFlags),
   open: (path) => openFile(path, constants.O_RDONLY),
   openDirectory: async (path) => {
     // Windows cannot fsync a directory; it keeps directory entries consistent by itself.
@@ -28,8 +30,8 @@ export const nodeFileSystem: FileSystem = {
   space: volumeSpace,
 };
 
-export function openFile(path: string, flags: number): Promise<OpenFile> {
-  return opened(path, flags, (descriptor) => new NodeFile(descriptor, (flags & constants.O_WRONLY) !== 0));
+export function openFile(path: string, flags: number, wrap = (file: OpenFile) => file): Promise<OpenFile> {
+  return opened(path, flags, (descriptor) => wrap(new NodeFile(descriptor, (flags & constants.O_WRONLY) !== 0)));
 }
 
 const nothingToSync: OpenDirectory = { sync: async () => undefined, close: async () => undefined };

@@ -24,19 +24,16 @@ export class DirectReader implements OpenFile {
     this.#options = options;
   }
 
-  async read(target: Uint8Array, position: number): Promise<number> {
-    if (position >= this.#length) return 0;
-    try {
-      if (!this.#cachedFile) {
-        const isWholePages = position % pageBytes === 0 && target.length % pageBytes === 0 && isAligned(target);
-        if (!isWholePages) return await this.#readUnaligned(target, position);
-        return this.#noteEnd(position, await this.#options.file.read(target, position));
-      }
-    } catch (error) {
+  read(target: Uint8Array, position: number): Promise<number> {
+    if (position >= this.#length) return Promise.resolve(0);
+    if (this.#cachedFile) return this.#readCached(target, position);
+    const onError = (error: unknown): Promise<number> => {
       if (systemCodeOf(error) !== "EINVAL") throw error;
-    }
-    this.#cachedFile ??= this.#options.openCached();
-    return (await this.#cachedFile).read(target, position);
+      return this.#readCached(target, position);
+    };
+    const isWholePages = position % pageBytes === 0 && target.length % pageBytes === 0 && isAligned(target);
+    if (!isWholePages) return this.#readUnaligned(target, position).catch(onError);
+    return this.#options.file.read(target, position).then((length) => this.#noteEnd(position, length), onError);
   }
 
   write(): Promise<void> {
@@ -47,9 +44,18 @@ export class DirectReader implements OpenFile {
     return this.#options.file.sync();
   }
 
-  async close(): Promise<void> {
-    const cached = await this.#cachedFile?.catch(() => undefined);
+  close(): Promise<void> {
+    return this.#cachedFile ? this.#closeBoth(this.#cachedFile) : this.#options.file.close();
+  }
+
+  async #closeBoth(cachedFile: Promise<OpenFile>): Promise<void> {
+    const cached = await cachedFile.catch(() => undefined);
     await Promise.all([cached?.close(), this.#options.file.close()]);
+  }
+
+  async #readCached(target: Uint8Array, position: number): Promise<number> {
+    this.#cachedFile ??= this.#options.openCached();
+    return (await this.#cachedFile).read(target, position);
   }
 
   async #readUnaligned(target: Uint8Array, position: number): Promise<number> {

@@ -1,6 +1,6 @@
-import { assert, bulkPieceBytesMax, noop } from "@quorumfs/core";
+import { assert, bulkPieceBytesMax } from "@quorumfs/core";
 import { alignedBuffers, isAligned, pageBytes } from "@quorumfs/platform";
-import { done, lengthOf, type OpenFile, piecesAfter } from "./file-system.js";
+import { closeUnwatched, done, lengthOf, type OpenFile, piecesAfter } from "./file-system.js";
 import { systemCodeOf } from "./system-error.js";
 
 /**
@@ -35,6 +35,7 @@ export class DirectWriter implements OpenFile {
 
   async write(pieces: readonly Uint8Array[], position: number): Promise<void> {
     assert(position === this.#written + this.#bufferedBytes, "direct writes can only append");
+    const { file, openDirect } = this.#options;
     let rest = pieces;
     while (rest.length > 0) {
       let pages = this.#bufferedBytes === 0 ? leadingPages(rest) : [];
@@ -46,7 +47,19 @@ export class DirectWriter implements OpenFile {
         this.#bufferedBytes = 0;
         pages = [buffer];
       }
-      await this.#writePages(pages);
+      const at = this.#written;
+      this.#written += lengthOf(pages);
+      try {
+        this.#directFile ??= await openDirect();
+      } catch {
+        this.#directFile = "refused";
+      }
+      try {
+        await (this.#directFile === "refused" ? file : this.#directFile).write(pages, at);
+      } catch (error) {
+        if (this.#directFile === "refused" || systemCodeOf(error) !== "EINVAL") throw error;
+        await file.write(pages, at);
+      }
     }
   }
 
@@ -71,7 +84,7 @@ export class DirectWriter implements OpenFile {
     const { file } = this.#options;
     this.#releaseBuffer();
     // The sync has reported any failure of the direct writes.
-    if (typeof this.#directFile === "object") this.#directFile.close().catch(noop);
+    if (typeof this.#directFile === "object") closeUnwatched(this.#directFile);
     return file.close();
   }
 
@@ -84,23 +97,6 @@ export class DirectWriter implements OpenFile {
       this.#bufferedBytes += part.length;
     }
     return piecesAfter(pieces, this.#bufferedBytes - before);
-  }
-
-  async #writePages(pages: readonly Uint8Array[]): Promise<void> {
-    const { file, openDirect } = this.#options;
-    const position = this.#written;
-    this.#written += lengthOf(pages);
-    try {
-      this.#directFile ??= await openDirect();
-    } catch {
-      this.#directFile = "refused";
-    }
-    try {
-      if (this.#directFile !== "refused") return await this.#directFile.write(pages, position);
-    } catch (error) {
-      if (systemCodeOf(error) !== "EINVAL") throw error;
-    }
-    await file.write(pages, position);
   }
 
   #releaseBuffer(): void {

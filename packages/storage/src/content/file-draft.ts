@@ -1,6 +1,6 @@
 import { assert, type ContentDraft, noop, QuorumError, type Semaphore } from "@quorumfs/core";
 import type { DiskTrust } from "./disk-trust.js";
-import { done, type FileSystem, lengthOf, type OpenFile } from "./file-system.js";
+import { closeUnwatched, done, type FileSystem, lengthOf, type OpenFile } from "./file-system.js";
 import type { Publisher } from "./publisher.js";
 
 export interface FileDraftOptions {
@@ -89,8 +89,7 @@ export class FileDraft implements ContentDraft {
         release();
       }
       this.#file = undefined;
-      // The content is durable, whatever this reports.
-      file.close().catch(noop);
+      closeUnwatched(file);
       return await publisher.publish(path, name);
     } catch (error) {
       await this.#deleteFile();

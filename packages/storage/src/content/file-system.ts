@@ -1,3 +1,5 @@
+import { noop } from "@quorumfs/core";
+
 /**
  * The file system operations that the content store needs, so that tests can inject faults. Errors are system errors
  * with their `code`, such as `ENOSPC`.
@@ -55,6 +57,12 @@ export function piecesAfter(pieces: readonly Uint8Array[], bytes: number): reado
     toSkip = Math.max(0, toSkip - piece.length);
   }
   return rest;
+}
+
+/** Closes a file whose content is durable or unwanted, so that nobody waits, and an error means nothing. */
+export function closeUnwatched(file: OpenFile): void {
+  const closing = file.close();
+  if (closing !== done) closing.catch(noop);
 }
 
 /** For operations that had nothing to wait for. */

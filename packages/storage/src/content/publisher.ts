@@ -81,9 +81,9 @@ export class Publisher {
   /** Rejects the files that cannot be moved. */
   #move(batch: readonly SyncedFile[], shelf: Shelf): Promise<unknown> {
     const { fileSystem, trust } = this.#options;
-    const moves = batch.map(({ path, name, reject }) =>
-      fileSystem.rename(path, `${shelf.path}/${name}`).catch((error: unknown) => reject(trust.refusalOf(error))),
-    );
-    return (moves.length === 1 && moves[0]) || Promise.all(moves);
+    const move = ({ path, name }: SyncedFile) => fileSystem.rename(path, `${shelf.path}/${name}`);
+    // The failure of the only file is that of the batch.
+    if (batch.length === 1 && batch[0]) return move(batch[0]);
+    return Promise.all(batch.map((file) => move(file).catch((error: unknown) => file.reject(trust.refusalOf(error)))));
   }
 }
