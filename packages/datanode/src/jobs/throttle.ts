@@ -78,7 +78,9 @@ export class Throttle {
   async rest(workedMs: number, signal: CancelSignal): Promise<void> {
     const untilMs = this.#clock.nowMs() + workedMs / shareWhenBusy - workedMs;
     while (this.isBusy() && this.#clock.nowMs() < untilMs && !signal.aborted) {
-      await pause(this.#clock, pollEveryMs, signal);
+      // A few looks are enough: each is a timer and a turn of the event loop, on a node that has none to spare.
+      const pauseMs = Math.min(Math.max(pollEveryMs, workedMs), untilMs - this.#clock.nowMs());
+      await pause(this.#clock, Math.ceil(pauseMs), signal);
     }
   }
 
