@@ -287,10 +287,8 @@ class ChunkService {
     this.#requireAnyRight(call, file, renew ? ["write"] : ["read", "write"]);
     const chunkRanges = rangesFromWire(ranges);
     checkRanges(chunkRanges, statChunksMax);
-    const release = await this.#queries.acquire(
-      chunkRanges.reduce((sum, { count }) => sum + count, 0),
-      signal,
-    );
+    const chunkCount = chunkRanges.reduce((sum, { count }) => sum + count, 0);
+    const release = this.#queries.tryAcquire(chunkCount, signal) ?? (await this.#queries.acquire(chunkCount, signal));
     try {
       // `renew` extends the upload's lease. `forVote` omits chunks that a new version may not use. `reliedOn` keeps an
       // abort of the upload from deleting the chunks that are reported.

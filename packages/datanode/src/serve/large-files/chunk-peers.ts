@@ -105,10 +105,11 @@ export class ChunkPeers {
   }
 
   /** Like {@link keep}, in one message and one commit. If it fails, some of the notices may have been applied. */
-  async keepAll(node: NodeId, notices: readonly KeepNotice[]): Promise<void> {
-    if (this.#isLocal(node)) return await applyNotices(notices, this.#options);
+  keepAll(node: NodeId, notices: readonly KeepNotice[]): Promise<void> {
+    if (this.#isLocal(node)) return applyNotices(notices, this.#options);
     const requests = notices.map((notice) => ({ ...notice, ranges: [...notice.ranges] }));
-    await this.#peer(node).chunks.keep(requests, { timeoutMs: keepTimeoutMs });
+    const peer = this.#options.peers.find(node);
+    return peer?.chunks.keep(requests, { timeoutMs: keepTimeoutMs }) ?? Promise.reject(unknownAddressError(node));
   }
 
   /** The same object for as long as the node is known to have kept running. Undefined if it is not connected. */
@@ -156,7 +157,7 @@ export class ChunkPeers {
   #peer(node: NodeId): Peer {
     const peer = this.#options.peers.find(node);
     if (peer) return peer;
-    throw new QuorumError({ code: "unavailable", message: `the address of DataNode ${node} is unknown` });
+    throw unknownAddressError(node);
   }
 }
 
@@ -173,13 +174,20 @@ export interface KeepNotice extends ChosenVersion {
 }
 
 /** Resolves when the notices have had their effect on this node, durably. */
-export async function applyNotices(
+export function applyNotices(
   notices: readonly KeepNotice[],
   { chunks, owedFiles }: Pick<ChunkPeersOptions, "chunks" | "owedFiles">,
 ): Promise<void> {
-  await chunks.keepAll(notices);
-  const toCheck = notices.filter(({ check, owner }) => check && chunks.knowsOwner(owner)).map(({ owner }) => owner);
-  if (toCheck.length > 0) await owedFiles.owe(toCheck, "check", { isRoutine: true });
+  const keeping = chunks.keepAll(notices);
+  if (!notices.some(({ check }) => check)) return keeping;
+  return keeping.then(() => {
+    const toCheck = notices.filter(({ check, owner }) => check && chunks.knowsOwner(owner)).map(({ owner }) => owner);
+    return owedFiles.owe(toCheck, "check", { isRoutine: true });
+  });
+}
+
+function unknownAddressError(node: NodeId): QuorumError {
+  return new QuorumError({ code: "unavailable", message: `the address of DataNode ${node} is unknown` });
 }
 
 function ownerMessage({ bucket, path }: FileOwner): ChunkOwner {

@@ -323,15 +323,19 @@ export class ChunkStore {
    * @param ranges at most 65,536 chunks
    * @throws QuorumError `invalid_argument`; `unavailable`: the disk failed
    */
-  async stat(
+  stat(
     owner: FileOwner,
     ranges: readonly ChunkRange[],
     { renew = false, forVote = false, reliedOn = forVote }: Partial<StatOptions> = {},
   ): Promise<readonly (ChunkContent | undefined)[]> {
-    if (renew) this.#checkOpen();
-    checkRanges(ranges, statChunksMax);
-    if (forVote && !this.quarantine.isEmpty) await this.#adoptParts(owner, ranges);
-    return await this.#leases.stat(owner, ranges, { renew, forVote, reliedOn });
+    try {
+      if (renew) this.#checkOpen();
+      checkRanges(ranges, statChunksMax);
+    } catch (thrown) {
+      return Promise.reject(QuorumError.from(thrown));
+    }
+    const stat = () => this.#leases.stat(owner, ranges, { renew, forVote, reliedOn });
+    return forVote && !this.quarantine.isEmpty ? this.#adoptParts(owner, ranges).then(stat) : stat();
   }
 
   /** Like {@link stat}, for the shards of these chunks, of whichever scheme. */

@@ -95,15 +95,19 @@ export class DurabilityCheck {
       signal.addEventListener("abort", onAbort, { once: true });
       const owner = { bucket: file.bucket.id, path: file.path };
       const ask = <Answer>(node: NodeId, question: Promise<Answer>, record: (answer: Answer) => void): void => {
-        question
-          .then(record, (thrown: unknown) => round.recordFailure(node, QuorumError.from(thrown).message))
-          .then(
-            () => {
-              if (round.isDurable) end(undefined);
-              else if (round.allAnswered) end(round.shortfallError());
-            },
-            (thrown: unknown) => end(QuorumError.from(thrown)),
-          );
+        const count = (note: () => void): void => {
+          try {
+            note();
+            if (round.isDurable) end(undefined);
+            else if (round.allAnswered) end(round.shortfallError());
+          } catch (thrown) {
+            end(QuorumError.from(thrown));
+          }
+        };
+        question.then(
+          (answer) => count(() => record(answer)),
+          (thrown: unknown) => count(() => round.recordFailure(node, QuorumError.from(thrown).message)),
+        );
       };
       for (const [node, chunks] of round.chunksByNode) {
         const question = peers.stat(node, owner, rangesOf(chunks), { renew: true, forVote: true, signal: abort });

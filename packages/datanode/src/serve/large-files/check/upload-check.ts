@@ -85,11 +85,11 @@ export class UploadCheck {
     const { durability, pages } = this.#options;
     const owner = { bucket: bucket.id, path };
     if (manifest.pages) await durability.check(request, [manifest.pages], signal);
-    const extents = await pages.extentsOf(owner, { manifest, size }, signal);
+    const extents = manifest.pages ? await pages.extentsOf(owner, { manifest, size }, signal) : manifest.extents;
     if (manifest.pages) checkUploads({ ...manifest, extents }, { requestId, condition });
-    const verdict = await this.#checkReusedChunks(request, extents, signal);
-    if (verdict) return verdict;
     const ownExtents = extents.filter(({ upload }) => sameBytes(upload, requestId));
+    const verdict = ownExtents.length < extents.length && (await this.#checkReusedChunks(request, extents, signal));
+    if (verdict) return verdict;
     await durability.check(request, ownExtents, signal);
     return { kind: "durable", ranges: chunkRangesOf(manifest, extents) };
   }
@@ -101,7 +101,7 @@ export class UploadCheck {
     signal: CancelSignal,
   ): Promise<UploadVerdict | undefined> {
     const { condition, requestId: own } = request;
-    if (condition.kind !== "version" || extents.every(({ upload }) => sameBytes(upload, own))) return undefined;
+    if (condition.kind !== "version") return undefined;
     const current = await this.#options.current.read(request, signal);
     const currentVersion = current?.value.version.counter ?? 0;
     if (currentVersion > condition.counter) return { kind: "superseded" };

@@ -18,6 +18,7 @@ import {
   isNews,
   isZeroBallot,
   KeyedQueue,
+  noop,
   QuorumError,
   sameBallot,
   type UploadStanding,
@@ -112,7 +113,7 @@ export class ChunkKeeper {
   readonly #options: ChunkKeeperOptions;
   /** The notices of one file are applied one after the other. */
   readonly #fileQueue = new KeyedQueue();
-  readonly #runs = new Set<Promise<void>>();
+  readonly #idleListeners: (() => void)[] = [];
   #noticeCount = 0;
   /**
    * For recently scanned files, the chunks that their newest version references. All their other chunks are retired or
@@ -178,11 +179,11 @@ export class ChunkKeeper {
 
   /** Resolves when no notice is being applied. */
   async settled(): Promise<void> {
-    await Promise.allSettled(this.#runs);
+    if (this.#noticeCount > 0) await new Promise<void>((resolve) => this.#idleListeners.push(resolve));
   }
 
-  async #submit(notices: readonly Notice[]): Promise<void> {
-    if (this.#noticeCount + notices.length > noticesMax) throw overloaded();
+  #submit(notices: readonly Notice[]): Promise<void> {
+    if (this.#noticeCount + notices.length > noticesMax) return Promise.reject(overloaded());
     const jobs = notices.map((notice): Job => {
       const ownerKey = ownerKeyBytes(notice.owner);
       const hasStore = this.#options.hasStore(notice.owner.bucket);
@@ -197,12 +198,7 @@ export class ChunkKeeper {
       else this.#fileQueue.enter(job.mapKey, () => ready.push(job) > 0);
     }
     if (ready.length > 0) runs.push(this.#run(ready));
-    for (const run of runs) this.#runs.add(run);
-    try {
-      await (runs.length === 1 ? runs[0] : Promise.all(runs));
-    } finally {
-      for (const run of runs) this.#runs.delete(run);
-    }
+    return (runs.length === 1 && runs[0]) || Promise.all(runs).then(noop);
   }
 
   #runLater(job: Job): Promise<void> {
@@ -231,6 +227,7 @@ export class ChunkKeeper {
     } finally {
       this.#noticeCount -= jobs.length;
       for (const { mapKey } of jobs) this.#fileQueue.leave(mapKey);
+      if (this.#noticeCount === 0) for (const resolve of this.#idleListeners.splice(0)) resolve();
     }
   }
 
