@@ -27,16 +27,8 @@ export function poweredClock(clock: Clock, power: Power): Clock {
 export function poweredDisk(disk: Disk, power: Power): Disk {
   return {
     table: (name) => new PoweredTable(disk.table(name), power),
-    commit: async (writes) => {
-      if (power.off) await forever();
-      try {
-        await disk.commit(writes.map((write) => ({ ...write, table: innerOf(write.table) })));
-      } catch (error) {
-        if (!power.off) throw error;
-      }
-      // The write may be on disk, as when a machine dies between a write and its acknowledgement.
-      if (power.off) await forever();
-    },
+    commit: (writes) =>
+      whilePowered(power, () => disk.commit(writes.map((write) => ({ ...write, table: innerOf(write.table) })))),
     get commits() {
       return disk.commits;
     },
@@ -47,16 +39,7 @@ export function poweredDisk(disk: Disk, power: Power): Disk {
 
 /** Once the power is cut, no file is published, removed or read. */
 export function poweredContentFiles(files: ContentFiles, power: Power): ContentFiles {
-  // The action may have reached the disk without the caller ever finding out.
-  const unlessOff = async <T>(action: () => Promise<T>): Promise<T> => {
-    if (power.off) await forever();
-    try {
-      const result = await action();
-      return power.off ? await forever() : result;
-    } catch (error) {
-      return power.off ? forever() : Promise.reject(QuorumError.from(error));
-    }
-  };
+  const unlessOff = <T>(action: () => Promise<T>) => whilePowered(power, action, (error) => QuorumError.from(error));
   const { shelves } = files;
   return {
     create: (name) => {
@@ -86,6 +69,20 @@ export function poweredContentFiles(files: ContentFiles, power: Power): ContentF
     space: () => files.space(),
     close: () => files.close(),
   };
+}
+
+/** The action may have reached the disk without the caller ever finding out, as when a machine dies before it answers. */
+function whilePowered<T>(power: Power, action: () => Promise<T>, errorOf = (error: unknown) => error): Promise<T> {
+  if (power.off) return forever();
+  const fail = async (error: unknown): Promise<never> => {
+    if (power.off) await forever();
+    throw errorOf(error);
+  };
+  try {
+    return action().then((result) => (power.off ? forever() : result), fail);
+  } catch (error) {
+    return fail(error);
+  }
 }
 
 class PoweredTable implements Table {
