@@ -75,6 +75,7 @@ export class Maintenance {
       conditions: observe.conditions,
       events: observe.events,
       run: local.identity.incarnation,
+      summarizedSince: local.identity.summarizedSince,
       gate: new PartitionGate(context),
     };
     const integrity = (this.integrity = new DataIntegrity({

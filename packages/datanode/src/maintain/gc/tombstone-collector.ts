@@ -53,6 +53,8 @@ export interface TombstoneCollectorOptions {
   readonly disk: Disk;
   /** The incarnation of this run. */
   readonly run: number;
+  /** No earlier release has run since this incarnation. */
+  readonly summarizedSince: number;
   readonly coordinator: Pick<Coordinator, "collect">;
   readonly store: Pick<ClusterStore, "view">;
   readonly isLocal: (node: NodeId) => boolean;
@@ -80,7 +82,7 @@ export class TombstoneCollector {
   #notBeforeMs = 0;
 
   constructor(options: TombstoneCollectorOptions) {
-    const { disk, run, jobs, log } = options;
+    const { disk, summarizedSince, jobs, log } = options;
     this.#options = options;
     this.#index = new TombstoneIndex(disk);
     this.#job = jobs.get("tombstones");
@@ -89,9 +91,10 @@ export class TombstoneCollector {
     this.#collector = this.#job.worker({ work: (signal) => this.#passIfDue(signal) });
     this.#indexer = this.#job.worker({ name: "tombstone-index", work: (signal) => this.#completeIndex(signal) });
     this.#indexedRow = new IntegrityRow({ disk, log, name: "tombstone-index" });
-    // Earlier releases keep no index, and leave a gap in the numbers of the runs.
-    const [, state, key] = new RegExp(`^${run - 1} (done|from) ?(.*)$`).exec(String(this.#indexedRow.read())) ?? [];
-    if (state) this.#indexedUpTo = state === "done" ? undefined : Buffer.from(key ?? "", "hex");
+    // Earlier releases keep no index.
+    const [run, state, key] = String(this.#indexedRow.read()).split(" ");
+    if (Number(run) >= summarizedSince)
+      this.#indexedUpTo = state === "done" ? undefined : Buffer.from(key ?? "", "hex");
   }
 
   /** Schedules a pass, because the previous process may have left tombstones. */

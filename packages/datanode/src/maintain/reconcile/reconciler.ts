@@ -22,6 +22,8 @@ export interface ReconcilerOptions
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
   /** The incarnation of this run. */
   readonly run: number;
+  /** No earlier release has run since this incarnation. */
+  readonly summarizedSince: number;
   readonly uploadLeaseMs: number;
 }
 
@@ -129,11 +131,11 @@ export class Reconciler {
     return [this.#digestRebuilds, this.#debts, this.#sweep, this.#duties, this.#ownerChecks];
   }
 
-  /** Earlier releases do not update the digests. So each run records its number, and one that finds a gap rebuilds. */
+  /** Earlier releases do not update the digests. So they count only if a run has confirmed them since. */
   async #rebuild(signal: AbortSignal): Promise<boolean> {
-    const { chunks, disk, run, log } = this.#options;
+    const { chunks, disk, run, summarizedSince, log } = this.#options;
     const lastRun = new IntegrityRow({ disk, log, name: "chunk-digests" });
-    const isContinued = !this.#areDigestsReady && lastRun.read()?.toString() === String(run - 1);
+    const isContinued = !this.#areDigestsReady && Number(lastRun.read()?.toString()) >= summarizedSince;
     if (!isContinued) {
       this.#sweep.restart();
       await chunks.rebuildDigests(signal);

@@ -15,10 +15,11 @@ test("a scan for unlisted tombstones resumes after a restart, and is repeated on
   index.rows = [];
 
   /** @returns the number of records that the run has scanned */
-  async function scannedIn(run: number, { isCutShort = false } = {}): Promise<number> {
+  async function scannedIn(run: number, { isCutShort = false, summarizedSince = 1 } = {}): Promise<number> {
     records.scannedRows = 0;
     const jobs = new Jobs({ clock, log: silentLog });
-    const collector = new TombstoneCollector({ disk, run, jobs, clock, log: silentLog, graceMs: 60_000 });
+    const runs = { run, summarizedSince };
+    const collector = new TombstoneCollector({ disk, ...runs, jobs, clock, log: silentLog, graceMs: 60_000 });
     collector.start();
     if (!isCutShort) await clock.advance(0);
     await collector.close();
@@ -29,5 +30,7 @@ test("a scan for unlisted tombstones resumes after a restart, and is repeated on
   expect(await scannedIn(2)).toBe(600 - 256);
   expect(index.count()).toBe(600);
   expect(await scannedIn(3)).toBe(0);
-  expect(await scannedIn(5)).toBe(600);
+  // Run 4 has failed to start, and run 6 is an earlier release.
+  expect(await scannedIn(5)).toBe(0);
+  expect(await scannedIn(7, { summarizedSince: 7 })).toBe(600);
 });

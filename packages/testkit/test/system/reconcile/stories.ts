@@ -278,7 +278,7 @@ export const stories = {
       for (const node of [1, 2]) {
         await disaster.node(node).stop();
         disaster.node(node).volume.tables.delete("chunk-digests");
-        disaster.node(node).volume.rows("upkeep").set("chunk-digests", undefined);
+        disaster.node(node).volume.rows("node").set("summarized", undefined);
       }
       await disaster.restart(1, 2, 3);
       await inSync(disaster);
@@ -411,13 +411,18 @@ export const stories = {
       assert.equal(mentions.count, 0, "chunks were reviewed");
     }),
 
-  "no file is read again after its write, or after a restart": () =>
+  "no file is read again after its write, or after a restart, even if a start is cut short": () =>
     play(four, async (disaster) => {
       await create(disaster);
       await fill(disaster);
       await disaster.world.sleep(3000);
       const mentions = countMentions(disaster);
       await disaster.world.sleep(15_000);
+      await disaster.kill(4);
+      const identity = () => JSON.stringify([...disaster.node(4).volume.rows("node").entries()]);
+      const before = identity();
+      void disaster.node(4).start();
+      while (identity() === before) await disaster.world.sleep(0.02);
       await disaster.kill(4);
       await disaster.restart(4);
       await disaster.world.sleep(30_000);
