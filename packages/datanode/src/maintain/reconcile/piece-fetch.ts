@@ -38,7 +38,7 @@ export class PieceFetch {
     const { ownerWalks, owedFiles } = this.#options.large;
     try {
       // A takeover also copies uploads that no version names yet.
-      const isListed = ({ task, step }: Finding) => task.debt.isListed === true && step.spare !== -1;
+      const isListed = ({ task, isLost }: Finding) => task.debt.isListed === true && !isLost;
       // The node that has the chunk may have missed that the file was replaced. Constant purges hide that, though.
       const ranges = findings.every(isListed)
         ? "unread"

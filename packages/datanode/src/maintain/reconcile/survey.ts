@@ -119,7 +119,7 @@ export async function survey(
 
 function findingOf({ self, chunks, clock }: SurveyOptions, { task, view, local, pieces, answers }: Census): Finding {
   const { chunk } = task;
-  const bucketStore = view.buckets.get(chunk.owner.bucket)?.store;
+  const bucket = view.buckets.get(chunk.owner.bucket);
   const own = pieces.find(({ node, kept }) => node === self.id && kept);
   const model = own ?? pieces[0];
   const content = model && { size: model.size, checksum: model.crc32c };
@@ -129,7 +129,7 @@ function findingOf({ self, chunks, clock }: SurveyOptions, { task, view, local, 
   // A chunk that was kept while the clock was far ahead must not wait for that time.
   const ageMs = Math.abs(clock.wallMs() - (kept[0]?.keptAtMs ?? 0));
   const isUrged = task.debt.isRequested === true || chunks.isLowOnSpace;
-  const untilCodableMs = isUrged ? 0 : Math.max(0, (bucketStore?.afterMs ?? 0) - ageMs);
+  const untilCodableMs = isUrged ? 0 : Math.max(0, (bucket?.store?.afterMs ?? 0) - ageMs);
   const hasAnswered = (node: NodeId) => typeof answers.get(node) === "number";
   const isInStep = (node: NodeId) => answers.get(node) === view.revision;
   const step = nextCodingStep({
@@ -142,7 +142,7 @@ function findingOf({ self, chunks, clock }: SurveyOptions, { task, view, local, 
     isInStep,
     seed: partitionOfChunk(chunk.upload, chunk.index),
   });
-  const isCoder = own !== undefined && bucketStore !== undefined;
+  const isCoder = own !== undefined && bucket?.store !== undefined;
   const isOpen = !own && local.some(({ key }) => key.shard !== undefined && chunks.has(key));
   const isPlaced = ({ key }: LocalPiece) => includesPiece(targets.shards ?? targets.copies, { ...key, node: self.id });
   const foreign = includesPiece(targets.copies, { node: self.id })
@@ -152,6 +152,9 @@ function findingOf({ self, chunks, clock }: SurveyOptions, { task, view, local, 
   // Release 0.1.0 does not implement the question, which fails as `internal`.
   const haveAllAnswered = targets.copies.every(({ node }) => isInStep(node) || errorOf(node)?.code === "internal");
   const staysCopy = !foreign?.isKept || step.target.every(({ shard }) => !shard);
+  // A takeover waits as long as all W copies of a chunk may be on nodes that are down.
+  const groups = task.debt.isListed && bucket ? chunkVoters(view, bucket, chunk).groups : [];
+  const mayBeAway = groups.some(({ members, write }) => members.filter((node) => !hasAnswered(node)).length >= write);
   const silent = step.missing.find(({ node }) => !hasAnswered(node))?.node;
   // Only the manifest could tell which bytes are right, so neither copy is spread.
   const isDisputed = reported.length < pieces.length;
@@ -180,7 +183,7 @@ function findingOf({ self, chunks, clock }: SurveyOptions, { task, view, local, 
         : undefined,
     openSends: isOpen && content ? openSendsOf({ task, view, reported }, content.size, self.id) : undefined,
     untilCodableMs,
-    isLost: step.spare === -1 && [...answers.keys()].every(hasAnswered),
+    isLost: step.spare === -1 && !mayBeAway && [...answers.keys()].every(hasAnswered),
     obstacle: isDisputed
       ? "the copies of a chunk differ because a client sent different bytes under the same upload id"
       : silent === undefined

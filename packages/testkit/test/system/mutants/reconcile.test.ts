@@ -129,6 +129,14 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     failure: /move has ended/,
   },
   {
+    rule: "7: a listed chunk is not given up while its holders are down",
+    story: "only copies",
+    file: "datanode/src/maintain/reconcile/survey.ts",
+    find: "!mayBeAway",
+    replace: "true",
+    failure: /move has ended/,
+  },
+  {
     rule: "8: a copy goes only when every replica has it",
     story: "moved away stays",
     file: "datanode/src/maintain/reconcile/chunk-review.ts",

@@ -341,6 +341,27 @@ export const stories = {
       assert.deepEqual(counts, [0, 6, 6, 6]);
     }),
 
+  "a move does not end while the only copies are on a node that is down": () =>
+    play({ ...three, replicas: 1, partitions: 64 }, async (disaster) => {
+      const { fs, world } = disaster;
+      await create(disaster);
+      for (const name of names) for (const suffix of "abc") await fs.put(name + suffix, large(name));
+      const refuseFiles = (refuses: boolean) => {
+        for (const node of [2, 3, 4]) disaster.node(node).volume.refusesFiles = refuses;
+      };
+      const joining = () => Promise.all([2, 3, 4].map(async (id) => (await syncOf(disaster, id)).joiningPartitions));
+      await drainFirst(disaster, () => refuseFiles(true));
+      await world.sleep(10_000);
+      const before = await joining();
+      await disaster.kill(1);
+      await world.sleep(15_000);
+      assert.deepEqual(await joining(), before, "the move has ended");
+      refuseFiles(false);
+      await disaster.restart(1);
+      await inSync(disaster);
+      assert.equal(pieces(disaster), 3 * names.length);
+    }),
+
   "a copy that has moved away stays until every replica has it, also across a restart": () =>
     play(three, async (disaster) => {
       await create(disaster);
