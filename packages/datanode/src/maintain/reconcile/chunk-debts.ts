@@ -26,6 +26,11 @@ const workChunksMax = 64;
 
 export type ChunkDebtsOptions = PieceFetchOptions & Pick<ChunkReviewOptions, "conflicts" | "hasRecordsToCheck">;
 
+interface Batch {
+  readonly tasks: readonly ChunkDebt[];
+  readonly isRanked: boolean;
+}
+
 type Concern = "owed" | "foreign" | "coding";
 
 export class ChunkDebts {
@@ -95,13 +100,14 @@ export class ChunkDebts {
   async #pass(signal: AbortSignal): Promise<boolean> {
     const { owed } = this.#options.chunks;
     setMaxListeners(0, signal);
-    for (let batch = await this.#next(); batch && !signal.aborted; batch = await this.#next()) {
+    for (let batch = await this.#next(); batch && !signal.aborted; batch = await this.#next(batch)) {
       const { tasks, isRanked } = batch;
       const outcomes = await (isRanked ? this.#review.advance(tasks, signal) : this.#review.rank(tasks, signal));
       if (signal.aborted) break;
       await owed.settle(outcomes);
-      const wasStuck = ({ debt }: ChunkDebt) =>
-        (debt.attempts ?? 0) > quickAttemptsMax && (debt.isMissing || debt.isListed);
+      // A success shows that an obstacle is gone. One retry of the others is enough, not one for each batch.
+      const wasStuck = ({ debt, atMs }: ChunkDebt) =>
+        (debt.attempts ?? 0) > quickAttemptsMax && (debt.isMissing || debt.isListed) && atMs >= this.#retryBeforeMs;
       if (tasks.some((task) => wasStuck(task) && isRanked && !outcomes.get(task))) this.retryNow();
       if (!isRanked) await this.#options.jobs.get("chunks").yieldToClients(signal);
     }
@@ -114,20 +120,23 @@ export class ChunkDebts {
   }
 
   /** The chunks of the first lane that has some that are due. */
-  async #next(): Promise<{ readonly tasks: readonly ChunkDebt[]; readonly isRanked: boolean } | undefined> {
+  async #next(last?: Batch): Promise<Batch | undefined> {
     const { chunks, clock } = this.#options;
     const { owed } = chunks;
     const nowMs = clock.wallMs();
-    const retryBeforeMs = Math.min(nowMs, this.#retryBeforeMs);
+    const retryBeforeMs = (this.#retryBeforeMs = Math.min(nowMs, this.#retryBeforeMs));
     const dueBeforeMs: Partial<Record<Lane, number>> = {
       new: nowMs - arrivalMs + 1,
       stuck: Math.max(retryBeforeMs, nowMs - Math.max(stuckMsMin, owed.count("stuck") * stuckMsPerChunk)),
       young: chunks.isLowOnSpace ? Infinity : nowMs,
       lost: Math.max(retryBeforeMs, nowMs - lostRetryMs),
     };
+    // Under constant writes, a new chunk is always due. So a lane that was just emptied waits for a batch of work.
+    const emptied = last && !last.isRanked && last.tasks.length < findChunksMax ? last.tasks[0] : undefined;
     for (const lane of lanes) {
       const untilMs = dueBeforeMs[lane];
       const isRanked = untilMs === undefined;
+      if (emptied && !isRanked && lanes.indexOf(lane) <= lanes.indexOf(emptied.lane)) continue;
       let tasks = await owed.first(lane, isRanked ? workChunksMax : findChunksMax, { untilMs });
       // A time in the future shows that the clock was set back.
       if (tasks.length === 0 && !isRanked && lane !== "young")

@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from "@jest/globals";
-import { QuorumError, silentLog } from "@quorumfs/core";
+import { pause, QuorumError, silentLog } from "@quorumfs/core";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import { ChunkDebts } from "../../../src/maintain/reconcile/chunk-debts.js";
 import { clusterOf } from "../../serve/large-files/fixture.js";
@@ -22,11 +22,12 @@ async function owe(count: number, restore: (index: number) => void) {
   return start(count, restore);
 }
 
-function start(count: number, restore: (index: number) => void) {
+function start(count: number, restore: (index: number) => void, { findMs = 0 } = {}) {
   const calls = { finds: 0, reads: 0 };
   const has = (holder: number, index: number) => holder === 2 || (holder === 3 && index % 2 === 0);
-  const find = async (holder, chunks) => {
+  const find = async (holder, chunks, { signal }) => {
     calls.finds += 1;
+    if (findMs > 0) await pause(node.clock, findMs, signal);
     return {
       revision: 1,
       pieces: chunks.flatMap(({ index }, chunk) =>
@@ -105,4 +106,46 @@ test("a debt is paid although its row is damaged, or the clock was far ahead", a
   await pass(1000);
   expect(fetched.toSorted()).toEqual([0, 1]);
   expect(owed.count("owed")).toBe(0);
+});
+
+test("chunks are fetched while new debts keep arriving", async () => {
+  let fetched = 0;
+  node = await TestStore.open();
+  start(200, () => (fetched += 1), { findMs: 50 });
+  for (let index = 0; index < 200; index += 2) {
+    await node.store.owed.owe([keyOf(1, index)], { isMissing: true });
+    await node.clock.advance(20);
+  }
+  expect(fetched).toBeGreaterThan(50);
+});
+
+/** All of `count` chunks are stuck, but only the one with index 1 fails again. @returns its number of tries */
+async function unstick(count: number) {
+  const tries = { count: 0 };
+  node = await TestStore.open();
+  const { owed } = node.store;
+  const chunks = Array.from({ length: count }, (_, index) => keyOf(1, index));
+  await owed.owe(chunks, { isMissing: true, attempts: 9 });
+  await owed.settle(new Map((await owed.first("new", count)).map((task) => [task, { ...task, lane: "stuck" }])));
+  await node.clock.advance(1);
+  const restore = (index: number) => {
+    if (index !== 1) return;
+    tries.count += 1;
+    throw new QuorumError({ code: "unavailable", message: "no answer" });
+  };
+  start(count, restore, { findMs: 10 });
+  await pass(2000);
+  return tries;
+}
+
+test("a chunk that stays stuck is not tried again for each batch of others that succeed", async () => {
+  expect((await unstick(600)).count).toBeLessThanOrEqual(2);
+  expect(node.store.owed.count("all")).toBe(1);
+});
+
+test("a stuck chunk is not tried constantly after the clock was set back", async () => {
+  const tries = await unstick(2);
+  node.clock.setWallMs(node.clock.wallMs() - 3_600_000);
+  await pass(2000);
+  expect(tries.count).toBeLessThanOrEqual(4);
 });
