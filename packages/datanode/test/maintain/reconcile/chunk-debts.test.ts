@@ -149,3 +149,10 @@ test("a stuck chunk is not tried constantly after the clock was set back", async
   await pass(2000);
   expect(tries.count).toBeLessThanOrEqual(4);
 });
+
+test("a piece of an open upload that arrives does not end the duty to send the others", async () => {
+  await owe(0, () => undefined);
+  await node.store.owed.owe([keyOf(1, 0)], { isSwept: true });
+  await node.put(keyOf(1, 0), Buffer.from("piece"));
+  expect(node.store.owed.count("swept")).toBe(1);
+});

@@ -153,7 +153,8 @@ export class OwedChunks {
   /** Ends a debt, unless a piece that is here still needs work. */
   forgive(change: IndexChange, chunkKey: Buffer): void {
     const before = this.#find(change, chunkKey);
-    if (before && !before.debt.isDamaged && !before.debt.isForeign) this.#move(change, before.chunk, before, undefined);
+    const { isDamaged, isForeign, isSwept } = before?.debt ?? {};
+    if (before && !isDamaged && !isForeign && !isSwept) this.#move(change, before.chunk, before, undefined);
   }
 
   /** The keys of a file's chunks that have a debt. */
