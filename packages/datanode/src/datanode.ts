@@ -18,7 +18,7 @@ import { Jobs } from "./jobs/jobs.js";
 import { TombstoneWatch } from "./maintain/gc/tombstone-collector.js";
 import { Maintenance } from "./maintain/maintain.js";
 import { Digests } from "./maintain/resync/digests.js";
-import { Reencryption } from "./maintain/scrub/reencryption.js";
+import { startReencryption } from "./maintain/scrub/reencryption.js";
 import { checkupRoutes } from "./maintain/checkup-routes.js";
 import { dataNodeMetrics, type DataNodeSources } from "./metrics.js";
 import { AuditHeads } from "./observe/audit/audit-heads.js";
@@ -202,8 +202,6 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     digests,
     setAsideStores: options.setAsideStores,
   });
-  const reencryption =
-    options.encryption && new Reencryption({ ...options.encryption, node: store.chunks, jobs, clock, log });
 
   let sources: DataNodeSources | undefined = {
     ...observe.metrics,
@@ -223,7 +221,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     time.close();
     await cluster.stop();
     serve.close();
-    const backgroundEnded = Promise.all([feed.close(), maintain.close(), reencryption?.close()]);
+    const backgroundEnded = Promise.all([feed.close(), maintain.close()]);
     // Drain clients first, because their requests still need this node's votes.
     await Promise.all([listener?.close(closeGraceMs), serve.drain().then(() => vote.drain())]);
     vote.stop();
@@ -306,7 +304,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     maintain.start();
     log.info("datanode.serving", { node: nodeId, address, incarnation });
   });
-  reencryption?.start();
+  if (options.encryption) startReencryption({ ...options.encryption, node: store.chunks, jobs, clock, log });
   await clocksRead;
   return {
     nodeId,

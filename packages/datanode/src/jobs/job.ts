@@ -1,4 +1,4 @@
-import { type CancelSignal, type Clock, type Log, QuorumError, RateLimiter } from "@quorumfs/core";
+import { type CancelSignal, type Clock, type Log, RateLimiter } from "@quorumfs/core";
 import { JobState, type JobStatus } from "@quorumfs/proto";
 import { type Priority, shareWhenBusy, type Throttle } from "./throttle.js";
 import { Worker, type WorkerOptions } from "./worker.js";
@@ -44,11 +44,11 @@ export interface JobOptions {
 export class Job {
   /** Upkeep drops to a fifth of these while the node is busy. */
   limit: () => JobLimit = () => ({});
+  readonly workers: Worker[] = [];
   readonly #options: JobOptions;
   readonly #itemLimiter: RateLimiter;
   readonly #byteLimiter: RateLimiter;
   readonly #backlogs: (() => Backlog)[] = [];
-  readonly #passes: { state: "running" | "done" | "unfinished" }[] = [];
   /** Recent work, and the time that it took; both fade with age. */
   #recent = { items: 0, bytes: 0, ms: 0, atMs: -Infinity };
   #restedAtMs: number;
@@ -72,7 +72,7 @@ export class Job {
     const backlogItems = backlogs.reduce((sum, { items = 0 }) => sum + items, 0);
     const backlogBytes = backlogs.reduce((sum, { bytes = 0 }) => sum + bytes, 0);
     for (const { obstacle = "" } of backlogs) if (obstacle !== this.#lastError.lastError) this.fail(obstacle);
-    const has = (wanted: string) => this.#passes.some((pass) => pass.state === wanted);
+    const has = (wanted: Worker["state"]) => this.workers.some((worker) => worker.state === wanted);
     let state: JobState = JobState.JOB_STATE_IDLE;
     if (backlogs.some(({ isPaused }) => isPaused)) state = JobState.JOB_STATE_PAUSED;
     else if (has("running")) state = JobState.JOB_STATE_RUNNING;
@@ -95,24 +95,11 @@ export class Job {
     };
   }
 
-  /** A worker for this job, which the caller starts and closes. Its name defaults to the job's. */
-  worker(options: Pick<WorkerOptions, "work" | "retryLongestMs"> & { readonly name?: string }): Worker {
-    const { name, clock, log } = this.#options;
-    const pass = { state: "done" as "running" | "done" | "unfinished" };
-    this.#passes.push(pass);
-    const work = async (signal: AbortSignal): Promise<boolean> => {
-      pass.state = "running";
-      let isDone = false;
-      try {
-        return (isDone = await options.work(signal));
-      } catch (thrown) {
-        if (!signal.aborted) this.fail(QuorumError.from(thrown).message);
-        throw thrown;
-      } finally {
-        pass.state = isDone ? "done" : "unfinished";
-      }
-    };
-    return new Worker({ name, clock, log, ...options, work });
+  /** A worker for this job, which starts and closes with the node's jobs. Its name defaults to the job's. */
+  worker(options: Pick<WorkerOptions, "work" | "retryLongestMs" | "firstAfterMs"> & { name?: string }): Worker {
+    const worker = new Worker({ ...this.#options, ...options, onFailure: (reason) => this.fail(reason) });
+    this.workers.push(worker);
+    return worker;
   }
 
   /** Adds a source of the backlog. It must be cheap to read. */

@@ -47,4 +47,16 @@ export class Jobs {
   get(name: JobName): Job {
     return this.#jobs[name];
   }
+
+  /** Starts the workers that have not been started yet. */
+  start(): void {
+    for (const { workers } of Object.values(this.#jobs)) for (const worker of workers) worker.start();
+  }
+
+  /** Waits for the running passes to end. Waking a worker has no effect afterwards. Idempotent. */
+  async close(): Promise<void> {
+    // The chunk store ends that job itself, after the last write.
+    const jobs = Object.values(this.#jobs).filter((job) => job !== this.#jobs["deleted-chunks"]);
+    await Promise.all(jobs.flatMap(({ workers }) => workers.map((worker) => worker.close())));
+  }
 }

@@ -12,12 +12,17 @@ export interface WorkerOptions {
   readonly name: string;
   /** The longest delay before a retry. Default: 5 s. */
   readonly retryLongestMs?: number;
+  /** The delay from the start to the first pass; with Infinity, that waits for a wake-up. Default: none. */
+  readonly firstAfterMs?: number;
+  readonly onFailure: (reason: string) => void;
   /** Runs one pass. @returns whether all work is done; if not, the pass is retried after a delay */
   readonly work: (signal: AbortSignal) => Promise<boolean>;
 }
 
 /** Runs passes one at a time, whenever there may be work. */
 export class Worker {
+  /** Of the last pass. */
+  state: "running" | "done" | "unfinished" = "done";
   readonly #options: WorkerOptions;
   readonly #stop = new AbortController();
   #isStarted = false;
@@ -34,8 +39,9 @@ export class Worker {
     setMaxListeners(0, this.#stop.signal);
   }
 
-  /** @param delayMs until the first pass; with Infinity, that waits for {@link wake} */
-  start(delayMs = 0): void {
+  /** Idempotent. */
+  start(delayMs = this.#options.firstAfterMs ?? 0): void {
+    if (this.#isStarted) return;
     this.#isStarted = true;
     if (delayMs === 0 || this.#isDue) this.wake();
     else this.wakeWithin(delayMs);
@@ -80,22 +86,25 @@ export class Worker {
 
   async #runWhileDue(): Promise<void> {
     const { signal } = this.#stop;
-    let isDone = true;
     while (this.#isDue && !signal.aborted) {
       this.#isDue = false;
-      isDone = await this.#runPass();
+      this.state = "running";
+      this.state = (await this.#runPass()) ? "done" : "unfinished";
     }
-    if (isDone || signal.aborted) return;
+    if (this.state === "done" || signal.aborted) return;
     this.#cancelRetry = this.#options.clock.after(this.#retryMs, () => this.#run());
     this.#retryMs = Math.min(this.#options.retryLongestMs ?? retryLongestMsDefault, this.#retryMs * 2);
   }
 
   async #runPass(): Promise<boolean> {
-    const { name, log, work } = this.#options;
+    const { name, log, work, onFailure } = this.#options;
     try {
       return await work(this.#stop.signal);
     } catch (thrown) {
-      if (!this.#stop.signal.aborted) log.warn(`${name}.failed`, { reason: QuorumError.from(thrown).message });
+      if (this.#stop.signal.aborted) return false;
+      const { message: reason } = QuorumError.from(thrown);
+      onFailure(reason);
+      log.warn(`${name}.failed`, { reason });
       return false;
     }
   }

@@ -9,7 +9,7 @@ import type { Conflicts } from "../store/records/conflicts.js";
 import type { Store } from "../store/store.js";
 import { RecordRepair } from "../vote/coordinator/record-repair.js";
 import type { Voting } from "../vote/vote.js";
-import { DeletedBuckets } from "./gc/deleted-buckets.js";
+import { dropDeletedBuckets } from "./gc/deleted-buckets.js";
 import { TombstoneCollector } from "./gc/tombstone-collector.js";
 import type { MaintenanceSources } from "./metrics.js";
 import { Quarantine } from "./quarantine/quarantine.js";
@@ -56,7 +56,7 @@ export class Maintenance {
   readonly resync: Resync;
   readonly quarantine: Quarantine;
   readonly tombstones: TombstoneCollector;
-  readonly #deletedBuckets: DeletedBuckets;
+  readonly #jobs: Jobs;
 
   constructor(options: MaintenanceOptions) {
     const { cluster, local, observe } = options;
@@ -100,7 +100,8 @@ export class Maintenance {
     }));
     const resync = (this.resync = new Resync({ ...shared, reconciler, rebalance: () => rebalance.status() }));
     const tombstones = (this.tombstones = new TombstoneCollector({ ...shared, graceMs: options.tombstoneGraceMs }));
-    this.#deletedBuckets = new DeletedBuckets({ ...shared, buckets: replica.buckets });
+    this.#jobs = options.jobs;
+    dropDeletedBuckets({ ...shared, buckets: replica.buckets });
     const quarantine = (this.quarantine = new Quarantine({ ...shared, periodMs: options.quarantineMs }));
     this.routes = [
       ...integrity.routes,
@@ -115,26 +116,14 @@ export class Maintenance {
   }
 
   start(): void {
-    this.integrity.start();
-    this.reconciler.start();
     this.resync.start();
     this.tombstones.start();
-    this.#deletedBuckets.start();
-    this.rebalance.start();
+    this.#jobs.start();
     this.quarantine.start();
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
-    const parts = [
-      this.integrity,
-      this.reconciler,
-      this.resync,
-      this.tombstones,
-      this.#deletedBuckets,
-      this.rebalance,
-      this.quarantine,
-    ];
-    await Promise.all(parts.map((part) => part.close()));
+    await Promise.all([this.#jobs.close(), this.integrity.close(), this.quarantine.close()]);
   }
 }

@@ -8,7 +8,6 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { Jobs } from "../../jobs/jobs.js";
 import type { ReplicaBuckets } from "../../vote/replica/replica-buckets.js";
-import type { Worker } from "../../jobs/worker.js";
 
 export interface DeletedBucketsOptions {
   readonly buckets: ReplicaBuckets;
@@ -18,43 +17,17 @@ export interface DeletedBucketsOptions {
   readonly jobs: Jobs;
 }
 
-export class DeletedBuckets {
-  readonly #options: DeletedBucketsOptions;
-  readonly #worker: Worker;
-  readonly #unsubscribe: () => void;
+/** Begins with a pass, because the previous process may have left rows. */
+export function dropDeletedBuckets({ buckets, store, jobs, clock, log }: DeletedBucketsOptions): void {
+  const job = jobs.get("deleted-buckets");
   /** Stored buckets that were neither in the view nor deleted at the last pass. */
-  #unknown: readonly BucketId[] = [];
-  #bucketsLeft = 0;
-
-  constructor(options: DeletedBucketsOptions) {
-    const { store, jobs } = options;
-    this.#options = options;
-    this.#worker = jobs.get("deleted-buckets").worker({ work: (signal) => this.#dropAll(signal) });
-    jobs.get("deleted-buckets").watch(() => ({ items: this.#bucketsLeft }));
-    this.#unsubscribe = store.onInstalled((view, previous) => {
-      const hasLostBucket = [...previous.buckets.keys()].some((id) => !view.buckets.has(id));
-      if (hasLostBucket || this.#unknown.some((id) => isDeleted(view, id))) this.#worker.wake();
-    });
-  }
-
-  /** Begins with a pass, because the previous process may have left rows. */
-  start(): void {
-    this.#worker.start();
-  }
-
-  /** Idempotent. */
-  close(): Promise<void> {
-    this.#unsubscribe();
-    return this.#worker.close();
-  }
-
-  async #dropAll(signal: AbortSignal): Promise<boolean> {
-    const { buckets, store, jobs, clock, log } = this.#options;
-    const job = jobs.get("deleted-buckets");
+  let unknown: readonly BucketId[] = [];
+  let bucketsLeft = 0;
+  const work = async (signal: AbortSignal): Promise<boolean> => {
     const { view } = store;
     const absent = [...buckets.stored()].filter((id) => !view.buckets.has(id));
-    this.#unknown = absent.filter((id) => !isDeleted(view, id));
-    this.#bucketsLeft = absent.length - this.#unknown.length;
+    unknown = absent.filter((id) => !isDeleted(view, id));
+    bucketsLeft = absent.length - unknown.length;
     for (const bucket of absent.filter((id) => isDeleted(view, id))) {
       let rows = 0;
       for await (const removed of buckets.drop(bucket)) {
@@ -63,12 +36,18 @@ export class DeletedBuckets {
         await job.yieldToClients(signal);
         if (signal.aborted) return false;
       }
-      this.#bucketsLeft -= 1;
+      bucketsLeft -= 1;
       job.count({ items: 1 });
       if (rows > 0) log.info("deleted-buckets.rows-removed", { bucket, rows });
     }
     return true;
-  }
+  };
+  const worker = job.worker({ work });
+  job.watch(() => ({ items: bucketsLeft }));
+  store.onInstalled((view, previous) => {
+    const hasLostBucket = [...previous.buckets.keys()].some((id) => !view.buckets.has(id));
+    if (hasLostBucket || unknown.some((id) => isDeleted(view, id))) worker.wake();
+  });
 }
 
 function isDeleted(view: ClusterView, id: BucketId): boolean {

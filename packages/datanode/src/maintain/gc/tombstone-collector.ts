@@ -88,7 +88,7 @@ export class TombstoneCollector {
     this.#job = jobs.get("tombstones");
     this.#job.limit = () => ({ itemsPerSecond: collectionsPerSecond });
     this.#job.watch(() => ({ items: this.#index.count }));
-    this.#collector = this.#job.worker({ work: (signal) => this.#passIfDue(signal) });
+    this.#collector = this.#job.worker({ firstAfterMs: Infinity, work: (signal) => this.#passIfDue(signal) });
     this.#indexer = this.#job.worker({ name: "tombstone-index", work: (signal) => this.#completeIndex(signal) });
     this.#indexedRow = new IntegrityRow({ disk, log, name: "tombstone-index" });
     // Earlier releases keep no index.
@@ -99,8 +99,6 @@ export class TombstoneCollector {
 
   /** Schedules a pass, because the previous process may have left tombstones. */
   start(): void {
-    this.#indexer.start();
-    this.#collector.start(Infinity);
     this.onTombstone(this.#options.clock.wallMs());
   }
 
@@ -119,11 +117,6 @@ export class TombstoneCollector {
     if (dueMs >= this.#dueMs) return;
     this.#dueMs = dueMs;
     this.#schedule();
-  }
-
-  /** Idempotent. */
-  async close(): Promise<void> {
-    await Promise.all([this.#collector.close(), this.#indexer.close()]);
   }
 
   async #completeIndex(signal: AbortSignal): Promise<boolean> {

@@ -15,7 +15,6 @@ import { groupsOf } from "../../cluster/witness/cover.js";
 import type { EventOutbox } from "../../observe/event-outbox.js";
 import type { Worker } from "../../jobs/worker.js";
 import { type Disposal, QuarantineReview, type QuarantineReviewOptions } from "./quarantine-review.js";
-import { shelfComparison } from "./shelf-comparison.js";
 
 /** With the default period, the time advances every ten minutes, and files are reviewed every seventeen hours. */
 const ticksPerPeriod = 1000;
@@ -27,6 +26,9 @@ const retryLongestMs = 600_000;
 
 /** The SuperNode says which nodes are in sync within a second of a change, and else every three seconds. */
 const inSyncValidMs = 5000;
+
+/** A shelf has 4,096 files, so a million take four minutes and about 1 % of a core. */
+const shelvesPerSecond = 1;
 
 export interface QuarantineOptions extends QuarantineReviewOptions {
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
@@ -40,10 +42,8 @@ export class Quarantine {
   readonly route: Route;
   readonly #options: QuarantineOptions;
   readonly #worker: Worker;
-  readonly #inventory: Worker;
   readonly #reviews = new Semaphore({ unitsMax: 1 });
   readonly #stop = new AbortController();
-  readonly #unsubscribe: () => void;
   #inSync: { readonly nodes: readonly IdRange[]; readonly atMs: number } = { nodes: [], atMs: -Infinity };
   #stores = { stores: 0, bytes: 0 };
   #lastReview: QuarantineReview | undefined;
@@ -57,9 +57,12 @@ export class Quarantine {
     const { store } = options;
     this.#options = options;
     this.#worker = options.jobs.get("quarantine").worker({ retryLongestMs, work: () => this.#work() });
-    this.#inventory = shelfComparison({ ...options, onSetAside: () => this.#worker.wake() });
+    const inventory = options.jobs.get("inventory");
+    inventory.limit = () => ({ itemsPerSecond: shelvesPerSecond });
+    inventory.watch(() => ({ items: options.chunks.shelvesLeft }));
+    inventory.worker({ work: (signal) => this.#compareShelves(signal) });
     options.jobs.get("quarantine").watch(() => ({ items: this.#lastReview?.filesLeft ?? 0 }));
-    this.#unsubscribe = store.onInstalled((view, before) => {
+    store.onInstalled((view, before) => {
       // A bucket that was unknown may have come back, or a quorum that the last review lacked.
       if (this.#isReviewOwed || view.buckets.size > before.buckets.size) this.#worker.wake();
     });
@@ -82,8 +85,6 @@ export class Quarantine {
   }
 
   start(): void {
-    this.#worker.start();
-    this.#inventory.start();
     void this.#tick(0);
   }
 
@@ -95,9 +96,7 @@ export class Quarantine {
   /** Idempotent. */
   async close(): Promise<void> {
     this.#stop.abort();
-    this.#unsubscribe();
     this.#cancelTick?.();
-    await Promise.all([this.#worker.close(), this.#inventory.close()]);
     await this.#reviews.run(() => Promise.resolve());
   }
 
@@ -110,6 +109,16 @@ export class Quarantine {
       if (state === "down") return groupsOf(store.view, id).length === 0;
       return state === "up" && nodes.some(({ first, last }) => first <= id && id <= last);
     });
+  }
+
+  /** Finishes the inventory that the start has begun (`inventory.ts`). */
+  async #compareShelves(signal: AbortSignal): Promise<boolean> {
+    const { chunks, jobs } = this.#options;
+    while (chunks.shelvesLeft > 0 && !signal.aborted) {
+      if (await chunks.compareShelf(signal)) this.#worker.wake();
+      await jobs.get("inventory").spend(0, signal);
+    }
+    return await chunks.saveSummary();
   }
 
   async #work(): Promise<boolean> {

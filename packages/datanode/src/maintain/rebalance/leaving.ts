@@ -29,7 +29,6 @@ export interface PartitionCleanupOptions {
 export class PartitionCleanup {
   readonly #options: PartitionCleanupOptions;
   readonly #worker: Worker;
-  readonly #unsubscribe: () => void;
   /** Partitions whose records are gone, and whose chunks may not be. */
   readonly #clearedOfRecords = new Set<PartitionId>();
 
@@ -37,17 +36,7 @@ export class PartitionCleanup {
     const { store } = options;
     this.#options = options;
     this.#worker = options.jobs.get("leaving").worker({ work: (signal) => this.#pass(signal) });
-    this.#unsubscribe = store.onInstalled(() => this.#worker.wake());
-  }
-
-  start(): void {
-    this.#worker.start();
-  }
-
-  /** Idempotent. */
-  async close(): Promise<void> {
-    this.#unsubscribe();
-    await this.#worker.close();
+    store.onInstalled(() => this.#worker.wake());
   }
 
   /** Number of partitions that have moved away but may still have data here. */

@@ -89,16 +89,6 @@ export class Rebalance {
     });
   }
 
-  start(): void {
-    this.cleanup.start();
-    this.#takeover.start();
-  }
-
-  /** Idempotent. */
-  async close(): Promise<void> {
-    await Promise.all([this.#takeover.close(), this.cleanup.close()]);
-  }
-
   /** The joint partitions that are fully and durably copied. */
   synced(): readonly PartitionVersion[] {
     return this.#takeover.synced();

@@ -28,7 +28,6 @@ export interface TakeoverOptions extends ChunkTakeoverOptions {
 export class Takeover {
   readonly #options: TakeoverOptions;
   readonly #worker: Worker;
-  readonly #unsubscribes: readonly (() => void)[];
   /** By partition, the joint layout for which the records have been copied. */
   readonly #recordsDone = new Map<PartitionId, number>();
   /** The same for the chunks that have been listed, and are owed until they are here. */
@@ -39,23 +38,11 @@ export class Takeover {
     const { store, localPartitions } = options;
     this.#options = options;
     this.#worker = options.jobs.get("takeover").worker({ work: (signal) => this.#pass(signal) });
-    this.#unsubscribes = [
-      store.onInstalled((view, before) => {
-        // The obstacle may be gone, for example because a node is back.
-        if (view.revision !== before.revision) this.#worker.wake();
-      }),
-      localPartitions.onChange(() => this.#worker.wake()),
-    ];
-  }
-
-  start(): void {
-    this.#worker.start();
-  }
-
-  /** Idempotent. */
-  async close(): Promise<void> {
-    for (const unsubscribe of this.#unsubscribes) unsubscribe();
-    await this.#worker.close();
+    store.onInstalled((view, before) => {
+      // The obstacle may be gone, for example because a node is back.
+      if (view.revision !== before.revision) this.#worker.wake();
+    });
+    localPartitions.onChange(() => this.#worker.wake());
   }
 
   /** The joint partitions that are fully copied. */

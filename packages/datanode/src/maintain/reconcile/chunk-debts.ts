@@ -1,5 +1,4 @@
 /** Works off the chunks that this node owes a review (`owed-chunks.ts`): least protected first, in batches. */
-import { setMaxListeners } from "node:events";
 import { shardGroups } from "@quorumfs/core";
 import type { CodingStatus, DegradedChunks } from "@quorumfs/proto";
 import type { Worker } from "../../jobs/worker.js";
@@ -41,8 +40,8 @@ export class ChunkDebts {
   readonly #delivery: PieceDelivery;
   readonly #review: ChunkReview;
   readonly #worker: Worker;
-  /** Stuck and lost chunks that were last tried before this time are due. */
-  #retryBeforeMs = 0;
+  /** Stuck and lost chunks that were last tried before this time are due. The first pass sets it. */
+  #retryBeforeMs = Infinity;
 
   constructor(options: ChunkDebtsOptions) {
     const { chunks, jobs } = options;
@@ -82,24 +81,13 @@ export class ChunkDebts {
     };
   }
 
-  start(): void {
-    this.retryNow();
-    this.#worker.start();
-  }
-
   retryNow(): void {
     this.#retryBeforeMs = this.#options.clock.wallMs();
     this.#worker.wake();
   }
 
-  /** Idempotent. */
-  close(): Promise<void> {
-    return this.#worker.close();
-  }
-
   async #pass(signal: AbortSignal): Promise<boolean> {
     const { owed } = this.#options.chunks;
-    setMaxListeners(0, signal);
     for (let batch = await this.#next(); batch && !signal.aborted; batch = await this.#next(batch)) {
       const { tasks, isRanked } = batch;
       const outcomes = await (isRanked ? this.#review.advance(tasks, signal) : this.#review.rank(tasks, signal));

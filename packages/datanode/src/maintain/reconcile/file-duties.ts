@@ -1,5 +1,4 @@
 /** Works off the files that are owed a check or a notice (`owed-files.ts`). A duty ends only when it has succeeded. */
-import { setMaxListeners } from "node:events";
 import { type Clock, type Log, QuorumError, Semaphore } from "@quorumfs/core";
 import type { Jobs } from "../../jobs/jobs.js";
 import { lacksPages } from "../../serve/large-files/manifest-pages.js";
@@ -69,22 +68,12 @@ export class FileDuties {
     return this.#failures.check || this.#failures.notice;
   }
 
-  start(): void {
-    for (const worker of Object.values(this.#workers)) worker.start();
-  }
-
   retryNow(): void {
     for (const worker of Object.values(this.#workers)) worker.wake();
   }
 
-  /** Idempotent. */
-  async close(): Promise<void> {
-    await Promise.all(Object.values(this.#workers).map((worker) => worker.close()));
-  }
-
   async #pass(kind: DutyKind, signal: AbortSignal): Promise<boolean> {
     const { owedFiles, clock, log } = this.#options;
-    setMaxListeners(0, signal);
     const worker = this.#workers[kind];
     const checksAdded = this.#checks.added;
     const slots = new Semaphore({ unitsMax: filesAtOnce });

@@ -4,7 +4,6 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { Jobs } from "../../jobs/jobs.js";
 import type { OwnerWalks } from "../../serve/large-files/retention/owner-walks.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import type { Worker } from "../../jobs/worker.js";
 
 /** Each file takes a read or an identity round, so this rate uses a few percent of one core. */
 export const ownersPerSecondDefault = 20;
@@ -21,47 +20,30 @@ export interface OwnerChecksOptions {
   readonly jobs: Jobs;
 }
 
-export class OwnerChecks {
-  readonly #round: ChunkStore["ownerRound"];
-  readonly #lapsed: Worker;
-  readonly #owners: Worker;
-  readonly #unsubscribe: () => void;
-
-  constructor({ walks, store, chunks, uploadLeaseMs, jobs }: OwnerChecksOptions) {
-    this.#round = chunks.ownerRound;
-    const walkLapsed = async (signal: AbortSignal) => {
-      this.#lapsed.wakeWithin(Math.min(lapsedEveryMsMax, uploadLeaseMs));
-      // The next walk finds the uploads again that this one fails to settle.
-      await walks.lapsed(signal);
-      return true;
-    };
-    const walkOwners = async (signal: AbortSignal) => {
-      await walks.owners(signal, this.#round.owners(signal));
-      return true;
-    };
-    this.#lapsed = jobs.get("owner-checks").worker({ name: "lapsed-uploads", work: walkLapsed });
-    this.#owners = jobs.get("owner-checks").worker({ name: "owner-checks", work: walkOwners });
-    this.#unsubscribe = store.onInstalled((view, before) => {
-      // No check retires anything of the files at risk until a recovery is finished.
-      if (isRecovering(before.layout) && !isRecovering(view.layout)) this.checkAll();
-    });
-  }
-
-  start(): void {
-    this.#lapsed.start(startDelayMs);
-    this.#owners.start(this.#round.isOwed ? startDelayMs : Infinity);
-  }
-
-  /** Checks every file that has chunks here, slowly. */
-  checkAll(): void {
+/** @returns a function that has every file checked that has chunks here, slowly */
+export function scheduleOwnerChecks({ walks, store, chunks, uploadLeaseMs, jobs }: OwnerChecksOptions): () => void {
+  const { ownerRound } = chunks;
+  const job = jobs.get("owner-checks");
+  const walkLapsed = async (signal: AbortSignal) => {
+    lapsed.wakeWithin(Math.min(lapsedEveryMsMax, uploadLeaseMs));
+    // The next walk finds the uploads again that this one fails to settle.
+    await walks.lapsed(signal);
+    return true;
+  };
+  const walkOwners = async (signal: AbortSignal) => {
+    await walks.owners(signal, ownerRound.owners(signal));
+    return true;
+  };
+  const lapsed = job.worker({ name: "lapsed-uploads", firstAfterMs: startDelayMs, work: walkLapsed });
+  const owners = job.worker({ firstAfterMs: ownerRound.isOwed ? startDelayMs : Infinity, work: walkOwners });
+  const checkAll = () => {
     // The disk's failure listener reports a failed commit.
-    this.#round.owe().catch(noop);
-    this.#owners.wake();
-  }
-
-  /** Idempotent. */
-  async close(): Promise<void> {
-    this.#unsubscribe();
-    await Promise.all([this.#lapsed.close(), this.#owners.close()]);
-  }
+    ownerRound.owe().catch(noop);
+    owners.wake();
+  };
+  store.onInstalled((view, before) => {
+    // No check retires anything of the files at risk until a recovery is finished.
+    if (isRecovering(before.layout) && !isRecovering(view.layout)) checkAll();
+  });
+  return checkAll;
 }

@@ -65,15 +65,6 @@ export class PlacementSweep {
     this.#worker.wake();
   }
 
-  start(): void {
-    this.#worker.start();
-  }
-
-  /** Idempotent. */
-  close(): Promise<void> {
-    return this.#worker.close();
-  }
-
   async #pass(signal: AbortSignal): Promise<boolean> {
     const { self, store, chunks, disk, jobs } = this.#options;
     if (!this.#isPending) return true;

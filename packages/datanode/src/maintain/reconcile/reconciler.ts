@@ -14,7 +14,7 @@ import { IntegrityRow } from "../scrub/integrity-row.js";
 import { ChunkComparison, type ChunkComparisonOptions } from "./chunk-comparison.js";
 import { ChunkDebts, type ChunkDebtsOptions } from "./chunk-debts.js";
 import { FileDuties } from "./file-duties.js";
-import { OwnerChecks } from "./owner-checks.js";
+import { scheduleOwnerChecks } from "./owner-checks.js";
 import { PlacementSweep, type PlacementSweepOptions } from "./placement-sweep.js";
 
 export interface ReconcilerOptions
@@ -46,9 +46,8 @@ export class Reconciler {
   readonly #debts: ChunkDebts;
   readonly #sweep: PlacementSweep;
   readonly #duties: FileDuties;
-  readonly #ownerChecks: OwnerChecks;
+  readonly #checkAllOwners: () => void;
   readonly #digestRebuilds: Worker;
-  readonly #unsubscribe: () => void;
   #areDigestsReady = false;
 
   constructor(options: ReconcilerOptions) {
@@ -59,11 +58,11 @@ export class Reconciler {
     this.#debts = new ChunkDebts(options);
     this.#sweep = new PlacementSweep(options);
     this.#duties = new FileDuties({ ...options, owedFiles, walks });
-    this.#ownerChecks = new OwnerChecks({ ...options, walks });
+    this.#checkAllOwners = scheduleOwnerChecks({ ...options, walks });
     this.#digestRebuilds = jobs
       .get("digests")
       .worker({ name: "chunk-digests", work: (signal) => this.#rebuild(signal) });
-    this.#unsubscribe = store.onInstalled((view, before) => {
+    store.onInstalled((view, before) => {
       this.#sweep.onView(view);
       if (!isWorthRetrying(view, before)) return;
       this.#debts.retryNow();
@@ -107,28 +106,14 @@ export class Reconciler {
     return !this.#sweep.isPending && !this.#options.chunks.owed.groups("foreign").has(partition);
   }
 
-  start(): void {
-    for (const part of this.#parts) part.start();
-  }
-
   /** Looks for what damage may have hidden from the digests. */
   onScrubbed(): void {
     this.#digestRebuilds.wake();
-    this.#ownerChecks.checkAll();
-  }
-
-  /** Idempotent. */
-  async close(): Promise<void> {
-    this.#unsubscribe();
-    await Promise.all(this.#parts.map((part) => part.close()));
+    this.#checkAllOwners();
   }
 
   get #isScanning(): boolean {
     return this.#sweep.isPending || this.#options.chunks.owed.count("swept") > 0;
-  }
-
-  get #parts() {
-    return [this.#digestRebuilds, this.#debts, this.#sweep, this.#duties, this.#ownerChecks];
   }
 
   /** Earlier releases do not update the digests. So they count only if a run has confirmed them since. */
@@ -140,7 +125,7 @@ export class Reconciler {
       this.#sweep.restart();
       await chunks.rebuildDigests(signal);
       // Earlier releases record no debts either, and leave the KEEPs that all holders have missed to the next start.
-      if (!this.#areDigestsReady && run > 1) this.#ownerChecks.checkAll();
+      if (!this.#areDigestsReady && run > 1) this.#checkAllOwners();
     }
     if (signal.aborted) return false;
     this.#areDigestsReady = true;

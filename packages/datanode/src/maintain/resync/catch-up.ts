@@ -53,8 +53,8 @@ export interface CatchUpOptions extends ReplicaComparisonOptions {
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
   /** Asks the SuperNode for the newest view. Never throws. */
   readonly refresh: () => Promise<void>;
-  /** Calls `listener` when another DataNode opens a vote stream to this one. Returns an unsubscribe function. */
-  readonly onPeerConnected: (listener: (node: NodeId) => void) => () => void;
+  /** Calls `listener` when another DataNode opens a vote stream to this one. */
+  readonly onPeerConnected: (listener: (node: NodeId) => void) => void;
 }
 
 interface ScheduledReplica extends ComparedReplica {
@@ -74,7 +74,6 @@ export class CatchUp {
   readonly #worker: Worker;
   readonly #replicas = new Map<NodeId, ScheduledReplica>();
   readonly #comparison: ReplicaComparison;
-  readonly #unsubscribe: readonly (() => void)[];
   #isStarted = false;
   #inSyncAtMs = 0;
   #hasCaughtUp = false;
@@ -84,11 +83,9 @@ export class CatchUp {
     this.#options = options;
     this.#worker = options.jobs.get("catch-up").worker({ work: (signal) => this.#compareIfDue(signal) });
     this.#comparison = new ReplicaComparison(options);
-    this.#unsubscribe = [
-      store.onInstalled((view, before) => this.#onViewChange(view, before)),
-      digests.onRebuilt(() => this.#worker.wake()),
-      onPeerConnected((node) => this.#onConnected(node)),
-    ];
+    store.onInstalled((view, before) => this.#onViewChange(view, before));
+    digests.onRebuilt = () => this.#worker.wake();
+    onPeerConnected((node) => this.#onConnected(node));
   }
 
   get status(): CatchUpStatus {
@@ -110,13 +107,6 @@ export class CatchUp {
   start(): void {
     this.#isStarted = true;
     this.#restartComparisons();
-    this.#worker.start();
-  }
-
-  /** Idempotent. */
-  close(): Promise<void> {
-    for (const unsubscribe of this.#unsubscribe) unsubscribe();
-    return this.#worker.close();
   }
 
   get #state(): SyncState {

@@ -16,13 +16,13 @@
 import { Buffer } from "node:buffer";
 import {
   type BucketId,
-  type CancelTimer,
   type Clock,
   DigestTable,
   type Disk,
   type FileHash,
   fileHashOf,
   type Log,
+  noop,
   partitionCount,
   partitionOf,
   recordHashHigh,
@@ -33,6 +33,7 @@ import {
 } from "@quorumfs/core";
 import type { BucketCount } from "@quorumfs/proto";
 import type { Jobs } from "../../jobs/jobs.js";
+import type { Worker } from "../../jobs/worker.js";
 import { asBuffer } from "../../store/records/as-buffer.js";
 import type { FileState } from "../../store/records/file-state.js";
 import type { RecordChanges } from "../../store/records/record-changes.js";
@@ -89,19 +90,17 @@ interface Rebuild {
 export class Digests implements RecordChanges {
   /** Recently changed records, for replicas that have missed them. */
   readonly recent: RecentRecords;
+  /** Called whenever a rebuild completes. */
+  onRebuilt: () => void = noop;
   readonly #options: DigestsOptions;
   readonly #digestLog: DigestLog;
   readonly #records: Table;
-  readonly #stop = new AbortController();
-  readonly #listeners = new Set<() => void>();
+  readonly #worker: Worker;
   #digests: DigestTable | undefined;
   #totals: BucketTotals | undefined;
   #rebuild: Rebuild | undefined;
   #needsRebuild = false;
-  /** Undefined until {@link start}; no rebuild is scheduled before that. */
   #unsyncedFiles: (() => ReadonlySet<FileState>) | undefined;
-  #runningRebuild: Promise<void> | undefined;
-  #cancelRebuildTimer: CancelTimer | undefined;
 
   constructor(options: DigestsOptions) {
     this.#options = options;
@@ -109,6 +108,7 @@ export class Digests implements RecordChanges {
     this.recent = new RecentRecords(this.#records);
     this.#digestLog = new DigestLog(options);
     ({ digests: this.#digests, totals: this.#totals } = this.#digestLog.resume() ?? {});
+    this.#worker = options.jobs.get("digests").worker({ firstAfterMs: Infinity, work: (signal) => this.#pass(signal) });
   }
 
   /** The disk to write records through, so that each commit also updates the stored digests. */
@@ -119,12 +119,6 @@ export class Digests implements RecordChanges {
   /** Whether the digests are known. */
   get isReady(): boolean {
     return this.#digests !== undefined;
-  }
-
-  /** Calls `listener` whenever a rebuild completes. Returns an unsubscribe function. */
-  onRebuilt(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
   }
 
   /** Digest of a partition, 8 bytes. @returns undefined until the digests are known */
@@ -155,7 +149,8 @@ export class Digests implements RecordChanges {
   start(unsyncedFiles: () => ReadonlySet<FileState>): void {
     this.#unsyncedFiles = unsyncedFiles;
     this.#digestLog.flushState();
-    if (!this.isReady) this.#startRebuild();
+    this.#worker.start();
+    if (!this.isReady) this.#worker.wake();
     else if (!this.#totals || this.#records.count() <= smallStoreRecordsMax) this.recount();
   }
 
@@ -189,7 +184,7 @@ export class Digests implements RecordChanges {
   invalidated(): void {
     this.#needsRebuild = true;
     this.#digestLog.invalidate();
-    this.#scheduleRebuildAfterDamage();
+    this.#scheduleRebuild(rebuildAfterDamageMs);
   }
 
   emptied(partitions: ReadonlySet<number>): void {
@@ -204,41 +199,21 @@ export class Digests implements RecordChanges {
     if (this.#digests && !this.#needsRebuild) this.#digestLog.persist({ digests: this.#digests, totals: this.#totals });
   }
 
-  /** Idempotent. */
-  async close(): Promise<void> {
-    this.#stop.abort();
-    this.#cancelRebuildTimer?.();
-    await this.#runningRebuild;
-  }
-
-  #startRebuild(): void {
-    if (this.#runningRebuild || this.#stop.signal.aborted) return;
-    const { log } = this.#options;
-    this.#runningRebuild = this.#rebuildAll()
-      .catch((error: unknown) => {
-        log.error("digests.count-failed", { error });
-        this.#needsRebuild = true;
-      })
-      .finally(() => {
-        this.#runningRebuild = undefined;
-        this.#rebuild = undefined;
-        if (this.#needsRebuild) this.#scheduleRebuildAfterDamage();
-      });
-  }
-
-  #scheduleRebuildAfterDamage(): void {
-    this.#scheduleRebuild(rebuildAfterDamageMs);
-  }
-
   #scheduleRebuild(delayMs: number): void {
-    if (this.#cancelRebuildTimer || this.#runningRebuild || !this.#unsyncedFiles || this.#stop.signal.aborted) return;
-    this.#cancelRebuildTimer = this.#options.clock.after(delayMs, () => {
-      this.#cancelRebuildTimer = undefined;
-      this.#startRebuild();
-    });
+    if (this.#unsyncedFiles && !this.#rebuild) this.#worker.wakeWithin(delayMs);
   }
 
-  async #rebuildAll(): Promise<void> {
+  async #pass(signal: AbortSignal): Promise<boolean> {
+    await this.#rebuildAll(signal).catch((error: unknown) => {
+      this.#options.log.error("digests.count-failed", { error });
+      this.#needsRebuild = true;
+    });
+    this.#rebuild = undefined;
+    if (this.#needsRebuild) this.#scheduleRebuild(rebuildAfterDamageMs);
+    return true;
+  }
+
+  async #rebuildAll(signal: AbortSignal): Promise<void> {
     const { clock, log, jobs } = this.#options;
     const startedAtMs = clock.nowMs();
     this.#needsRebuild = false;
@@ -252,8 +227,8 @@ export class Digests implements RecordChanges {
     while (rebuild.position !== "end") {
       records += this.#step(rebuild);
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
-      await jobs.get("digests").yieldToClients(this.#stop.signal);
-      if (this.#stop.signal.aborted) return;
+      await jobs.get("digests").yieldToClients(signal);
+      if (signal.aborted) return;
     }
     this.#rebuild = undefined;
     this.#digests = rebuild.digests;
@@ -262,7 +237,7 @@ export class Digests implements RecordChanges {
     // If damage was found during the scan, these digests may be wrong, so they are used but not stored.
     const corrected = this.#needsRebuild ? 0 : this.#digestLog.persist(rebuild);
     log.debug("digests.counted", { records, corrected, elapsedMs: Math.round(clock.nowMs() - startedAtMs) });
-    for (const listener of this.#listeners) listener();
+    this.onRebuilt();
   }
 
   /** Synchronous, so that no write can occur between reading the disk and reading the pending writes. */

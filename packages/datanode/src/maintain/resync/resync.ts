@@ -116,11 +116,6 @@ export class Resync {
     this.#catchUp.start();
     digests.start(() => replica.unsyncedFiles());
   }
-
-  /** Idempotent. */
-  async close(): Promise<void> {
-    await Promise.all([this.#catchUp.close(), this.#options.digests.close()]);
-  }
 }
 
 /** SyncService: CompareDigests, PullRecords. `votingCaller` throws unless the caller is a DataNode of this cluster. */

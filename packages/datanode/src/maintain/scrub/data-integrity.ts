@@ -55,8 +55,6 @@ export class DataIntegrity {
   readonly #ledger: DamageLedger;
   readonly #scrub: Scrub;
   readonly #recordRepairs: Worker;
-  readonly #lostFiles: Worker;
-  readonly #unsubscribe: () => void;
   #hasResumed = false;
 
   constructor(options: DataIntegrityOptions) {
@@ -66,10 +64,10 @@ export class DataIntegrity {
     const job = options.jobs.get("damage");
     job.watch(() => ({ items: ledger.pendingCounts.record }));
     this.#recordRepairs = job.worker({ retryLongestMs, work: (signal) => this.#repairRecords(signal) });
-    this.#lostFiles = job.worker({ name: "lost-files", retryLongestMs, work: (signal) => this.#oweLost(signal) });
+    const lostFiles = job.worker({ name: "lost-files", retryLongestMs, work: (signal) => this.#oweLost(signal) });
     const onLost = (count: number) => {
       events.notice("node.chunks-lost", `chunk files are missing from the disk: ${count}`, { chunks: count });
-      this.#lostFiles.wake();
+      lostFiles.wake();
     };
     if (chunks.lostChunks > 0) onLost(chunks.lostChunks);
     chunks.onLost(onLost);
@@ -94,7 +92,7 @@ export class DataIntegrity {
         options.onScrubbed();
       },
     });
-    this.#unsubscribe = store.onInstalled((view, before) => {
+    store.onInstalled((view, before) => {
       if (isWorthRetrying(view, before)) this.#recordRepairs.wake();
     });
     this.routes = maintenanceRoutes({ scrub: this.#scrub, damage: () => ledger.counts });
@@ -134,17 +132,9 @@ export class DataIntegrity {
       this.#options.conditions.repaired("chunk", `chunk ${key.index} of ${this.#nameOf(key.owner)}`);
   }
 
-  /** Resumes the previous process's repairs and scrub. */
-  start(): void {
-    this.#recordRepairs.start();
-    this.#lostFiles.start();
-    this.#scrub.resume();
-  }
-
   /** Idempotent. */
-  async close(): Promise<void> {
-    this.#unsubscribe();
-    await Promise.all([this.#scrub.close(), this.#lostFiles.close(), this.#recordRepairs.close()]);
+  close(): Promise<void> {
+    return this.#scrub.close();
   }
 
   /** @returns whether all are repaired */

@@ -107,11 +107,6 @@ export class Scrub {
     };
   }
 
-  /** Resumes where the previous process stopped. */
-  resume(): void {
-    this.#worker.start();
-  }
-
   /**
    * Starts or resumes a pass; a running one continues. The returned state is durable.
    *

@@ -36,11 +36,12 @@ export class ChangeLogTrimmer {
       this.#worker.wakeWithin(trimEveryMs);
       return true;
     };
-    this.#worker = options.jobs.get("change-logs").worker({ work });
+    this.#worker = options.jobs.get("change-logs").worker({ firstAfterMs: Infinity, work });
   }
 
   start(): void {
-    this.#worker.start(trimEveryMs);
+    this.#worker.start();
+    this.#worker.wakeWithin(trimEveryMs);
   }
 
   /** Idempotent. */

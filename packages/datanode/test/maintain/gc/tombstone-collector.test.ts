@@ -21,8 +21,9 @@ test("a scan for unlisted tombstones resumes after a restart, and is repeated on
     const runs = { run, summarizedSince };
     const collector = new TombstoneCollector({ disk, ...runs, jobs, clock, log: silentLog, graceMs: 60_000 });
     collector.start();
+    jobs.start();
     if (!isCutShort) await clock.advance(0);
-    await collector.close();
+    await jobs.close();
     return records.scannedRows;
   }
 

@@ -7,8 +7,9 @@ import { keyOf, range, TestStore } from "../../store/chunks/fixture.js";
 
 let node: TestStore;
 let debts: ChunkDebts;
+let jobs: Jobs;
 afterEach(async () => {
-  await debts.close();
+  await jobs.close();
   await node.store.close();
 });
 
@@ -35,6 +36,7 @@ function start(count: number, restore: (index: number) => void, { findMs = 0 } =
       ),
     };
   };
+  jobs = new Jobs({ clock: node.clock, log: silentLog });
   debts = new ChunkDebts({
     self: { id: 1 },
     store: clusterOf(3),
@@ -46,9 +48,9 @@ function start(count: number, restore: (index: number) => void, { findMs = 0 } =
     },
     clock: node.clock,
     log: silentLog,
-    jobs: new Jobs({ clock: node.clock, log: silentLog }),
+    jobs,
   });
-  debts.start();
+  jobs.start();
   return calls;
 }
 
@@ -73,7 +75,7 @@ test("a chunk that cannot be fetched stays owed across a restart, says why, and 
   };
   await owe(3, restore);
   await pass(30_000);
-  await debts.close();
+  await jobs.close();
   node = await node.restart(node.disk.crash());
   expect(node.missing).toEqual([keyOf(1, 1)]);
   expect(node.store.owed.count("owed")).toBe(1);
@@ -88,7 +90,7 @@ test("a chunk that cannot be fetched stays owed across a restart, says why, and 
 
 test("a review that began before a new cause does not end the debt", async () => {
   await owe(1, () => undefined);
-  await debts.close();
+  await jobs.close();
   const { owed } = node.store;
   const [task] = await owed.first("new", 1);
   await owed.owe([keyOf(1, 0)], { isDamaged: true });

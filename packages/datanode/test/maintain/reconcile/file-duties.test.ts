@@ -8,8 +8,9 @@ import { owner, range, TestStore } from "../../store/chunks/fixture.js";
 
 let node: TestStore;
 let duties: FileDuties;
+let jobs: Jobs;
 afterEach(async () => {
-  await duties.close();
+  await jobs.close();
   await node.store.close();
 });
 
@@ -22,14 +23,15 @@ test("a check that a KEEP asks for keeps the node out of sync only after it has 
     await new Promise((resolve) => clock.after(1000, resolve));
     if (isFailing) throw new QuorumError({ code: "unavailable", message: "no quorum" });
   };
+  jobs = new Jobs({ clock, log: silentLog });
   duties = new FileDuties({
     owedFiles,
     walks: { check },
     clock,
     log: silentLog,
-    jobs: new Jobs({ clock, log: silentLog }),
+    jobs,
   });
-  duties.start();
+  jobs.start();
   const notice = { owner, version: { ...zeroBallot, counter: 1 }, ranges: [range(1, 0, 1)], adds: true, check: true };
   await applyNotice(notice, { chunks, owedFiles });
   const pending: boolean[] = [];

@@ -1,18 +1,19 @@
 import { afterEach, expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
 import { Jobs } from "../../../src/jobs/jobs.js";
-import { OwnerChecks } from "../../../src/maintain/reconcile/owner-checks.js";
+import { scheduleOwnerChecks } from "../../../src/maintain/reconcile/owner-checks.js";
 import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const minuteMs = 60_000;
-let checks: OwnerChecks;
-afterEach(() => checks.close());
+let jobs: Jobs;
+afterEach(() => jobs.close());
 
 /** @param ownersMs how long a walk over all files takes */
 function start(ownersMs = 0, isOwed = false) {
   const clock = new VirtualClock();
   const walked: string[] = [];
-  checks = new OwnerChecks({
+  jobs = new Jobs({ clock, log: silentLog });
+  const checkAll = scheduleOwnerChecks({
     uploadLeaseMs: 24 * 60 * minuteMs,
     walks: {
       lapsed: async () => void walked.push("lapsed"),
@@ -20,10 +21,10 @@ function start(ownersMs = 0, isOwed = false) {
     },
     chunks: { ownerRound: { isOwed, owe: async () => undefined, owners: () => [] } },
     store: { onInstalled: () => () => undefined },
-    jobs: new Jobs({ clock, log: silentLog }),
+    jobs,
   });
-  checks.start();
-  return { clock, walked };
+  jobs.start();
+  return { clock, walked, checkAll };
 }
 
 test("a start checks expired uploads, then and every minute, and no other files", async () => {
@@ -39,16 +40,16 @@ test("a start continues a walk over all files", async () => {
 });
 
 test("a long walk over all files does not hold up the expired uploads", async () => {
-  const { clock, walked } = start(2 * minuteMs);
-  checks.checkAll();
+  const { clock, walked, checkAll } = start(2 * minuteMs);
+  checkAll();
   await clock.advance(2 * minuteMs);
   expect(walked).toEqual(["owners", "lapsed", "lapsed"]);
 });
 
 test("no walk runs after close", async () => {
-  const { clock, walked } = start();
-  await checks.close();
-  checks.checkAll();
+  const { clock, walked, checkAll } = start();
+  await jobs.close();
+  checkAll();
   await clock.advance(2 * minuteMs);
   expect(walked).toEqual([]);
   expect(clock.timers).toBe(0);

@@ -22,10 +22,10 @@ import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js
 /** Fewer than in a real cluster, because these tests compare the digests of all of them again and again. */
 const partitionCount = 64;
 
-const counting: Digests[] = [];
+const counting: Jobs[] = [];
 
 afterEach(async () => {
-  for (const digests of counting.splice(0)) await digests.close();
+  for (const jobs of counting.splice(0)) await jobs.close();
 });
 
 /** A replica with digests that are not counted yet. */
@@ -42,12 +42,13 @@ class Subject {
   constructor(disk: MemoryDisk = new MemoryDisk(), partitions = partitionCount, run = 1000) {
     this.disk = disk;
     this.#partitions = partitions;
+    const jobs = new Jobs({ clock: this.clock, log: silentLog, isBusy: () => this.busy });
     this.digests = new Digests({
       disk,
       run,
       clock: this.clock,
       log: silentLog,
-      jobs: new Jobs({ clock: this.clock, log: silentLog, isBusy: () => this.busy }),
+      jobs,
       partitions: () => partitions,
       stepRecords: 8,
       rowsMax: 3,
@@ -61,7 +62,7 @@ class Subject {
       changes: this.digests,
       context: { ...context, layout: () => layout },
     }).replica;
-    counting.push(this.digests);
+    counting.push(jobs);
   }
 
   count(): void {

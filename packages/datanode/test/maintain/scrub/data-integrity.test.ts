@@ -59,6 +59,7 @@ let disk: MemoryDisk;
 let chunks: FakeChunks;
 let cluster: ClusterStore;
 let integrity: DataIntegrity;
+let jobs: Jobs;
 let channel: Channel;
 let scrubbed: number;
 let triedRecords: DamagedFile[];
@@ -79,9 +80,10 @@ beforeEach(async () => {
   reported = [];
   await open();
 });
-afterEach(() => integrity.close());
+afterEach(() => Promise.all([jobs.close(), integrity.close()]));
 
 async function open(): Promise<void> {
+  jobs = new Jobs({ clock, log: silentLog });
   integrity = new DataIntegrity({
     disk,
     chunks,
@@ -95,7 +97,7 @@ async function open(): Promise<void> {
     clock,
     log: silentLog,
     scrubPeriodMs: 86_400_000,
-    jobs: new Jobs({ clock, log: silentLog }),
+    jobs,
     conditions: {
       found: (kind, what) => void reported.push(`found ${kind}: ${what}`),
       repaired: (kind, what) => void reported.push(`repaired ${kind}: ${what}`),
@@ -106,7 +108,7 @@ async function open(): Promise<void> {
   const network = new MemoryNetwork();
   await network.listen({ host: "node", port: 1, routes: integrity.routes });
   channel = network.connect({ address: "node:1", purpose: "control", identity: new Map() });
-  integrity.start();
+  jobs.start();
 }
 
 const timeoutMs = 1000;
@@ -216,7 +218,7 @@ describe("repairs", () => {
     chunks.report(chunkKey);
     integrity.onRecordDamage({ bucket: bucketId(1), path: "a/ü" });
     await settle();
-    await integrity.close();
+    await Promise.all([jobs.close(), integrity.close()]);
     owedChunks = [];
     triedRecords = [];
     outcome = "repaired";

@@ -2,7 +2,7 @@ import { expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
 import type { Rewritable } from "@quorumfs/storage";
 import { Jobs } from "../../../src/jobs/jobs.js";
-import { Reencryption } from "../../../src/maintain/scrub/reencryption.js";
+import { startReencryption } from "../../../src/maintain/scrub/reencryption.js";
 import { StoreMeter } from "../../../src/observe/store-meter.js";
 import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
@@ -26,8 +26,11 @@ function storeOf(steps: number, failingStep?: number): Rewritable & { done: numb
   return store;
 }
 
+let jobs: Jobs;
+
 function portsOf(clock: VirtualClock) {
-  return { clock, log: silentLog, jobs: new Jobs({ clock, log: silentLog }), node: { lostChunks: 0 } };
+  jobs = new Jobs({ clock, log: silentLog });
+  return { clock, log: silentLog, jobs, node: { lostChunks: 0 } };
 }
 
 function keyRing(isComplete = false) {
@@ -38,8 +41,7 @@ function keyRing(isComplete = false) {
 test("encrypts older records, then chunks, at 32 MiB a second, and retries after a failure", async () => {
   const clock = new VirtualClock();
   const [records, chunks, ring, meter] = [storeOf(4), storeOf(8, 4), keyRing(), new StoreMeter()];
-  const reencryption = new Reencryption({ records, chunks, keyRing: ring, meter, ...portsOf(clock) });
-  reencryption.start();
+  startReencryption({ records, chunks, keyRing: ring, meter, ...portsOf(clock) });
   await clock.advance(900);
   expect([records.done, chunks.done]).toEqual([4, 0]);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 0 });
@@ -49,23 +51,22 @@ test("encrypts older records, then chunks, at 32 MiB a second, and retries after
   await clock.advance(62_000);
   expect([chunks.done, ring.completed]).toEqual([8, 1]);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 1 });
-  await reencryption.close();
+  await jobs.close();
 });
 
 test("a node closed during re-encryption keeps the keys that it still needs", async () => {
   const clock = new VirtualClock();
   const ring = keyRing();
   const records = storeOf(4);
-  const reencryption = new Reencryption({
+  startReencryption({
     records,
     chunks: storeOf(0),
     keyRing: ring,
     meter: new StoreMeter(),
     ...portsOf(clock),
   });
-  reencryption.start();
   await settle();
-  await reencryption.close();
+  await jobs.close();
   expect(records.done).toBeLessThan(4);
   expect(ring.completed).toBe(0);
 });
@@ -74,29 +75,27 @@ test("the old keys stay while chunk files are missing, since their volume may re
   const clock = new VirtualClock();
   const [store, ring, node] = [storeOf(0), keyRing(), { lostChunks: 2 }];
   const stores = { records: store, chunks: store };
-  const reencryption = new Reencryption({ ...stores, keyRing: ring, meter: new StoreMeter(), ...portsOf(clock), node });
-  reencryption.start();
+  startReencryption({ ...stores, keyRing: ring, meter: new StoreMeter(), ...portsOf(clock), node });
   await clock.advance(61_000);
   expect(ring.completed).toBe(0);
   node.lostChunks = 0;
   await clock.advance(61_000);
   expect(ring.completed).toBe(1);
-  await reencryption.close();
+  await jobs.close();
 });
 
 test("scans nothing if all data is already encrypted", async () => {
   const [records, meter] = [storeOf(4), new StoreMeter()];
   const clock = new VirtualClock();
-  const reencryption = new Reencryption({
+  startReencryption({
     records,
     chunks: records,
     keyRing: keyRing(true),
     meter,
     ...portsOf(clock),
   });
-  reencryption.start();
   await clock.advance(10_000);
   expect(records.done).toBe(0);
   expect(meter.encrypted).toEqual({ records: 1, chunks: 1 });
-  await reencryption.close();
+  await jobs.close();
 });

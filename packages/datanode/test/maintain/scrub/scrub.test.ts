@@ -78,7 +78,7 @@ function open(
   const jobs = new Jobs({ ...ports, isBusy });
   const scrub = new Scrub({ walks: [walk], ...ports, periodMs, jobs, onCompleted });
   opened.push(scrub);
-  scrub.resume();
+  jobs.start();
   return { scrub, walk, clock, disk, completed };
 }
 
