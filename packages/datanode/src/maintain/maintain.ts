@@ -124,6 +124,6 @@ export class Maintenance {
 
   /** Idempotent. */
   async close(): Promise<void> {
-    await Promise.all([this.#jobs.close(), this.integrity.close(), this.quarantine.close()]);
+    await Promise.all([this.#jobs.close(), this.integrity.scrub.close(), this.quarantine.close()]);
   }
 }

@@ -16,11 +16,6 @@ export interface MaintenanceSources {
 
 /** Declares the metrics of damage and scrubs, of collected tombstones, and of how far this node is behind others. */
 export function maintenanceMetrics(metrics: Metrics, sources: () => MaintenanceSources | undefined): void {
-  integrityMetrics(metrics, sources);
-  resyncMetrics(metrics, sources);
-}
-
-function integrityMetrics(metrics: Metrics, sources: () => MaintenanceSources | undefined): void {
   const { one } = readings(sources);
   metrics.gauge({
     name: "quorumfs_datanode_damage_found_total",
@@ -72,24 +67,24 @@ function integrityMetrics(metrics: Metrics, sources: () => MaintenanceSources | 
     read: one(({ integrity: { scrub } }) =>
       (["running", "paused", "idle"] as const).map((state) => ({
         labels: { state },
-        value: scrub.state === state ? 1 : 0,
+        value: scrub.report.state === state ? 1 : 0,
       })),
     ),
   });
   metrics.gauge({
     name: "quorumfs_datanode_scrub_read_bytes",
     help: "Bytes that the current scrub, or the last one, has checked.",
-    read: one(({ integrity: { scrub } }) => scrub.progress.bytes),
+    read: one(({ integrity: { scrub } }) => scrub.report.progress.bytes),
   });
   metrics.gauge({
     name: "quorumfs_datanode_scrub_pass_bytes",
     help: "Bytes that this scrub had to check when it started.",
-    read: one(({ integrity: { scrub } }) => scrub.progress.bytesTotal),
+    read: one(({ integrity: { scrub } }) => scrub.report.progress.bytesTotal),
   });
   metrics.gauge({
     name: "quorumfs_datanode_scrub_completed_timestamp_seconds",
     help: "Unix time at which the last complete scrub ended; absent if there was none.",
-    read: one(({ integrity: { scrub } }) => secondsOf(scrub.progress.endedAtMs)),
+    read: one(({ integrity: { scrub } }) => secondsOf(scrub.report.progress.endedAtMs)),
   });
   metrics.gauge({
     name: "quorumfs_datanode_tombstones_collected_total",
@@ -97,10 +92,6 @@ function integrityMetrics(metrics: Metrics, sources: () => MaintenanceSources | 
     help: "Tombstones of deleted files that this node removed from all replicas.",
     read: one(({ tombstones }) => tombstones.counts.collected),
   });
-}
-
-function resyncMetrics(metrics: Metrics, sources: () => MaintenanceSources | undefined): void {
-  const { one } = readings(sources);
   metrics.gauge({
     name: "quorumfs_datanode_in_sync",
     help: "1 if this node was missing nothing when it was last compared with the other replicas that are up.",

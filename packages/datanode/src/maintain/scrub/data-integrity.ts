@@ -2,8 +2,18 @@
  * Protects a DataNode's stored data: scrubs it in the background, and notes all damage in the ledger. A damaged chunk
  * becomes a debt of the reconciler. A damaged record is repaired here, and retried until a good copy is available.
  */
-import { type Clock, type Disk, type Log, noop, QuorumError, type Route, Semaphore } from "@quorumfs/core";
-import type { DamageCounts } from "@quorumfs/proto";
+import {
+  type Clock,
+  describePrincipal,
+  type Disk,
+  type Log,
+  noop,
+  QuorumError,
+  type Route,
+  Semaphore,
+  unaryRoute,
+} from "@quorumfs/core";
+import { type DamageCounts, MaintenanceServiceService, ScrubState, type ScrubStatus } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { Jobs } from "../../jobs/jobs.js";
 import type { Worker } from "../../jobs/worker.js";
@@ -16,13 +26,9 @@ import type { DamagedFile } from "../../store/records/file-table.js";
 import { recordKey } from "../../store/records/record-key.js";
 import type { RecordRepair } from "../../vote/coordinator/record-repair.js";
 import { isWorthRetrying } from "../reconcile/reconciler.js";
-import { ChunkWalk } from "./chunk-walk.js";
 import { type DamageEnd, DamageLedger } from "./damage-ledger.js";
-import { fileOfKey } from "./damaged-file-key.js";
-import { maintenanceRoutes } from "./maintenance-routes.js";
-import { PromiseWalk } from "./promise-walk.js";
-import { RecordWalk } from "./record-walk.js";
 import { Scrub, type ScrubReport } from "./scrub.js";
+import { chunkWalk, fileOfKey, promiseWalk, recordWalk } from "./walks.js";
 
 export interface DataIntegrityOptions {
   readonly disk: Disk;
@@ -50,15 +56,16 @@ const retryLongestMs = 60_000;
 const lostFilesPerCommit = 256;
 
 export class DataIntegrity {
+  /** MaintenanceService: StartScrub, PauseScrub, GetScrub. All are safe to repeat. */
   readonly routes: readonly Route[];
+  readonly scrub: Scrub;
   readonly #options: DataIntegrityOptions;
   readonly #ledger: DamageLedger;
-  readonly #scrub: Scrub;
   readonly #recordRepairs: Worker;
   #hasResumed = false;
 
   constructor(options: DataIntegrityOptions) {
-    const { disk, chunks, store, events, clock } = options;
+    const { chunks, store, events } = options;
     this.#options = options;
     const ledger = (this.#ledger = new DamageLedger(options));
     const job = options.jobs.get("damage");
@@ -77,25 +84,20 @@ export class DataIntegrity {
       chunks.owed.owe([key], { isDamaged: true }).catch(noop);
       options.conditions.found("chunk", `chunk ${key.index} of ${this.#nameOf(key.owner)}`);
     });
-    const onDamage = (file: DamagedFile) => this.onRecordDamage(file);
-    this.#scrub = new Scrub({
-      ...options,
-      walks: [new RecordWalk({ disk, clock, onDamage }), new PromiseWalk({ disk, onDamage }), new ChunkWalk(chunks)],
-      periodMs: options.scrubPeriodMs,
-      onStarted: (bytes, by) => {
-        if (by === undefined) events.notice("scrub.started", `checking ${bytes} bytes`, { bytes });
-        else events.notice("scrub.started", `checking ${bytes} bytes; started by ${by}`, { bytes, by });
-      },
-      onCompleted: ({ records, chunks: chunksRead, bytes, elapsedMs }) => {
-        const message = `checked ${records} records and ${chunksRead} chunks in ${Math.round(elapsedMs / 1000)} s`;
-        events.notice("scrub.completed", message, { records, chunks: chunksRead, bytes, elapsed_ms: elapsedMs });
-        options.onScrubbed();
-      },
-    });
+    const rows = { ...options, onDamage: (file: DamagedFile) => this.onRecordDamage(file) };
+    const walks = [recordWalk(rows), promiseWalk(rows), chunkWalk(chunks)];
+    const scrub = (this.scrub = new Scrub({ ...options, walks, periodMs: options.scrubPeriodMs }));
     store.onInstalled((view, before) => {
       if (isWorthRetrying(view, before)) this.#recordRepairs.wake();
     });
-    this.routes = maintenanceRoutes({ scrub: this.#scrub, damage: () => ledger.counts });
+    const answer = (report: ScrubReport) => ({ status: statusOf(report, ledger.counts) });
+    this.routes = [
+      unaryRoute(MaintenanceServiceService.startScrub, async (request, { principal }) =>
+        answer(await scrub.start(request, describePrincipal(principal))),
+      ),
+      unaryRoute(MaintenanceServiceService.pauseScrub, async () => answer(await scrub.pause())),
+      unaryRoute(MaintenanceServiceService.getScrub, async () => answer(scrub.report)),
+    ];
   }
 
   /** The damage found since the store was created. */
@@ -106,10 +108,6 @@ export class DataIntegrity {
   /** Items waiting for repair. */
   get pendingRepairs(): DamageLedger["pendingCounts"] {
     return this.#ledger.pendingCounts;
-  }
-
-  get scrub(): ScrubReport {
-    return this.#scrub.report;
   }
 
   /** Called when a read, a vote or a listing finds a damaged record. */
@@ -130,11 +128,6 @@ export class DataIntegrity {
     this.#options.log.info(end === "gone" ? "chunk.repair-dropped" : "chunk.repaired", logFieldsOf(key));
     if (end === "repaired")
       this.#options.conditions.repaired("chunk", `chunk ${key.index} of ${this.#nameOf(key.owner)}`);
-  }
-
-  /** Idempotent. */
-  close(): Promise<void> {
-    return this.#scrub.close();
   }
 
   /** @returns whether all are repaired */
@@ -185,4 +178,24 @@ export class DataIntegrity {
   #nameOf({ bucket, path }: Pick<DamagedFile, "bucket" | "path">): string {
     return `${this.#options.store.view.buckets.get(bucket)?.name ?? `#${bucket}`}/${path}`;
   }
+}
+
+const states: Readonly<Record<ScrubReport["state"], ScrubState>> = {
+  running: ScrubState.SCRUB_STATE_RUNNING,
+  paused: ScrubState.SCRUB_STATE_PAUSED,
+  idle: ScrubState.SCRUB_STATE_IDLE,
+};
+
+function statusOf({ state, progress, bytesPerSecond }: ScrubReport, damage: DamageCounts): ScrubStatus {
+  return {
+    state: states[state],
+    passStartedAtMs: progress.startedAtMs,
+    passEndedAtMs: progress.endedAtMs,
+    bytesPerSecond,
+    recordsChecked: progress.records,
+    chunksChecked: progress.chunks,
+    bytesChecked: progress.bytes,
+    bytesTotal: progress.bytesTotal,
+    damage,
+  };
 }

@@ -44,7 +44,13 @@ export function encodeProgress(progress: ScrubProgress): Buffer {
 
 /** @returns undefined if the row is invalid */
 export function decodeProgress(row: Buffer): ScrubProgress | undefined {
-  if (row.length < offsets.after) return undefined;
+  return row.length < offsets.after ? undefined : progressIn(row);
+}
+
+/** All flags are off, and all numbers 0. */
+export const initialProgress = progressIn(Buffer.alloc(offsets.after));
+
+function progressIn(row: Buffer): ScrubProgress {
   const flags = row[offsets.flags] ?? 0;
   const number = (index: number) => row.readDoubleLE(offsets.numbers + index * 8);
   return {

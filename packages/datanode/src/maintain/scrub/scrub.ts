@@ -9,8 +9,9 @@ import { type Clock, type Disk, invalidArgument, type Log, noop, QuorumError, Se
 import type { Job } from "../../jobs/job.js";
 import type { Worker } from "../../jobs/worker.js";
 import type { Jobs } from "../../jobs/jobs.js";
-import { decodeProgress, encodeProgress, type ScrubProgress } from "./scrub-progress.js";
-import type { ScrubWalk } from "./scrub-walk.js";
+import type { EventOutbox } from "../../observe/event-outbox.js";
+import { decodeProgress, encodeProgress, initialProgress, type ScrubProgress } from "./scrub-progress.js";
+import type { ScrubWalk } from "./walks.js";
 import { IntegrityRow } from "./integrity-row.js";
 
 /** Default interval between passes. */
@@ -34,8 +35,6 @@ const timerMsMax = 3_600_000;
 // A store that cannot be read rarely recovers soon.
 const retryLongestMs = 60_000;
 
-const firstPosition = new Uint8Array(0);
-
 export interface ScrubOptions {
   /** The walks that make up a pass, in order. */
   readonly walks: readonly ScrubWalk[];
@@ -45,17 +44,9 @@ export interface ScrubOptions {
   /** Interval between the starts of two passes; 0 disables automatic passes. */
   readonly periodMs: number;
   readonly jobs: Jobs;
-  /** Called when a pass starts. @param by who requested it; undefined if it was scheduled */
-  readonly onStarted?: (bytes: number, by: string | undefined) => void;
+  readonly events: Pick<EventOutbox, "notice">;
   /** Called when a pass is complete. */
-  readonly onCompleted: (pass: ScrubbedPass) => void;
-}
-
-export interface ScrubbedPass {
-  readonly records: number;
-  readonly chunks: number;
-  readonly bytes: number;
-  readonly elapsedMs: number;
+  readonly onScrubbed: () => void;
 }
 
 export interface ScrubReport {
@@ -180,7 +171,7 @@ export class Scrub {
   }
 
   #beginPass(bytesPerSecond: number, by?: string): void {
-    const { clock, log, onStarted } = this.#options;
+    const { clock, log, events } = this.#options;
     const wallMs = clock.wallMs();
     this.#progress = {
       ...initialProgress,
@@ -191,8 +182,10 @@ export class Scrub {
       bytesPerSecond,
       bytesTotal: this.#bytesTotal(),
     };
-    log.info("scrub.started", { bytesTotal: this.#progress.bytesTotal, bytesPerSecond: this.#bytesPerSecond() });
-    onStarted?.(this.#progress.bytesTotal, by);
+    const bytes = this.#progress.bytesTotal;
+    log.info("scrub.started", { bytesTotal: bytes, bytesPerSecond: this.#bytesPerSecond() });
+    if (by === undefined) events.notice("scrub.started", `checking ${bytes} bytes`, { bytes });
+    else events.notice("scrub.started", `checking ${bytes} bytes; started by ${by}`, { bytes, by });
   }
 
   /** @returns whether the pass is complete */
@@ -209,7 +202,7 @@ export class Scrub {
       chunks: this.#progress.chunks + step.chunks,
       bytes: this.#progress.bytes + step.bytes,
       walk: step.after ? walkIndex : walkIndex + 1,
-      after: step.after ?? firstPosition,
+      after: step.after ?? initialProgress.after,
     };
     const bytesPerSecond = this.#bytesPerSecond();
     const waitMs = (step.bytes / bytesPerSecond) * 1000;
@@ -220,7 +213,7 @@ export class Scrub {
   }
 
   async #complete(): Promise<void> {
-    const { clock, log, onCompleted } = this.#options;
+    const { clock, log, events, onScrubbed } = this.#options;
     const { records, chunks, bytes, startedAtMs } = this.#progress;
     const endedAtMs = clock.wallMs();
     const finalProgress = { ...this.#progress, isUnderWay: false, endedAtMs, bytesTotal: bytes };
@@ -229,7 +222,9 @@ export class Scrub {
     this.#progress = finalProgress;
     const elapsedMs = endedAtMs - startedAtMs;
     log.info("scrub.completed", { records, chunks, bytes, elapsedMs });
-    onCompleted({ records, chunks, bytes, elapsedMs });
+    const message = `checked ${records} records and ${chunks} chunks in ${Math.round(elapsedMs / 1000)} s`;
+    events.notice("scrub.completed", message, { records, chunks, bytes, elapsed_ms: elapsedMs });
+    onScrubbed();
   }
 
   async #save(progress = this.#progress): Promise<void> {
@@ -249,18 +244,3 @@ export class Scrub {
     return Math.max(bytesPerSecondFloor, Math.ceil((bytesTotal / periodMs) * 1000));
   }
 }
-
-const initialProgress: ScrubProgress = Object.freeze({
-  isPaused: false,
-  isUnderWay: false,
-  sinceMs: 0,
-  startedAtMs: 0,
-  endedAtMs: 0,
-  bytesPerSecond: 0,
-  records: 0,
-  chunks: 0,
-  bytes: 0,
-  bytesTotal: 0,
-  walk: 0,
-  after: firstPosition,
-});

@@ -2,7 +2,7 @@ import { expect, test } from "@jest/globals";
 import { bucketId } from "@quorumfs/core";
 import type { ChunkKey } from "../../../src/store/chunks/chunk-key.js";
 import type { ChunkEntry } from "../../../src/store/chunks/chunk.js";
-import { ChunkWalk } from "../../../src/maintain/scrub/chunk-walk.js";
+import { chunkWalk } from "../../../src/maintain/scrub/walks.js";
 
 const mebibyte = 1024 * 1024;
 const owner = { bucket: bucketId(1), path: "a" };
@@ -11,7 +11,7 @@ const owner = { bucket: bucketId(1), path: "a" };
 function subject(sizes: readonly (number | undefined)[]) {
   const verified: number[] = [];
   let onVerify: () => void = () => undefined;
-  const walk = new ChunkWalk({
+  const walk = chunkWalk({
     usage: () => ({ chunks: sizes.length, bytes: 77, reclaimableBytes: 0, uploadingBytes: 0 }),
     async *entries(after?: Uint8Array): AsyncGenerator<ChunkEntry, void, undefined> {
       for (let index = (after?.[0] ?? -1) + 1; index < sizes.length; index += 1) {

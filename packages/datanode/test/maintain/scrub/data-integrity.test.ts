@@ -80,7 +80,7 @@ beforeEach(async () => {
   reported = [];
   await open();
 });
-afterEach(() => Promise.all([jobs.close(), integrity.close()]));
+afterEach(() => Promise.all([jobs.close(), integrity.scrub.close()]));
 
 async function open(): Promise<void> {
   jobs = new Jobs({ clock, log: silentLog });
@@ -218,7 +218,7 @@ describe("repairs", () => {
     chunks.report(chunkKey);
     integrity.onRecordDamage({ bucket: bucketId(1), path: "a/ü" });
     await settle();
-    await Promise.all([jobs.close(), integrity.close()]);
+    await Promise.all([jobs.close(), integrity.scrub.close()]);
     owedChunks = [];
     triedRecords = [];
     outcome = "repaired";

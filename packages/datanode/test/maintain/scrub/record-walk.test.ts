@@ -2,9 +2,7 @@ import { expect, test } from "@jest/globals";
 import type { BucketId, Disk } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { recordKey } from "../../../src/store/records/record-key.js";
-import { PromiseWalk } from "../../../src/maintain/scrub/promise-walk.js";
-import { RecordWalk } from "../../../src/maintain/scrub/record-walk.js";
-import type { ScrubWalk } from "../../../src/maintain/scrub/scrub-walk.js";
+import { promiseWalk, recordWalk, type ScrubWalk } from "../../../src/maintain/scrub/walks.js";
 import { accept, ask, files, openReplica, prepare, tombstoneOf, valueOf } from "../../vote/replica/fixture.js";
 import { TestStore } from "../../vote/replica/lmdb.js";
 import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
@@ -27,8 +25,8 @@ async function walkOver(disk: Disk, kind: "records" | "promises" = "records"): P
   const onDamage = ({ path }: { readonly bucket: BucketId; readonly path: string }) => damaged.push(path);
   const walk: ScrubWalk =
     kind === "records"
-      ? new RecordWalk({ disk, clock: new VirtualClock(), onDamage })
-      : new PromiseWalk({ disk, onDamage });
+      ? recordWalk({ disk, clock: new VirtualClock(), onDamage })
+      : promiseWalk({ disk, clock: new VirtualClock(), onDamage });
   const found = { records: 0, bytes: 0, steps: 0, damaged };
   let after: Uint8Array | undefined = new Uint8Array(0);
   while (after) {
@@ -121,7 +119,7 @@ test("a suspect record that is rewritten before the second check is not reported
 test("the walk takes short steps and estimates its total size", async () => {
   const disk = await diskWith(Object.fromEntries(Array.from({ length: 300 }, (_, index) => [`file ${index}`, 100])));
   const clock = new VirtualClock();
-  const estimate = new RecordWalk({ disk, clock, onDamage: () => undefined }).bytes();
+  const estimate = recordWalk({ disk, clock, onDamage: () => undefined }).bytes();
   const found = await walkOver(disk);
   expect(found).toMatchObject({ records: 300, steps: 3 });
   expect(estimate).toBeGreaterThan(found.bytes * 0.95);

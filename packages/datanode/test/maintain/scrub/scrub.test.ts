@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
 import { Jobs } from "../../../src/jobs/jobs.js";
-import type { ScrubWalk, WalkStep } from "../../../src/maintain/scrub/scrub-walk.js";
+import type { ScrubWalk, WalkStep } from "../../../src/maintain/scrub/walks.js";
 import { bytesPerSecondFloor, bytesPerSecondMin, Scrub } from "../../../src/maintain/scrub/scrub.js";
 import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
@@ -73,10 +73,11 @@ function open(
   const { clock = new VirtualClock(), disk = new MemoryDisk(), periodMs = 14 * dayMs, isBusy = () => false } = options;
   const { items = 10, itemBytes = mebibyte, walk = new FakeWalk(clock, { items, itemBytes }) } = options;
   const completed: number[] = [];
-  const onCompleted = () => completed.push(clock.nowMs());
+  const events = { notice: () => undefined };
+  const onScrubbed = () => completed.push(clock.nowMs());
   const ports = { disk, clock, log: silentLog };
   const jobs = new Jobs({ ...ports, isBusy });
-  const scrub = new Scrub({ walks: [walk], ...ports, periodMs, jobs, onCompleted });
+  const scrub = new Scrub({ walks: [walk], ...ports, periodMs, jobs, events, onScrubbed });
   opened.push(scrub);
   jobs.start();
   return { scrub, walk, clock, disk, completed };

@@ -1,0 +1,152 @@
+/** What a scrub reads: records, promises and chunks. */
+import { Buffer } from "node:buffer";
+import type { Clock, Disk } from "@quorumfs/core";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import { asBuffer } from "../../store/records/as-buffer.js";
+import type { DamagedFile } from "../../store/records/file-table.js";
+import { openPromise } from "../../store/records/promise-row.js";
+import { bucketOfKey, keySeed, pathOfKey, rangeAfterKey, wholeRange } from "../../store/records/record-key.js";
+import { openRecord } from "../../store/records/record.js";
+
+// About a millisecond of work. A record with large content ends its step early.
+const stepRowsMax = 128;
+const stepRowBytesMax = 256 * 1024;
+
+// A full-size chunk ends its step; small chunks share one.
+const stepChunkBytesMax = 1024 * 1024;
+const stepChunksMax = 32;
+
+// The sample size for estimating the total: accurate enough for a rate and a progress bar.
+const sampledRows = 64;
+
+// A key is a four-byte bucket id, which is never 0, followed by the path.
+const shortestKeyBytes = 5;
+
+/** What was checked in one step of a walk. */
+export interface WalkStep {
+  readonly records: number;
+  readonly chunks: number;
+  readonly bytes: number;
+  /** Where the next step begins; undefined at the end. */
+  readonly after: Uint8Array | undefined;
+}
+
+/** Scans all stored items of one kind in key order. */
+export interface ScrubWalk {
+  /** A cheap estimate of the bytes to check. */
+  bytes(): number;
+  /**
+   * Checks the next few items, few enough not to affect clients. Reports any damage and continues.
+   *
+   * @param after the last key that was checked; empty at the beginning
+   */
+  step(after: Uint8Array, signal: AbortSignal): Promise<WalkStep>;
+}
+
+export interface RowWalkOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly onDamage: (file: DamagedFile) => void;
+}
+
+/** Verifies the headers and contents of all records on disk, bypassing the cache. */
+export function recordWalk(options: RowWalkOptions): ScrubWalk {
+  const contents = options.disk.table("contents");
+  return rowWalk(options, "records", (key, row) => {
+    const seed = keySeed(key);
+    const record = openRecord({ seed }, row);
+    const bytes = key.length + row.length;
+    if (!record) return { isIntact: false, bytes };
+    const inTable = record.contentInTable;
+    const content = inTable ? contents.get(key) : record.contentInRecord;
+    const isIntact = content !== undefined && record.checkedContent({ bytes: key, seed }, content) !== undefined;
+    return { isIntact, bytes: bytes + (inTable ? (content?.length ?? 0) : 0) };
+  });
+}
+
+/** Verifies the few promises that are higher than their records and therefore have rows of their own. */
+export function promiseWalk(options: RowWalkOptions): ScrubWalk {
+  return rowWalk(options, "promises", (key, row) => ({
+    isIntact: openPromise({ bytes: key, seed: keySeed(key) }, row) !== undefined,
+    bytes: key.length + row.length,
+  }));
+}
+
+function rowWalk(
+  { disk, clock, onDamage }: RowWalkOptions,
+  name: "records" | "promises",
+  check: (key: Buffer, row: Buffer) => { readonly isIntact: boolean; readonly bytes: number },
+): ScrubWalk {
+  const table = disk.table(name);
+  return {
+    /** Estimated from the number of rows and a sample at both ends of the table. */
+    bytes() {
+      const count = table.count();
+      if (count === 0) return 0;
+      let sampleCount = 0;
+      let bytes = 0;
+      for (const reverse of [false, true]) {
+        const sampleEnd = sampleCount + sampledRows;
+        for (const { key, value } of table.range({ ...wholeRange, reverse })) {
+          bytes += check(asBuffer(key), asBuffer(value)).bytes;
+          sampleCount += 1;
+          if (sampleCount === sampleEnd) break;
+        }
+      }
+      return Math.round((bytes / Math.max(1, sampleCount)) * count);
+    },
+
+    async step(after) {
+      const suspects: Buffer[] = [];
+      let rows = 0;
+      let bytes = 0;
+      let lastKey: Buffer | undefined;
+      const range = after.length === 0 ? wholeRange : rangeAfterKey(wholeRange, asBuffer(after));
+      for (const { key, value } of table.range(range)) {
+        const result = check(asBuffer(key), asBuffer(value));
+        rows += 1;
+        bytes += result.bytes;
+        if (!result.isIntact) suspects.push(Buffer.from(key));
+        if (rows === stepRowsMax || bytes >= stepRowBytesMax) {
+          lastKey = Buffer.from(key);
+          break;
+        }
+      }
+      // Check suspects again, because a record may have been rewritten between the reads of its two tables.
+      if (suspects.length > 0) await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+      for (const key of suspects) {
+        const [row, file] = [table.get(key), fileOfKey(key)];
+        if (row && file && !check(key, asBuffer(row)).isIntact) onDamage(file);
+      }
+      return { records: name === "records" ? rows : 0, chunks: 0, bytes, after: lastKey };
+    },
+  };
+}
+
+/** Verifies each chunk's row and its whole file. The store itself reports any damage. */
+export function chunkWalk(store: Pick<ChunkStore, "entries" | "verify" | "usage">): ScrubWalk {
+  return {
+    bytes: () => store.usage().bytes,
+
+    /** Verifies at least one chunk, of up to 4 MiB, reading it a piece at a time. */
+    async step(after, signal) {
+      let chunks = 0;
+      let bytes = 0;
+      for await (const { key, content, position } of store.entries(after.length === 0 ? undefined : after)) {
+        await store.verify(key);
+        chunks += 1;
+        bytes += content?.size ?? 0;
+        if (bytes >= stepChunkBytesMax || chunks === stepChunksMax || signal.aborted) {
+          return { records: 0, chunks, bytes, after: position };
+        }
+      }
+      return { records: 0, chunks, bytes, after: undefined };
+    },
+  };
+}
+
+/** The file that a record key names. @returns undefined for an invalid key, as a bad disk may produce */
+export function fileOfKey(key: Buffer): DamagedFile | undefined {
+  if (key.length < shortestKeyBytes || key.readUInt32BE(0) === 0) return undefined;
+  return { bucket: bucketOfKey(key), path: pathOfKey(key) };
+}
