@@ -15,7 +15,6 @@ import { Timekeeper } from "./cluster/time/timekeeper.js";
 import type { DataNodeOptions } from "./datanode-options.js";
 import { jobsRoute } from "./jobs/jobs-route.js";
 import { Jobs } from "./jobs/jobs.js";
-import { TombstoneWatch } from "./maintain/gc/tombstone-collector.js";
 import { Maintenance } from "./maintain/maintain.js";
 import { Digests } from "./maintain/resync/digests.js";
 import { startReencryption } from "./maintain/scrub/reencryption.js";
@@ -78,8 +77,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   // The parts depend on each other, so these callbacks refer to parts that are created further down.
   const isFull = () => store.chunks.isFull;
   const isBusy = () => serve.loadMeter.isBusy;
-  const sync = () => maintain.resync.status;
-  const hasCaughtUp = () => maintain.resync.hasCaughtUp;
+  const sync = () => maintain.syncStatus;
+  const hasCaughtUp = () => maintain.catchUp.hasCaughtUp;
   const shareOfVolume = (volumeBytes: number) =>
     Math.floor(volumeBytes / (config.processesOnVolume ?? config.processes));
   const dataVolume = options.hasMetadataDirectory ? options.content : options.disk;
@@ -106,8 +105,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const catchUpLimit = { itemsPerSecond: config.catchUpRecordsPerSecond, bytesPerSecond: config.catchUpBytesPerSecond };
   for (const name of ["catch-up", "chunks"] as const) jobs.get(name).limit = () => catchUpLimit;
   const { incarnation: run, summarizedSince } = local.identity;
-  const digests = new Digests({ disk, run, summarizedSince, jobs, partitions, ...ports });
   const onTombstone = (modifiedAtMs: number) => maintain.tombstones.onTombstone(modifiedAtMs);
+  const digests = new Digests({ disk, run, summarizedSince, jobs, partitions, onTombstone, ...ports });
   const changeLog = new ChangeLog({ disk, clock, feedOf: (bucket) => local.store.view.feedOf(bucket) });
   const conflicts = new Conflicts({ disk, log });
   const changedBuckets = new ChangedBuckets({ next: digests, runId: local.identity.runId });
@@ -122,7 +121,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     onDiskFailure,
     onDamage: (file) => maintain.integrity.onRecordDamage(file),
     onVotesDurable: () => cluster.announceVotes(),
-    changes: new TombstoneWatch({ next: changedBuckets, onTombstone }),
+    changes: changedBuckets,
     talliesOf: (request) => digests.talliesOf(request),
     countsOf: (buckets, weights) => digests.countsOf(buckets, weights),
     changedBuckets,
@@ -211,7 +210,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     ...cluster.metrics,
     ...vote.metrics,
     ...serve.metrics,
-    ...maintain.metrics,
+    maintain,
   };
   if (options.metrics) dataNodeMetrics(options.metrics, () => sources);
 
@@ -278,7 +277,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       activity,
       events,
       metricsAddress: options.metricsAddress ?? "",
-      synced: () => maintain.rebalance.synced(),
+      synced: () => maintain.takeover.synced(),
       onLoads: ({ nodes, inSync }) => {
         vote.links.full.noteLoads(nodes);
         maintain.quarantine.noteInSync(inSync?.ranges ?? []);

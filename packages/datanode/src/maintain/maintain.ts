@@ -1,4 +1,5 @@
 import { type Clock, type Disk, type Log, type Random, type Route } from "@quorumfs/core";
+import type { SyncStatus } from "@quorumfs/proto";
 import type { SetAsideStores } from "@quorumfs/storage";
 import type { Cluster } from "../cluster/cluster.js";
 import type { LocalState } from "../cluster/local-state.js";
@@ -11,16 +12,19 @@ import { RecordRepair } from "../vote/coordinator/record-repair.js";
 import type { Voting } from "../vote/vote.js";
 import { dropDeletedBuckets } from "./gc/deleted-buckets.js";
 import { TombstoneCollector } from "./gc/tombstone-collector.js";
-import type { MaintenanceSources } from "./metrics.js";
 import { Quarantine } from "./quarantine/quarantine.js";
-import { ChunkSource } from "./rebalance/chunk-source.js";
-import { Rebalance } from "./rebalance/rebalance.js";
+import { pullChunksRoute } from "./rebalance/chunk-source.js";
+import { PartitionCleanup } from "./rebalance/leaving.js";
+import { Takeover } from "./rebalance/takeover.js";
 import { Reconciler } from "./reconcile/reconciler.js";
 import { conflictRoutes, type ConflictRoutesOptions } from "./recovery/conflict-routes.js";
 import { recoveryRoutes } from "./recovery/recovery-routes.js";
+import { CatchUp } from "./resync/catch-up.js";
 import type { Digests } from "./resync/digests.js";
 import { PartitionGate } from "./resync/partition-gate.js";
-import { Resync } from "./resync/resync.js";
+import { RecordCatchUp } from "./resync/record-catch-up.js";
+import { RecordSource } from "./resync/record-source.js";
+import { resyncRoutes, syncStatusOf } from "./resync/resync.js";
 import { DataIntegrity } from "./scrub/data-integrity.js";
 
 export interface MaintenanceOptions extends Pick<ConflictRoutesOptions, "fileAudit"> {
@@ -49,17 +53,18 @@ export interface MaintenanceOptions extends Pick<ConflictRoutesOptions, "fileAud
 /** A node's background work: repair, rebalancing, erasure coding, catch-up and tombstone collection. */
 export class Maintenance {
   readonly routes: readonly Route[];
-  readonly metrics: MaintenanceSources;
   readonly integrity: DataIntegrity;
-  readonly rebalance: Rebalance;
+  readonly takeover: Takeover;
+  readonly cleanup: PartitionCleanup;
   readonly reconciler: Reconciler;
-  readonly resync: Resync;
+  readonly records: RecordCatchUp;
+  readonly catchUp: CatchUp;
   readonly quarantine: Quarantine;
   readonly tombstones: TombstoneCollector;
-  readonly #jobs: Jobs;
+  readonly #options: MaintenanceOptions;
 
   constructor(options: MaintenanceOptions) {
-    const { cluster, local, observe } = options;
+    const { cluster, local, observe, digests, jobs } = (this.#options = options);
     const { context, replica, links, coordinator, isLocal, onPeerConnected } = options.vote;
     const { large, lister, history } = options.serve;
     const shared = {
@@ -83,47 +88,49 @@ export class Maintenance {
       recordRepair: new RecordRepair({ ...shared, replica: replica.repair }),
       onScrubbed: () => {
         reconciler.onScrubbed();
-        options.digests.recount();
-        tombstones.onScrubbed();
+        digests.recount();
+        this.tombstones.onScrubbed();
       },
     }));
-    const reconciler: Reconciler = (this.reconciler = new Reconciler({
-      ...shared,
-      integrity,
-      hasRecordsToCheck: () => rebalance.cleanup.hasRecordsToCheck,
-    }));
-    const rebalance: Rebalance = (this.rebalance = new Rebalance({
+    const hasRecordsToCheck = () => this.cleanup.hasRecordsToCheck;
+    const reconciler: Reconciler = (this.reconciler = new Reconciler({ ...shared, integrity, hasRecordsToCheck }));
+    this.takeover = new Takeover({ ...shared, onSynced: () => cluster.sendHeartbeatNow() });
+    this.cleanup = new PartitionCleanup({
       ...shared,
       reconciler,
       whenWitnessesAsked: () => cluster.whenWitnessesAsked(),
-      onSynced: () => cluster.sendHeartbeatNow(),
-    }));
-    const resync = (this.resync = new Resync({ ...shared, reconciler, rebalance: () => rebalance.status() }));
-    const tombstones = (this.tombstones = new TombstoneCollector({ ...shared, graceMs: options.tombstoneGraceMs }));
-    this.#jobs = options.jobs;
+    });
+    this.records = new RecordCatchUp({ ...shared, pace: jobs.get("catch-up") });
+    this.catchUp = new CatchUp({ ...shared, records: this.records, chunks: reconciler.comparison });
+    this.tombstones = new TombstoneCollector({ ...shared, graceMs: options.tombstoneGraceMs });
     dropDeletedBuckets({ ...shared, buckets: replica.buckets });
     const quarantine = (this.quarantine = new Quarantine({ ...shared, periodMs: options.quarantineMs }));
     this.routes = [
       ...integrity.routes,
-      ...resync.routes,
+      ...resyncRoutes({ ...shared, records: new RecordSource({ ...shared, recent: digests.recent }) }),
       ...reconciler.routes,
       ...recoveryRoutes({ ...shared, quarantine }),
       ...conflictRoutes(shared),
-      new ChunkSource(shared).route,
+      pullChunksRoute(shared),
       quarantine.route,
     ];
-    this.metrics = { integrity, resync, tombstones, quarantine };
+  }
+
+  get syncStatus(): SyncStatus {
+    return syncStatusOf(this);
   }
 
   start(): void {
-    this.resync.start();
+    const { digests, vote, jobs } = this.#options;
+    this.catchUp.start();
+    digests.start(() => vote.replica.unsyncedFiles());
     this.tombstones.start();
-    this.#jobs.start();
+    jobs.start();
     this.quarantine.start();
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
-    await Promise.all([this.#jobs.close(), this.integrity.scrub.close(), this.quarantine.close()]);
+    await Promise.all([this.#options.jobs.close(), this.integrity.scrub.close(), this.quarantine.close()]);
   }
 }

@@ -1,22 +1,16 @@
 import { SyncState } from "@quorumfs/proto";
 import type { Metrics } from "@quorumfs/service/metrics";
 import { readings } from "../observe/readings.js";
-import type { TombstoneCollector } from "./gc/tombstone-collector.js";
-import type { Quarantine } from "./quarantine/quarantine.js";
+import type { Maintenance } from "./maintain.js";
 import { fetchOutcomes } from "./resync/record-catch-up.js";
-import type { Resync } from "./resync/resync.js";
-import type { DataIntegrity } from "./scrub/data-integrity.js";
 
 export interface MaintenanceSources {
-  readonly integrity: DataIntegrity;
-  readonly quarantine: Quarantine;
-  readonly resync: Resync;
-  readonly tombstones: TombstoneCollector;
+  readonly maintain: Maintenance;
 }
 
 /** Declares the metrics of damage and scrubs, of collected tombstones, and of how far this node is behind others. */
 export function maintenanceMetrics(metrics: Metrics, sources: () => MaintenanceSources | undefined): void {
-  const { one } = readings(sources);
+  const { one } = readings(() => sources()?.maintain);
   metrics.gauge({
     name: "quorumfs_datanode_damage_found_total",
     type: "counter",
@@ -95,58 +89,58 @@ export function maintenanceMetrics(metrics: Metrics, sources: () => MaintenanceS
   metrics.gauge({
     name: "quorumfs_datanode_in_sync",
     help: "1 if this node was missing nothing when it was last compared with the other replicas that are up.",
-    read: one(({ resync }) => (resync.status.state === SyncState.SYNC_STATE_IN_SYNC ? 1 : 0)),
+    read: one(({ syncStatus }) => (syncStatus.state === SyncState.SYNC_STATE_IN_SYNC ? 1 : 0)),
   });
   metrics.gauge({
     name: "quorumfs_datanode_in_sync_timestamp_seconds",
     help: "Unix time at which this node was last found to be in sync; absent if not yet since it started.",
-    read: one(({ resync }) => secondsOf(resync.status.inSyncAtMs)),
+    read: one(({ syncStatus }) => secondsOf(syncStatus.inSyncAtMs)),
   });
   metrics.gauge({
     name: "quorumfs_datanode_behind_records",
     help: "Records that are missing or outdated on this node.",
-    read: one(({ resync }) => resync.status.behindRecords),
+    read: one(({ syncStatus }) => syncStatus.behindRecords),
   });
   metrics.gauge({
     name: "quorumfs_datanode_behind_bytes",
     help: "Size of the files of those records.",
-    read: one(({ resync }) => resync.status.behindBytes),
+    read: one(({ syncStatus }) => syncStatus.behindBytes),
   });
   metrics.gauge({
     name: "quorumfs_datanode_behind_chunks",
     help: "Chunks that are missing on this node.",
-    read: one(({ resync }) => resync.status.behindChunks),
+    read: one(({ syncStatus }) => syncStatus.behindChunks),
   });
   metrics.gauge({
     name: "quorumfs_datanode_catch_up_records_total",
     type: "counter",
     help: "Records that this node had to fetch to catch up, by outcome: held, unneeded, left out because the disk is full, or failed.",
     labels: ["outcome"],
-    read: one(({ resync: { fetched } }) =>
-      fetchOutcomes.map((outcome) => ({ labels: { outcome }, value: fetched[outcome] })),
+    read: one(({ records: { totals } }) =>
+      fetchOutcomes.map((outcome) => ({ labels: { outcome }, value: totals[outcome] })),
     ),
   });
   metrics.gauge({
     name: "quorumfs_datanode_joining_partitions",
     help: "Partitions that this node is taking over and does not have completely yet.",
-    read: one(({ resync }) => resync.status.joiningPartitions),
+    read: one(({ syncStatus }) => syncStatus.joiningPartitions),
   });
   metrics.gauge({
     name: "quorumfs_datanode_leaving_partitions",
     help: "Partitions that this node has handed over but not deleted completely yet.",
-    read: one(({ resync }) => resync.status.leavingPartitions),
+    read: one(({ syncStatus }) => syncStatus.leavingPartitions),
   });
   metrics.gauge({
     name: "quorumfs_datanode_joined_records_total",
     type: "counter",
     help: "Records fetched to take over partitions.",
-    read: one(({ resync }) => resync.status.joinedRecords),
+    read: one(({ syncStatus }) => syncStatus.joinedRecords),
   });
   metrics.gauge({
     name: "quorumfs_datanode_joined_bytes_total",
     type: "counter",
     help: "Bytes of file content fetched to take over partitions.",
-    read: one(({ resync }) => resync.status.joinedBytes),
+    read: one(({ syncStatus }) => syncStatus.joinedBytes),
   });
 }
 

@@ -30,10 +30,7 @@ import type { Jobs } from "../../jobs/jobs.js";
 import { asPromise } from "../../serve/large-files/current-file.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CollectResult } from "../../vote/coordinator/operations.js";
-import type { FileState } from "../../store/records/file-state.js";
-import type { RecordChanges } from "../../store/records/record-changes.js";
-import type { StoredRecord } from "../../store/records/record.js";
-import { isCollectable, type Tombstone, TombstoneIndex } from "../../store/records/tombstone-index.js";
+import { type Tombstone, TombstoneIndex } from "../../store/records/tombstone-index.js";
 import { IntegrityRow } from "../scrub/integrity-row.js";
 
 /** Default minimum age of a tombstone before it is collected. By then the delete has reached every replica. */
@@ -243,29 +240,5 @@ export class TombstoneCollector {
     }
     this.counts.postponed += 1;
     this.onTombstone(clock.wallMs() - this.#options.graceMs);
-  }
-}
-
-/** Reports stored tombstones to the collector, and forwards all changes. */
-export class TombstoneWatch implements RecordChanges {
-  readonly #next: RecordChanges;
-  readonly #onTombstone: (modifiedAtMs: number) => void;
-
-  constructor(options: { readonly next: RecordChanges; readonly onTombstone: (modifiedAtMs: number) => void }) {
-    this.#next = options.next;
-    this.#onTombstone = options.onTombstone;
-  }
-
-  changed(file: FileState, before: StoredRecord | undefined): void {
-    this.#next.changed(file, before);
-    if (isCollectable(file.record)) this.#onTombstone(file.record.modifiedAtMs);
-  }
-
-  invalidated(): void {
-    this.#next.invalidated();
-  }
-
-  emptied(partitions: ReadonlySet<number>): void {
-    this.#next.emptied(partitions);
   }
 }

@@ -34,44 +34,29 @@ export interface ChunkSourceOptions {
   readonly jobs: Jobs;
 }
 
-export class ChunkSource {
-  readonly #options: ChunkSourceOptions;
-  #activeScans = 0;
+/**
+ * SyncService.PullChunks: lists the live local copies of some partitions, producing each message on demand.
+ *
+ * It fails with what {@link PartitionGate.check} throws, also at the end if a layout changed meanwhile, and with
+ * `resource_exhausted` if there are too many concurrent scans.
+ */
+export function pullChunksRoute({ chunks: store, context, gate, clock, jobs }: ChunkSourceOptions): Route {
+  let activeScans = 0;
 
-  constructor(options: ChunkSourceOptions) {
-    this.#options = options;
-  }
-
-  get route(): Route {
-    return serverStreamRoute(SyncServiceService.pullChunks, (request, call) => {
-      // Throws unless the caller is a DataNode of this cluster.
-      votingCaller(call, this.#options.context);
-      return this.pull(request, call.signal);
-    });
-  }
-
-  /**
-   * Lists the live local copies of some partitions, producing each message on demand.
-   *
-   * @throws QuorumError what {@link PartitionGate.check} throws, also at the end if a layout changed meanwhile;
-   * `resource_exhausted`: too many concurrent scans
-   */
-  async *pull({ partitions }: PullChunksRequest, signal: CancelSignal): AsyncGenerator<PullChunksResponse> {
-    const { gate } = this.#options;
-    if (this.#activeScans >= scansMax) throw overloaded();
-    this.#activeScans += 1;
+  async function* pull({ partitions }: PullChunksRequest, signal: CancelSignal): AsyncGenerator<PullChunksResponse> {
+    if (activeScans >= scansMax) throw overloaded();
+    activeScans += 1;
     try {
       await gate.enter(partitions);
-      yield* this.#scan(new Set(partitions.map(({ partition }) => partition)), signal);
+      yield* scan(new Set(partitions.map(({ partition }) => partition)), signal);
       // A partition that has moved away meanwhile may have been dropped while it was read.
       gate.check(partitions);
     } finally {
-      this.#activeScans -= 1;
+      activeScans -= 1;
     }
   }
 
-  async *#scan(partitions: ReadonlySet<number>, signal: CancelSignal): AsyncGenerator<PullChunksResponse> {
-    const { chunks: store, context, clock, jobs } = this.#options;
+  async function* scan(partitions: ReadonlySet<number>, signal: CancelSignal): AsyncGenerator<PullChunksResponse> {
     const layout = context.layout();
     let chunks: PulledChunk[] = [];
     let sentAtMs = clock.nowMs();
@@ -80,14 +65,7 @@ export class ChunkSource {
       if (signal.aborted) return;
       const { owner, upload, index } = key;
       if (content && !isRetired && !key.shard && partitions.has(chunkPartition(layout, upload, index))) {
-        chunks.push({
-          bucket: owner.bucket,
-          path: owner.path,
-          upload,
-          index,
-          size: content.size,
-          crc32c: content.checksum,
-        });
+        chunks.push({ ...owner, upload, index, size: content.size, crc32c: content.checksum });
       }
       rows += 1;
       if (rows % rowsPerTurn === 0) {
@@ -101,6 +79,12 @@ export class ChunkSource {
     }
     if (chunks.length > 0) yield { chunks };
   }
+
+  return serverStreamRoute(SyncServiceService.pullChunks, (request, call) => {
+    // Throws unless the caller is a DataNode of this cluster.
+    votingCaller(call, context);
+    return pull(request, call.signal);
+  });
 }
 
 function overloaded(): QuorumError {

@@ -10,6 +10,7 @@ import type { PartitionVersion } from "../../cluster/local-partitions.js";
 import type { Peers } from "../../cluster/peers.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { groupBy } from "../reconcile/grouping.js";
+import { bulkChannelTo } from "../resync/watched-stream.js";
 import { oweListedChunks } from "./pull-chunks.js";
 import type { PassResult } from "./record-takeover.js";
 
@@ -32,11 +33,9 @@ export async function listChunks(
   const failures = new Map<NodeId, string>();
   const list = async ([node, partitions]: [NodeId, PartitionVersion[]]) => {
     try {
-      const channel = options.peers.find(node)?.bulk;
       if (node === options.self.id) return;
-      if (!channel) throw new QuorumError({ code: "unavailable", message: "its address is unknown" });
-      // One signal per request, because many listeners on one signal look like a leak.
-      await oweListedChunks({ ...options, channel, partitions, signal: AbortSignal.any([signal]) }, { isListed: true });
+      const channel = bulkChannelTo(options.peers, node);
+      await oweListedChunks({ ...options, channel, partitions, signal }, { isListed: true });
     } catch (thrown) {
       failures.set(node, `DataNode ${node}: ${QuorumError.from(thrown).message}`);
     }

@@ -20,6 +20,7 @@ import {
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { contentMatches } from "../../vote/coordinator/content-check.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
+import { noRequestId } from "../../vote/coordinator/operations.js";
 import type { VoteLinks } from "../../vote/coordinator/vote-links.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ReplicaTarget } from "../../store/records/messages.js";
@@ -29,8 +30,6 @@ const roundTimeoutMs = 10_000;
 
 /** While clients write the file constantly, a round succeeds only by chance, so it is tried several times. */
 const roundsMax = 5;
-
-const noRequestId = new Uint8Array(0);
 
 /** A file to take over. */
 export interface FileToTake {
@@ -45,10 +44,8 @@ export interface FileToTake {
   readonly isInOldGroup: boolean;
 }
 
-/** `held`: nothing had to be moved, because this node already had the file, or there is none. */
-export type TakeoverResult =
-  | { readonly kind: "held" }
-  | { readonly kind: "copied" | "settled"; readonly bytes: number };
+/** The bytes that were moved. `held`: nothing had to be, because this node already had the file, or there is none. */
+export type TakeoverResult = number | "held";
 
 export interface FileTakeoverOptions {
   readonly links: Pick<VoteLinks, "ask" | "isLocal">;
@@ -56,8 +53,6 @@ export interface FileTakeoverOptions {
   readonly coordinator: Pick<Coordinator, "settle">;
   readonly clock: Clock;
 }
-
-const alreadyHeld: TakeoverResult = Object.freeze({ kind: "held" });
 
 export class FileTakeover {
   readonly #options: FileTakeoverOptions;
@@ -91,27 +86,21 @@ export class FileTakeover {
    * @throws QuorumError `unavailable`, `quorum_unavailable`: that is not possible right now
    */
   async take(file: FileToTake): Promise<TakeoverResult> {
-    const { takeover, localBallot, isInOldGroup } = file;
+    const { bucket, path, layout, takeover, localBallot, isInOldGroup } = file;
     if (takeover.kind === "unsettled") return this.#transfer(file);
     const comparison = localBallot ? compareBallots(localBallot, takeover.ballot) : -1;
     // A node outside the old group started empty, so there a newer value is enough too. It is an earlier copy of a
     // chosen value, or came from a vote in this layout, whose promises from the old group covered all lower ballots.
-    if (comparison === 0 || (comparison > 0 && !isInOldGroup)) return alreadyHeld;
+    if (comparison === 0 || (comparison > 0 && !isInOldGroup)) return "held";
     const value = await this.#fetch(file, takeover);
     if (!value) return this.#transfer(file);
-    const reply = await this.#acceptLocally(file, takeover.ballot, value);
-    switch (reply.kind) {
-      case "ok":
-        return { kind: "copied", bytes: bytesOf(value) };
-      case "nack":
-      case "corrupt":
-        return this.#transfer(file);
-      case "refused":
-        throw new QuorumError({ code: "unavailable", message: reply.reason });
-      case "stale_layout":
-      case "state":
-        throw new QuorumError({ code: "unavailable", message: reasonOf(reply) });
-    }
+    // The local replica accepts the value as if it had taken part in the original vote. It makes no promise.
+    const target = { bucket: bucket.id, path, layout, isMove: !isInOldGroup };
+    const request = { kind: "accept", ballot: takeover.ballot, value } as const;
+    const reply = await new Promise<ReplicaReply>((resolve) => this.#options.replica.handle(target, request, resolve));
+    if (reply.kind === "ok") return bytesOf(value);
+    if (reply.kind === "nack" || reply.kind === "corrupt") return this.#transfer(file);
+    throw new QuorumError({ code: "unavailable", message: reply.kind === "refused" ? reply.reason : reasonOf(reply) });
   }
 
   /** Fetches the value and content at the chosen ballot. @returns undefined if no node still has that ballot */
@@ -140,18 +129,6 @@ export class FileTakeover {
     });
   }
 
-  /** Has the local replica accept the value, as if it had taken part in the original vote. It makes no promise. */
-  #acceptLocally(
-    { bucket, path, layout, isInOldGroup }: FileToTake,
-    ballot: Ballot,
-    value: Value,
-  ): Promise<ReplicaReply> {
-    const target = { bucket: bucket.id, path, layout, isMove: !isInOldGroup };
-    return new Promise((resolve) => {
-      this.#options.replica.handle(target, { kind: "accept", ballot, value }, resolve);
-    });
-  }
-
   /** Has the new group vote for the file's current value at a new ballot. Used where a plain copy is not possible. */
   async #transfer(file: FileToTake): Promise<TakeoverResult> {
     for (let round = 1; ; round += 1) {
@@ -171,7 +148,7 @@ export class FileTakeover {
       coordinator.settle({ bucket, path, deadlineMs, via: "transfer" }, (error, settled) => {
         if (!settled) return reject(QuorumError.from(error));
         if (settled.place.layout !== layout) return reject(layoutChangedError(settled.place.layout));
-        resolve({ kind: "settled", bytes: settled.value ? bytesOf(settled.value) : 0 });
+        resolve(settled.value ? bytesOf(settled.value) : 0);
       });
     });
   }

@@ -6,22 +6,19 @@ import { assignmentAt, type Log, type PartitionId } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { LocalNode } from "../../cluster/local-node.js";
 import type { Jobs } from "../../jobs/jobs.js";
-import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { Reconciler } from "../reconcile/reconciler.js";
 import type { LocalPartitions, PartitionVersion } from "../../cluster/local-partitions.js";
 import type { Worker } from "../../jobs/worker.js";
+import { keepMovedConflicts, type MovedConflictsOptions } from "./moved-conflicts.js";
 
 /** How often to look whether the chunks are gone. */
 const pollMs = 250;
 
-export interface PartitionCleanupOptions {
+export interface PartitionCleanupOptions extends MovedConflictsOptions {
   readonly self: Pick<LocalNode, "member">;
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
   readonly localPartitions: LocalPartitions;
-  readonly replica: Pick<LocalReplica, "partitions">;
   readonly reconciler: Pick<Reconciler, "hasHandedOver">;
-  /** Saves what must outlast the records of these partitions. */
-  readonly keepConflicts: (partitions: ReadonlySet<PartitionId>, signal: AbortSignal) => Promise<void>;
   readonly log: Log;
   readonly jobs: Jobs;
 }
@@ -81,7 +78,7 @@ export class PartitionCleanup {
     const { replica, jobs } = this.#options;
     const uncleared = new Set(dropping.filter((partition) => !this.#clearedOfRecords.has(partition)));
     if (uncleared.size === 0) return;
-    await this.#options.keepConflicts(uncleared, signal);
+    await keepMovedConflicts(this.#options, uncleared, signal);
     await replica.partitions.drop(uncleared, { signal, pause: () => jobs.get("leaving").yieldToClients(signal) });
     if (!signal.aborted) for (const partition of uncleared) this.#clearedOfRecords.add(partition);
   }

@@ -16,11 +16,18 @@ import {
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
-import type { Job } from "../../jobs/job.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import type { TakeoverResult, FileTakeover } from "./file-takeover.js";
+import { FileTakeover, type FileTakeoverOptions, type TakeoverResult } from "./file-takeover.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
-import type { FileName, RecordWindow, RecordWindows, WindowFile, WindowPartition } from "./record-windows.js";
+import {
+  type FileName,
+  readWindow,
+  type RecordWindow,
+  type RecordWindowsOptions,
+  type WindowFile,
+  type WindowPartition,
+} from "./record-windows.js";
 
 /**
  * How many files are taken over at once. Their votes share commits. Each holds at most 128 KiB, or rarely a 1 MiB
@@ -28,13 +35,10 @@ import type { FileName, RecordWindow, RecordWindows, WindowFile, WindowPartition
  */
 const filesAtOnce = 32;
 
-export interface RecordTakeoverOptions {
-  readonly self: NodeId;
+export interface RecordTakeoverOptions extends RecordWindowsOptions, FileTakeoverOptions {
   readonly store: Pick<ClusterStore, "view">;
-  readonly windows: Pick<RecordWindows, "read">;
-  readonly files: Pick<FileTakeover, "ask" | "take">;
-  readonly replica: Pick<LocalReplica, "partitions">;
-  readonly pace: Pick<Job, "spend">;
+  readonly replica: LocalReplica;
+  readonly jobs: Jobs;
   /** Asks the SuperNode for the newest view. */
   readonly refresh: () => Promise<void>;
   /** Called when a file has been copied or settled. */
@@ -47,72 +51,62 @@ export interface PassResult {
   readonly blocked: ReadonlyMap<PartitionId, string>;
 }
 
-/** Tracks which partitions of a pass are not blocked so far. */
-class Pass {
-  readonly remaining: Map<PartitionId, WindowPartition>;
-  readonly blocked = new Map<PartitionId, string>();
-  readonly floors = new Map<PartitionId, number>();
-  /** Buckets that are missing even from a refreshed view. */
-  readonly deletedBuckets = new Set<BucketId>();
-
-  constructor(partitions: readonly WindowPartition[]) {
-    this.remaining = new Map(partitions.map((partition) => [partition.partition, partition]));
-  }
-
-  block(partition: PartitionId, reason: string): void {
-    if (this.remaining.delete(partition)) this.blocked.set(partition, reason);
-  }
-}
-
-const nothingToTake: TakeoverResult = Object.freeze({ kind: "held" });
-
+/** One pass over some partitions. */
 export class RecordTakeover {
   readonly #options: RecordTakeoverOptions;
+  readonly #files: FileTakeover;
+  /** The partitions that are not blocked so far. */
+  readonly #remaining = new Map<PartitionId, WindowPartition>();
+  readonly #blocked = new Map<PartitionId, string>();
+  /** Buckets that are missing even from a refreshed view. */
+  readonly #deletedBuckets = new Set<BucketId>();
 
   constructor(options: RecordTakeoverOptions) {
     this.#options = options;
+    this.#files = new FileTakeover(options);
   }
 
   /** Resolves when all obtainable records are durable here. @throws QuorumError `unavailable`: the disk failed */
   async run(partitions: readonly PartitionVersion[], signal: AbortSignal): Promise<PassResult> {
-    const { store, windows, replica } = this.#options;
-    const pass = new Pass(
-      partitions.map((version) => ({
-        ...version,
-        sources: assignmentAt(store.view.layout, version.partition)?.nodes ?? [],
-      })),
-    );
+    const { store, replica } = this.#options;
+    for (const version of partitions) {
+      const sources = assignmentAt(store.view.layout, version.partition)?.nodes ?? [];
+      this.#remaining.set(version.partition, { ...version, sources });
+    }
+    const floors = new Map<PartitionId, number>();
     let after: FileName | undefined;
     do {
-      this.#blockMoved(pass);
-      if (pass.remaining.size === 0 || signal.aborted) break;
-      const window = await windows.read([...pass.remaining.values()], after, signal);
-      this.#blockWithoutQuorum(pass, window);
-      await this.#takeAll(pass, window.files, window, signal);
-      for (const [partition, floor] of window.floors) pass.floors.set(partition, floor);
+      this.#blockMoved();
+      if (this.#remaining.size === 0 || signal.aborted) break;
+      const window = await readWindow(this.#options, [...this.#remaining.values()], after, signal);
+      this.#blockWithoutQuorum(window);
+      await this.#takeAll(window, signal);
+      for (const [partition, floor] of window.floors) floors.set(partition, floor);
       after = window.endsAt;
     } while (after);
-    if (signal.aborted) return { done: [], blocked: pass.blocked };
+    if (signal.aborted) return { done: [], blocked: this.#blocked };
     // Raise floors after copying, because a file without a record rejects votes below the floor.
-    await replica.partitions.raiseFloors(
-      new Map([...pass.floors].filter(([partition]) => pass.remaining.has(partition))),
-    );
-    this.#blockMoved(pass);
-    return { done: [...pass.remaining.values()], blocked: pass.blocked };
+    await replica.partitions.raiseFloors(new Map([...floors].filter(([partition]) => this.#remaining.has(partition))));
+    this.#blockMoved();
+    return { done: [...this.#remaining.values()], blocked: this.#blocked };
   }
 
-  #blockMoved(pass: Pass): void {
+  #block(partition: PartitionId, reason: string): void {
+    if (this.#remaining.delete(partition)) this.#blocked.set(partition, reason);
+  }
+
+  #blockMoved(): void {
     const { layout } = this.#options.store.view;
-    for (const { partition, layout: layoutNumber } of [...pass.remaining.values()]) {
+    for (const { partition, layout: layoutNumber } of [...this.#remaining.values()]) {
       if (layoutNumberAt(layout, partition) !== layoutNumber)
-        pass.block(partition, "its layout has changed in the meantime");
+        this.#block(partition, "its layout has changed in the meantime");
     }
   }
 
   /** Blocks the partitions for which fewer than a read quorum of the old group answered. */
-  #blockWithoutQuorum(pass: Pass, { respondents, failures }: RecordWindow): void {
+  #blockWithoutQuorum({ respondents, failures }: RecordWindow): void {
     const { view } = this.#options.store;
-    for (const { partition, sources } of [...pass.remaining.values()]) {
+    for (const { partition, sources } of [...this.#remaining.values()]) {
       const readQuorums = view.quorumsAt(sources.length).map(({ read }) => read);
       // If the sources are the survivors of a recovery, all must answer: any may hold the only vote for a value.
       const answersNeeded = assignmentAt(view.layout, partition)?.survivors
@@ -123,52 +117,42 @@ export class RecordTakeover {
       const nodeErrors = [...failures]
         .filter(([node]) => node === this.#options.self || sources.includes(node))
         .map(([node, { message }]) => `DataNode ${node}: ${message}`);
-      pass.block(
+      this.#block(
         partition,
         `needs the records of ${answersNeeded} nodes, got those of ${answerCount} (${nodeErrors.join("; ")})`,
       );
     }
   }
 
-  async #takeAll(
-    pass: Pass,
-    files: readonly WindowFile[],
-    { respondents }: RecordWindow,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { pace } = this.#options;
+  async #takeAll({ files, respondents }: RecordWindow, signal: AbortSignal): Promise<void> {
+    const { jobs, onFileCopied } = this.#options;
     let nextIndex = 0;
     const runWorker = async (): Promise<void> => {
-      // One signal per task, because many listeners on one signal look like a leak.
-      const workerSignal = AbortSignal.any([signal]);
       for (let file = files[nextIndex++]; file && !signal.aborted; file = files[nextIndex++]) {
-        const partition = pass.remaining.get(file.partition);
+        const partition = this.#remaining.get(file.partition);
         if (!partition) continue;
         try {
-          const result = await this.#take(pass, file, { partition, respondents });
-          if (result.kind !== "held") await pace.spend(result.bytes, workerSignal);
+          const bytes = await this.#take(file, partition, respondents);
+          if (bytes === "held") continue;
+          onFileCopied(bytes);
+          await jobs.get("takeover").spend(bytes, signal);
         } catch (thrown) {
           const { message } = QuorumError.from(thrown);
-          pass.block(file.partition, `${this.#nameOf(file)}: ${message}`);
+          this.#block(file.partition, `${this.#nameOf(file)}: ${message}`);
         }
       }
     };
     await Promise.all(Array.from({ length: filesAtOnce }, runWorker));
   }
 
-  async #take(
-    pass: Pass,
-    file: WindowFile,
-    context: { readonly partition: WindowPartition; readonly respondents: ReadonlySet<NodeId> },
-  ): Promise<TakeoverResult> {
-    const { self, files, onFileCopied } = this.#options;
-    const { partition, respondents } = context;
+  async #take(file: WindowFile, partition: WindowPartition, respondents: ReadonlySet<NodeId>): Promise<TakeoverResult> {
+    const { self } = this.#options;
     const { path } = file;
     const { sources, layout } = partition;
     const survivors = assignmentAt(this.#options.store.view.layout, partition.partition)?.survivors;
     let states = file.held;
-    const bucket = await this.#bucketOf(pass, file);
-    if (!bucket) return nothingToTake;
+    const bucket = await this.#bucketOf(file);
+    if (!bucket) return "held";
     // Its files take no votes now, but must not be skipped: the deletion is called off if the bucket is not empty.
     if (bucket.deleting) throw new QuorumError({ code: "unavailable", message: "its bucket is being deleted" });
     const oldGroup = holderGroup({ nodes: sources, survivors }, bucket.quorums);
@@ -179,7 +163,7 @@ export class RecordTakeover {
     let takeover: Takeover = takeoverOf({ self, from: oldGroup, answers: listedStates });
     if (takeover.kind === "unsettled") {
       // The listings are not a snapshot. A file that is being written looks unsettled, but has usually settled by now.
-      const answers = await files.ask({ bucket, path, layout }, [...new Set([...answeredSources, self])]);
+      const answers = await this.#files.ask({ bucket, path, layout }, [...new Set([...answeredSources, self])]);
       if (!answers.has(self))
         throw new QuorumError({ code: "unavailable", message: "this node does not vote on this file" });
       states = answers;
@@ -189,33 +173,24 @@ export class RecordTakeover {
         answers: new Map([...answers].filter(([node]) => sources.includes(node))),
       });
     }
-    if (takeover.kind === "nothing") return nothingToTake;
+    if (takeover.kind === "nothing") return "held";
     if (takeover.kind === "short") {
       const message = `needs the records of ${takeover.needed} nodes, got those of ${takeover.got}`;
       throw new QuorumError({ code: "unavailable", message });
     }
     const localState = states.get(self);
     const localBallot = localState?.kind === "record" ? localState.accepted : undefined;
-    const result = await files.take({
-      bucket,
-      path,
-      layout,
-      takeover,
-      localBallot,
-      isInOldGroup: sources.includes(self),
-    });
-    if (result.kind !== "held") onFileCopied(result.bytes);
-    return result;
+    return this.#files.take({ bucket, path, layout, takeover, localBallot, isInOldGroup: sources.includes(self) });
   }
 
-  async #bucketOf(pass: Pass, { bucket }: FileName): Promise<BucketView | undefined> {
+  async #bucketOf({ bucket }: FileName): Promise<BucketView | undefined> {
     const { store, refresh } = this.#options;
     const cachedBucket = store.view.buckets.get(bucket);
-    if (cachedBucket || pass.deletedBuckets.has(bucket)) return cachedBucket;
+    if (cachedBucket || this.#deletedBuckets.has(bucket)) return cachedBucket;
     // The bucket may be newer than this node's view.
     await refresh();
     const refreshedBucket = store.view.buckets.get(bucket);
-    if (!refreshedBucket) pass.deletedBuckets.add(bucket);
+    if (!refreshedBucket) this.#deletedBuckets.add(bucket);
     return refreshedBucket;
   }
 

@@ -13,13 +13,13 @@ import {
   type NodeId,
   type PartitionId,
   QuorumError,
-  zeroBallot,
 } from "@quorumfs/core";
 import type { Peers } from "../../cluster/peers.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { groupBy } from "../reconcile/grouping.js";
-import { type PulledRecord, pullRecords } from "../resync/pull-records.js";
+import { type PulledPage, type PulledRecord, pullRecords } from "../resync/pull-records.js";
+import { bulkChannelTo } from "../resync/watched-stream.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
 
 /** Records per node and window: four messages, and about 2 MiB of memory with long paths. */
@@ -72,98 +72,68 @@ interface Listing {
   readonly floors: ReadonlyMap<number, number> | undefined;
 }
 
-export class RecordWindows {
-  readonly #options: RecordWindowsOptions;
+/** Always includes this node's own records, even if it is not a source. Never throws. */
+export async function readWindow(
+  { self, replica, context, peers, clock }: RecordWindowsOptions,
+  partitions: readonly WindowPartition[],
+  after: FileName | undefined,
+  signal: AbortSignal,
+): Promise<RecordWindow> {
+  const partitionOf = ({ bucket, path }: FileName) => filePartition(context.layout(), bucket, path);
 
-  constructor(options: RecordWindowsOptions) {
-    this.#options = options;
+  async function* localPages(selected: readonly WindowPartition[]): AsyncGenerator<PulledPage> {
+    const numbers = new Set<number>(selected.map(({ partition }) => partition));
+    const filter = (file: FileName): boolean => numbers.has(partitionOf(file));
+    for await (const records of replica.scans.survey({ filter, ...(after && { after }) }))
+      yield { kind: "records", records };
+    const floors = await replica.floorsOf(numbers);
+    yield { kind: "floors", floors: new Map([...floors].map(([partition, floor]) => [partition, floor ?? 0])) };
   }
 
-  /** Always includes this node's own records, even if it is not a source. Never throws. */
-  async read(
-    partitions: readonly WindowPartition[],
-    after: FileName | undefined,
-    signal: AbortSignal,
-  ): Promise<RecordWindow> {
-    const { self } = this.#options;
-    const bySource = groupBy(partitions, ({ sources }) => [self, ...sources]);
-    const listings = new Map<NodeId, Listing>();
-    const failures = new Map<NodeId, QuorumError>();
-    await Promise.all(
-      [...bySource].map(async ([node, selectedPartitions]) => {
-        // One signal per request, because many listeners on one signal look like a leak.
-        try {
-          listings.set(
-            node,
-            await (node === self
-              ? this.#listLocal(selectedPartitions, after)
-              : this.#listRemote(node, selectedPartitions, after, AbortSignal.any([signal]))),
-          );
-        } catch (thrown) {
-          failures.set(node, QuorumError.from(thrown));
-        }
-      }),
-    );
-    return this.#merge(listings, failures);
-  }
-
-  async #listLocal(partitions: readonly WindowPartition[], after: FileName | undefined): Promise<Listing> {
-    const { replica } = this.#options;
-    const selectedPartitions = new Set<number>(partitions.map(({ partition }) => partition));
-    const filter = ({ bucket, path }: FileName): boolean => selectedPartitions.has(this.#partitionOf(bucket, path));
-    const records: PulledRecord[] = [];
-    for await (const batch of replica.scans.survey({ filter, ...(after && { after }) })) {
-      records.push(...batch);
-      if (records.length >= windowRecords) return { records, floors: undefined };
+  const listings = new Map<NodeId, Listing>();
+  const failures = new Map<NodeId, QuorumError>();
+  const list = async ([node, selected]: [NodeId, WindowPartition[]]) => {
+    try {
+      const pages =
+        node === self
+          ? localPages(selected)
+          : pullRecords({ channel: bulkChannelTo(peers, node), partitions: selected, after, clock, signal });
+      listings.set(node, await listingOf(pages));
+    } catch (thrown) {
+      failures.set(node, QuorumError.from(thrown));
     }
-    const floors = await replica.floorsOf(selectedPartitions);
-    return { records, floors: new Map([...floors].map(([partition, floor]) => [partition, floor ?? 0])) };
-  }
+  };
+  await Promise.all([...groupBy(partitions, ({ sources }) => [self, ...sources])].map(list));
 
-  async #listRemote(
-    node: NodeId,
-    partitions: readonly WindowPartition[],
-    after: FileName | undefined,
-    signal: AbortSignal,
-  ): Promise<Listing> {
-    const { peers, clock } = this.#options;
-    const peer = peers.find(node);
-    if (!peer) throw new QuorumError({ code: "unavailable", message: `the address of DataNode ${node} is unknown` });
-    const records: PulledRecord[] = [];
-    for await (const page of pullRecords({ channel: peer.bulk, partitions, clock, signal, ...(after && { after }) })) {
-      if (page.kind === "floors") return { records, floors: page.floors };
-      records.push(...page.records);
-      if (records.length >= windowRecords) break;
+  const endsAt = windowEndOf([...listings.values()]);
+  const files = new Map<string, WindowFile & { readonly held: Map<NodeId, HeldState> }>();
+  const floors = new Map<PartitionId, number>();
+  for (const [node, { records, floors: nodeFloors }] of listings) {
+    for (const record of records) {
+      const { bucket, path } = record;
+      if (endsAt && compareNames(record, endsAt) > 0) break;
+      const name = `${bucket}/${path}`;
+      let file = files.get(name);
+      if (!file) files.set(name, (file = { bucket, path, partition: partitionOf(record), held: new Map() }));
+      file.held.set(node, record);
     }
-    return { records, floors: undefined };
-  }
-
-  #merge(listings: ReadonlyMap<NodeId, Listing>, failures: ReadonlyMap<NodeId, QuorumError>): RecordWindow {
-    const endsAt = windowEndOf([...listings.values()]);
-    const files = new Map<string, WindowFile & { readonly held: Map<NodeId, HeldState> }>();
-    const floors = new Map<PartitionId, number>();
-    for (const [node, { records, floors: nodeFloors }] of listings) {
-      for (const record of records) {
-        const { bucket, path } = record;
-        if (endsAt && compareNames(record, endsAt) > 0) break;
-        const name = `${bucket}/${path}`;
-        let file = files.get(name);
-        if (!file)
-          files.set(name, (file = { bucket, path, partition: this.#partitionOf(bucket, path), held: new Map() }));
-        file.held.set(node, heldStateOf(record));
-      }
-      if (endsAt || !nodeFloors) continue;
-      for (const [number, floor] of nodeFloors) {
-        const partition = number as PartitionId;
-        floors.set(partition, Math.max(floor, floors.get(partition) ?? 0));
-      }
+    if (endsAt || !nodeFloors) continue;
+    for (const [number, floor] of nodeFloors) {
+      const partition = number as PartitionId;
+      floors.set(partition, Math.max(floor, floors.get(partition) ?? 0));
     }
-    return { files: [...files.values()], respondents: new Set(listings.keys()), failures, endsAt, floors };
   }
+  return { files: [...files.values()], respondents: new Set(listings.keys()), failures, endsAt, floors };
+}
 
-  #partitionOf(bucket: BucketId, path: string): PartitionId {
-    return filePartition(this.#options.context.layout(), bucket, path);
+async function listingOf(pages: AsyncIterable<PulledPage>): Promise<Listing> {
+  const records: PulledRecord[] = [];
+  for await (const page of pages) {
+    if (page.kind === "floors") return { records, floors: page.floors };
+    records.push(...page.records);
+    if (records.length >= windowRecords) break;
   }
+  return { records, floors: undefined };
 }
 
 /** The earliest end among the incomplete listings. */
@@ -178,10 +148,4 @@ function windowEndOf(listings: readonly Listing[]): FileName | undefined {
 
 function compareNames(a: FileName, b: FileName): number {
   return a.bucket - b.bucket || comparePaths(a.path, b.path);
-}
-
-function heldStateOf(record: PulledRecord): HeldState {
-  if (record.kind === "corrupt") return { kind: "corrupt" };
-  const { accepted, committed } = record;
-  return { kind: "record", accepted, committed: committed ?? zeroBallot };
 }

@@ -7,37 +7,38 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { LocalNode } from "../../cluster/local-node.js";
 import { type ChunkTakeoverOptions, listChunks } from "./chunk-takeover.js";
 import type { LocalPartitions, PartitionVersion } from "../../cluster/local-partitions.js";
-import type { RecordTakeover } from "./record-takeover.js";
-import type { Jobs } from "../../jobs/jobs.js";
+import { RecordTakeover, type RecordTakeoverOptions } from "./record-takeover.js";
 import type { Worker } from "../../jobs/worker.js";
 
 /** How often to look whether the owed chunks have arrived. */
 const pollMs = 250;
 
-export interface TakeoverOptions extends ChunkTakeoverOptions {
+export interface TakeoverOptions extends Omit<RecordTakeoverOptions, "self" | "onFileCopied">, ChunkTakeoverOptions {
   readonly self: Pick<LocalNode, "id" | "member">;
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
   readonly localPartitions: LocalPartitions;
-  readonly records: Pick<RecordTakeover, "run">;
   readonly log: Log;
-  readonly jobs: Jobs;
   /** Called when partitions are fully copied. */
   readonly onSynced: () => void;
 }
 
 export class Takeover {
+  /** The records fetched for joint partitions so far, and their bytes. */
+  readonly joined = { records: 0, bytes: 0 };
+  /** Explains to the user what blocks a partition; empty if nothing does. */
+  obstacle = "";
   readonly #options: TakeoverOptions;
   readonly #worker: Worker;
   /** By partition, the joint layout for which the records have been copied. */
   readonly #recordsDone = new Map<PartitionId, number>();
   /** The same for the chunks that have been listed, and are owed until they are here. */
   readonly #chunksListed = new Map<PartitionId, number>();
-  #obstacle = "";
 
   constructor(options: TakeoverOptions) {
     const { store, localPartitions } = options;
     this.#options = options;
     this.#worker = options.jobs.get("takeover").worker({ work: (signal) => this.#pass(signal) });
+    options.jobs.get("takeover").watch(() => ({ ...this.backlog, obstacle: this.obstacle }));
     store.onInstalled((view, before) => {
       // The obstacle may be gone, for example because a node is back.
       if (view.revision !== before.revision) this.#worker.wake();
@@ -50,14 +51,10 @@ export class Takeover {
     return this.#joiningPartitions().filter((version) => this.#options.localPartitions.isSynced(version));
   }
 
-  /** Number of joint partitions that are not fully copied. */
-  get pendingCount(): number {
-    return this.#joiningPartitions().filter((version) => !this.#options.localPartitions.isSynced(version)).length;
-  }
-
-  /** Explains to the user what blocks a partition; empty if nothing does. */
-  get obstacle(): string {
-    return this.#obstacle;
+  /** The number of joint partitions that are not fully copied, and an estimate of their time; 0 if unknown. */
+  get backlog(): { readonly items: number; readonly remainingMs: number } {
+    const items = this.#joiningPartitions().length - this.synced().length;
+    return { items, remainingMs: items > 0 ? this.#options.jobs.get("chunks").status.remainingMs : 0 };
   }
 
   #joiningPartitions(): readonly PartitionVersion[] {
@@ -73,20 +70,16 @@ export class Takeover {
 
   /** @returns whether nothing is left to do */
   async #pass(signal: AbortSignal): Promise<boolean> {
-    const { localPartitions, records, chunks, store, clock, log, onSynced } = this.#options;
+    const { localPartitions, chunks, store, clock, log, onSynced } = this.#options;
     const pending = this.#joiningPartitions().filter((version) => !localPartitions.isSynced(version));
     // A partition is not held until it has been cleared of old data, which wakes the worker again.
     let ready = pending.filter(({ partition }) => localPartitions.holds(partition));
     const blocked = new Map<PartitionId, string>();
     const steps = [
-      { name: "records", done: this.#recordsDone, run: (due: PartitionVersion[]) => records.run(due, signal) },
-      {
-        name: "chunks",
-        done: this.#chunksListed,
-        run: (due: PartitionVersion[]) => listChunks(this.#options, due, signal),
-      },
-    ];
-    for (const { name, done, run } of steps) {
+      ["records", this.#recordsDone, (due: PartitionVersion[]) => this.#copyRecords(due, signal)],
+      ["chunks", this.#chunksListed, (due: PartitionVersion[]) => listChunks(this.#options, due, signal)],
+    ] as const;
+    for (const [name, done, run] of steps) {
       const isDone = ({ partition, layout }: PartitionVersion) => done.get(partition) === layout;
       const due = ready.filter((version) => !isDone(version));
       if (due.length > 0 && !signal.aborted) {
@@ -114,11 +107,19 @@ export class Takeover {
     return blocked.size === 0;
   }
 
+  #copyRecords(partitions: readonly PartitionVersion[], signal: AbortSignal) {
+    const onFileCopied = (bytes: number): void => {
+      this.joined.records += 1;
+      this.joined.bytes += bytes;
+    };
+    return new RecordTakeover({ ...this.#options, self: this.#options.self.id, onFileCopied }).run(partitions, signal);
+  }
+
   #reportObstacle(blocked: ReadonlyMap<PartitionId, string>): void {
     const [firstBlocked] = blocked;
     const suffix = blocked.size > 1 ? ` (one of ${blocked.size} blocked partitions)` : "";
     const obstacle = firstBlocked ? `partition ${firstBlocked[0]}: ${firstBlocked[1]}${suffix}` : "";
-    if (obstacle !== "" && obstacle !== this.#obstacle) this.#options.log.warn("takeover.waits", { obstacle });
-    this.#obstacle = obstacle;
+    if (obstacle !== "" && obstacle !== this.obstacle) this.#options.log.warn("takeover.waits", { obstacle });
+    this.obstacle = obstacle;
   }
 }

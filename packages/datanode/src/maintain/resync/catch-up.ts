@@ -11,7 +11,7 @@
  * - after a comparison that fetched something, until nothing is missing,
  * - and once a minute.
  */
-import { assignmentsOf, backOffMs, type NodeId, QuorumError, shardGroups } from "@quorumfs/core";
+import { assignmentsOf, backOffMs, type NodeId, noop, QuorumError, shardGroups } from "@quorumfs/core";
 import { SyncState } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
@@ -51,7 +51,7 @@ export interface CatchUpStatus {
 
 export interface CatchUpOptions extends ReplicaComparisonOptions {
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
-  /** Asks the SuperNode for the newest view. Never throws. */
+  /** Asks the SuperNode for the newest view. */
   readonly refresh: () => Promise<void>;
   /** Calls `listener` when another DataNode opens a vote stream to this one. */
   readonly onPeerConnected: (listener: (node: NodeId) => void) => void;
@@ -218,7 +218,7 @@ export class CatchUp {
   }
 
   async #compareWith(replica: ScheduledReplica, signal: AbortSignal): Promise<void> {
-    const { jobs, clock, log, refresh } = this.#options;
+    const { jobs, clock, random, log, refresh } = this.#options;
     const { node } = replica;
     if (replica.extraDueMs <= clock.nowMs()) replica.extraDueMs = Infinity;
     try {
@@ -234,15 +234,11 @@ export class CatchUp {
         jobs.get("catch-up").fail(`DataNode ${node}: ${this.#comparison.obstacle || reason}`);
       }
       log.debug("catch-up.peer-failed", { peer: node, code, reason });
-      replica.dueMs = clock.nowMs() + this.#retryMs(replica);
+      replica.dueMs = clock.nowMs() + backOffMs(replica.failures + 1, retryBounds, random);
       replica.failures += 1;
       // The peer has a newer layout than this node.
-      if (code === "precondition_failed") await refresh();
+      if (code === "precondition_failed") await refresh().catch(noop);
     }
-  }
-
-  #retryMs({ failures }: ScheduledReplica): number {
-    return backOffMs(failures + 1, retryBounds, this.#options.random);
   }
 
   #recordIfInSync(): void {

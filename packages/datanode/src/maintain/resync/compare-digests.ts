@@ -57,7 +57,7 @@ export async function answerComparison(
     notReady: false,
     partitions: requested.flatMap(({ partition, digest: theirs }) => {
       const digest = digests.digestOf(partition.partition);
-      if (!digest || sameBytes(digest, theirs)) return [];
+      if (!digest || Buffer.compare(digest, theirs) === 0) return [];
       const subRanges = digests.subRangesOf(partition.partition);
       return subRanges ? [{ partition, digest, subRanges }] : [];
     }),
@@ -102,8 +102,4 @@ function differencesIn(response: CompareDigestsResponse, digests: ComparisonSour
     const subRanges = differingSubRanges(ours, theirs);
     return subRanges.isEmpty ? [] : [{ partition, layout, subRanges, ours, theirs }];
   });
-}
-
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return Buffer.compare(a, b) === 0;
 }

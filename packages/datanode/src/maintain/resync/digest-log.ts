@@ -148,7 +148,7 @@ export class DigestLog {
     }
     let wrongCount = 0;
     for (let partition = 0; partition < digests.partitions; partition += 1) {
-      if (previous && sameBytes(previous.subRangesOf(partition), digests.subRangesOf(partition))) continue;
+      if (previous && Buffer.compare(previous.subRangesOf(partition), digests.subRangesOf(partition)) === 0) continue;
       this.#isDirty[partition] = 1;
       this.#isCheckpointDue = true;
       if (previous) wrongCount += 1;
@@ -320,10 +320,6 @@ function joined(first: RecordChange, second: RecordChange): RecordChange {
   const [a, b] = [first.tally, second.tally];
   const tally = { files: a.files + b.files, bytes: a.bytes + b.bytes, low: a.low ^ b.low, high: a.high ^ b.high };
   return { ...second, low: first.low ^ second.low, high: first.high ^ second.high, tally };
-}
-
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return Buffer.compare(a, b) === 0;
 }
 
 function keyOf(kind: number, number: number): Buffer {

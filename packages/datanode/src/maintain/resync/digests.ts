@@ -46,6 +46,7 @@ import {
   wholeRange,
 } from "../../store/records/record-key.js";
 import { openRecord, type StoredRecord } from "../../store/records/record.js";
+import { isCollectable } from "../../store/records/tombstone-index.js";
 import type { WindowRequest } from "../../store/records/window.js";
 import { BucketTotals, tallyOf } from "./bucket-totals.js";
 import { DigestLog, type RecordChange } from "./digest-log.js";
@@ -72,6 +73,8 @@ export interface DigestsOptions {
   readonly jobs: Jobs;
   /** How many partitions the layout has; undefined if there is no layout yet, and so no records either. */
   readonly partitions: () => number | undefined;
+  /** Called with the time of the delete when a tombstone is stored that can be collected. */
+  readonly onTombstone?: (modifiedAtMs: number) => void;
   /** Records scanned per step. */
   readonly stepRecords?: number;
   /** See `DigestLogOptions`. */
@@ -161,6 +164,7 @@ export class Digests implements RecordChanges {
 
   changed(file: FileState, recordBefore: StoredRecord | undefined): void {
     const { bucket, partition, key, record } = file;
+    if (isCollectable(record)) this.#options.onTombstone?.(record.modifiedAtMs);
     const [before, after] = [recordBefore?.accepted, record?.accepted];
     if (before && after && sameBallot(before, after)) return;
     const hash = fileHashOf(key.bytes);

@@ -63,10 +63,8 @@ export async function findMissingRecords(options: {
   let count = 0;
   let bytes = 0;
   let damaged = 0;
-  let isPartial = false;
+  let isPartial = true;
   let hasDeferred = false;
-  // Called when the peer has sent its recent changes, or a keep-alive. Stopping there makes the result partial.
-  const shouldStopEarly = () => (isPartial = recentOnly);
   const floors = await replica.floorsOf(layouts.keys());
 
   const addIfMissing = (record: PulledRecord) => {
@@ -88,15 +86,9 @@ export async function findMissingRecords(options: {
     if (records.length < recordsMax) records.push({ bucket, path, partition, layout, accepted, size, isTombstone });
   };
 
-  for await (const page of pullRecords({
-    channel,
-    partitions: differences,
-    recentOnly,
-    shouldStopEarly,
-    clock,
-    signal,
-  })) {
-    if (page.kind === "records") for (const record of page.records) addIfMissing(record);
+  for await (const page of pullRecords({ channel, partitions: differences, recentOnly, clock, signal })) {
+    if (page.kind === "floors") isPartial = false;
+    else for (const record of page.records) addIfMissing(record);
   }
   return { records, count, bytes, damaged, isPartial, hasDeferred };
 }

@@ -55,8 +55,8 @@ export type PulledPage =
  *
  * @param options.channel for bulk data
  * @param options.after resumes after this file
- * @param options.shouldStopEarly called for each empty message, which marks the end of the recent changes or is a
- *   keep-alive; true ends the call without the floors
+ * @param options.recentOnly ends the call, without the floors, at the first empty message, which marks the end of the
+ *   recent changes or is a keep-alive
  * @throws QuorumError `unavailable`: the node cannot be reached, does not hold a partition, or does not know the layout
  *   yet; `precondition_failed`: it follows a newer layout; `corrupt`: one of its floors is damaged;
  *   `resource_exhausted`: too many concurrent scans; `cancelled` by `signal`
@@ -64,14 +64,12 @@ export type PulledPage =
 export async function* pullRecords(options: {
   readonly channel: Channel;
   readonly partitions: readonly PullSelection[];
-  readonly after?: { readonly bucket: BucketId; readonly path: string };
-  /** Tells the other node that `shouldStopEarly` will return true. */
+  readonly after?: { readonly bucket: BucketId; readonly path: string } | undefined;
   readonly recentOnly?: boolean;
-  readonly shouldStopEarly?: () => boolean;
   readonly clock: Clock;
   readonly signal: CancelSignal;
 }): AsyncGenerator<PulledPage> {
-  const { channel, partitions, after, shouldStopEarly, clock, signal } = options;
+  const { channel, partitions, after, recentOnly, clock, signal } = options;
   const request = {
     partitions: partitions.map(({ partition, layout, subRanges }) => ({
       partition: { partition, layout },
@@ -79,7 +77,7 @@ export async function* pullRecords(options: {
     })),
     afterBucket: after?.bucket ?? 0,
     afterPath: after?.path ?? "",
-    recentOnly: options.recentOnly,
+    recentOnly,
   };
   const messages = watchedStream({
     open: (callSignal) =>
@@ -93,7 +91,7 @@ export async function* pullRecords(options: {
       yield { kind: "floors", floors: floorsFrom(message, partitions) };
       return;
     }
-    if (message.records.length === 0 && shouldStopEarly?.() === true) return;
+    if (message.records.length === 0 && recentOnly) return;
   }
   throw new QuorumError({ code: "unavailable", message: "the other DataNode closed the stream early" });
 }

@@ -25,7 +25,7 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { asPromise } from "../../serve/large-files/current-file.js";
 import { contentMatches } from "../../vote/coordinator/content-check.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
-import type { SettleResult } from "../../vote/coordinator/operations.js";
+import { noRequestId, type SettleResult } from "../../vote/coordinator/operations.js";
 import type { Vote, VoteLinks } from "../../vote/coordinator/vote-links.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { MissingRecord } from "./missing-records.js";
@@ -44,8 +44,6 @@ const bytesMin = bytesMax / tasksMax;
 
 // The same timeout as a client's. A failed record is retried after the next comparison.
 const settleTimeoutMs = 10_000;
-
-const noRequestId = new Uint8Array(0);
 
 /**
  * `held`: this node has the record durably. `unneeded`: the source no longer has it, an identity round found no value,
@@ -73,16 +71,12 @@ export interface RecordCatchUpOptions {
 }
 
 export class RecordCatchUp {
+  /** The outcomes of all fetches since startup. */
+  readonly totals: Record<FetchOutcome, number> = { held: 0, unneeded: 0, full: 0, failed: 0 };
   readonly #options: RecordCatchUpOptions;
-  readonly #totals: Record<FetchOutcome, number> = { held: 0, unneeded: 0, full: 0, failed: 0 };
 
   constructor(options: RecordCatchUpOptions) {
     this.#options = options;
-  }
-
-  /** The outcomes of all fetches since startup. */
-  get totals(): Readonly<Record<FetchOutcome, number>> {
-    return this.#totals;
   }
 
   /**
@@ -111,7 +105,7 @@ export class RecordCatchUp {
       const fetchAndCount = async (): Promise<void> => {
         const outcome = await this.#fetchOne(source, record, signal);
         counts[outcome] += 1;
-        this.#totals[outcome] += 1;
+        this.totals[outcome] += 1;
         onDone(record);
       };
       void fetchAndCount().finally(release);
@@ -143,11 +137,7 @@ export class RecordCatchUp {
   /** @returns undefined if an identity round is needed. @throws QuorumError if the record cannot be copied right now */
   async #copy(source: NodeId, { bucket, path, layout }: MissingRecord): Promise<FetchOutcome | undefined> {
     const target = { bucket, path, layout };
-    const sourceReply = await this.#ask(source, {
-      target,
-      request: { kind: "read", withContent: true },
-      requestId: noRequestId,
-    });
+    const sourceReply = await this.#read(source, target);
     // For example, the source has found damage and is repairing it. Other replicas have the record too.
     if (sourceReply.kind !== "state") throw refusalError(sourceReply);
     if (!sourceReply.value || isZeroBallot(sourceReply.accepted)) return "unneeded";
@@ -174,7 +164,8 @@ export class RecordCatchUp {
     return value ? "held" : "unneeded";
   }
 
-  #ask(node: NodeId, vote: Vote): Promise<ReplicaReply> {
+  #read(node: NodeId, target: Vote["target"]): Promise<ReplicaReply> {
+    const vote: Vote = { target, request: { kind: "read", withContent: true }, requestId: noRequestId };
     return new Promise((resolve, reject) => {
       this.#options.links.ask(node, vote, (reply, reason) => {
         if (reply) resolve(reply);

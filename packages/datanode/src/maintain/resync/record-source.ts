@@ -11,6 +11,7 @@ import {
   fileHashOf,
   filePartition,
   isZeroBallot,
+  noop,
   QuorumError,
   Semaphore,
   subRangeOf,
@@ -97,10 +98,7 @@ export class RecordSource {
       gate.check(versions);
       yield { records: [], floors, last: true };
     } finally {
-      slot.then(
-        (release) => release(),
-        () => undefined,
-      );
+      slot.then((release) => release(), noop);
     }
   }
 
@@ -177,10 +175,10 @@ type Selection = ReadonlyMap<number, SubRangeSet | "all">;
 
 function selectionOf(partitions: readonly PartitionSelection[]): Selection {
   const selection = new Map<number, SubRangeSet | "all">();
-  for (const { partition: version, subRanges } of partitions) {
-    if (!version) throw malformed("a selection has no partition");
-    if (selection.has(version.partition)) throw malformed(`partition ${version.partition} is listed twice`);
-    selection.set(version.partition, subRanges.length === 0 ? "all" : SubRangeSet.fromBitmap(subRanges));
+  for (const selected of partitions) {
+    const { partition } = versionOf(selected);
+    if (selection.has(partition)) throw malformed(`partition ${partition} is listed twice`);
+    selection.set(partition, selected.subRanges.length === 0 ? "all" : SubRangeSet.fromBitmap(selected.subRanges));
   }
   return selection;
 }

@@ -15,12 +15,14 @@ import type { Peers } from "../../cluster/peers.js";
 import type { Jobs } from "../../jobs/jobs.js";
 import type { ConditionWatch } from "../../observe/condition-watch.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
+import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import type { ChunkComparison, ComparedChunks } from "../reconcile/chunk-comparison.js";
 import { compareDigests, type DigestDifference } from "./compare-digests.js";
 import type { Digests } from "./digests.js";
 import { findMissingRecords } from "./missing-records.js";
 import type { RecordCatchUp } from "./record-catch-up.js";
 import type { SeenDifferences } from "./seen-differences.js";
+import { bulkChannelTo } from "./watched-stream.js";
 
 /** Delay before a difference is checked again. A write reaches all its replicas within milliseconds. */
 const recheckDelayMs = 3000;
@@ -36,8 +38,7 @@ export interface ReplicaComparisonOptions {
   readonly peers: Pick<Peers, "find">;
   readonly store: Pick<ClusterStore, "view">;
   readonly isLocal: (node: NodeId) => boolean;
-  /** Whether this node holds a partition. */
-  readonly holds: (partition: number) => boolean;
+  readonly context: Pick<ReplicaContext, "holds">;
   readonly jobs: Jobs;
   readonly clock: Clock;
   readonly random: Random;
@@ -83,8 +84,7 @@ export class ReplicaComparison {
     const { peers, chunks } = this.#options;
     const { node } = replica;
     const partitions = this.#partitionsSharedWith(node);
-    const channel = peers.find(node)?.bulk;
-    if (!channel) throw new QuorumError({ code: "unavailable", message: `the address of DataNode ${node} is unknown` });
+    const channel = bulkChannelTo(peers, node);
     const compareChunks = () => chunks.compare({ node, channel, partitions, compared: replica.chunks }, signal);
     const records = await this.#compareRecords(replica, { channel, partitions }, signal).catch(async (thrown) => {
       // A disk that has no room for records must still find out which chunks it may delete.
@@ -143,14 +143,12 @@ export class ReplicaComparison {
     differences: readonly DigestDifference[],
     signal: AbortSignal,
   ): Promise<"fetched" | "none" | "inconclusive"> {
-    const { peers, store, clock, log, records, conditions } = this.#options;
+    const { peers, clock, log, records, conditions } = this.#options;
     const { node } = replica;
-    const channel = peers.find(node)?.bulk;
-    if (!channel)
-      throw new QuorumError({ code: "unavailable", message: `DataNode ${node} is no longer in the cluster` });
+    const channel = bulkChannelTo(peers, node);
     const startedAtMs = clock.nowMs();
     const recentOnly = !replica.hasPulledRecent;
-    const missing = await findMissingRecords({ ...this.#options, differences, channel, store, recentOnly, signal });
+    const missing = await findMissingRecords({ ...this.#options, differences, channel, recentOnly, signal });
     replica.hasPulledRecent = true;
     if (missing.count === 0 && missing.damaged === 0) {
       if (missing.isPartial) return "inconclusive";
@@ -185,9 +183,9 @@ export class ReplicaComparison {
 
   /** The partitions on which both this node and `node` vote. Moving partitions are left to the takeover. */
   #partitionsSharedWith(node: NodeId): readonly PartitionVersion[] {
-    const { store, isLocal, holds } = this.#options;
+    const { store, isLocal, context } = this.#options;
     return assignmentsOf(store.view.layout).flatMap(({ nodes, joining, layout }, partition) =>
-      joining.length === 0 && nodes.includes(node) && nodes.some(isLocal) && holds(partition)
+      joining.length === 0 && nodes.includes(node) && nodes.some(isLocal) && context.holds(partition)
         ? [{ partition: partition as PartitionId, layout }]
         : [],
     );

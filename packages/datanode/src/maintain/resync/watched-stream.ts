@@ -1,4 +1,5 @@
-import type { CancelSignal, Clock } from "@quorumfs/core";
+import { type CancelSignal, type Channel, type Clock, type NodeId, QuorumError } from "@quorumfs/core";
+import type { Peers } from "../../cluster/peers.js";
 import { ProgressWatch } from "../../serve/chunks/progress-watch.js";
 
 /** Ten times the sender's keep-alive interval. */
@@ -33,4 +34,11 @@ export async function* watchedStream<Message>(options: {
     watch.end();
     signal.removeEventListener("abort", cancelCall);
   }
+}
+
+/** @throws QuorumError `unavailable` */
+export function bulkChannelTo(peers: Pick<Peers, "find">, node: NodeId): Channel {
+  const peer = peers.find(node);
+  if (peer) return peer.bulk;
+  throw new QuorumError({ code: "unavailable", message: `the address of DataNode ${node} is unknown` });
 }

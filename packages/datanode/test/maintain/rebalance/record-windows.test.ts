@@ -3,7 +3,7 @@ import { type Ballot, bucketId, type NodeId, nodeId, partitionOf, QuorumError, z
 import type { PullRecordsRequest, PullRecordsResponse } from "@quorumfs/proto";
 import {
   type FileName,
-  RecordWindows,
+  readWindow,
   type RecordWindowsOptions,
 } from "../../../src/maintain/rebalance/record-windows.js";
 import { layout } from "../../vote/replica/fixture.js";
@@ -26,7 +26,7 @@ interface Node {
 /** Node 1 is the reader. Nodes 1, 2, 3 and so on hold the given files, which all count as one partition. */
 class Subject {
   readonly asked: { node: number; after: string }[] = [];
-  readonly windows: RecordWindows;
+  readonly options: RecordWindowsOptions;
   readonly #nodes: readonly Node[];
 
   constructor(...nodes: readonly Node[]) {
@@ -37,7 +37,7 @@ class Subject {
       }),
     };
     if (!isPeers(peers)) throw new Error("not peers");
-    this.windows = new RecordWindows({
+    this.options = {
       self: nodeId(1),
       replica: {
         scans: { survey: (request) => this.#survey(request.after) },
@@ -46,7 +46,7 @@ class Subject {
       context: { layout: () => layout },
       peers,
       clock: new VirtualClock(),
-    });
+    };
   }
 
   /** Reads all windows. */
@@ -56,7 +56,7 @@ class Subject {
     let after: FileName | undefined;
     for (;;) {
       const sources = this.#nodes.slice(1).map((_, index) => nodeId(index + 2));
-      const window = await this.windows.read([{ partition, layout: 1, sources }], after, never);
+      const window = await readWindow(this.options, [{ partition, layout: 1, sources }], after, never);
       windows += 1;
       for (const { path, held } of window.files) {
         if (found.has(path)) throw new Error(`${path} was listed twice`);

@@ -178,7 +178,7 @@ test("recent changes of a sub-range come first, so that a peer that needs no mor
     return { partition: partitionWith(path), layout: 1, subRanges: SubRangeSet.of([subRangeWith(path)]) };
   });
   const { signal } = new AbortController();
-  const options = { channel: subject.connect(), clock: subject.clock, signal, shouldStopEarly: () => true };
+  const options = { channel: subject.connect(), clock: subject.clock, signal, recentOnly: true };
   const pages: PulledPage[] = [];
   for await (const page of pullRecords({ ...options, partitions })) pages.push(page);
   expect(pages).toEqual([{ kind: "records", records: [{ ...outline("file-7", 2), size: "content 2".length }] }]);

@@ -31,7 +31,7 @@ const mutants: readonly SystemMutant[] = [
     patches: [
       {
         file: "datanode/src/maintain/rebalance/record-takeover.ts",
-        find: "await this.#takeAll(pass, window.files, window, signal);",
+        find: "await this.#takeAll(window, signal);",
         replace: "",
       },
     ],
