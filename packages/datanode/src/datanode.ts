@@ -185,7 +185,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     vote,
     owedFiles,
     sync,
-    damage: () => maintain.integrity.damage,
+    damage: () => maintain.integrity.ledger.counts,
     coding: () => maintain.reconciler.codingStatus,
     quarantine: () => maintain.quarantine.usage,
     onReview: (chunks) => void store.chunks.owed.owe(chunks, { isRequested: true }).catch(noop),

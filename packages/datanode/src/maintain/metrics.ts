@@ -16,9 +16,9 @@ export function maintenanceMetrics(metrics: Metrics, sources: () => MaintenanceS
     type: "counter",
     help: "Records and chunks on this node found not to match their checksum, since its store was created.",
     labels: ["what"],
-    read: one(({ integrity: { damage } }) => [
-      { labels: { what: "record" }, value: damage.recordsDamaged },
-      { labels: { what: "chunk" }, value: damage.chunksDamaged },
+    read: one(({ integrity }) => [
+      { labels: { what: "record" }, value: integrity.ledger.counts.recordsDamaged },
+      { labels: { what: "chunk" }, value: integrity.ledger.counts.chunksDamaged },
     ]),
   });
   metrics.gauge({
@@ -26,9 +26,9 @@ export function maintenanceMetrics(metrics: Metrics, sources: () => MaintenanceS
     type: "counter",
     help: "Damaged records and chunks that were replaced from other replicas, since the store was created.",
     labels: ["what"],
-    read: one(({ integrity: { damage } }) => [
-      { labels: { what: "record" }, value: damage.recordsRepaired },
-      { labels: { what: "chunk" }, value: damage.chunksRepaired },
+    read: one(({ integrity }) => [
+      { labels: { what: "record" }, value: integrity.ledger.counts.recordsRepaired },
+      { labels: { what: "chunk" }, value: integrity.ledger.counts.chunksRepaired },
     ]),
   });
   metrics.gauge({
@@ -49,9 +49,9 @@ export function maintenanceMetrics(metrics: Metrics, sources: () => MaintenanceS
     name: "quorumfs_datanode_repairs_waiting",
     help: "Damaged records and chunks that have not been repaired yet.",
     labels: ["what"],
-    read: one(({ integrity: { pendingRepairs } }) => [
-      { labels: { what: "record" }, value: pendingRepairs.record },
-      { labels: { what: "chunk" }, value: pendingRepairs.chunk },
+    read: one(({ integrity }) => [
+      { labels: { what: "record" }, value: integrity.ledger.pendingCounts.record },
+      { labels: { what: "chunk" }, value: integrity.ledger.pendingCounts.chunk },
     ]),
   });
   metrics.gauge({

@@ -13,18 +13,13 @@ import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { votingCaller } from "../../vote/replica/caller.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import type { PartitionGate } from "../resync/partition-gate.js";
+import { inMessages, keepAliveMs } from "../resync/scan-stream.js";
 
 /** Maximum concurrent scans: one for each node of a large cluster. Each holds a page of rows in memory. */
 const scansMax = 64;
 
-/** Chunks per message: about 100 KiB with typical paths, 2 MiB with the longest. */
-const messageChunksMax = 1024;
-
-/** Rows scanned before yielding to the event loop: a millisecond or two of work. */
-const rowsPerTurn = 1024;
-
-/** A message is sent at least this often, to tell the receiver that the scan is still running. */
-const keepAliveMs = 2000;
+/** Rows scanned before yielding to the event loop: less than a millisecond of work. */
+const rowsPerTurn = 256;
 
 export interface ChunkSourceOptions {
   readonly chunks: Pick<ChunkStore, "entries">;
@@ -48,7 +43,8 @@ export function pullChunksRoute({ chunks: store, context, gate, clock, jobs }: C
     activeScans += 1;
     try {
       await gate.enter(partitions);
-      yield* scan(new Set(partitions.map(({ partition }) => partition)), signal);
+      const batches = scan(new Set(partitions.map(({ partition }) => partition)));
+      for await (const chunks of inMessages(batches, { clock, job: jobs.get("takeover"), signal })) yield { chunks };
       // A partition that has moved away meanwhile may have been dropped while it was read.
       gate.check(partitions);
     } finally {
@@ -56,28 +52,21 @@ export function pullChunksRoute({ chunks: store, context, gate, clock, jobs }: C
     }
   }
 
-  async function* scan(partitions: ReadonlySet<number>, signal: CancelSignal): AsyncGenerator<PullChunksResponse> {
+  async function* scan(partitions: ReadonlySet<number>): AsyncGenerator<PulledChunk[]> {
     const layout = context.layout();
-    let chunks: PulledChunk[] = [];
-    let sentAtMs = clock.nowMs();
+    const chunks: PulledChunk[] = [];
     let rows = 0;
     for await (const { key, content, isRetired } of store.entries()) {
-      if (signal.aborted) return;
       const { owner, upload, index } = key;
       if (content && !isRetired && !key.shard && partitions.has(chunkPartition(layout, upload, index))) {
         chunks.push({ ...owner, upload, index, size: content.size, crc32c: content.checksum });
       }
       rows += 1;
-      if (rows % rowsPerTurn === 0) {
-        await new Promise<void>((resolve) => clock.endOfTurn(resolve));
-        await jobs.get("takeover").yieldToClients(signal);
-      }
-      if (chunks.length < messageChunksMax && clock.nowMs() - sentAtMs < keepAliveMs) continue;
-      yield { chunks };
-      chunks = [];
-      sentAtMs = clock.nowMs();
+      if (rows % rowsPerTurn !== 0) continue;
+      yield chunks.splice(0);
+      await new Promise<void>((resolve) => clock.endOfTurn(resolve));
     }
-    if (chunks.length > 0) yield { chunks };
+    yield chunks;
   }
 
   return serverStreamRoute(SyncServiceService.pullChunks, (request, call) => {

@@ -10,7 +10,7 @@ import type { PartitionVersion } from "../../cluster/local-partitions.js";
 import type { Peers } from "../../cluster/peers.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { groupBy } from "../reconcile/grouping.js";
-import { bulkChannelTo } from "../resync/watched-stream.js";
+import { bulkChannelTo } from "../resync/scan-stream.js";
 import { oweListedChunks } from "./pull-chunks.js";
 import type { PassResult } from "./record-takeover.js";
 

@@ -4,7 +4,7 @@ import type { PartitionVersion } from "../../cluster/local-partitions.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { chunkKeyFromWire } from "../../store/chunks/chunk-wire.js";
 import type { Debt } from "../../store/chunks/debts/owed-chunks.js";
-import { watchedStream } from "../resync/watched-stream.js";
+import { watchedStream } from "../resync/scan-stream.js";
 
 const scanTimeoutMs = 24 * 3_600_000;
 

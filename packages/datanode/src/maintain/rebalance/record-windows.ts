@@ -19,7 +19,7 @@ import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { groupBy } from "../reconcile/grouping.js";
 import { type PulledPage, type PulledRecord, pullRecords } from "../resync/pull-records.js";
-import { bulkChannelTo } from "../resync/watched-stream.js";
+import { bulkChannelTo } from "../resync/scan-stream.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
 
 /** Records per node and window: four messages, and about 2 MiB of memory with long paths. */

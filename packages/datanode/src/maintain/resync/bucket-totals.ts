@@ -10,10 +10,6 @@ import type { WindowRequest } from "../../store/records/window.js";
  */
 const tallyBytes = 28;
 
-/** The layout of a row of {@link Totals}, in 32-bit words. Words 4 and 5 hold the bytes, as one f64. */
-const column = { partition: 0, files: 1, low: 2, high: 3 } as const;
-const rowWords = 6;
-
 export interface Tally {
   readonly files: number;
   readonly bytes: number;
@@ -23,6 +19,7 @@ export interface Tally {
 }
 
 export const storedTallyBytes = 20;
+/** A row of {@link Totals}, in memory and on disk: u32 partition, then its tally. */
 const storedRowBytes = 4 + storedTallyBytes;
 
 /** @returns the offset after it */
@@ -40,6 +37,10 @@ export function tallyAt(source: Buffer, offset: number): Tally {
     high: source.readInt32LE(offset + 8),
     bytes: source.readDoubleLE(offset + 12),
   };
+}
+
+export function sumOf(a: Tally, b: Tally): Tally {
+  return { files: a.files + b.files, bytes: a.bytes + b.bytes, low: a.low ^ b.low, high: a.high ^ b.high };
 }
 
 /** What replacing one record of a file by another adds to the totals. Tombstones count for nothing. */
@@ -61,32 +62,20 @@ class Totals {
   /** The sum of all rows' files. */
   fileCount = 0;
   rows = 0;
-  #words = new Int32Array(2 * rowWords);
-  #doubles = new Float64Array(this.#words.buffer);
+  #bytes = Buffer.alloc(2 * storedRowBytes);
 
   partitionAt(row: number): number {
-    return this.#word(row, column.partition);
+    return this.#bytes.readUInt32LE(row * storedRowBytes);
   }
 
   tallyAt(row: number): Tally {
-    const bytes = this.#doubles[(row * rowWords + 4) / 2] ?? 0;
-    return {
-      files: this.#word(row, column.files),
-      bytes,
-      low: this.#word(row, column.low),
-      high: this.#word(row, column.high),
-    };
+    return tallyAt(this.#bytes, row * storedRowBytes + 4);
   }
 
   add(partition: number, change: Tally): void {
     const row = this.#rowFrom(partition);
     if (row === this.rows || this.partitionAt(row) !== partition) this.#insert(row, partition);
-    const { files, bytes, low, high } = this.tallyAt(row);
-    const start = row * rowWords;
-    this.#words[start + column.files] = files + change.files;
-    this.#words[start + column.low] = low ^ change.low;
-    this.#words[start + column.high] = high ^ change.high;
-    this.#doubles[(start + 4) / 2] = bytes + change.bytes;
+    writeTally(this.#bytes, row * storedRowBytes + 4, sumOf(this.tallyAt(row), change));
     this.fileCount += change.files;
   }
 
@@ -94,11 +83,11 @@ class Totals {
     const row = this.#rowFrom(partition);
     if (row === this.rows || this.partitionAt(row) !== partition) return;
     this.fileCount -= this.tallyAt(row).files;
-    this.#words.copyWithin(row * rowWords, (row + 1) * rowWords, this.rows * rowWords);
+    this.#bytes.copyWithin(row * storedRowBytes, (row + 1) * storedRowBytes, this.rows * storedRowBytes);
     this.rows -= 1;
   }
 
-  /** Part of the storage format: the rows that have files, as in memory but always little-endian. */
+  /** Part of the storage format: the rows that have files. */
   encode(): Buffer {
     const bytes = Buffer.allocUnsafe(this.rows * storedRowBytes);
     let length = 0;
@@ -107,10 +96,6 @@ class Totals {
       if (tally.files !== 0) length = writeTally(bytes, bytes.writeUInt32LE(this.partitionAt(row), length), tally);
     }
     return bytes.subarray(0, length);
-  }
-
-  #word(row: number, offset: number): number {
-    return this.#words[row * rowWords + offset] ?? 0;
   }
 
   /** The first row of this partition or a later one. */
@@ -126,15 +111,10 @@ class Totals {
   }
 
   #insert(row: number, partition: number): void {
-    if (this.rows * rowWords === this.#words.length) {
-      const words = new Int32Array(2 * this.#words.length);
-      words.set(this.#words);
-      this.#words = words;
-      this.#doubles = new Float64Array(words.buffer);
-    }
-    const start = row * rowWords;
-    this.#words.copyWithin(start + rowWords, start, this.rows * rowWords).fill(0, start, start + rowWords);
-    this.#words[start + column.partition] = partition;
+    const [start, end] = [row * storedRowBytes, this.rows * storedRowBytes];
+    if (end === this.#bytes.length) this.#bytes = Buffer.alloc(2 * end, this.#bytes);
+    this.#bytes.copyWithin(start + storedRowBytes, start, end).fill(0, start, start + storedRowBytes);
+    this.#bytes.writeUInt32LE(partition, start);
     this.rows += 1;
   }
 }

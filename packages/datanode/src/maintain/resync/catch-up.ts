@@ -12,7 +12,7 @@
  * - and once a minute.
  */
 import { assignmentsOf, backOffMs, type NodeId, noop, QuorumError, shardGroups } from "@quorumfs/core";
-import { SyncState } from "@quorumfs/proto";
+import { SyncState, type SyncStatus } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { Worker } from "../../jobs/worker.js";
@@ -36,18 +36,6 @@ const delayAfterConnectMs = 1000;
 const connectIntervalMsMin = 10_000;
 
 const retryBounds = { firstMs: 1000, longestMs: 60_000 };
-
-/** The state of the catch-up, as reported in heartbeats. */
-export interface CatchUpStatus {
-  readonly state: SyncState;
-  readonly behindRecords: number;
-  readonly behindBytes: number;
-  readonly remainingMs: number;
-  /** When this node was last in sync; 0 if not since it started. */
-  readonly inSyncAtMs: number;
-  /** Explains to the user why something could not be fetched; empty if nothing is blocked. */
-  readonly obstacle: string;
-}
 
 export interface CatchUpOptions extends ReplicaComparisonOptions {
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
@@ -88,7 +76,10 @@ export class CatchUp {
     onPeerConnected((node) => this.#onConnected(node));
   }
 
-  get status(): CatchUpStatus {
+  get status(): Pick<
+    SyncStatus,
+    "state" | "behindRecords" | "behindBytes" | "remainingMs" | "inSyncAtMs" | "obstacle"
+  > {
     return {
       state: this.#state,
       behindRecords: this.#comparison.left.items,

@@ -27,7 +27,7 @@ import {
   type TableWrite,
 } from "@quorumfs/core";
 import { SealedTable } from "@quorumfs/storage";
-import { BucketTotals, storedTallyBytes, type Tally, tallyAt, writeTally } from "./bucket-totals.js";
+import { BucketTotals, storedTallyBytes, sumOf, type Tally, tallyAt, writeTally } from "./bucket-totals.js";
 
 const keyKinds = { state: 0, checkpoint: 1, changes: 2, totals: 3 } as const;
 const epochBytes = 8;
@@ -317,9 +317,12 @@ export class DigestLog {
 }
 
 function joined(first: RecordChange, second: RecordChange): RecordChange {
-  const [a, b] = [first.tally, second.tally];
-  const tally = { files: a.files + b.files, bytes: a.bytes + b.bytes, low: a.low ^ b.low, high: a.high ^ b.high };
-  return { ...second, low: first.low ^ second.low, high: first.high ^ second.high, tally };
+  return {
+    ...second,
+    low: first.low ^ second.low,
+    high: first.high ^ second.high,
+    tally: sumOf(first.tally, second.tally),
+  };
 }
 
 function keyOf(kind: number, number: number): Buffer {

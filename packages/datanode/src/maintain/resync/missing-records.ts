@@ -7,7 +7,6 @@ import {
   compareBallots,
   filePartition,
   isZeroBallot,
-  type PartitionId,
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
@@ -18,7 +17,6 @@ import { pullRecords, type PulledRecord } from "./pull-records.js";
 export interface MissingRecord {
   readonly bucket: BucketId;
   readonly path: string;
-  readonly partition: PartitionId;
   /** Number of the partition's layout under which it was found. */
   readonly layout: number;
   readonly accepted: Ballot;
@@ -83,7 +81,7 @@ export async function findMissingRecords(options: {
     if (isTombstone && isZeroBallot(localBallot) && accepted.counter <= (floors.get(partition) ?? 0)) return;
     count += 1;
     bytes += size;
-    if (records.length < recordsMax) records.push({ bucket, path, partition, layout, accepted, size, isTombstone });
+    if (records.length < recordsMax) records.push({ bucket, path, layout, accepted, size, isTombstone });
   };
 
   for await (const page of pullRecords({ channel, partitions: differences, recentOnly, clock, signal })) {

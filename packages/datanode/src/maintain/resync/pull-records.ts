@@ -1,5 +1,4 @@
 import {
-  type Ballot,
   type BucketId,
   type CancelSignal,
   type Channel,
@@ -8,8 +7,9 @@ import {
   type SubRangeSet,
 } from "@quorumfs/core";
 import { type PulledRecord as RecordMessage, type PullRecordsResponse, SyncServiceService } from "@quorumfs/proto";
+import type { SurveyedRecord } from "../../store/records/messages.js";
 import { checkBallot, checkBucketId, checkTarget, optionalBallot } from "../../vote/replica/wire-check.js";
-import { watchedStream } from "./watched-stream.js";
+import { watchedStream } from "./scan-stream.js";
 
 /** Time limit for one scan of a store: enough for 100 million records on a busy node. */
 const scanTimeoutMs = 3_600_000;
@@ -25,19 +25,8 @@ export interface PullSelection {
 
 /** What another replica holds of a file. */
 export type PulledRecord =
-  | {
-      readonly kind: "record";
-      readonly bucket: BucketId;
-      readonly path: string;
-      readonly accepted: Ballot;
-      /** The highest ballot that is known to be chosen; zero if there is none. */
-      readonly committed: Ballot;
-      readonly isTombstone: boolean;
-      /** The file's size in bytes. */
-      readonly size: number;
-    }
-  /** The record is damaged, so the replica abstains. */
-  | { readonly kind: "corrupt"; readonly bucket: BucketId; readonly path: string };
+  | Omit<Extract<SurveyedRecord, { kind: "record" }>, "modifiedAtMs">
+  | Extract<SurveyedRecord, { kind: "corrupt" }>;
 
 export type PulledPage =
   | { readonly kind: "records"; readonly records: readonly PulledRecord[] }

@@ -31,6 +31,7 @@ import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { checkAfter, checkBucketId, malformed } from "../../vote/replica/wire-check.js";
 import type { PartitionGate } from "./partition-gate.js";
 import type { RecentRecords } from "./recent-records.js";
+import { inMessages, keepAliveMs } from "./scan-stream.js";
 
 /** The limit on concurrent scans. Each takes a few per cent of a core, and most callers want the same records. */
 const scansMax = 2;
@@ -38,17 +39,8 @@ const scansMax = 2;
 /** Enough for every node of a large cluster. */
 const callersMax = 64;
 
-/** Approximate records per message: about 100 KiB with typical paths. */
-const messageRecordsMax = 1024;
-
-/** Paths can be 1 KiB each, so messages are also limited by size. */
-const messageBytesMax = 512 * 1024;
-
-/** Approximate size of a record in a message, excluding its path. */
-const recordBytes = 64;
-
-/** A message is sent at least this often, to tell the receiver that the scan is still running. */
-const keepAliveMs = 2000;
+/** Recent records per message: at most 512 KiB of paths. */
+const recentPerMessage = 512;
 
 export interface RecordSourceOptions {
   readonly replica: Pick<LocalReplica, "scans" | "floorsOf">;
@@ -111,8 +103,8 @@ export class RecordSource {
     if (names.length === 0) return false;
     // Wait for pending commits, so that only durable records are listed.
     await replica.floorsOf([]);
-    for (let from = 0; from < names.length; from += messageRecordsMax / 2) {
-      const records = names.slice(from, from + messageRecordsMax / 2).flatMap((name) => recent.summaryOf(name) ?? []);
+    for (let from = 0; from < names.length; from += recentPerMessage) {
+      const records = names.slice(from, from + recentPerMessage).flatMap((name) => recent.summaryOf(name) ?? []);
       if (records.length > 0) yield { records, floors: [], last: false };
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
     }
@@ -122,25 +114,8 @@ export class RecordSource {
 
   async *#listAll(request: SurveyRequest, signal: CancelSignal): AsyncGenerator<PullRecordsResponse> {
     const { replica, clock, jobs } = this.#options;
-    let records: PulledRecord[] = [];
-    let bytes = 0;
-    let sentAtMs = clock.nowMs();
-    for await (const batch of replica.scans.survey(request)) {
-      if (signal.aborted) return;
-      for (const record of batch) {
-        records.push(recordToWire(record));
-        bytes += record.path.length + recordBytes;
-      }
-      const isMessageFull = records.length >= messageRecordsMax || bytes >= messageBytesMax;
-      if (isMessageFull || clock.nowMs() - sentAtMs >= keepAliveMs) {
-        yield { records, floors: [], last: false };
-        records = [];
-        bytes = 0;
-        sentAtMs = clock.nowMs();
-      }
-      await jobs.get("catch-up").yieldToClients(signal);
-    }
-    if (records.length > 0) yield { records, floors: [], last: false };
+    for await (const records of inMessages(replica.scans.survey(request), { clock, job: jobs.get("catch-up"), signal }))
+      yield { records: records.map(recordToWire), floors: [], last: false };
   }
 
   #filterOf(selection: Selection): SurveyRequest["filter"] {

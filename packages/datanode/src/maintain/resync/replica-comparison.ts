@@ -22,7 +22,7 @@ import type { Digests } from "./digests.js";
 import { findMissingRecords } from "./missing-records.js";
 import type { RecordCatchUp } from "./record-catch-up.js";
 import type { SeenDifferences } from "./seen-differences.js";
-import { bulkChannelTo } from "./watched-stream.js";
+import { bulkChannelTo } from "./scan-stream.js";
 
 /** Delay before a difference is checked again. A write reaches all its replicas within milliseconds. */
 const recheckDelayMs = 3000;

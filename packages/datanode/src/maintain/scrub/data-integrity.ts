@@ -59,15 +59,15 @@ export class DataIntegrity {
   /** MaintenanceService: StartScrub, PauseScrub, GetScrub. All are safe to repeat. */
   readonly routes: readonly Route[];
   readonly scrub: Scrub;
+  readonly ledger: DamageLedger;
   readonly #options: DataIntegrityOptions;
-  readonly #ledger: DamageLedger;
   readonly #recordRepairs: Worker;
   #hasResumed = false;
 
   constructor(options: DataIntegrityOptions) {
     const { chunks, store, events } = options;
     this.#options = options;
-    const ledger = (this.#ledger = new DamageLedger(options));
+    const ledger = (this.ledger = new DamageLedger(options));
     const job = options.jobs.get("damage");
     job.watch(() => ({ items: ledger.pendingCounts.record }));
     this.#recordRepairs = job.worker({ retryLongestMs, work: (signal) => this.#repairRecords(signal) });
@@ -100,19 +100,9 @@ export class DataIntegrity {
     ];
   }
 
-  /** The damage found since the store was created. */
-  get damage(): DamageCounts {
-    return this.#ledger.counts;
-  }
-
-  /** Items waiting for repair. */
-  get pendingRepairs(): DamageLedger["pendingCounts"] {
-    return this.#ledger.pendingCounts;
-  }
-
   /** Called when a read, a vote or a listing finds a damaged record. */
   onRecordDamage({ bucket, path }: DamagedFile): void {
-    const recorded = this.#ledger.record("record", recordKey(bucket, path).bytes, "damaged");
+    const recorded = this.ledger.record("record", recordKey(bucket, path).bytes, "damaged");
     if (!recorded) return;
     recorded.then(() => this.#recordRepairs.wake(), noop);
     this.#options.log.error("record.damaged", { bucket, path });
@@ -120,11 +110,11 @@ export class DataIntegrity {
   }
 
   damagedPiecesOf(chunk: ChunkKey): readonly ChunkKey[] {
-    return [...this.#ledger.pending("chunk", chunkKeyBytes(chunk))].flat().flatMap((key) => chunkKeyOf(key) ?? []);
+    return [...this.ledger.pending("chunk", chunkKeyBytes(chunk))].flat().flatMap((key) => chunkKeyOf(key) ?? []);
   }
 
   async onChunkMended(key: ChunkKey, end: DamageEnd): Promise<void> {
-    await this.#ledger.record("chunk", chunkKeyBytes(key), end);
+    await this.ledger.record("chunk", chunkKeyBytes(key), end);
     this.#options.log.info(end === "gone" ? "chunk.repair-dropped" : "chunk.repaired", logFieldsOf(key));
     if (end === "repaired")
       this.#options.conditions.repaired("chunk", `chunk ${key.index} of ${this.#nameOf(key.owner)}`);
@@ -139,7 +129,7 @@ export class DataIntegrity {
         if (signal.aborted) return;
         const outcome = file ? await recordRepair.repair(file) : "gone";
         if (outcome === "failed") return;
-        await this.#ledger.record("record", key, outcome);
+        await this.ledger.record("record", key, outcome);
         log.info(outcome === "gone" ? "record.repair-dropped" : "record.repaired", { ...file });
         if (file && outcome === "repaired") conditions.repaired("record", this.#nameOf(file));
         await jobs.get("damage").spend(0, signal);
@@ -149,15 +139,15 @@ export class DataIntegrity {
         jobs.get("damage").fail(reason);
       }
     };
-    for (const page of this.#ledger.pending("record"))
+    for (const page of this.ledger.pending("record"))
       await Promise.all(page.map((key) => slots.run(() => repair(key))));
-    return this.#ledger.pendingCounts.record === 0;
+    return this.ledger.pendingCounts.record === 0;
   }
 
   /** Owes the chunks whose files are missing, and at the start those whose damage an earlier run has only noted. */
   async #oweLost(signal: AbortSignal): Promise<boolean> {
     const { chunks } = this.#options;
-    for (const page of this.#hasResumed ? [] : this.#ledger.pending("chunk")) {
+    for (const page of this.#hasResumed ? [] : this.ledger.pending("chunk")) {
       if (signal.aborted) return false;
       await chunks.owed.owe(
         page.flatMap((key) => chunkKeyOf(key) ?? []),

@@ -185,7 +185,7 @@ describe("repairs", () => {
     await integrity.onChunkMended(owedChunks[0], "repaired");
     const damage = { recordsDamaged: 0, recordsRepaired: 0, chunksDamaged: 1, chunksRepaired: 1 };
     expect(await getScrub()).toMatchObject({ state: ScrubState.SCRUB_STATE_IDLE, damage });
-    expect(integrity.damage).toEqual(damage);
+    expect(integrity.ledger.counts).toEqual(damage);
   });
 
   test("a pass is not reported complete until its findings are counted", async () => {
@@ -208,7 +208,12 @@ describe("repairs", () => {
     await settle();
     expect(owedChunks).toHaveLength(1);
     expect(triedRecords).toEqual([{ bucket: 1, path: "a/ü" }]);
-    expect(integrity.damage).toEqual({ recordsDamaged: 1, recordsRepaired: 1, chunksDamaged: 1, chunksRepaired: 0 });
+    expect(integrity.ledger.counts).toEqual({
+      recordsDamaged: 1,
+      recordsRepaired: 1,
+      chunksDamaged: 1,
+      chunksRepaired: 0,
+    });
     expect(reported.filter((text) => text.startsWith("found"))).toHaveLength(2);
     expect(reported).toContain("repaired record: #1/a/ü");
   });
@@ -227,7 +232,12 @@ describe("repairs", () => {
     await settle();
     expect(owedChunks).toEqual([{ ...chunkKey, upload: new Uint8Array(chunkKey.upload) }]);
     expect(triedRecords).toEqual([{ bucket: 1, path: "a/ü" }]);
-    expect(integrity.damage).toEqual({ recordsDamaged: 1, recordsRepaired: 1, chunksDamaged: 1, chunksRepaired: 0 });
+    expect(integrity.ledger.counts).toEqual({
+      recordsDamaged: 1,
+      recordsRepaired: 1,
+      chunksDamaged: 1,
+      chunksRepaired: 0,
+    });
   });
 
   test("failed repairs are retried at once when a node returns", async () => {
@@ -243,7 +253,12 @@ describe("repairs", () => {
     expect(triedRecords).toHaveLength(before);
     await cluster.install(clusterWith(NodeState.NODE_STATE_UP, 3));
     await settle();
-    expect(integrity.damage).toEqual({ recordsDamaged: 1, recordsRepaired: 1, chunksDamaged: 1, chunksRepaired: 0 });
+    expect(integrity.ledger.counts).toEqual({
+      recordsDamaged: 1,
+      recordsRepaired: 1,
+      chunksDamaged: 1,
+      chunksRepaired: 0,
+    });
   });
 });
 
