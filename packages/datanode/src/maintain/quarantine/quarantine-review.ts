@@ -4,33 +4,23 @@
  * copies and shards then takes it to its holder, and drops it only when that has confirmed it.
  */
 import { Buffer } from "node:buffer";
-import { type Clock, isRecovering, type Log, type NodeId, QuorumError } from "@quorumfs/core";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { Jobs } from "../../jobs/jobs.js";
+import { isRecovering, type NodeId, QuorumError } from "@quorumfs/core";
 import { findChunksMax, type ReportedPiece } from "../../serve/coding/piece-peers.js";
 import { isReadable, matchesContent } from "../../serve/coding/piece-search.js";
-import type { LargeContent } from "../../serve/large-files/large-content.js";
 import { lacksPages } from "../../serve/large-files/manifest-pages.js";
 import type { ChunkContent } from "../../store/chunks/chunk.js";
 import { type ChunkKey, type FileOwner, ownerKeyBytes } from "../../store/chunks/chunk-key.js";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { InspectedFile } from "../../store/chunks/quarantine/chunk-quarantine.js";
 import type { QuarantinedFile } from "../../store/chunks/quarantine/quarantine-row.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
+import type { Parts } from "../parts.js";
 
 /** A few MiB of memory. The pieces of one owner in a batch share a read. */
 const filesPerBatch = 8192;
 
 const readTimeoutMs = 10_000;
 
-export interface QuarantineReviewOptions {
-  readonly store: Pick<ClusterStore, "view">;
-  readonly chunks: ChunkStore;
-  readonly large: Pick<LargeContent, "needed" | "pieces" | "ownerWalks">;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly jobs: Jobs;
-}
+export type QuarantineReviewOptions = Parts<"store" | "chunks" | "large" | "clock" | "log" | "jobs">;
 
 /** What a review may delete, besides duplicates and the leftovers of a crash. */
 export interface Disposal {

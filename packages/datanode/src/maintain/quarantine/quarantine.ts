@@ -9,11 +9,9 @@ import {
   unaryRoute,
 } from "@quorumfs/core";
 import { type IdRange, MaintenanceServiceService, type QuarantineUsage } from "@quorumfs/proto";
-import type { SetAsideStores } from "@quorumfs/storage";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { groupsOf } from "../../cluster/witness/cover.js";
-import type { EventOutbox } from "../../observe/event-outbox.js";
 import type { Worker } from "../../jobs/worker.js";
+import type { Parts } from "../parts.js";
 import { type Disposal, QuarantineReview, type QuarantineReviewOptions } from "./quarantine-review.js";
 
 /** With the default period, the time advances every ten minutes, and files are reviewed every seventeen hours. */
@@ -30,10 +28,7 @@ const inSyncValidMs = 5000;
 /** A shelf has 4,096 files, so a million take four minutes and about 1 % of a core. */
 const shelvesPerSecond = 1;
 
-export interface QuarantineOptions extends QuarantineReviewOptions {
-  readonly store: Pick<ClusterStore, "view" | "onInstalled">;
-  readonly setAsideStores: SetAsideStores | undefined;
-  readonly events: Pick<EventOutbox, "notice">;
+export interface QuarantineOptions extends QuarantineReviewOptions, Parts<"store" | "setAsideStores" | "events"> {
   /** How long the cluster must have been in sync before a file that nothing needs is deleted. */
   readonly periodMs: number;
 }

@@ -3,24 +3,15 @@
  * each old replica is enough. An upload may add chunks after the listing; the node that gives up the partition hands
  * those over before it deletes them.
  */
-import { assignmentAt, type Clock, type NodeId, type PartitionId, QuorumError } from "@quorumfs/core";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { LocalNode } from "../../cluster/local-node.js";
+import { assignmentAt, type NodeId, type PartitionId, QuorumError } from "@quorumfs/core";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
-import type { Peers } from "../../cluster/peers.js";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import type { Parts } from "../parts.js";
 import { groupBy } from "../reconcile/grouping.js";
 import { bulkChannelTo } from "../resync/scan-stream.js";
 import { oweListedChunks } from "./pull-chunks.js";
 import type { PassResult } from "./record-takeover.js";
 
-export interface ChunkTakeoverOptions {
-  readonly self: Pick<LocalNode, "id">;
-  readonly store: Pick<ClusterStore, "view">;
-  readonly chunks: Pick<ChunkStore, "has" | "owed">;
-  readonly peers: Pick<Peers, "find">;
-  readonly clock: Clock;
-}
+export type ChunkTakeoverOptions = Parts<"self" | "store" | "chunks" | "peers" | "clock">;
 
 /** A partition is done if enough old replicas have listed all of it. Never throws. */
 export async function listChunks(

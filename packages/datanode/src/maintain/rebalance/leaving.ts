@@ -2,25 +2,19 @@
  * Deletes the data of partitions that this node no longer holds. Records are deleted at once, since nothing reads them;
  * the reconciler hands over the chunks. A partition that the node rejoins is cleared of records first.
  */
-import { assignmentAt, type Log, type PartitionId } from "@quorumfs/core";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { LocalNode } from "../../cluster/local-node.js";
-import type { Jobs } from "../../jobs/jobs.js";
+import { assignmentAt, type PartitionId } from "@quorumfs/core";
+import type { Parts } from "../parts.js";
 import type { Reconciler } from "../reconcile/reconciler.js";
-import type { LocalPartitions, PartitionVersion } from "../../cluster/local-partitions.js";
+import type { PartitionVersion } from "../../cluster/local-partitions.js";
 import type { Worker } from "../../jobs/worker.js";
 import { keepMovedConflicts, type MovedConflictsOptions } from "./moved-conflicts.js";
 
 /** How often to look whether the chunks are gone. */
 const pollMs = 250;
 
-export interface PartitionCleanupOptions extends MovedConflictsOptions {
-  readonly self: Pick<LocalNode, "member">;
-  readonly store: Pick<ClusterStore, "view" | "onInstalled">;
-  readonly localPartitions: LocalPartitions;
+export interface PartitionCleanupOptions
+  extends MovedConflictsOptions, Parts<"self" | "store" | "localPartitions" | "log" | "jobs"> {
   readonly reconciler: Pick<Reconciler, "hasHandedOver">;
-  readonly log: Log;
-  readonly jobs: Jobs;
 }
 
 export class PartitionCleanup {

@@ -2,23 +2,15 @@
  * Keeps the versions that a fork has lost on a node that was replaced while it was away (PROTOCOL.md, "A DataNode that
  * went back"). Such a node gets no more votes that could show a conflict, so it reads each file before it drops it.
  */
-import type { Clock, Disk, PartitionId } from "@quorumfs/core";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { VersionHistory } from "../../serve/versions/history.js";
-import { type Conflicts, overrules } from "../../store/records/conflicts.js";
-import type { LocalReplica } from "../../vote/replica/local-replica.js";
+import type { PartitionId } from "@quorumfs/core";
+import { overrules } from "../../store/records/conflicts.js";
+import type { Parts } from "../parts.js";
 
 const readTimeoutMs = 10_000;
 
-export interface MovedConflictsOptions {
-  readonly conflicts: Pick<Conflicts, "forkedNodes" | "keep">;
+export interface MovedConflictsOptions extends Parts<"conflicts" | "replica" | "history" | "store" | "disk" | "clock"> {
   /** Resolves when each peer of the last run has answered or failed once, which is how a fork becomes known. */
   readonly whenWitnessesAsked: () => Promise<void>;
-  readonly replica: Pick<LocalReplica, "partitions">;
-  readonly history: Pick<VersionHistory, "read">;
-  readonly store: Pick<ClusterStore, "view">;
-  readonly disk: Disk;
-  readonly clock: Clock;
 }
 
 /** Resolves when the records of these partitions may be dropped. @throws QuorumError if a file cannot be read */

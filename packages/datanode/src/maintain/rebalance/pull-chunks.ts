@@ -1,18 +1,16 @@
-import type { CancelSignal, Channel, Clock } from "@quorumfs/core";
+import type { CancelSignal, Channel } from "@quorumfs/core";
 import { SyncServiceService } from "@quorumfs/proto";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { chunkKeyFromWire } from "../../store/chunks/chunk-wire.js";
 import type { Debt } from "../../store/chunks/debts/owed-chunks.js";
+import type { Parts } from "../parts.js";
 import { watchedStream } from "../resync/scan-stream.js";
 
 const scanTimeoutMs = 24 * 3_600_000;
 
-export interface PullChunksOptions {
+export interface PullChunksOptions extends Parts<"chunks" | "clock"> {
   readonly channel: Channel;
   readonly partitions: readonly PartitionVersion[];
-  readonly chunks: Pick<ChunkStore, "has" | "owed">;
-  readonly clock: Clock;
   readonly signal: CancelSignal;
 }
 

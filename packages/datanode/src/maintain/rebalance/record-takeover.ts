@@ -14,10 +14,8 @@ import {
   type Takeover,
   takeoverOf,
 } from "@quorumfs/core";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
-import type { Jobs } from "../../jobs/jobs.js";
-import type { LocalReplica } from "../../vote/replica/local-replica.js";
+import type { Parts } from "../parts.js";
 import { FileTakeover, type FileTakeoverOptions, type TakeoverResult } from "./file-takeover.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
 import {
@@ -35,12 +33,8 @@ import {
  */
 const filesAtOnce = 32;
 
-export interface RecordTakeoverOptions extends RecordWindowsOptions, FileTakeoverOptions {
-  readonly store: Pick<ClusterStore, "view">;
-  readonly replica: LocalReplica;
-  readonly jobs: Jobs;
-  /** Asks the SuperNode for the newest view. */
-  readonly refresh: () => Promise<void>;
+export interface RecordTakeoverOptions
+  extends RecordWindowsOptions, FileTakeoverOptions, Parts<"store" | "replica" | "jobs" | "refresh"> {
   /** Called when a file has been copied or settled. */
   readonly onFileCopied: (bytes: number) => void;
 }

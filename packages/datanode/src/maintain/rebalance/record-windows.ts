@@ -6,7 +6,6 @@
  */
 import {
   type BucketId,
-  type Clock,
   comparePaths,
   filePartition,
   type HeldState,
@@ -14,9 +13,7 @@ import {
   type PartitionId,
   QuorumError,
 } from "@quorumfs/core";
-import type { Peers } from "../../cluster/peers.js";
-import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import type { ReplicaContext } from "../../vote/replica/replica-context.js";
+import type { Parts } from "../parts.js";
 import { groupBy } from "../reconcile/grouping.js";
 import { type PulledPage, type PulledRecord, pullRecords } from "../resync/pull-records.js";
 import { bulkChannelTo } from "../resync/scan-stream.js";
@@ -57,12 +54,8 @@ export interface WindowPartition extends PartitionVersion {
   readonly sources: readonly NodeId[];
 }
 
-export interface RecordWindowsOptions {
+export interface RecordWindowsOptions extends Parts<"replica" | "context" | "peers" | "clock"> {
   readonly self: NodeId;
-  readonly replica: Pick<LocalReplica, "scans" | "floorsOf">;
-  readonly context: Pick<ReplicaContext, "layout">;
-  readonly peers: Pick<Peers, "find">;
-  readonly clock: Clock;
 }
 
 /** One node's listing of a window. */

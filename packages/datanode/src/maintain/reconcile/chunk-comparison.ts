@@ -4,7 +4,6 @@
  */
 import {
   type Channel,
-  type Clock,
   differingSubRanges,
   type NodeId,
   QuorumError,
@@ -21,17 +20,14 @@ import {
   type ListKeptChunksResponse,
   SyncServiceService,
 } from "@quorumfs/proto";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
-import type { Jobs } from "../../jobs/jobs.js";
 import { type ChunkKey, chunkKeyBytes } from "../../store/chunks/chunk-key.js";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { chunkKeyFromWire } from "../../store/chunks/chunk-wire.js";
 import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import { digestBytes, groupOf } from "../../store/chunks/kept-digests.js";
 import { votingCaller } from "../../vote/replica/caller.js";
-import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { malformed } from "../../vote/replica/wire-check.js";
+import type { Parts } from "../parts.js";
 import { oweListedChunks } from "../rebalance/pull-chunks.js";
 import type { DigestDifference } from "../resync/compare-digests.js";
 import { SeenDifferences } from "../resync/seen-differences.js";
@@ -46,16 +42,10 @@ const listedSubRangesMax = 256;
 
 const timeoutMs = 10_000;
 
-export interface ChunkComparisonOptions {
-  readonly context: ReplicaContext;
-  readonly store: Pick<ClusterStore, "view">;
-  readonly chunks: Pick<ChunkStore, "digests" | "owed" | "has">;
+export interface ChunkComparisonOptions extends Parts<"context" | "store" | "chunks" | "isLocal" | "clock" | "jobs"> {
   readonly owedFiles: Pick<OwedFiles, "owe">;
-  readonly isLocal: (node: NodeId) => boolean;
   /** Whether the digests match the store. */
   readonly isReady: () => boolean;
-  readonly clock: Clock;
-  readonly jobs: Jobs;
 }
 
 /** What earlier comparisons with one peer have shown. */

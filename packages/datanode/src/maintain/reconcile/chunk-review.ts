@@ -4,7 +4,7 @@
  */
 import { includesPiece, type NodeId, QuorumError } from "@quorumfs/core";
 import type { ChunkDebt, Debt, Filing } from "../../store/chunks/debts/owed-chunks.js";
-import type { Conflicts } from "../../store/records/conflicts.js";
+import type { Parts } from "../parts.js";
 import { byFile, groupBy } from "./grouping.js";
 import type { PieceDelivery } from "./piece-delivery.js";
 import type { FetchResult, PieceFetch } from "./piece-fetch.js";
@@ -13,10 +13,9 @@ import { type Finding, survey, type SurveyOptions } from "./survey.js";
 /** Most obstacles clear within a second or two. After this many reviews, a chunk is stuck. */
 export const quickAttemptsMax = 3;
 
-export interface ChunkReviewOptions extends SurveyOptions {
+export interface ChunkReviewOptions extends SurveyOptions, Parts<"conflicts"> {
   readonly fetch: Pick<PieceFetch, "fetch" | "mend">;
   readonly delivery: Pick<PieceDelivery, "deliver" | "send">;
-  readonly conflicts: Pick<Conflicts, "has">;
   /** Whether the records of a partition that has moved away may yet show a conflict. */
   readonly hasRecordsToCheck: () => boolean;
   /** Called with the reason when a review leaves a chunk unfinished. */

@@ -1,6 +1,5 @@
 /** Works off the files that are owed a check or a notice (`owed-files.ts`). A duty ends only when it has succeeded. */
-import { type Clock, type Log, QuorumError, Semaphore } from "@quorumfs/core";
-import type { Jobs } from "../../jobs/jobs.js";
+import { QuorumError, Semaphore } from "@quorumfs/core";
 import { lacksPages } from "../../serve/large-files/manifest-pages.js";
 import { wasOvertaken } from "../../serve/large-files/retention/needed-chunks.js";
 import type { OwnerWalks } from "../../serve/large-files/retention/owner-walks.js";
@@ -8,6 +7,7 @@ import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import { isRecent } from "../../store/chunks/debts/debt-row.js";
 import type { Duty, DutyKind, DutyReason, OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import type { Worker } from "../../jobs/worker.js";
+import type { Parts } from "../parts.js";
 import { byFile } from "./grouping.js";
 
 /**
@@ -27,12 +27,9 @@ const retryLongestMs = 10_000;
 /** How often the work is retried that needs lost data. */
 export const lostRetryMs = 600_000;
 
-export interface FileDutiesOptions {
+export interface FileDutiesOptions extends Parts<"clock" | "log" | "jobs"> {
   readonly owedFiles: OwedFiles;
   readonly walks: Pick<OwnerWalks, "check" | "announce">;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly jobs: Jobs;
 }
 
 export class FileDuties {

@@ -1,9 +1,7 @@
 /** Schedules the walks of `owner-walks.ts`. Each has a worker of its own, so a long one does not hold up the other. */
 import { isRecovering, noop } from "@quorumfs/core";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { Jobs } from "../../jobs/jobs.js";
 import type { OwnerWalks } from "../../serve/large-files/retention/owner-walks.js";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import type { Parts } from "../parts.js";
 
 /** Each file takes a read or an identity round, so this rate uses a few percent of one core. */
 export const ownersPerSecondDefault = 20;
@@ -12,12 +10,8 @@ const lapsedEveryMsMax = 60_000;
 // The first walk needs other nodes, which usually start at the same time.
 const startDelayMs = 5_000;
 
-export interface OwnerChecksOptions {
+export interface OwnerChecksOptions extends Parts<"store" | "chunks" | "uploadLeaseMs" | "jobs"> {
   readonly walks: Pick<OwnerWalks, "lapsed" | "owners">;
-  readonly store: Pick<ClusterStore, "onInstalled">;
-  readonly chunks: Pick<ChunkStore, "ownerRound">;
-  readonly uploadLeaseMs: number;
-  readonly jobs: Jobs;
 }
 
 /** @returns a function that has every file checked that has chunks here, slowly */

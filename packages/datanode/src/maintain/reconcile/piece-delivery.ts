@@ -1,11 +1,12 @@
 /** Stores copies and shards on the nodes that lack them. */
 import { compareBallots, includesPiece, type NodeId, type PiecePlace, sameShard, Semaphore } from "@quorumfs/core";
-import type { JobName, Jobs } from "../../jobs/jobs.js";
+import type { JobName } from "../../jobs/jobs.js";
 import { buildPieces } from "../../serve/coding/build-pieces.js";
 import type { BuiltPiece } from "../../serve/coding/piece-peers.js";
 import type { ChunkContent } from "../../store/chunks/chunk.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
+import type { Parts } from "../parts.js";
 import type { Finding, SurveyOptions } from "./survey.js";
 
 /** Each chunk takes up to 12 MiB. Handling several at once overlaps their waits for the network and the disks. */
@@ -13,9 +14,7 @@ const chunksAtOnce = 4;
 
 const readTimeoutMs = 10_000;
 
-export interface PieceDeliveryOptions extends SurveyOptions {
-  readonly jobs: Jobs;
-}
+export type PieceDeliveryOptions = SurveyOptions & Parts<"jobs">;
 
 export class PieceDelivery {
   /** The bytes of the chunks whose coding steps this node has carried out. */

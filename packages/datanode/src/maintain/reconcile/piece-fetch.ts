@@ -1,12 +1,12 @@
 /** Gets the pieces that this node lacks, or has damaged, from the other holders of their chunks. */
-import { type Log, QuorumError, sameShard, Semaphore } from "@quorumfs/core";
-import type { Jobs } from "../../jobs/jobs.js";
+import { QuorumError, sameShard, Semaphore } from "@quorumfs/core";
 import type { FetchOptions } from "../../serve/large-files/fetch/chunk-fetch.js";
 import { lacksPages } from "../../serve/large-files/manifest-pages.js";
 import { wasOvertaken } from "../../serve/large-files/retention/needed-chunks.js";
 import { logFieldsOf } from "../../store/chunks/chunk-damage.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
+import type { Parts } from "../parts.js";
 import type { DataIntegrity } from "../scrub/data-integrity.js";
 import type { Finding, SurveyOptions } from "./survey.js";
 
@@ -17,10 +17,8 @@ const chunkBytesMin = inFlightBytesMax / 32;
 /** `done`: the piece is here, or not needed. `lost`: no running node can deliver it. */
 export type FetchResult = "done" | "lost" | { readonly failure: string };
 
-export interface PieceFetchOptions extends SurveyOptions {
+export interface PieceFetchOptions extends SurveyOptions, Parts<"jobs" | "log"> {
   readonly integrity: Pick<DataIntegrity, "damagedPiecesOf" | "onChunkMended">;
-  readonly jobs: Jobs;
-  readonly log: Log;
 }
 
 export class PieceFetch {

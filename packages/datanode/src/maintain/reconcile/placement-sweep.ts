@@ -3,14 +3,14 @@
  * The last placement that was swept and the position of the walk are stored, so a restart neither repeats nor skips it.
  */
 import { createHash } from "node:crypto";
-import { type Disk, includesPiece, type Log, shardGroups, assignmentsOf, membersOf } from "@quorumfs/core";
+import { includesPiece, shardGroups, assignmentsOf, membersOf } from "@quorumfs/core";
 import type { ClusterView } from "../../cluster/cluster-view.js";
-import type { Jobs } from "../../jobs/jobs.js";
 import type { Worker } from "../../jobs/worker.js";
 import { targetsOf } from "../../serve/coding/chunk-targets.js";
 import type { ChunkEntry } from "../../store/chunks/chunk.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import { groupOf } from "../../store/chunks/kept-digests.js";
+import type { Parts } from "../parts.js";
 import { IntegrityRow } from "../scrub/integrity-row.js";
 import type { SurveyOptions } from "./survey.js";
 
@@ -19,11 +19,7 @@ const rowsPerStep = 1024;
 
 const hashBytes = 32;
 
-export interface PlacementSweepOptions extends SurveyOptions {
-  readonly disk: Disk;
-  readonly jobs: Jobs;
-  readonly log: Log;
-}
+export type PlacementSweepOptions = SurveyOptions & Parts<"disk" | "jobs" | "log">;
 
 /** The holders of each group of shards that this node belongs to. */
 type Groups = Readonly<Record<number, string>>;

@@ -5,11 +5,11 @@
 import { Buffer } from "node:buffer";
 import { holdersOf, type Route, unaryRoute } from "@quorumfs/core";
 import { type CodingStatus, SyncServiceService } from "@quorumfs/proto";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import { ownerFromWire } from "../../store/chunks/chunk-wire.js";
 import { votingCaller } from "../../vote/replica/caller.js";
 import type { Worker } from "../../jobs/worker.js";
+import type { Parts } from "../parts.js";
 import { IntegrityRow } from "../scrub/integrity-row.js";
 import { ChunkComparison, type ChunkComparisonOptions } from "./chunk-comparison.js";
 import { ChunkDebts, type ChunkDebtsOptions } from "./chunk-debts.js";
@@ -17,15 +17,10 @@ import { FileDuties } from "./file-duties.js";
 import { scheduleOwnerChecks } from "./owner-checks.js";
 import { PlacementSweep, type PlacementSweepOptions } from "./placement-sweep.js";
 
-export interface ReconcilerOptions
-  extends ChunkDebtsOptions, PlacementSweepOptions, Pick<ChunkComparisonOptions, "context" | "isLocal"> {
-  readonly store: Pick<ClusterStore, "view" | "onInstalled">;
-  /** The incarnation of this run. */
-  readonly run: number;
-  /** No earlier release has run since this incarnation. */
-  readonly summarizedSince: number;
-  readonly uploadLeaseMs: number;
-}
+export type ReconcilerOptions = ChunkDebtsOptions &
+  PlacementSweepOptions &
+  Pick<ChunkComparisonOptions, "context" | "isLocal"> &
+  Parts<"store" | "run" | "summarizedSince" | "uploadLeaseMs">;
 
 export interface ReconcilerStatus {
   /** Chunks that this node lacks and another one has, or may have. */

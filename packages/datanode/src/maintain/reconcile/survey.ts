@@ -5,7 +5,6 @@
 import {
   type CancelSignal,
   chunkBytesMax,
-  type Clock,
   type CodingStep,
   hasQuorum,
   includesPiece,
@@ -15,26 +14,17 @@ import {
   type PiecePlace,
   QuorumError,
 } from "@quorumfs/core";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
-import type { LocalNode } from "../../cluster/local-node.js";
 import { shardPlacesOf, shardsAtOnce, targetsOf } from "../../serve/coding/chunk-targets.js";
 import { type ReportedPiece, reportOf } from "../../serve/coding/piece-peers.js";
 import { matchesContent } from "../../serve/coding/piece-search.js";
 import { chunkVoters } from "../../serve/large-files/chunk-places.js";
-import type { LargeContent } from "../../serve/large-files/large-content.js";
 import type { ChunkContent, LocalPiece } from "../../store/chunks/chunk.js";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ChunkDebt } from "../../store/chunks/debts/owed-chunks.js";
+import type { Parts } from "../parts.js";
 import { groupBy } from "./grouping.js";
 
-export interface SurveyOptions {
-  readonly self: Pick<LocalNode, "id" | "member">;
-  readonly store: Pick<ClusterStore, "view">;
-  readonly chunks: ChunkStore;
-  readonly large: LargeContent;
-  readonly clock: Clock;
-}
+export type SurveyOptions = Parts<"self" | "store" | "chunks" | "large" | "clock">;
 
 export interface Finding {
   readonly task: ChunkDebt;

@@ -10,24 +10,16 @@ import {
 } from "@quorumfs/core";
 import { GetRequest, GetResponse, type KeptVersion, RecoveryServiceService } from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { LocalNode } from "../../cluster/local-node.js";
-import { AuditedCaller, type FileAudit } from "../../serve/audit/file-audit.js";
-import type { LargeContent } from "../../serve/large-files/large-content.js";
+import { AuditedCaller } from "../../serve/audit/file-audit.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
-import type { Conflicts, StoredConflict } from "../../store/records/conflicts.js";
+import type { StoredConflict } from "../../store/records/conflicts.js";
 import { noRequestId } from "../../vote/coordinator/operations.js";
+import type { Parts } from "../parts.js";
 
 /** Well below the limit of a message. */
 const pieceBytes = 1024 * 1024;
 
-export interface ConflictRoutesOptions {
-  readonly self: Pick<LocalNode, "id">;
-  readonly conflicts: Pick<Conflicts, "list">;
-  readonly store: Pick<ClusterStore, "view">;
-  readonly large: Pick<LargeContent, "pages" | "fetch">;
-  readonly fileAudit: Pick<FileAudit, "begin">;
-}
+export type ConflictRoutesOptions = Parts<"self" | "conflicts" | "store" | "large" | "fileAudit">;
 
 /** The routes of RecoveryService for the versions that this node has kept after a fork. */
 export function conflictRoutes({ self, conflicts, store, large, fileAudit }: ConflictRoutesOptions): readonly Route[] {

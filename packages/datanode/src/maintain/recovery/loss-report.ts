@@ -10,7 +10,6 @@ import {
   type CancelSignal,
   type ChunkPiece,
   chunksOf,
-  type Clock,
   type Extent,
   extentsBytes,
   inlineBytesMax,
@@ -23,26 +22,19 @@ import {
 } from "@quorumfs/core";
 import { type FileLoss, LossKind } from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { wasGivenUp } from "../../cluster/given-up.js";
 import { searchPieces } from "../../serve/coding/piece-search.js";
-import type { LargeContent } from "../../serve/large-files/large-content.js";
 import { lacksPages } from "../../serve/large-files/manifest-pages.js";
-import type { VersionHistory, VersionQuery } from "../../serve/versions/history.js";
+import type { VersionQuery } from "../../serve/versions/history.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
+import type { Parts } from "../parts.js";
 import type { Quarantine } from "../quarantine/quarantine.js";
 import { withRetries } from "./retries.js";
 
-export interface LossReportOptions {
-  readonly store: Pick<ClusterStore, "view">;
-  readonly chunks: Pick<ChunkStore, "entries" | "knownVersionCounter" | "quarantine">;
+export interface LossReportOptions extends Parts<"store" | "chunks" | "large" | "history" | "clock"> {
   readonly quarantine: Pick<Quarantine, "adoptNeeded">;
-  readonly large: Pick<LargeContent, "peers" | "places" | "pages" | "pieces" | "needed">;
-  readonly history: VersionHistory;
-  readonly clock: Clock;
 }
 
 const versionsPerPage = 1000;

@@ -3,23 +3,15 @@
  * survive in other partitions. Those would be invisible, and their chunks would be collected. This makes the newest of
  * them current (PROTOCOL.md, "Recovery").
  */
-import { blockOf, type CancelSignal, type Clock, parseEntryPath, type VersionBlock } from "@quorumfs/core";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
+import { blockOf, type CancelSignal, parseEntryPath, type VersionBlock } from "@quorumfs/core";
 import { type BucketView, twinOf } from "../../cluster/cluster-view.js";
 import { asPromise } from "../../serve/large-files/current-file.js";
-import type { LargeContent } from "../../serve/large-files/large-content.js";
-import type { Lister, ListPage } from "../../serve/listing/lister.js";
-import type { VersionHistory } from "../../serve/versions/history.js";
+import type { ListPage } from "../../serve/listing/lister.js";
 import { type FileRequest, noRequestId } from "../../vote/coordinator/operations.js";
+import type { Parts } from "../parts.js";
 import { withRetries } from "./retries.js";
 
-export interface ReinstateOptions {
-  readonly store: Pick<ClusterStore, "view">;
-  readonly lister: Pick<Lister, "list">;
-  readonly history: VersionHistory;
-  readonly large: Pick<LargeContent, "versions">;
-  readonly clock: Clock;
-}
+export type ReinstateOptions = Parts<"store" | "lister" | "history" | "large" | "clock">;
 
 /** The entries of one file, newest first: the copies of its versions in the bucket's hidden twin. */
 interface FileEntries {

@@ -13,9 +13,9 @@
  */
 import { assignmentsOf, backOffMs, type NodeId, noop, QuorumError, shardGroups } from "@quorumfs/core";
 import { SyncState, type SyncStatus } from "@quorumfs/proto";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { Worker } from "../../jobs/worker.js";
+import type { Parts } from "../parts.js";
 import { ComparedChunks } from "../reconcile/chunk-comparison.js";
 import { SeenDifferences } from "./seen-differences.js";
 import { type ComparedReplica, ReplicaComparison, type ReplicaComparisonOptions } from "./replica-comparison.js";
@@ -37,10 +37,7 @@ const connectIntervalMsMin = 10_000;
 
 const retryBounds = { firstMs: 1000, longestMs: 60_000 };
 
-export interface CatchUpOptions extends ReplicaComparisonOptions {
-  readonly store: Pick<ClusterStore, "view" | "onInstalled">;
-  /** Asks the SuperNode for the newest view. */
-  readonly refresh: () => Promise<void>;
+export interface CatchUpOptions extends ReplicaComparisonOptions, Parts<"store" | "refresh"> {
   /** Calls `listener` when another DataNode opens a vote stream to this one. */
   readonly onPeerConnected: (listener: (node: NodeId) => void) => void;
 }

@@ -7,11 +7,9 @@
  */
 import {
   type CancelSignal,
-  type Clock,
   compareBallots,
   inlineBytesMax,
   isZeroBallot,
-  type Log,
   type NodeId,
   QuorumError,
   type ReplicaReply,
@@ -20,14 +18,11 @@ import {
   Semaphore,
 } from "@quorumfs/core";
 import type { Job } from "../../jobs/job.js";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { asPromise } from "../../serve/large-files/current-file.js";
 import { contentMatches } from "../../vote/coordinator/content-check.js";
-import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import { noRequestId, type SettleResult } from "../../vote/coordinator/operations.js";
-import type { Vote, VoteLinks } from "../../vote/coordinator/vote-links.js";
-import type { LocalReplica } from "../../vote/replica/local-replica.js";
+import type { Vote } from "../../vote/coordinator/vote-links.js";
+import type { Parts } from "../parts.js";
 import type { MissingRecord } from "./missing-records.js";
 
 /**
@@ -59,15 +54,10 @@ export interface CatchUpResult {
   readonly leftOut: number;
 }
 
-export interface RecordCatchUpOptions {
-  readonly replica: Pick<LocalReplica, "acceptedOf" | "handle">;
-  readonly links: Pick<VoteLinks, "ask" | "reportDamage">;
-  readonly coordinator: Pick<Coordinator, "settle">;
-  readonly store: Pick<ClusterStore, "view">;
-  readonly chunks: Pick<ChunkStore, "isFull">;
+export interface RecordCatchUpOptions extends Parts<
+  "replica" | "links" | "coordinator" | "store" | "chunks" | "clock" | "log"
+> {
   readonly pace: Pick<Job, "spend">;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 export class RecordCatchUp {

@@ -7,7 +7,6 @@
  */
 import {
   type CancelSignal,
-  type Clock,
   fileHashOf,
   filePartition,
   isZeroBallot,
@@ -24,12 +23,9 @@ import type {
   PullRecordsRequest,
   PullRecordsResponse,
 } from "@quorumfs/proto";
-import type { Jobs } from "../../jobs/jobs.js";
-import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { SurveyedRecord, SurveyRequest } from "../../store/records/messages.js";
-import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { checkAfter, checkBucketId, malformed } from "../../vote/replica/wire-check.js";
-import type { PartitionGate } from "./partition-gate.js";
+import type { Parts } from "../parts.js";
 import type { RecentRecords } from "./recent-records.js";
 import { inMessages, keepAliveMs } from "./scan-stream.js";
 
@@ -42,13 +38,8 @@ const callersMax = 64;
 /** Recent records per message: at most 512 KiB of paths. */
 const recentPerMessage = 512;
 
-export interface RecordSourceOptions {
-  readonly replica: Pick<LocalReplica, "scans" | "floorsOf">;
-  readonly context: Pick<ReplicaContext, "layout">;
-  readonly gate: PartitionGate;
+export interface RecordSourceOptions extends Parts<"replica" | "context" | "gate" | "clock" | "jobs"> {
   readonly recent: Pick<RecentRecords, "namesIn" | "summaryOf">;
-  readonly clock: Clock;
-  readonly jobs: Jobs;
 }
 
 export class RecordSource {

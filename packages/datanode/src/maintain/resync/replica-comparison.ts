@@ -1,24 +1,9 @@
-import {
-  assignmentsOf,
-  type Channel,
-  type Clock,
-  type Log,
-  type NodeId,
-  noop,
-  type PartitionId,
-  QuorumError,
-  type Random,
-} from "@quorumfs/core";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
+import { assignmentsOf, type Channel, type NodeId, noop, type PartitionId, QuorumError } from "@quorumfs/core";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
-import type { Peers } from "../../cluster/peers.js";
-import type { Jobs } from "../../jobs/jobs.js";
 import type { ConditionWatch } from "../../observe/condition-watch.js";
-import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import type { ReplicaContext } from "../../vote/replica/replica-context.js";
+import type { Parts } from "../parts.js";
 import type { ChunkComparison, ComparedChunks } from "../reconcile/chunk-comparison.js";
 import { compareDigests, type DigestDifference } from "./compare-digests.js";
-import type { Digests } from "./digests.js";
 import { findMissingRecords } from "./missing-records.js";
 import type { RecordCatchUp } from "./record-catch-up.js";
 import type { SeenDifferences } from "./seen-differences.js";
@@ -30,20 +15,21 @@ const recheckDelayMs = 3000;
 /** Retry delay while digests are being computed, which takes a second per half million records. */
 const notReadyDelayMs = 500;
 
-export interface ReplicaComparisonOptions {
-  readonly digests: Digests;
+export interface ReplicaComparisonOptions extends Parts<
+  | "digests"
+  | "replica"
+  | "peers"
+  | "store"
+  | "isLocal"
+  | "context"
+  | "jobs"
+  | "clock"
+  | "random"
+  | "log"
+  | "compareEveryMs"
+> {
   readonly records: Pick<RecordCatchUp, "fetch">;
   readonly chunks: Pick<ChunkComparison, "compare">;
-  readonly replica: Pick<LocalReplica, "acceptedOf" | "floorsOf">;
-  readonly peers: Pick<Peers, "find">;
-  readonly store: Pick<ClusterStore, "view">;
-  readonly isLocal: (node: NodeId) => boolean;
-  readonly context: Pick<ReplicaContext, "holds">;
-  readonly jobs: Jobs;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Log;
-  readonly compareEveryMs: number;
   /** Notified of fetched records. */
   readonly conditions: Pick<ConditionWatch, "fetching" | "fetched">;
 }

@@ -1,18 +1,15 @@
 import { type Route, serverStreamRoute, unaryRoute } from "@quorumfs/core";
 import { SyncServiceService, SyncState, type SyncStatus } from "@quorumfs/proto";
 import { votingCaller } from "../../vote/replica/caller.js";
-import type { ReplicaContext } from "../../vote/replica/replica-context.js";
+import type { Parts } from "../parts.js";
 import type { PartitionCleanup } from "../rebalance/leaving.js";
 import type { Takeover } from "../rebalance/takeover.js";
 import type { Reconciler } from "../reconcile/reconciler.js";
 import type { CatchUp } from "./catch-up.js";
 import { answerComparison, type ComparisonSource } from "./compare-digests.js";
-import type { PartitionGate } from "./partition-gate.js";
 import type { RecordSource } from "./record-source.js";
 
-interface ResyncRoutesOptions {
-  readonly context: ReplicaContext;
-  readonly gate: PartitionGate;
+interface ResyncRoutesOptions extends Parts<"context" | "gate"> {
   readonly digests: ComparisonSource;
   readonly records: RecordSource;
 }

@@ -5,11 +5,10 @@
  *
  * Damage is only reported; the pass does not wait for repairs.
  */
-import { type Clock, type Disk, invalidArgument, type Log, noop, QuorumError, Semaphore } from "@quorumfs/core";
+import { invalidArgument, noop, QuorumError, Semaphore } from "@quorumfs/core";
 import type { Job } from "../../jobs/job.js";
 import type { Worker } from "../../jobs/worker.js";
-import type { Jobs } from "../../jobs/jobs.js";
-import type { EventOutbox } from "../../observe/event-outbox.js";
+import type { Parts } from "../parts.js";
 import { decodeProgress, encodeProgress, initialProgress, type ScrubProgress } from "./scrub-progress.js";
 import type { ScrubWalk } from "./walks.js";
 import { IntegrityRow } from "./integrity-row.js";
@@ -35,16 +34,11 @@ const timerMsMax = 3_600_000;
 // A store that cannot be read rarely recovers soon.
 const retryLongestMs = 60_000;
 
-export interface ScrubOptions {
+export interface ScrubOptions extends Parts<"disk" | "clock" | "log" | "jobs" | "events"> {
   /** The walks that make up a pass, in order. */
   readonly walks: readonly ScrubWalk[];
-  readonly disk: Disk;
-  readonly clock: Clock;
-  readonly log: Log;
   /** Interval between the starts of two passes; 0 disables automatic passes. */
   readonly periodMs: number;
-  readonly jobs: Jobs;
-  readonly events: Pick<EventOutbox, "notice">;
   /** Called when a pass is complete. */
   readonly onScrubbed: () => void;
 }

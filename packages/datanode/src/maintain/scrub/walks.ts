@@ -1,12 +1,12 @@
 /** What a scrub reads: records, promises and chunks. */
 import { Buffer } from "node:buffer";
-import type { Clock, Disk } from "@quorumfs/core";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { asBuffer } from "../../store/records/as-buffer.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
 import { openPromise } from "../../store/records/promise-row.js";
 import { bucketOfKey, keySeed, pathOfKey, rangeAfterKey, wholeRange } from "../../store/records/record-key.js";
 import { openRecord } from "../../store/records/record.js";
+import type { Parts } from "../parts.js";
 
 // About a millisecond of work. A record with large content ends its step early.
 const stepRowsMax = 128;
@@ -43,9 +43,7 @@ export interface ScrubWalk {
   step(after: Uint8Array, signal: AbortSignal): Promise<WalkStep>;
 }
 
-export interface RowWalkOptions {
-  readonly disk: Disk;
-  readonly clock: Clock;
+export interface RowWalkOptions extends Parts<"disk" | "clock"> {
   readonly onDamage: (file: DamagedFile) => void;
 }
 
