@@ -14,7 +14,7 @@ export interface PullChunksOptions extends Parts<"chunks" | "clock"> {
   readonly signal: CancelSignal;
 }
 
-/** Owes each copy of some partitions that another DataNode has, and this one lacks. @throws as `ChunkSource.pull` */
+/** Owes each copy of some partitions that another DataNode has, and this one lacks. @throws as `pullChunksRoute` */
 export async function oweListedChunks({ channel, partitions, chunks, clock, signal }: PullChunksOptions, cause: Debt) {
   const request = { partitions: [...partitions] };
   const open = (callSignal: CancelSignal) =>
