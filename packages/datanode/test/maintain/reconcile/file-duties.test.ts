@@ -2,7 +2,7 @@ import { afterEach, expect, test } from "@jest/globals";
 import { QuorumError, silentLog, zeroBallot } from "@quorumfs/core";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import { FileDuties } from "../../../src/maintain/reconcile/file-duties.js";
-import { applyNotice } from "../../../src/serve/large-files/chunk-peers.js";
+import { applyNotices } from "../../../src/serve/large-files/chunk-peers.js";
 import { OwedFiles } from "../../../src/store/chunks/debts/owed-files.js";
 import { owner, range, TestStore } from "../../store/chunks/fixture.js";
 
@@ -33,7 +33,7 @@ test("a check that a KEEP asks for keeps the node out of sync only after it has 
   });
   jobs.start();
   const notice = { owner, version: { ...zeroBallot, counter: 1 }, ranges: [range(1, 0, 1)], adds: true, check: true };
-  await applyNotice(notice, { chunks, owedFiles });
+  await applyNotices([notice], { chunks, owedFiles });
   const pending: boolean[] = [];
   for (const ms of [500, 700, 5000]) {
     await clock.advance(ms);
