@@ -56,7 +56,10 @@ test("with a node down, coded files are still readable, new ones stay as copies,
         node.kill("killed");
         await world.sleep(4_000);
         expect(await readsBack("box/old")).toBe(true);
-        if (node !== cluster.dataNodes.at(-1)) await node.start();
+        if (node === cluster.dataNodes.at(-1)) break;
+        await node.start();
+        // The crash may bring back the file of a dropped copy, which goes again only while all nodes are up.
+        await world.sleep(3_000);
       }
       await client.put("box/new", content);
       await world.sleep(3_000);
