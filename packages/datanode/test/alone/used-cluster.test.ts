@@ -22,15 +22,19 @@ beforeAll(async () => {
       await client.put(`files/${generation}-${index}`, "x");
       await client.delete(`files/${generation}-${index}`);
     });
-    await cluster.waitUntil("the deleted files are collected", () => isEmpty(client), 60_000);
+    await cluster.waitUntil("the deleted files are collected", () => isCollected(client, generation), 60_000);
   }
 }, 240_000);
 
 afterAll(() => cluster.close());
 
-async function isEmpty(client: QuorumFs): Promise<boolean> {
-  const nodes = await client.nodes();
-  return nodes.every(({ load }) => load?.records === 0);
+/** Asks the replicas. Their load reports may be older than the writes, and floors would then rise during the test. */
+async function isCollected(client: QuorumFs, generation: number): Promise<boolean> {
+  for (let index = 0; index < filesPerGeneration; index += 1) {
+    const { votes } = await client.explain(`files/${generation}-${index}`);
+    if (votes.some(({ copy }) => !copy || copy.version !== undefined)) return false;
+  }
+  return true;
 }
 
 async function eachOf(count: number, action: (index: number) => Promise<unknown>): Promise<void> {
