@@ -48,7 +48,6 @@ class Subject {
           this.kept.push({ path, counter: ballot.counter, ranges: named.length, ...keepOptions });
         },
         release: async ({ path }) => void this.released.push(path),
-        owners: () => stream(this.owners),
         knowsChosenVersion: () => this.knowsChosenVersion,
         lapsedUploads: () => stream(this.lapsed.map((file) => ({ owner: file }))),
       },
@@ -88,7 +87,7 @@ class Subject {
   }
 
   begin(kind: "lapsed" | "owners"): Promise<WalkResult> {
-    return this.#walks[kind](this.#signal);
+    return this.#walks[kind](this.#signal, stream(this.owners));
   }
 
   /** Runs a walk while advancing the clock. */
