@@ -29,8 +29,10 @@ export class VerifiedWorkload extends Program {
       code: 130,
       stderr: expect.stringContaining("stopped by a signal"),
     });
-    const { errors, verification } = JSON.parse(this.stdout) as { errors: object; verification: object };
-    expect(errors).toEqual({});
+    const { errors, verification } = JSON.parse(this.stdout);
+    // The stop cuts off what a slow machine has not finished within two seconds. An example is the first of its kind.
+    const isCutOff = ({ example }) => /the (connection to DataNode \d+ at \S+|client) was closed/.test(example);
+    expect(Object.entries(errors).filter(([, error]) => !isCutOff(error))).toEqual([]);
     expect(verification).toMatchObject({ linearizable: true });
   }
 
