@@ -2,13 +2,13 @@ export { type ContentFilesOptions, openContentFiles } from "./adapters/content-f
 export { lockDirectory } from "./adapters/directory-lock.js";
 export { type CommittedGroup, openLmdbDisk } from "./adapters/lmdb-disk.js";
 export { hasDataKeys, KeyRing } from "./adapters/key-ring.js";
-export { nodeFileSystem } from "./adapters/node-file-system.js";
 export { openDiskProbe } from "./adapters/open-disk-probe.js";
 export { isEncrypted, requireRoomToEncrypt } from "./adapters/open-tables.js";
+export { type FileSystem, nodeFileSystem, type OpenFile } from "./adapters/released-file-system.js";
 export { type SetAside, type SetAsideStores, setAsideStoresIn, setStoreAside } from "./adapters/set-aside.js";
 export { syncDirectory } from "./adapters/sync-directory.js";
 export type { DiskProbe } from "./content/disk-probe.js";
-export type { FileSystem, OpenDirectory, OpenFile } from "./content/file-system.js";
+export type { OpenDirectory } from "./content/file-system.js";
 export type { Rewritable } from "./encryption/rewrite-step.js";
 export { hasLostCommits, lostCommitsWrite } from "./journal/lost-commits.js";
 export { SealedTable } from "./sealed-table.js";

@@ -1,7 +1,9 @@
 /** A file that is being written. It becomes visible only once it is published. */
 export interface ContentDraft {
-  /** Appends the pieces; resolves when the caller may reuse them. One write at a time. */
-  write(...pieces: readonly Uint8Array[]): Promise<void>;
+  /** Appends; resolves when the bytes may be reused by the caller. One write at a time. */
+  write(bytes: Uint8Array): Promise<void>;
+  /** Appends several pieces as one write. If it is absent, the caller joins them first. */
+  writev?(pieces: readonly Uint8Array[]): Promise<void>;
   /**
    * Makes the file durable under its final name: fsync, rename, fsync of the directory; drafts that are published at
    * the same time share fsyncs where possible. Nothing is ever replaced or truncated.

@@ -44,8 +44,10 @@ export function poweredContentFiles(files: ContentFiles, power: Power): ContentF
   return {
     create: (name) => {
       const draft: ContentDraft = files.create(name);
+      const writev = draft.writev?.bind(draft);
       return {
-        write: (...pieces) => unlessOff(() => draft.write(...pieces)),
+        write: (bytes) => unlessOff(() => draft.write(bytes)),
+        ...(writev && { writev: (pieces) => unlessOff(() => writev(pieces)) }),
         publish: () => unlessOff(() => draft.publish()),
         discard: () => unlessOff(() => draft.discard()),
       };

@@ -28,6 +28,7 @@ import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
 import { directFileSystem } from "./direct-file-system.js";
 import { lockDirectory } from "./directory-lock.js";
 import { nodeFileSystem } from "./node-file-system.js";
+import { type FileSystem as ReleasedFileSystem, storeFileSystem } from "./released-file-system.js";
 import { syncDirectory } from "./sync-directory.js";
 
 /** A quarter of the descriptors that a process commonly gets; the network needs the others. */
@@ -59,7 +60,7 @@ export interface ContentFilesOptions {
   /** Whether writes, and reads that ask for it, bypass the page cache where that is possible; default true. */
   readonly directIo?: boolean;
   /** For tests: replaces the real file system. */
-  readonly fileSystem?: FileSystem;
+  readonly fileSystem?: ReleasedFileSystem | FileSystem;
   /** Encrypts everything that is written from now on. `rewriteSome` encrypts the rest. */
   readonly keys?: DataKeys | undefined;
 }
@@ -129,7 +130,9 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     },
   ) {
     const { directory, keys, newest, unlock } = options;
-    const plainFiles = options.fileSystem ?? (options.directIo === false ? nodeFileSystem : directFileSystem());
+    const plainFiles = storeFileSystem(
+      options.fileSystem ?? (options.directIo === false ? nodeFileSystem : directFileSystem()),
+    );
     const trust = this.#trust;
     const encryptedFiles =
       keys && encryptedFileSystem({ fileSystem: plainFiles, keys, newSalt: () => randomBytes(saltBytes) });

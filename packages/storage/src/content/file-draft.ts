@@ -35,7 +35,11 @@ export class FileDraft implements ContentDraft {
     this.#options = options;
   }
 
-  write(...pieces: readonly Uint8Array[]): Promise<void> {
+  write(bytes: Uint8Array): Promise<void> {
+    return this.writev([bytes]);
+  }
+
+  writev(pieces: readonly Uint8Array[]): Promise<void> {
     return this.#start(() => this.#write(pieces));
   }
 

@@ -4,6 +4,7 @@ import { afterEach, describe, expect, test } from "@jest/globals";
 import type { ContentFiles } from "@quorumfs/core";
 import { type ContentFilesOptions, openContentFiles } from "../../src/adapters/content-files.js";
 import { nodeFileSystem } from "../../src/adapters/node-file-system.js";
+import { nodeFileSystem as exportedFileSystem } from "../../src/adapters/released-file-system.js";
 import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
 import { testKeys } from "../encryption/test-keys.js";
 import { contentContract, contentOf, placesOf, publish } from "./content-contract.js";
@@ -18,6 +19,12 @@ contentContract("directory", async () => {
 contentContract("directory with tiny shelves", async () => {
   const directory = await temporaryDirectory();
   const options = { directory: directory.path, shelfFilesMax: 3, openFilesMax: 2 };
+  return { open: () => openContentFiles(options), remove: () => directory.remove() };
+});
+
+contentContract("directory behind the exported file system", async () => {
+  const directory = await temporaryDirectory();
+  const options = { directory: directory.path, fileSystem: exportedFileSystem };
   return { open: () => openContentFiles(options), remove: () => directory.remove() };
 });
 

@@ -51,10 +51,10 @@ export class SimulatedContentFiles implements ContentFiles {
       this.#draftBytes -= length;
     };
     return {
-      write: async (...pieces) => {
+      write: async (content) => {
         assert(!ended, "a draft that was published or dropped is used again");
         await this.#simulateAccessDelay();
-        const bytes = Buffer.concat(pieces);
+        const bytes = Buffer.from(content);
         if (volume.refusesFiles || bytes.byteLength > this.space().freeBytes) {
           throw new QuorumError({ code: "resource_exhausted", message: "the disk is full (ENOSPC)" });
         }

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import {
   assert,
   blockBytes,
@@ -62,7 +63,10 @@ export class ChunkFileWrite implements ChunkWrite {
     }
     const pieces = this.#gathered.splice(0);
     try {
-      await (this.#writing = draft.write(...pieces.map(({ bytes }) => bytes)));
+      await (this.#writing = append(
+        draft,
+        pieces.map(({ bytes }) => bytes),
+      ));
     } catch (error) {
       const failure = await this.#handleFailure(error);
       if (this.#state === "open") this.#end();
@@ -122,10 +126,10 @@ export class ChunkFileWrite implements ChunkWrite {
     try {
       // Not cancellable: a complete chunk is committed even if its caller disconnects.
       releaseSlot = publishSlots.tryAcquire() ?? (await publishSlots.acquire());
-      await draft.write(
+      await append(draft, [
         ...this.#gathered.map(({ bytes }) => bytes),
         encodeFooter(keyBytes, { size, checksum, blocks }),
-      );
+      ]);
       for (const { onWritten } of this.#gathered.splice(0)) onWritten();
       onReceived();
       return await addToIndex(await draft.publish(), options);
@@ -170,4 +174,8 @@ export class ChunkFileWrite implements ChunkWrite {
  */
 export function corruptedInTransit(message: string): QuorumError {
   return new QuorumError({ code: "corrupt", message: `the chunk was not stored: ${message}; send it again` });
+}
+
+function append(draft: ContentDraft, pieces: readonly Uint8Array[]): Promise<void> {
+  return draft.writev ? draft.writev(pieces) : draft.write(Buffer.concat(pieces));
 }
