@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { resolve as resolvePath } from "node:path";
 import { createInterface } from "node:readline";
 import { commandScript, serverRuntime } from "@quorumfs/platform";
@@ -58,7 +59,7 @@ export class ServerProcess {
     { profile, clone }: ServerOptions = {},
   ): Promise<ServerProcess> {
     const command = `quorumfs-${binary}` as const;
-    const script = clone === undefined ? commandScript(command) : resolvePath(clone, "node_modules/.bin", command);
+    const script = clone === undefined ? commandScript(command) : scriptIn(clone, command);
     const nodeOptions = [...serverRuntime.nodeOptions, ...profileOptions(name, profile)];
     const child = spawn(process.execPath, [...nodeOptions, script, ...args], {
       stdio: ["pipe", "pipe", "pipe"],
@@ -99,4 +100,14 @@ export class ServerProcess {
     await ended;
     clearTimeout(timer);
   }
+}
+
+/** The command's script in another clone, whose packages may be laid out differently. */
+function scriptIn(clone: string, command: string): string {
+  const { bin } = JSON.parse(readFileSync(resolvePath(clone, "package.json"), "utf8")) as {
+    bin: Record<string, string>;
+  };
+  const script = bin[command];
+  if (script === undefined) throw new Error(`the clone ${clone} has no command ${command}`);
+  return resolvePath(clone, script);
 }
