@@ -336,7 +336,7 @@ declare const eventKinds: {
   };
   readonly "key.changed": {
     readonly severity: "info";
-    readonly meaning: "The rules, the expiry or the secret of an access key were changed.";
+    readonly meaning: "The rights, the expiry or the secret of an access key were changed.";
   };
   readonly "key.disabled": {
     readonly severity: "info";
@@ -361,6 +361,18 @@ declare const eventKinds: {
   readonly "key.rotated": {
     readonly severity: "info";
     readonly meaning: "An access key got a new secret; the old one may keep working for a while.";
+  };
+  readonly "session.revoked": {
+    readonly severity: "info";
+    readonly meaning: "A session, or all sessions of a person, were revoked.";
+  };
+  readonly "policy.changed": {
+    readonly severity: "info";
+    readonly meaning: "A named policy was created, replaced or deleted.";
+  };
+  readonly "group.changed": {
+    readonly severity: "info";
+    readonly meaning: "A group was created, changed or deleted.";
   };
   readonly "key.certified": {
     readonly severity: "info";
@@ -501,10 +513,168 @@ interface AccessRule {
    */
   readonly prefix: string;
 }
+/** Without `s3:ListAllMyBuckets`, a caller sees the buckets in which it has some right. */
+declare const actionNeeds: {
+  readonly "s3:GetObject": "read";
+  readonly "s3:GetObjectVersion": "read";
+  readonly "s3:GetObjectAcl": "read";
+  readonly "s3:GetObjectVersionAcl": "read";
+  readonly "s3:GetObjectTagging": "read";
+  readonly "s3:GetObjectVersionTagging": "read";
+  readonly "s3:GetObjectRetention": "read";
+  readonly "s3:GetObjectLegalHold": "read";
+  readonly "s3:PutObject": "write";
+  readonly "s3:PutObjectAcl": "write";
+  readonly "s3:PutObjectVersionAcl": "write";
+  readonly "s3:PutObjectTagging": "write";
+  readonly "s3:PutObjectVersionTagging": "write";
+  readonly "s3:DeleteObjectTagging": "write";
+  readonly "s3:DeleteObjectVersionTagging": "write";
+  readonly "s3:PutObjectRetention": "write";
+  readonly "s3:PutObjectLegalHold": "write";
+  readonly "s3:AbortMultipartUpload": "write";
+  readonly "s3:ListMultipartUploadParts": "write";
+  readonly "s3:DeleteObject": "delete";
+  readonly "s3:DeleteObjectVersion": "purge";
+  readonly "s3:BypassGovernanceRetention": "bypass";
+  readonly "s3:ListBucket": "list";
+  readonly "s3:ListBucketVersions": "list";
+  readonly "s3:ListBucketMultipartUploads": "list";
+  readonly "s3:GetBucketLocation": "visible";
+  readonly "s3:GetBucketAcl": "visible";
+  readonly "s3:GetBucketVersioning": "visible";
+  readonly "s3:GetBucketObjectLockConfiguration": "visible";
+  readonly "s3:GetBucketRequestPayment": "visible";
+  readonly "s3:GetBucketWebsite": "visible";
+  readonly "s3:GetBucketOwnershipControls": "visible";
+  readonly "s3:GetReplicationConfiguration": "visible";
+  readonly "s3:GetBucketPolicy": "settings";
+  readonly "s3:GetBucketPolicyStatus": "settings";
+  readonly "s3:GetBucketPublicAccessBlock": "settings";
+  readonly "s3:GetBucketCORS": "settings";
+  readonly "s3:GetBucketTagging": "settings";
+  readonly "s3:GetEncryptionConfiguration": "settings";
+  readonly "s3:GetLifecycleConfiguration": "settings";
+  readonly "s3:GetBucketNotification": "settings";
+  readonly "s3:CreateBucket": "admin";
+  readonly "s3:DeleteBucket": "admin";
+  readonly "s3:PutBucketVersioning": "admin";
+  readonly "s3:PutBucketObjectLockConfiguration": "admin";
+  readonly "s3:PutBucketCORS": "admin";
+  readonly "s3:PutBucketTagging": "admin";
+  readonly "s3:PutEncryptionConfiguration": "admin";
+  readonly "s3:DeleteBucketWebsite": "admin";
+  readonly "s3:PutBucketOwnershipControls": "admin";
+  readonly "s3:PutReplicationConfiguration": "admin";
+  readonly "quorumfs:ConfigureBucket": "admin";
+  readonly "s3:PutBucketPolicy": "all";
+  readonly "s3:DeleteBucketPolicy": "all";
+  readonly "s3:PutBucketAcl": "all";
+  readonly "s3:PutBucketPublicAccessBlock": "all";
+  readonly "s3:PutLifecycleConfiguration": "all";
+  readonly "s3:PutBucketNotification": "all";
+  readonly "quorumfs:Observe": "observe";
+  readonly "quorumfs:Operate": "operate";
+  readonly "s3:ListAllMyBuckets": "never";
+};
+type Action = keyof typeof actionNeeds;
+/** A caller with everything that it has been given. */
+interface Identity {
+  readonly kind: "key" | "anonymous";
+  /** The name of its key. */
+  readonly name?: string;
+  /** Its own rules, and those of its groups. */
+  readonly rules: readonly AccessRule[];
+  /** Its own policies, and those of its groups. */
+  readonly policies?: readonly Policy[] | undefined;
+  /** Policies of a service account or a session, each of which must allow a request as well. */
+  readonly limits?: readonly Policy[] | undefined;
+  /**
+   * Its names in bucket policies: `user/NAME` or `role/NAME` first, then others such as `group/NAME`. Default: the user
+   * with the key's name.
+   */
+  readonly principals?: readonly string[] | undefined;
+  readonly session?: SessionFacts | undefined;
+}
+interface SessionFacts {
+  readonly id: string;
+  /** The name that the issuer has for the session's owner, or else the name that the owner gave to the session. */
+  readonly person: string;
+  /** The claims of the token that the session was exchanged for, by condition key, such as `jwt:sub`. */
+  readonly claims?: Readonly<Record<string, string>> | undefined;
+}
+interface ActionRequest {
+  readonly action: Action;
+  readonly bucket?: string | undefined;
+  /** The path of a file, or the prefix of a listing. */
+  readonly path?: string | undefined;
+  readonly facts?: RequestFacts | undefined;
+  /**
+   * This is one step of a request, whose other facts are checked when they are known, as for a part of an upload. A
+   * condition on a fact that is missing then neither denies, nor keeps a statement from allowing.
+   */
+  readonly isPartial?: boolean | undefined;
+  /** A right that rules must grant besides that of the action. */
+  readonly furtherRight?: Right | undefined;
+}
+/** What conditions can know about a request. */
+interface RequestFacts {
+  readonly delimiter?: string | undefined;
+  readonly maxKeys?: string | undefined;
+  readonly versionId?: string | undefined;
+  readonly acl?: string | undefined;
+  readonly copySource?: string | undefined;
+  readonly metadataDirective?: string | undefined;
+  readonly encryption?: string | undefined;
+  readonly storageClass?: string | undefined;
+  /** In the format of the header `x-amz-tagging`. */
+  readonly tags?: string | undefined;
+  /** `GOVERNANCE` or `COMPLIANCE`. */
+  readonly lockMode?: string | undefined;
+  readonly retainUntilMs?: number | undefined;
+  /** `ON` or `OFF`. */
+  readonly legalHold?: string | undefined;
+}
+/** Where a request comes from. */
+interface Origin {
+  /** An IP address; undefined if the caller has none. */
+  readonly address: string | undefined;
+  readonly isEncrypted: boolean;
+  readonly referer?: string | undefined;
+  readonly userAgent?: string | undefined;
+  /** `REST-HEADER`, `REST-QUERY-STRING` or `POST`. */
+  readonly authType?: string | undefined;
+}
+interface Question {
+  readonly identity: Identity;
+  readonly request: ActionRequest;
+  readonly origin: Origin;
+  readonly wallMs: number;
+}
+type Policy = readonly Statement[];
+interface Statement {
+  readonly effect: "Allow" | "Deny";
+  /** Where it stands, for people: `statement 2 of policy readers`. */
+  readonly source: string;
+  /** As it was written. */
+  readonly text: string;
+  /** It allows anybody, with no condition that only certain callers can meet. */
+  readonly isPublic?: boolean;
+  applies(question: Question): boolean;
+  /** What it says about this caller in a bucket, whatever the request; undefined if nothing. */
+  reach(identity: Identity, bucket: string): Reach | undefined;
+}
+interface Reach {
+  readonly actions: readonly Action[];
+  /** The paths that it is about begin with one of these. */
+  readonly prefixes: readonly string[];
+  /** A condition or a pattern leaves out some of that. */
+  readonly isRestricted: boolean;
+}
 /**
  * - `datanode`, `supernode`, `gateway`: proved by a certificate.
- * - `key`: a caller with an access key, or with a client certificate for that key. `rules` are replaced when
- *   the key changes, also for streams that are open.
+ * - `key`: a caller with an access key, a session, or a client certificate for a key. It is replaced when the key or
+ *   its policies change, also for streams that are open.
  * - `anonymous`: over TLS, but without a key; `rules` are what everybody may do.
  * - `trusted`: any caller of a cluster that has no TLS, or does not insist on it yet.
  */
@@ -518,18 +688,28 @@ type Principal =
       readonly kind: "supernode" | "gateway";
       readonly certificateId: string;
     }
-  | {
+  | (Client & {
       readonly kind: "key";
       readonly name: string;
-      readonly rules: readonly AccessRule[];
-    }
-  | {
+    })
+  | (Client & {
       readonly kind: "anonymous";
-      readonly rules: readonly AccessRule[];
-    }
+    })
   | {
       readonly kind: "trusted";
     };
+interface Client extends Identity {
+  readonly surroundings?: Surroundings;
+}
+/** What a decision needs besides the caller and the request. */
+interface Surroundings {
+  /** A request must be allowed from each of them. The console's has two: its own, and that of the browser. */
+  readonly origins: readonly Origin[];
+  wallMs(): number;
+  /** @throws QuorumError `unavailable` if this node has not received it yet */
+  bucketPolicy(bucket: string): Policy;
+  hasPublicBucket(): boolean;
+}
 /**
  * `supernode`: keeps members, layout and keys. `datanode`: stores and votes. `gateway`: serves clients of other
  * protocols, and checks their signatures itself. `client`: has the rights of the access key with the same name.
@@ -724,6 +904,10 @@ interface KeyPair {
   readonly accessKey: string;
   readonly secretKey: string;
 }
+/** A pair, which may be that of a session. */
+interface SigningKey extends KeyPair {
+  readonly sessionToken?: string | undefined;
+}
 /** One pair of an access key: its id (`accessKey`) and its secret, with the key's name and rules. */
 interface AccessCredential extends KeyPair {
   /** The key's name. Two pairs share a name while the key is being rotated. */
@@ -745,6 +929,48 @@ interface AccessCredential extends KeyPair {
    * signatures with these, so a stolen copy is useless after a few days.
    */
   readonly dayKeys?: ReadonlyMap<number, Uint8Array> | undefined;
+  /** Absent for a user with nothing but rules. */
+  readonly identity?: KeyIdentity | undefined;
+}
+/** What a key has besides its rules. */
+interface KeyIdentity {
+  readonly groups: readonly string[];
+  readonly policies: readonly string[];
+  /** Set for a service account, which has the rights of this user and none of its own. */
+  readonly parent?:
+    | {
+        readonly name: string;
+        readonly createdAtMs: number;
+      }
+    | undefined;
+  /** A policy that must allow each request as well. */
+  readonly limit?: string | undefined;
+  /** Set for a role, whose secret signs nothing itself. Sessions are derived from it. */
+  readonly trust?: RoleTrust | undefined;
+}
+/** Whose tokens can be exchanged for sessions of a role. */
+interface RoleTrust {
+  readonly issuer: string;
+  /** For a login, the client's id at the provider. */
+  readonly audience: string;
+  /** Patterns with `*` and `?`, one of which the claim `sub` must match. */
+  readonly subjects: readonly string[];
+  /** The issuer's public keys as a JWK set. If absent, they are fetched from the issuer. */
+  readonly jwks?: string | undefined;
+  /** The claim that lists a person's groups. */
+  readonly groupsClaim: string;
+  /** The group that each value of that claim stands for. */
+  readonly groupByClaim: Readonly<Record<string, string>>;
+  /** Whether the console and `quorumfs login` offer the role. */
+  readonly login: boolean;
+  /** If empty, a login asks for those of `profile`, `email`, `groups` and `offline_access` that the provider has. */
+  readonly scopes: readonly string[];
+}
+/** A policy, a group, a revocation of sessions, or a bucket's policy; see identity.proto. */
+interface AccessDocument {
+  readonly kind: string;
+  readonly name: string;
+  readonly text: string;
 }
 /** All access keys of a cluster, with their secrets. Only processes that verify signatures may get it. */
 interface AccessKeySet {
@@ -754,6 +980,8 @@ interface AccessKeySet {
   readonly credentials: readonly AccessCredential[];
   /** What requests without a key may do. */
   readonly anonymousRules: readonly AccessRule[];
+  /** Absent if there are none. */
+  readonly documents?: readonly AccessDocument[];
 }
 /** A rule applies to what matches all of its filters, and needs at least one action. Days are whole numbers from 1. */
 interface LifecycleRule {
@@ -853,7 +1081,7 @@ interface CorsRule {
   /** How long a browser may cache the answer to a preflight request. */
   readonly maxAgeSeconds?: number;
 }
-/** Policy, ACL and CORS apply to requests through S3 gateways. */
+/** ACL and CORS apply to requests through S3 gateways. */
 interface BucketSettings {
   /** Absent if the bucket has never been versioned. Once set, it cannot be removed. */
   readonly versioning?: BucketVersioning;
@@ -861,7 +1089,7 @@ interface BucketSettings {
   readonly objectLock?: ObjectLockSettings;
   /** Writes are refused once all versions of the bucket's files have this total size. Checked every ten seconds. */
   readonly quotaBytes?: number;
-  /** An S3 bucket policy as JSON text, at most 20 KiB; docs/S3.md says which statements are supported. */
+  /** An S3 bucket policy as JSON text, at most 20 KiB; docs/ACCESS.md says which statements are supported. */
   readonly policy?: string;
   readonly acl?: PublicAcl;
   /** If absent, the gateway's `--public-acls` decides whether ACLs count, and nothing else is blocked. */
@@ -978,6 +1206,9 @@ interface AuditEntry {
   readonly operation: string;
   /** Name of the access key. Undefined if there was none; `address` then identifies the caller. */
   readonly key: string | undefined;
+  /** Set if the caller had a session: the person or program that it belongs to, and its id. */
+  readonly person?: string;
+  readonly session?: string;
   /** The component that made the call, if it was not a client: `gateway`, `DataNode 3`. */
   readonly by: string | undefined;
   /** IP address and port of the caller. */
@@ -1620,10 +1851,28 @@ interface WatchOptions extends Omit<WatchCursorOptions, "continues"> {
   /** Called with each failure after which the watch tries again. */
   readonly onRetry?: ((error: QuorumError) => void) | undefined;
 }
-/** An access key: a name, rules, and the pairs of access key and secret that clients sign with. */
-interface AccessKeyInfo {
+/** What a key has besides its rules. Each is absent if the key has none. */
+interface KeyGrants {
+  readonly groups?: readonly string[];
+  /** The names of its own policies. */
+  readonly policies?: readonly string[];
+  /** Set for a service account, which has the rights of this user and none of its own. */
+  readonly parent?: string;
+  /** A policy, as JSON text, that must allow each request as well. */
+  readonly limit?: string;
+  /** Set for a role, which has no secret that anybody could use, only sessions. */
+  readonly trust?: RoleTrust;
+}
+/** Whose tokens a role accepts; see {@link RoleTrust}. */
+interface RoleTrustOptions
+  extends Pick<RoleTrust, "issuer" | "audience">, Partial<Omit<RoleTrust, "issuer" | "audience">> {
+  /** For a role with `login`, if its client is confidential. If absent, a role keeps the one that it has. */
+  readonly clientSecret?: string | undefined;
+}
+/** A user, a service account or a role: a name, rights, and the pairs of access key and secret that clients sign with. */
+interface AccessKeyInfo extends KeyGrants {
   readonly name: string;
-  /** Like `read,write:BUCKET/PREFIX` or `all:*`; what no rule allows is refused. */
+  /** Like `read,write:BUCKET/PREFIX` or `all:*`; what no rule and no policy allows is refused. */
   readonly allow: readonly string[];
   /** Requests with a disabled key are refused. */
   readonly enabled: boolean;
@@ -1650,11 +1899,12 @@ interface AccessKeyPairInfo {
 interface NewAccessKey extends AccessKeyInfo {
   /** What S3 clients call the access key id; empty for `anonymous`. */
   readonly accessKey: string;
-  /** Empty for `anonymous`. */
+  /** Empty for `anonymous` and for a role. */
   readonly secretKey: string;
 }
 /** A key with its secrets, as plain JSON. Times are in ms since 1970. */
-interface ExportedAccessKey {
+interface ExportedAccessKey extends Omit<KeyGrants, "trust"> {
+  readonly trust?: RoleTrustOptions;
   readonly name: string;
   readonly allow: readonly string[];
   readonly enabled: boolean;
@@ -1672,10 +1922,19 @@ interface ExportedAccessKey {
 }
 interface CreateAccessKeyOptions extends OperationOptions {
   /**
-   * At least one of `RIGHTS:BUCKET`, `RIGHTS:BUCKET/PREFIX` and `RIGHTS:*`. Rights are `read`, `write`, `delete`,
-   * `list` and `admin`, separated by commas, or `all`.
+   * Rules like `RIGHTS:BUCKET`, `RIGHTS:BUCKET/PREFIX` and `RIGHTS:*`. Rights are `read`, `write`, `delete`, `list` and
+   * `admin`, separated by commas, or `all`. A key needs one, unless one of the next five options is given.
    */
-  readonly allow: readonly string[];
+  readonly allow?: readonly string[] | undefined;
+  /** The names of groups and policies, which must exist. */
+  readonly groups?: readonly string[] | undefined;
+  readonly policies?: readonly string[] | undefined;
+  /** Makes it a service account, which has the rights of this user, and is deleted with it. */
+  readonly parent?: string | undefined;
+  /** A policy, as JSON text, that must allow each request as well. */
+  readonly limit?: string | undefined;
+  /** Makes it a role. */
+  readonly trust?: RoleTrustOptions | undefined;
   /** An existing pair to import, for clients that already use it with another store. Default: a new one. */
   readonly pair?: {
     readonly accessKey: string;
@@ -1684,10 +1943,23 @@ interface CreateAccessKeyOptions extends OperationOptions {
   /** After this time the key is rejected, and calls in progress end within a second. Default: never. */
   readonly expiresAt?: WallDate | "never" | undefined;
 }
+/** All names, or those to add and to remove. */
+type NamesChange =
+  | readonly string[]
+  | {
+      readonly add?: readonly string[];
+      readonly remove?: readonly string[];
+    };
 /** Omitted options are left unchanged. */
 interface SetAccessKeyOptions extends OperationOptions {
-  /** Replaces all rules, for calls in progress too. */
+  /** Replaces all rules, for calls in progress too. It can be empty only together with one of the next four. */
   readonly allow?: readonly string[] | undefined;
+  readonly groups?: NamesChange | undefined;
+  readonly policies?: NamesChange | undefined;
+  /** An empty text removes the limit. */
+  readonly limit?: string | undefined;
+  /** Only for a role. */
+  readonly trust?: RoleTrustOptions | undefined;
   /** A time in the future also reactivates an expired key. */
   readonly expiresAt?: WallDate | "never" | undefined;
   /**
@@ -1699,8 +1971,8 @@ interface SetAccessKeyOptions extends OperationOptions {
   readonly dryRun?: boolean;
 }
 interface ChangedAccessKey extends AccessKeyInfo {
-  /** The options whose values changed. */
-  readonly changed: readonly ("allow" | "expiresAt" | "pair")[];
+  /** The options whose values changed. `grants` stands for groups, policies, limit and trust. */
+  readonly changed: readonly ("allow" | "expiresAt" | "pair" | "grants")[];
 }
 interface RotateAccessKeyOptions extends OperationOptions {
   /**
@@ -2483,11 +2755,22 @@ interface Login {
   readonly clusterId: string;
   /** PEM: the authority that issues the certificates of the cluster's servers. */
   readonly authority: string;
-  /** An access key, or a client certificate with the rights of one. */
-  readonly key?: KeyPair | undefined;
+  /** An access key or a session, or a client certificate with the rights of a key. */
+  readonly key?: SigningKey | undefined;
   readonly certificate?: OwnCertificate | undefined;
+  /** Set if `key` is a session of a role. */
+  readonly session?: LoginSession | undefined;
 }
-declare function formatLogin({ endpoints, clusterId, authority, key, certificate }: Login): string;
+interface LoginSession {
+  readonly role: string;
+  readonly person: string;
+  readonly expiresAtMs: number;
+  /** Gives the next session, as long as the provider knows the person. */
+  readonly ticket?: string | undefined;
+  /** A file in which Kubernetes or a CI system keeps a fresh token, which gives the next session. */
+  readonly tokenFile?: string | undefined;
+}
+declare function formatLogin({ endpoints, clusterId, authority, key, certificate, session }: Login): string;
 /**
  * @param source where the text is from, for messages
  * @throws QuorumError `invalid_argument`, without secrets
@@ -2597,6 +2880,100 @@ interface WorkloadReports {
   /** Newest first. */
   list(options?: OperationOptions): Promise<readonly string[]>;
 }
+interface NamedPolicy {
+  readonly name: string;
+  /** JSON text, as it was saved. */
+  readonly policy: string;
+}
+interface GroupInfo {
+  readonly name: string;
+  /** Rules, as a key has them. */
+  readonly allow: readonly string[];
+  readonly policies: readonly string[];
+}
+interface SetDocumentOptions extends OperationOptions {
+  /** Only reports whether it would change. */
+  readonly dryRun?: boolean | undefined;
+}
+interface AccessQuestion {
+  /** The name of a user, a service account or a role; `anonymous`; or `group/NAME`. */
+  readonly who: string;
+  /** Such as `s3:GetObject`, or just `GetObject`. */
+  readonly action: string;
+  /** `BUCKET/PATH`, `BUCKET`, or for a listing `BUCKET/PREFIX`. Absent for an action on the cluster. */
+  readonly resource?: string | undefined;
+  /**
+   * Values of condition keys, such as `aws:SourceIp`. For a role, `jwt:groups` has the values of its groups claim,
+   * separated by commas.
+   */
+  readonly context?: Readonly<Record<string, string>> | undefined;
+}
+interface AccessAnswer {
+  readonly allowed: boolean;
+  /** Such as `denied by statement 2 of policy office-only`. */
+  readonly reason: string;
+  /** The statement as JSON, or the rules, that decide. Absent if nothing allows the request. */
+  readonly statement?: string;
+}
+interface BucketAccessInfo {
+  /** As in {@link AccessQuestion}. What `anonymous` may do by the bucket's policy, everybody may. */
+  readonly who: string;
+  /** The most that it may do, written as rules. */
+  readonly allow: readonly string[];
+  /** Where that is written. */
+  readonly sources: readonly string[];
+  /** A condition, a pattern, a Deny or a limit takes something away. */
+  readonly restricted: boolean;
+}
+/**
+ * Named policies, groups and sessions; users, service accounts and roles are in `keys`. All calls need the right to
+ * operate. Changes reach every node and gateway within a second, and apply to calls in progress too.
+ *
+ * @throws QuorumError `unavailable` if no SuperNode answers; `precondition_failed` while a process of the cluster runs a
+ * release without policies
+ */
+interface Access {
+  /** Sorted by name. */
+  policies(options?: OperationOptions): Promise<readonly NamedPolicy[]>;
+  /**
+   * Creates or replaces a policy.
+   *
+   * @param policy an IAM policy as JSON text, at most 20 KiB
+   * @returns whether anything has changed
+   * @throws QuorumError `invalid_argument`, with the place of the mistake
+   */
+  setPolicy(name: string, policy: string, options?: SetDocumentOptions): Promise<boolean>;
+  /** @returns whether it existed. @throws QuorumError `precondition_failed` while a key or a group has it */
+  deletePolicy(name: string, options?: SetDocumentOptions): Promise<boolean>;
+  /** Sorted by name. The members are the keys that name a group. */
+  groups(options?: OperationOptions): Promise<readonly GroupInfo[]>;
+  /** Creates or replaces a group. @returns whether anything has changed. @throws QuorumError `not_found` for a policy */
+  setGroup(name: string, group: Partial<Omit<GroupInfo, "name">>, options?: SetDocumentOptions): Promise<boolean>;
+  /** @returns whether it existed. @throws QuorumError `precondition_failed` while it has members, or a role maps to it */
+  deleteGroup(name: string, options?: SetDocumentOptions): Promise<boolean>;
+  /** How a request would be decided, as of now. It sends no request to the file. */
+  check(question: AccessQuestion, options?: OperationOptions): Promise<AccessAnswer>;
+  /** Who can reach a bucket: `anonymous`, then the groups, then the keys. */
+  reach(bucket: string, options?: OperationOptions): Promise<readonly BucketAccessInfo[]>;
+  /**
+   * Ends one session, with its renewals, or all sessions that a person has of a role. That person can log in again.
+   * Works while no SuperNode is up. To end all sessions of a key, revoke the key.
+   *
+   * @param target `session` is the id in the audit log, or the session's access key. `person` is the name in the audit
+   *   log, or the claim `sub`
+   */
+  revokeSessions(
+    target:
+      | {
+          readonly session: string;
+        }
+      | {
+          readonly role: string;
+          readonly person: string;
+        },
+    options?: OperationOptions,
+  ): Promise<RevocationResult>;
+}
 /** A namespace of files with its own quorums, which never change. */
 interface BucketInfo {
   readonly name: string;
@@ -2616,6 +2993,14 @@ interface BucketInfo {
   readonly feedKeepMs?: number;
   /** Grows with every change of its {@link BucketSettings}. Absent if it has never had any. */
   readonly settingsRevision?: number;
+  /**
+   * Set if it has a policy that every door enforces: the `settingsRevision` at which that last changed, and whether it
+   * has a Deny.
+   */
+  readonly policy?: {
+    readonly revision: number;
+    readonly denies: boolean;
+  };
   /** Absent if it has never been versioned. */
   readonly versioning?: BucketVersioning;
   /** Absent if it has no Object Lock. */
@@ -2657,6 +3042,8 @@ interface BucketSettingsInfo {
   /** Grows with every change; 0 if the bucket has never had settings. */
   readonly revision: number;
   readonly settings: BucketSettings;
+  /** Set if every door enforces its policy. One that an earlier release has saved counts only for S3. */
+  readonly isPolicyEnforced?: true;
   /** For each notification target that has rules: the change feed's cursor at the time its first rule was added. */
   readonly notificationCursors?: Readonly<Record<string, string>>;
 }
@@ -2686,10 +3073,14 @@ interface ClusterStatus {
   })[];
   /** The sum over the DataNodes that are not down. Absent while no bucket has a scheme. */
   readonly coding?: CodingInfo;
-  /** This client's own access key, with its rules. Absent without TLS, and if the SuperNode runs an earlier release. */
+  /** This client's own access key. Absent without TLS, and if the SuperNode runs an earlier release. */
   readonly key?: {
-    readonly name: string;
-    readonly allow: readonly string[];
+    readonly name: string /** Its rules. With policies: the most that it may do, written as rules. */;
+    readonly allow: readonly string[] /** Set if the client has a session. */;
+    readonly session?: {
+      readonly id: string;
+      readonly person: string;
+    };
   };
 }
 /**
@@ -3118,6 +3509,7 @@ interface QuorumFs extends AsyncDisposable {
   readonly notificationTargets: NotificationTargets;
   readonly uploads: Uploads;
   readonly keys: AccessKeys;
+  readonly access: Access;
   readonly gateways: Gateways;
   readonly security: Security;
   readonly audit: Audit;
@@ -3570,6 +3962,32 @@ interface ChunkCacheOptions {
   /** At least 64 MiB. Each additional process that shares the directory may exceed the limit by 10 %. */
   readonly bytesMax: number;
 }
+/**
+ * Runs `renew` on the newest login that any process has, and keeps the result. Some providers end a login whose refresh
+ * token is used twice, so only one process may do this at a time.
+ */
+type LoginUpdate = (renew: (newest: Login | undefined) => Promise<Login>) => Promise<Login>;
+interface LoginRenewalOptions {
+  /** Default: the login is kept only in memory. */
+  readonly update?: LoginUpdate | undefined;
+  readonly network?: Network | undefined;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+/** A login that several connections can share. */
+declare class RenewedLogin {
+  #private;
+  constructor(login: Login, options: LoginRenewalOptions);
+  get current(): Login;
+  /**
+   * Renews the session if it ends soon.
+   *
+   * @throws QuorumError only if it has ended already, with the reason why it cannot be renewed
+   */
+  ensureFresh(): Promise<void>;
+  /** Waits for a renewal in progress, whose result must not be lost. Idempotent. */
+  close(): Promise<void>;
+}
 interface ConnectOptions {
   /** `host:port` of SuperNodes. One that answers is enough: the client learns of the others and follows the leader. */
   readonly endpoints: readonly string[];
@@ -3595,8 +4013,15 @@ interface ConnectOptions {
   /**
    * Credentials for a cluster with TLS, as `parseLogin` reads them from a file. Default: what `quorumfs login` has
    * stored for the endpoints, or the file that the environment variable `QUORUMFS_LOGIN` names. `false` means none.
+   * The session of a single sign-on is renewed while the client is open. Pass a `RenewedLogin` to share one between
+   * clients; its creator closes it.
    */
-  readonly login?: Login | false;
+  readonly login?: Login | RenewedLogin | false;
+  /**
+   * For a program that uses the login of somebody who is elsewhere: that person's IP address. A condition on
+   * `aws:SourceIp` must then hold for it, as well as for this machine's.
+   */
+  readonly forwardedFor?: string | undefined;
   /** These default to the operating system's; a simulation injects its own. */
   readonly network?: Network;
   readonly clock?: Clock;
@@ -3634,7 +4059,7 @@ interface ConnectOptions {
  */
 declare function connect(options: ConnectOptions): Promise<QuorumFs>;
 /**
- * Creates a login from an access key. No CA certificate is needed: the server is trusted only after it proves that it
+ * Creates a login from an access key, or from a session with its token. No CA certificate is needed: the server is trusted only after it proves that it
  * knows the key too.
  *
  * @param endpoint `host:port` of a SuperNode
@@ -3642,13 +4067,53 @@ declare function connect(options: ConnectOptions): Promise<QuorumFs>;
  */
 declare function logIn(
   endpoint: string,
-  key: KeyPair,
+  key: SigningKey,
   {
     clock,
   }?: {
     readonly clock?: Clock;
   },
 ): Promise<Login>;
+interface SignOnOptions {
+  /** `host:port` of SuperNodes. */
+  readonly endpoints: readonly string[];
+  /** PEM: the cluster's authority. Whoever can pose as the cluster gets the session, so it must come from a safe place. */
+  readonly authority: string;
+  /** Default: one without a client certificate. */
+  readonly network?: Network | undefined;
+}
+interface BegunLogin {
+  readonly role: string;
+  /** Valid for ten minutes. Keep it secret. */
+  readonly ticket: string;
+  /** The page that the person must open. */
+  readonly url: string;
+  /** For the device flow: what the person enters or confirms there, and how long to pause between calls of `finish`. */
+  readonly userCode: string;
+  readonly intervalMs: number;
+}
+/**
+ * None of these calls needs a key.
+ *
+ * @throws QuorumError `permission_denied` if the provider or the role refuses; `unavailable` if no SuperNode answers, or
+ * the provider does not
+ */
+interface SignOn {
+  /** The roles that people can log in with. */
+  roles(): Promise<readonly string[]>;
+  /** @param redirectUri where the provider sends the browser back to. Without it, the login uses the device flow */
+  begin(role: string, redirectUri?: string): Promise<BegunLogin>;
+  /**
+   * `connect` renews the resulting login by itself, if the provider has given a refresh token.
+   *
+   * @param callbackQuery the query with which the browser has come back
+   * @returns in the device flow, `pending` or `slow down` until the person has finished
+   */
+  finish(begun: Pick<BegunLogin, "role" | "ticket">, callbackQuery?: string): Promise<Login | "pending" | "slow down">;
+  /** @param token from the role's issuer, such as that of a Kubernetes service account or of a CI job */
+  exchange(role: string, token: string): Promise<Login>;
+}
+declare function signOn({ endpoints, authority, network }: SignOnOptions): SignOn;
 /**
  * The path of the login file for a SuperNode. Only this user can read it.
  *
@@ -3657,6 +4122,8 @@ declare function logIn(
 declare function loginPath(endpoint: string): string;
 /** Stores a login for each of its endpoints. @returns the paths written */
 declare function storeLogin(login: Login): Promise<readonly string[]>;
+/** Keeps a renewed login in the file that it came from, and in those of the cluster's other SuperNodes. */
+declare function loginUpdateAt(path: string): LoginUpdate;
 /** @returns whether there was a login to remove */
 declare function removeLogin(endpoint: string): Promise<boolean>;
 /**
@@ -3683,11 +4150,14 @@ declare function toJson<Value>(value: Value): Json<Value>;
 export {
   type AbortedUpload,
   type AcceptedAuditFinding,
+  type Access,
+  type AccessAnswer,
   type AccessCredential,
   type AccessKeyInfo,
   type AccessKeyPairInfo,
   type AccessKeySet,
   type AccessKeys,
+  type AccessQuestion,
   type AccessRule,
   type ActivityFigures,
   type ActivityOptions,
@@ -3701,6 +4171,8 @@ export {
   type AuditQuery,
   type AuditSetting,
   type BallotInfo,
+  type BegunLogin,
+  type BucketAccessInfo,
   type BucketActivity,
   type BucketInfo,
   type BucketSettings,
@@ -3766,12 +4238,14 @@ export {
   type Gateways,
   type GetOptions,
   type GetResult,
+  type GroupInfo,
   type HotFile,
   type JobInfo,
   type JobReport,
   type Jobs,
   type JoinToken,
   type Json,
+  type KeyGrants,
   type LatencyFigures,
   type Layout,
   type LayoutChange,
@@ -3792,8 +4266,13 @@ export {
   type LockOptions,
   Log,
   type Login,
+  type LoginRenewalOptions,
+  type LoginSession,
+  type LoginUpdate,
   type MaintenanceOptions,
   type MutationOptions,
+  type NamedPolicy,
+  type NamesChange,
   Network,
   type NewAccessKey,
   type NodeActivity,
@@ -3842,6 +4321,7 @@ export {
   type RecoveryRisk,
   type RemoveNodeOptions,
   type RenewUploadOptions,
+  RenewedLogin,
   type ReplicaCopy,
   type ReplicaVote,
   type ReplicationInfo,
@@ -3849,6 +4329,8 @@ export {
   type RestoreOptions,
   type RevocationResult,
   type Right,
+  type RoleTrust,
+  type RoleTrustOptions,
   type RotateAccessKeyOptions,
   type RunLifecycleOptions,
   type Scrub,
@@ -3856,8 +4338,12 @@ export {
   type Security,
   type SetAccessKeyOptions,
   type SetAttributesOptions,
+  type SetDocumentOptions,
   type ShareLink,
   type ShareOptions,
+  type SignOn,
+  type SignOnOptions,
+  type SigningKey,
   type StartScrubOptions,
   type StatResult,
   type StateOptions,
@@ -3900,9 +4386,11 @@ export {
   isCursorExpired,
   logIn,
   loginPath,
+  loginUpdateAt,
   operationKinds,
   parseLogin,
   removeLogin,
+  signOn,
   storeLogin,
   summarizeActivity,
   toJson,

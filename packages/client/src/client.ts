@@ -11,6 +11,7 @@ import {
   type Tracer,
 } from "@quorumfs/core";
 import { AdminServiceService, type ListResponse } from "@quorumfs/proto";
+import { type Access, accessOf } from "./admin/access.js";
 import { type AccessKeys, accessKeysOf } from "./admin/access-keys.js";
 import { watchActivity } from "./admin/activity.js";
 import type { ActivitySample } from "./model/activity.js";
@@ -131,6 +132,7 @@ export class Client implements QuorumFs {
   readonly notificationTargets: NotificationTargets;
   readonly uploads: Uploads;
   readonly keys: AccessKeys;
+  readonly access: Access;
   readonly gateways: Gateways;
   readonly security: Security;
   readonly audit: Audit;
@@ -224,6 +226,7 @@ export class Client implements QuorumFs {
     this.audit = auditOf({ control: this.#control, nodes });
     const position = () => this.#clusterWatch.view?.position;
     this.keys = accessKeysOf({ control: this.#control, nodes, position, clock, random });
+    this.access = accessOf({ control: this.#control, nodes, clock, random });
     this.gateways = gatewaysOf(this.#control);
     const clusterId = () => this.#clusterWatch.view?.clusterId ?? "";
     this.security = securityOf({ control: this.#control, endpoints: options.endpoints, clusterId, nodes, clock });

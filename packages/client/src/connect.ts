@@ -13,13 +13,14 @@ import {
 } from "@quorumfs/core";
 import { privateFile, systemClock, systemRandom } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { knownAuthority, type Login, proveAccess } from "@quorumfs/security";
+import { forwardedForHeader, knownAuthority, type Login, proveAccess } from "@quorumfs/security";
 import { type ChunkCacheOptions, DiskChunkCache } from "./adapters/disk-chunk-cache.js";
 import { holdProcess } from "./adapters/hold-process.js";
 import { DiskSpillFile } from "./adapters/spill-file.js";
-import { storedLogin } from "./adapters/stored-logins.js";
+import { loginUpdateAt, storedLogin } from "./adapters/stored-logins.js";
 import { Client } from "./client.js";
 import { ClusterCache } from "./cluster/cluster-cache.js";
+import { RenewedLogin } from "./login-renewal.js";
 import { checkTimeout } from "./operation/call-options.js";
 import type { QuorumFs } from "./quorumfs.js";
 
@@ -48,8 +49,15 @@ export interface ConnectOptions {
   /**
    * Credentials for a cluster with TLS, as `parseLogin` reads them from a file. Default: what `quorumfs login` has
    * stored for the endpoints, or the file that the environment variable `QUORUMFS_LOGIN` names. `false` means none.
+   * The session of a single sign-on is renewed while the client is open. Pass a `RenewedLogin` to share one between
+   * clients; its creator closes it.
    */
-  readonly login?: Login | false;
+  readonly login?: Login | RenewedLogin | false;
+  /**
+   * For a program that uses the login of somebody who is elsewhere: that person's IP address. A condition on
+   * `aws:SourceIp` must then hold for it, as well as for this machine's.
+   */
+  readonly forwardedFor?: string | undefined;
   /** These default to the operating system's; a simulation injects its own. */
   readonly network?: Network;
   readonly clock?: Clock;
@@ -95,9 +103,17 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
   if (endpoints.length === 0) throw invalidArgument("endpoints is empty; add the HOST:PORT of a SuperNode");
   const timeoutMs = checkTimeout(options.timeoutMs ?? connectTimeoutMs);
   const stored = options.login === undefined && !options.network ? await storedLogin(endpoints) : undefined;
-  const login = options.login === undefined ? stored?.login : options.login;
+  const given = options.login === undefined ? stored?.login : options.login;
+  const update = stored && loginUpdateAt(stored.path);
+  const login =
+    given &&
+    (given instanceof RenewedLogin ? given : new RenewedLogin(given, { update, network: options.network, clock, log }));
+  const closeLogin = async (): Promise<void> => (login && login !== given ? login.close() : undefined);
   const network = login
-    ? loginNetwork(options.network ?? networkOf(login, log), login, clock)
+    ? loginNetwork(options.network ?? networkOf(login.current, log), login, {
+        clock,
+        forwardedFor: options.forwardedFor,
+      })
     : plaintextNetwork(options.network ?? grpcNetwork({ log }));
   const { cacheFile, connectFromCache = true } = options;
   const cache =
@@ -119,9 +135,10 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     actsFor: options.actsFor,
     pinWrites: options.pinWrites ?? true,
     writeShards: options.writeShards,
-    onClosed: releaseProcess,
+    onClosed: () => void closeLogin().finally(releaseProcess),
   });
   try {
+    if (login && login.current.session) await login.ensureFresh();
     await client.start(timeoutMs);
     return client;
   } catch (error) {
@@ -141,8 +158,12 @@ function withLoginHint({ code, message, details, cause }: QuorumError, path: str
 }
 
 /** The network of a logged-in client: it verifies servers, then authenticates with its access key. */
-function loginNetwork(network: Network, login: Login, clock: Clock): Network {
-  const { clusterId, key } = login;
+function loginNetwork(
+  network: Network,
+  login: RenewedLogin,
+  { clock, forwardedFor }: { readonly clock: Clock; readonly forwardedFor: string | undefined },
+): Network {
+  const { clusterId, key } = login.current;
   return {
     listen: (options) => network.listen(options),
     connect: (options) => {
@@ -154,7 +175,11 @@ function loginNetwork(network: Network, login: Login, clock: Clock): Network {
       return network.connect({
         ...options,
         server: { ...server, clusterId },
-        credentials: key && (() => proveAccess(key, name, clock.wallMs())),
+        identity:
+          forwardedFor === undefined
+            ? options.identity
+            : new Map([...options.identity, [forwardedForHeader, forwardedFor]]),
+        credentials: key && (() => proveAccess(login.current.key ?? key, name, clock.wallMs())),
       });
     },
   };

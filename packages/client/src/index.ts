@@ -19,6 +19,8 @@ export {
   type NotificationRule,
   type OperationTrace,
   type PublicAccessBlock,
+  type RoleTrust,
+  type SigningKey,
   type PublicAcl,
   type Right,
   type TraceStep,
@@ -28,6 +30,7 @@ export type {
   AccessKeys,
   CreateAccessKeyOptions,
   RevocationResult,
+  NamesChange,
   RotateAccessKeyOptions,
   ChangedAccessKey,
   SetAccessKeyOptions,
@@ -35,7 +38,14 @@ export type {
 export type { GatewayInfo, GatewayReport, Gateways, ShareLink, ShareOptions } from "./admin/gateways.js";
 export type { Audit } from "./admin/audit.js";
 export type { AcceptedAuditFinding, AuditCheck, AuditEntry, AuditFinding, AuditSetting } from "./model/audit.js";
-export type { AccessKeyInfo, AccessKeyPairInfo, ExportedAccessKey, NewAccessKey } from "./model/access-key.js";
+export type {
+  AccessKeyInfo,
+  AccessKeyPairInfo,
+  ExportedAccessKey,
+  KeyGrants,
+  NewAccessKey,
+  RoleTrustOptions,
+} from "./model/access-key.js";
 export { summarizeActivity } from "./model/activity-totals.js";
 export {
   type ActivityFigures,
@@ -73,12 +83,23 @@ export type { FileState, StateQuery, StateSummary } from "./model/file-state.js"
 export type { NodeInfo, NodeLoadInfo, SyncInfo } from "./model/node.js";
 export { connect, type ConnectOptions } from "./connect.js";
 export type { ChunkCacheOptions } from "./adapters/disk-chunk-cache.js";
+export type {
+  Access,
+  AccessAnswer,
+  AccessQuestion,
+  BucketAccessInfo,
+  GroupInfo,
+  NamedPolicy,
+  SetDocumentOptions,
+} from "./admin/access.js";
 export { logIn } from "./log-in.js";
+export { type LoginRenewalOptions, type LoginUpdate, RenewedLogin } from "./login-renewal.js";
+export { type BegunLogin, type SignOn, signOn, type SignOnOptions } from "./sign-on.js";
 export type { JoinToken, PlaintextCallerInfo, Security, ValidityOptions } from "./admin/security.js";
 export type { SuperNodeInfo, SuperNodes } from "./admin/super-nodes.js";
 export type { WorkloadReports } from "./admin/workload-reports.js";
-export { formatLogin, type Login, parseLogin } from "@quorumfs/security";
-export { loginPath, removeLogin, storeLogin } from "./adapters/stored-logins.js";
+export { formatLogin, type Login, type LoginSession, parseLogin } from "@quorumfs/security";
+export { loginPath, loginUpdateAt, removeLogin, storeLogin } from "./adapters/stored-logins.js";
 export type { ClusterEvent, EventPage } from "./model/event.js";
 export type {
   BallotInfo,

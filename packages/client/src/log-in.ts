@@ -1,11 +1,11 @@
-import { type Clock, type KeyPair, parseEndpoint, silentLog } from "@quorumfs/core";
+import { type Clock, parseEndpoint, type SigningKey, silentLog } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { type Login, proveAuthority } from "@quorumfs/security";
 import { holdProcess } from "./adapters/hold-process.js";
 
 /**
- * Creates a login from an access key. No CA certificate is needed: the server is trusted only after it proves that it
+ * Creates a login from an access key, or from a session with its token. No CA certificate is needed: the server is trusted only after it proves that it
  * knows the key too.
  *
  * @param endpoint `host:port` of a SuperNode
@@ -13,7 +13,7 @@ import { holdProcess } from "./adapters/hold-process.js";
  */
 export async function logIn(
   endpoint: string,
-  key: KeyPair,
+  key: SigningKey,
   { clock = systemClock() }: { readonly clock?: Clock } = {},
 ): Promise<Login> {
   const address = parseEndpoint(endpoint);

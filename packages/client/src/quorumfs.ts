@@ -8,6 +8,7 @@ import type { Gateways, ShareLink, ShareOptions } from "./admin/gateways.js";
 import type { Security } from "./admin/security.js";
 import type { SuperNodes } from "./admin/super-nodes.js";
 import type { WorkloadReports } from "./admin/workload-reports.js";
+import type { Access } from "./admin/access.js";
 import type { AccessKeys } from "./admin/access-keys.js";
 import type { ActivitySample } from "./model/activity.js";
 import type { NodeDisk, NodeProcess, ProcessInfo } from "./model/process.js";
@@ -102,6 +103,7 @@ export interface QuorumFs extends AsyncDisposable {
   readonly notificationTargets: NotificationTargets;
   readonly uploads: Uploads;
   readonly keys: AccessKeys;
+  readonly access: Access;
   readonly gateways: Gateways;
   readonly security: Security;
   readonly audit: Audit;

@@ -22,8 +22,26 @@ export * from "./access/access-rule.js";
 export * from "./access/bucket-policy.js";
 export * from "./access/bucket-settings.js";
 export * from "./access/certificate-name.js";
+export { isRecord } from "./access/document-checks.js";
+export * from "./access/identities.js";
 export * from "./access/lockout.js";
 export * from "./access/principal.js";
+export {
+  type Action,
+  actionNamed,
+  actionNeeds,
+  actionOnVersion,
+  actions,
+  type Need,
+  scopeOf,
+} from "./policy/actions.js";
+export { parseIsoTime } from "./policy/adapters/iso-time.js";
+export * from "./policy/bucket-access.js";
+export { jwtClaims, principalArn, userIdOf } from "./policy/condition-keys.js";
+export * from "./policy/decide.js";
+export * from "./policy/ip-range.js";
+export { compilePolicy, compileStoredPolicy } from "./policy/policy.js";
+export * from "./policy/question.js";
 export * from "./bucket-rules/lifecycle.js";
 export * from "./bucket-rules/notifications.js";
 export * from "./coding/at-once.js";

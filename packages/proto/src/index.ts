@@ -9,6 +9,7 @@ export * from "./gen/quorumfs/v1/cluster.js";
 export * from "./gen/quorumfs/v1/explain.js";
 export * from "./gen/quorumfs/v1/feed.js";
 export * from "./gen/quorumfs/v1/file.js";
+export * from "./gen/quorumfs/v1/identity.js";
 export * from "./gen/quorumfs/v1/maintenance.js";
 export * from "./gen/quorumfs/v1/recovery.js";
 export * from "./gen/quorumfs/v1/replica.js";

@@ -109,6 +109,7 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
     fs,
     credentials: keys,
     settingsFile: privateFile(join(dataDirectory, "bucket-settings")),
+    issuerKeysFile: privateFile(join(dataDirectory, "issuer-keys")),
     tls: tls.forClients,
     tlsNames: config.tls.names,
     clock,

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import type { ChunkCacheOptions } from "@quorumfs/client";
-import { invalidArgument, parseBytes, parseDuration } from "@quorumfs/core";
+import { invalidArgument, parseBytes, parseDuration, parseIpRange } from "@quorumfs/core";
 import { parseJoin, parseTlsNames } from "@quorumfs/security";
 import { type FlagValues, type LogConfig, logConfigOf, logFlags, Secret } from "@quorumfs/service/flags";
 import { parseGatewayUrl, parsePortOrOff } from "@quorumfs/service/http";
@@ -17,6 +17,8 @@ export interface S3GatewayConfig {
   readonly domains: readonly string[];
   /** Origins whose scripts may use the gateway; `*` allows all, and an empty list none. */
   readonly corsOrigins: readonly string[];
+  /** Address ranges whose `X-Forwarded-For` and `X-Forwarded-Proto` count in the conditions of policies. */
+  readonly trustedProxies?: readonly string[];
   /** Whether ACLs such as `public-read` grant access, in buckets that have no public access block. */
   readonly publicAcls: "ignore" | "honor";
   /** With TLS on, also serves plain HTTP to other machines, for use behind a proxy or on a trusted network. */
@@ -65,6 +67,10 @@ export function s3GatewayConfig(given: Partial<S3GatewayConfig> = {}): S3Gateway
   for (const origin of corsOrigins) {
     if (origin === "*" || (URL.canParse(origin) && new URL(origin).origin === origin)) continue;
     throw invalidArgument(`origin ${JSON.stringify(origin)} is not valid; write it like https://app.example.com, or *`);
+  }
+  for (const range of config.trustedProxies ?? []) {
+    if (!parseIpRange(range))
+      throw invalidArgument(`--trusted-proxy ${JSON.stringify(range)} is not valid; write it like 10.0.0.0/8`);
   }
   // Always include localhost: `BUCKET.localhost` resolves here when an SDK defaults to virtual-hosted requests.
   return { ...config, domains: [...new Set([...domains, "localhost"])] };
@@ -135,6 +141,12 @@ export const flags = {
     array: true,
     default: ["*"],
     describe: "Origin of web pages that may use the gateway, or none; a bucket's own CORS rules replace it",
+  },
+  "trusted-proxy": {
+    type: "string",
+    array: true,
+    default: [],
+    describe: "Address or range of a proxy whose X-Forwarded-For and X-Forwarded-Proto count in policies",
   },
   "public-acls": {
     choices: ["ignore", "honor"] as const,
@@ -215,6 +227,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       transfersMax: values["max-transfers"],
       publicAcls: values["public-acls"],
       allowsHttp: values["allow-http"],
+      ...(values["trusted-proxy"].length > 0 && { trustedProxies: values["trusted-proxy"].map(String) }),
       corsOrigins: values["cors-origin"].map(String).filter((origin) => origin !== "none"),
     }),
     endpoints: endpointsOf(values),

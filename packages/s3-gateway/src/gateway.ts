@@ -2,10 +2,9 @@
 import { addressOf, type Clock, type Log, type Random, type TlsSource } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";
 import type { PrivateFile } from "@quorumfs/platform";
-import { RefusalAudit } from "@quorumfs/security";
+import { RefusalAudit, TokenVerifier } from "@quorumfs/security";
 import { Metrics } from "@quorumfs/service/metrics";
-import type { Credentials } from "./auth/authenticate.js";
-import { Authorizer } from "./auth/authorize.js";
+import type { Credentials } from "./auth/identity.js";
 import { BucketNames } from "./buckets/bucket-names.js";
 import { SettingsCache } from "./buckets/settings-cache.js";
 import type { S3GatewayConfig } from "./config.js";
@@ -13,6 +12,7 @@ import { openS3Server } from "./http/adapters/s3-server.js";
 import { gatewayMetrics, type GatewayReadings } from "./metrics.js";
 import { UploadRecords } from "./multipart/upload-records.js";
 import { UploadUpkeep } from "./multipart/upload-upkeep.js";
+import { FailureLog } from "./operations/failure-log.js";
 import { RequestHandler } from "./operations/request-handler.js";
 import { gatewayIdentity, Reports } from "./reports.js";
 
@@ -24,6 +24,8 @@ export interface S3GatewayOptions {
   readonly credentials: Credentials & { readonly unconfirmedMs?: number };
   /** Persists the bucket settings, so that the gateway can start while the SuperNode is down. */
   readonly settingsFile?: PrivateFile;
+  /** Persists the public keys of the issuers that roles trust, so that their tokens work while they are down. */
+  readonly issuerKeysFile?: PrivateFile;
   /** If set, the gateway also serves HTTPS. */
   readonly tls?: TlsSource | undefined;
   /** Additional host names in this gateway's certificate. */
@@ -52,7 +54,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const honorsAcls = config.publicAcls === "honor";
   const settings = new SettingsCache({ fs, honorsAcls, file: options.settingsFile, clock, log });
   const parts = { fs, buckets, settings, uploads, clock, random, log };
-  const context = { ...parts, authorizer: new Authorizer(parts) };
+  const context = { ...parts, anonymousRefusals: new FailureLog(parts) };
   // Replaced below, once the server that they come from is listening.
   let readings: () => GatewayReadings | undefined = () => undefined;
   const instruments = gatewayMetrics(metrics, () => readings());
@@ -68,6 +70,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     refusals,
     reports,
     credentials,
+    tokens: new TokenVerifier({ file: options.issuerKeysFile, clock, log }),
     config,
     needsTls: tls !== undefined && !config.allowsHttp,
     instruments,

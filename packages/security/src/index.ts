@@ -27,6 +27,7 @@ export {
   knownAuthority,
   type NetworkFor,
   renewCertificate,
+  withSuperNode,
 } from "./certificates/enrol.js";
 export { certificateHosts, checkHosts, parseTlsNames } from "./certificates/hosts.js";
 export { nodeCertificate, type NodeCertificateOptions } from "./certificates/node-certificate.js";
@@ -39,12 +40,47 @@ export {
   type TokenKind,
 } from "./certificates/join-token.js";
 export { type CertificateKeys, fingerprintOf, newCertificateKeys } from "./certificates/key-pair.js";
-export { accessKeySetOf } from "./credentials/access-key-set.js";
+export { reasonOf } from "./adapters/fetch-json.js";
+export { fetchAuthorities } from "./adapters/fetch-authorities.js";
+export {
+  accessKeySetOf,
+  AccessKeyStream,
+  identityDigestOf,
+  keyIdentityOf,
+  roleTrustOf,
+} from "./credentials/access-key-set.js";
 export { accessHeader, proveAccess } from "./credentials/access-proof.js";
 export { ClusterSecret } from "./credentials/cluster-secret.js";
 export { dayKeyOf, dayOf, signingKeyFor } from "./credentials/day-keys.js";
-export { formatLogin, type Login, parseLogin } from "./credentials/login.js";
-export { Callers, type CallersOptions, gatewayKeyName, type KeyLookup } from "./permissions/callers.js";
+export { formatLogin, type Login, type LoginSession, parseLogin } from "./credentials/login.js";
+export {
+  type IssuedSession,
+  isSessionName,
+  issueRoleSession,
+  issueSession,
+  type SessionCredential,
+  sessionHeader,
+  sessionMsMax,
+  Sessions,
+  type SessionTerms,
+} from "./credentials/session.js";
+export {
+  checkIssuerUrl,
+  checkJwks,
+  groupsClaimIn,
+  isLocalIssuer,
+  TokenExpired,
+  TokenVerifier,
+  type WebIdentity,
+  webIdentityOf,
+} from "./credentials/web-identity.js";
+export {
+  Callers,
+  type CallersOptions,
+  forwardedForHeader,
+  gatewayKeyName,
+  type KeyLookup,
+} from "./permissions/callers.js";
 export { ContentProof } from "./permissions/content-proof.js";
 export { type FailedCall, Guard, type OnRefused } from "./permissions/guard.js";
-export { requireFileAccess } from "./permissions/route-permissions.js";
+export { attributeFilterFor, requireFileAccess } from "./permissions/file-actions.js";

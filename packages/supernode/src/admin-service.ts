@@ -1,12 +1,4 @@
-import {
-  type CallContext,
-  describePrincipal,
-  formatAccessRule,
-  maySee,
-  type Principal,
-  type Route,
-  unaryRoute,
-} from "@quorumfs/core";
+import { type CallContext, describePrincipal, maySee, type Principal, type Route, unaryRoute } from "@quorumfs/core";
 import {
   AdminServiceService,
   type Cluster,
@@ -26,7 +18,7 @@ import {
   type SetBucketAuditRequest,
   type SetBucketAuditResponse,
 } from "@quorumfs/proto";
-import { visibleBuckets, visibleCluster } from "./access/visible.js";
+import { callerKeyOf, visibleBuckets, visibleCluster } from "./access/visible.js";
 import type { Buckets } from "./buckets/buckets.js";
 import type { Deletion } from "./buckets/deletion.js";
 import { schemeUses } from "./buckets/store.js";
@@ -156,8 +148,7 @@ class AdminService {
       outdated: state.isOutdated || undefined,
       change: change && driver.describe(change),
       process: process(),
-      caller:
-        principal?.kind === "key" ? { name: principal.name, rules: principal.rules.map(formatAccessRule) } : undefined,
+      caller: callerKeyOf(principal, state.buckets),
       schemes: this.#schemes(principal),
     };
   }

@@ -1,4 +1,4 @@
-import { type CallContext, describePrincipal, type Principal, QuorumError } from "@quorumfs/core";
+import { type CallContext, describeAuditName, describePrincipal, type Principal, QuorumError } from "@quorumfs/core";
 
 /**
  * Rejects a node that belongs to another cluster. Callers that name no cluster, such as clients, pass.
@@ -23,5 +23,7 @@ export function checkCallersCluster(call: CallContext, clusterId: string): void 
  */
 export function describeCaller(principal: Principal | undefined, actsFor: string | undefined): string {
   const isTrusted = principal?.kind === "gateway" || principal?.kind === "trusted";
-  return actsFor && isTrusted ? `access key ${actsFor.slice(0, 80)} through a gateway` : describePrincipal(principal);
+  return actsFor && isTrusted
+    ? `${describeAuditName(actsFor.slice(0, 400))} through a gateway`
+    : describePrincipal(principal);
 }

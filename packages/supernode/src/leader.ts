@@ -15,6 +15,8 @@ import type { Metrics } from "@quorumfs/service/metrics";
 import type { ProcessFacts } from "@quorumfs/service/process";
 import { AccessKeys } from "./access/access-keys.js";
 import { accessRoutes } from "./access/access-routes.js";
+import { Documents } from "./access/documents.js";
+import { explainRoutes } from "./access/explain-routes.js";
 import { GatewayKeys } from "./access/gateway-keys.js";
 import { guardSuperNode, KnownKeys } from "./access/guard.js";
 import { ActivityHistory } from "./activity/activity-history.js";
@@ -32,13 +34,16 @@ import { Buckets } from "./buckets/buckets.js";
 import { Deletion, recoverDeletions } from "./buckets/deletion.js";
 import { watchQuotas } from "./buckets/quotas.js";
 import { NotificationTargets } from "./buckets/notification-targets.js";
+import { BucketPolicies } from "./buckets/policies.js";
 import { parsedSettingsOf, settingsRoutes } from "./buckets/settings.js";
 import { replicationRoutes } from "./buckets/replications.js";
+import { prepareUpgradeCheck } from "./buckets/upgrade-gate.js";
 import { BucketUsage } from "./buckets/usage.js";
 import { clusterRoutes } from "./cluster-service.js";
 import { ClusterState, type TlsSetting } from "./cluster/cluster-state.js";
 import { conditionOf } from "./cluster/condition.js";
 import { ControlStore } from "./cluster/control-store.js";
+import { policiesFormat } from "./cluster/identity.js";
 import { jobRateRoute } from "./cluster/job-rate.js";
 import { RequestLog } from "./cluster/request-log.js";
 import type { SuperNodeConfig } from "./config.js";
@@ -55,6 +60,7 @@ import { layoutRoutes } from "./layout/layout-routes.js";
 import { recoveryRoutes } from "./recovery/recovery-routes.js";
 import { LifecyclePasses } from "./lifecycle/passes.js";
 import { LifecycleSchedule, type LifecycleScheduleOptions } from "./lifecycle/schedule.js";
+import { loginRoutes } from "./login/login-routes.js";
 import { CommitRecords } from "./membership/commit-records.js";
 import { Heartbeats } from "./membership/heartbeats.js";
 import { Joins } from "./membership/joins.js";
@@ -155,10 +161,13 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const requests = new RequestLog({ state, disk, log });
   const dataNodes = new DataNodes({ network, state, clock, version });
   const queries = new StateQueries({ state, dataNodes, initialNodes, instruments, clock });
+  const preparePolicies = (): Promise<() => void> =>
+    prepareUpgradeCheck(upgradeGate, "the cluster cannot have policies, groups or roles", policiesFormat);
   // A change of the keys counts as one of the view, so that the DataNodes notice a store that lacks it.
   const keys = new AccessKeys({
     disk,
-    commit: (writes) => state.apply({}, writes),
+    commit: (writes, change) => state.apply(change, writes),
+    preparePolicies,
     changes,
     hasLogins: tlsMode !== "off",
     machinesPair: options.machinesPair,
@@ -198,6 +207,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const quotas = { state, changes, queries, stopping: stopping.signal, notice, clock, log };
   const usage = new BucketUsage({ ...quotas, disk });
   const settingsOf = (bucket: Bucket) => parsedSettingsOf(bucket, { state, log });
+  const policies = new BucketPolicies({ state, access: keys.state, settingsOf });
+  const documents = new Documents({ access: keys.state, changes, preparePolicies, notice, log });
   const targets = new NotificationTargets({ state, changes, settingsOf, disk, log });
   const lifecycle = { state, changes, settingsOf, dayMs: config.lifecycleDayMs, disk, instruments, notice, clock, log };
   const passes = new LifecyclePasses(lifecycle);
@@ -226,14 +237,16 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       startedAtMs: clock.wallMs(),
       process: () => ({ wallMs: clock.machine.wallMs(), ...(options.processFacts?.() ?? noProcessFacts) }),
     }),
-    ...settingsRoutes({ ...upgradeGate, ...quotas, requests, targets, timeoutMs: config.deletionTimeoutMs }),
+    ...settingsRoutes({ ...upgradeGate, ...quotas, requests, targets, policies, timeoutMs: config.deletionTimeoutMs }),
     ...usage.routes,
     ...replicationRoutes({ state, clock }),
     ...passes.routes,
     ...targets.routes,
     jobRateRoute({ state, changes, notice }),
-    ...accessRoutes({ keys, gateways, state, clock, stopping: stopping.signal }),
-    ...gatewayRoutes({ keys, gatewayList: new GatewayList(clock), clusterId, clock, log }),
+    ...accessRoutes({ keys, documents, gateways, state, clock, stopping: stopping.signal }),
+    ...explainRoutes({ state, keys, knownKeys, changes, settingsOf, clock }),
+    ...loginRoutes({ keys, knownKeys, clusterId, clock, random, log }),
+    ...gatewayRoutes({ keys, knownKeys, gatewayList: new GatewayList(clock), clusterId, clock, log }),
     ...auditRoutes({
       heads: new AuditHeads({ disk, clock, log }),
       gaps: new AcceptedGaps({ disk, notice, clock, log }),
@@ -260,7 +273,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     roster,
     routes: guardSuperNode(
       routes.map((route) => afterEvents(route, term, events)),
-      { state, keys: knownKeys, refusals, clock },
+      { state, keys: knownKeys, policies, refusals, clock },
     ),
     start: ({ isReseeded }) => {
       const isTakeover = (term.group?.members.length ?? 1) > 1;
@@ -279,6 +292,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       driver.start();
       void watchQuotas({ ...quotas, dataNodes });
       void usage.record();
+      void policies.follow(stopping.signal);
       schedule?.start();
       const { text: condition } = conditionOf(state, initialNodes);
       log.info(isTakeover ? "supernode.elected" : "supernode.started", { ...fields, cluster: clusterId, condition });

@@ -16,7 +16,7 @@ import type { DeclaredBucket } from "./buckets.js";
 import type { Entry } from "./entry.js";
 import type { PlanContext, Step } from "./step.js";
 
-const fieldOfOption = { allow: "allow", expiresAt: "expires", pair: "secretKey" } as const;
+const fieldOfOption = { allow: "allow", expiresAt: "expires", pair: "secretKey", grants: "policies" } as const;
 
 export interface DeclaredKey extends Pick<SetAccessKeyOptions, "expiresAt"> {
   readonly entry: Entry;

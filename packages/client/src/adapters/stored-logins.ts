@@ -1,10 +1,16 @@
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { homedir } from "node:os";
-import { join } from "node:path";
-import { invalidArgument } from "@quorumfs/core";
-import { privateFile, smallFileBytesMax } from "@quorumfs/platform";
+import { dirname, join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { lockFile, LockHeld, privateFile, smallFileBytesMax } from "@quorumfs/platform";
 import { formatLogin, type Login, parseLogin } from "@quorumfs/security";
+import type { LoginUpdate } from "../login-renewal.js";
+
+/** Longer than a renewal can take. */
+const lockAttemptsMax = 250;
+const lockPauseMs = 100;
 
 /** Undefined for a user without a home directory, such as a container's uid that is not in /etc/passwd. */
 function configDirectory(): string | undefined {
@@ -62,6 +68,36 @@ export async function storeLogin(login: Login): Promise<readonly string[]> {
   const paths = login.endpoints.map(loginPath);
   for (const path of paths) await privateFile(path).write(formatLogin(login));
   return paths;
+}
+
+/** Keeps a renewed login in the file that it came from, and in those of the cluster's other SuperNodes. */
+export function loginUpdateAt(path: string): LoginUpdate {
+  const file = privateFile(path, { bytesMax: smallFileBytesMax });
+  const isStored = configDirectory() !== undefined && dirname(path) === dirname(loginPath(""));
+  return async (renew) => {
+    const unlock = await lock(isStored ? `${dirname(path)}.lock` : `${path}.lock`);
+    try {
+      const text = await file.read();
+      if (text === undefined) throw new QuorumError({ code: "permission_denied", message: "you have logged out" });
+      const login = await renew(parseLogin(text, path));
+      await file.write(formatLogin(login));
+      if (isStored) await storeLogin(login);
+      return login;
+    } finally {
+      unlock();
+    }
+  };
+}
+
+async function lock(path: string): Promise<() => void> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return lockFile(path);
+    } catch (thrown) {
+      if (!(thrown instanceof LockHeld) || attempt === lockAttemptsMax) throw thrown;
+      await setTimeout(lockPauseMs);
+    }
+  }
 }
 
 /** @returns whether there was a login to remove */

@@ -7,8 +7,8 @@ import {
   parseAccessRule,
   QuorumError,
 } from "@quorumfs/core";
-import { AccessServiceService, type ViewPosition } from "@quorumfs/proto";
-import { accessKeySetOf } from "@quorumfs/security";
+import { AccessServiceService, type KeyIdentityChange, type NameChange, type ViewPosition } from "@quorumfs/proto";
+import { AccessKeyStream } from "@quorumfs/security";
 import { isWallDate, type WallDate } from "../adapters/wall-date.js";
 import type { NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
@@ -17,7 +17,9 @@ import {
   type AccessKeyInfo,
   type ExportedAccessKey,
   fromExportedAccessKey,
+  fromRoleTrust,
   type NewAccessKey,
+  type RoleTrustOptions,
   toAccessKeyInfo,
   toExportedAccessKey,
   toNewAccessKey,
@@ -25,24 +27,43 @@ import {
 import { required } from "../model/required.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
+import { requirePolicySupport } from "./access.js";
 import { listRevocations, revoke } from "./revocation.js";
 
 export interface CreateAccessKeyOptions extends OperationOptions {
   /**
-   * At least one of `RIGHTS:BUCKET`, `RIGHTS:BUCKET/PREFIX` and `RIGHTS:*`. Rights are `read`, `write`, `delete`,
-   * `list` and `admin`, separated by commas, or `all`.
+   * Rules like `RIGHTS:BUCKET`, `RIGHTS:BUCKET/PREFIX` and `RIGHTS:*`. Rights are `read`, `write`, `delete`, `list` and
+   * `admin`, separated by commas, or `all`. A key needs one, unless one of the next five options is given.
    */
-  readonly allow: readonly string[];
+  readonly allow?: readonly string[] | undefined;
+  /** The names of groups and policies, which must exist. */
+  readonly groups?: readonly string[] | undefined;
+  readonly policies?: readonly string[] | undefined;
+  /** Makes it a service account, which has the rights of this user, and is deleted with it. */
+  readonly parent?: string | undefined;
+  /** A policy, as JSON text, that must allow each request as well. */
+  readonly limit?: string | undefined;
+  /** Makes it a role. */
+  readonly trust?: RoleTrustOptions | undefined;
   /** An existing pair to import, for clients that already use it with another store. Default: a new one. */
   readonly pair?: { readonly accessKey: string; readonly secretKey: string };
   /** After this time the key is rejected, and calls in progress end within a second. Default: never. */
   readonly expiresAt?: WallDate | "never" | undefined;
 }
 
+/** All names, or those to add and to remove. */
+export type NamesChange = readonly string[] | { readonly add?: readonly string[]; readonly remove?: readonly string[] };
+
 /** Omitted options are left unchanged. */
 export interface SetAccessKeyOptions extends OperationOptions {
-  /** Replaces all rules, for calls in progress too. */
+  /** Replaces all rules, for calls in progress too. It can be empty only together with one of the next four. */
   readonly allow?: readonly string[] | undefined;
+  readonly groups?: NamesChange | undefined;
+  readonly policies?: NamesChange | undefined;
+  /** An empty text removes the limit. */
+  readonly limit?: string | undefined;
+  /** Only for a role. */
+  readonly trust?: RoleTrustOptions | undefined;
   /** A time in the future also reactivates an expired key. */
   readonly expiresAt?: WallDate | "never" | undefined;
   /**
@@ -55,8 +76,8 @@ export interface SetAccessKeyOptions extends OperationOptions {
 }
 
 export interface ChangedAccessKey extends AccessKeyInfo {
-  /** The options whose values changed. */
-  readonly changed: readonly ("allow" | "expiresAt" | "pair")[];
+  /** The options whose values changed. `grants` stands for groups, policies, limit and trust. */
+  readonly changed: readonly ("allow" | "expiresAt" | "pair" | "grants")[];
 }
 
 export interface RotateAccessKeyOptions extends OperationOptions {
@@ -186,6 +207,7 @@ export function accessKeysOf(watch: AccessKeyWatch & { readonly nodes: NodeChann
     async import(key, options = {}) {
       const request = { key: fromExportedAccessKey(key) };
       const title = `key import ${key.name}`;
+      if (request.key.key?.identity) await requirePolicySupport(control, options);
       await control.command(AccessServiceService.importAccessKey, request, { title, ...toCallOptions(options) });
     },
     async revoke(name, options = {}) {
@@ -202,10 +224,18 @@ export function accessKeysOf(watch: AccessKeyWatch & { readonly nodes: NodeChann
 const noPair = { accessKey: "", secretKey: "" };
 
 async function create(control: ControlPlane, name: string, options: CreateAccessKeyOptions): Promise<NewAccessKey> {
-  const { allow, pair: { accessKey, secretKey } = noPair } = options;
+  const { allow = [], pair: { accessKey, secretKey } = noPair } = options;
   checkKeyName(name);
+  const identity = await identityChangeOf(control, options);
   const call = { title: `key create ${name}`, ...toCallOptions(options) };
-  const request = { name, rules: [...allow], accessKey, secretKey, expiresAtMs: expiryMs(options.expiresAt) };
+  const request = {
+    name,
+    rules: [...allow],
+    accessKey,
+    secretKey,
+    expiresAtMs: expiryMs(options.expiresAt),
+    ...identity,
+  };
   const key = toNewAccessKey(await control.command(AccessServiceService.createAccessKey, request, call));
   if (!request.expiresAtMs || key.expiresAt) return key;
   // A SuperNode of an earlier release ignores the expiry.
@@ -216,12 +246,45 @@ async function create(control: ControlPlane, name: string, options: CreateAccess
 
 async function set(control: ControlPlane, name: string, options: SetAccessKeyOptions): Promise<ChangedAccessKey> {
   const { allow, pair: { accessKey, secretKey } = noPair, expiresAt, dryRun = false } = options;
-  if (allow?.length === 0) throw invalidArgument(`access key ${name} needs a rule; to allow nothing, disable it`);
-  const request = { name, rules: [...(allow ?? [])], accessKey, secretKey, expiresAtMs: expiryMs(expiresAt), dryRun };
+  const identity = await identityChangeOf(control, options);
+  if (allow?.length === 0 && !identity)
+    throw invalidArgument(`access key ${name} needs a rule; to allow nothing, disable it`);
+  const request = {
+    name,
+    rules: [...(allow ?? [])],
+    accessKey,
+    secretKey,
+    expiresAtMs: expiryMs(expiresAt),
+    dryRun,
+    ...identity,
+  };
   const response = await control.ask(AccessServiceService.setAccessKey, request, toCallOptions(options));
-  const differs = { allow: response.rulesChanged, expiresAt: response.expiryChanged, pair: response.pairChanged };
-  const changed = (["allow", "expiresAt", "pair"] as const).filter((option) => differs[option]);
+  const differs = {
+    allow: response.rulesChanged,
+    expiresAt: response.expiryChanged,
+    pair: response.pairChanged,
+    grants: response.identityChanged,
+  };
+  const changed = (["allow", "expiresAt", "pair", "grants"] as const).filter((option) => differs[option]);
   return { ...toAccessKeyInfo(required(response.key, "key")), changed };
+}
+
+async function identityChangeOf(
+  control: ControlPlane,
+  options: SetAccessKeyOptions & Pick<CreateAccessKeyOptions, "parent">,
+): Promise<{ readonly identity: KeyIdentityChange } | undefined> {
+  const { allow, groups, policies, parent, limit, trust } = options;
+  if ((groups ?? policies ?? parent ?? limit ?? trust) === undefined) return undefined;
+  await requirePolicySupport(control, options);
+  const names = { groups: groups && nameChangeOf(groups), policies: policies && nameChangeOf(policies) };
+  return {
+    identity: { ...names, parent, limit, trust: trust && fromRoleTrust(trust), clearsRules: allow?.length === 0 },
+  };
+}
+
+function nameChangeOf(change: NamesChange): NameChange {
+  if (Symbol.iterator in change) return { add: [...change], remove: [], replaces: true };
+  return { add: [...(change.add ?? [])], remove: [...(change.remove ?? [])], replaces: false };
 }
 
 function expiryMs(expiresAt: WallDate | "never" | undefined): number | undefined {
@@ -272,15 +335,17 @@ async function* watchKeys(
     open: (channel, options) =>
       channel.serverStream(
         AccessServiceService.watchAccessKeys,
-        { knowsBucketSettings: true, position: watch.position() },
+        { knowsBucketSettings: true, knowsPolicies: true, position: watch.position() },
         options,
       ),
   });
   let lastRevision: number | undefined;
+  const stream = new AccessKeyStream();
   for await (const response of responses) {
+    const set = stream.add(response);
     // After a reconnect, the stream starts with a revision that may have been yielded already.
-    if (response.revision === lastRevision) continue;
-    lastRevision = response.revision;
-    yield accessKeySetOf(response);
+    if (!set || set.revision === lastRevision) continue;
+    lastRevision = set.revision;
+    yield set;
   }
 }

@@ -1,4 +1,4 @@
-/** Revokes access keys at the SuperNode and at the DataNodes, which stand in for it while it is down. */
+/** Revokes access keys and sessions at the SuperNode and at the DataNodes, which stand in for it while it is down. */
 import { type Clock, QuorumError, type Random } from "@quorumfs/core";
 import { AccessServiceService } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
@@ -6,7 +6,7 @@ import type { ControlPlane } from "../cluster/control-plane.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
-interface RevocationDeps {
+export interface RevocationDeps {
   readonly control: ControlPlane;
   readonly nodes: NodeChannels;
   readonly clock: Clock;

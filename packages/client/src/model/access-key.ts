@@ -1,11 +1,33 @@
-import type { AccessKey, AccessKeySecrets } from "@quorumfs/proto";
+import type { RoleTrust } from "@quorumfs/core";
+import type { AccessKey, AccessKeySecrets, KeyIdentity, RoleTrust as RoleTrustMessage } from "@quorumfs/proto";
+import { roleTrustOf } from "@quorumfs/security";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { required } from "./required.js";
 
-/** An access key: a name, rules, and the pairs of access key and secret that clients sign with. */
-export interface AccessKeyInfo {
+/** What a key has besides its rules. Each is absent if the key has none. */
+export interface KeyGrants {
+  readonly groups?: readonly string[];
+  /** The names of its own policies. */
+  readonly policies?: readonly string[];
+  /** Set for a service account, which has the rights of this user and none of its own. */
+  readonly parent?: string;
+  /** A policy, as JSON text, that must allow each request as well. */
+  readonly limit?: string;
+  /** Set for a role, which has no secret that anybody could use, only sessions. */
+  readonly trust?: RoleTrust;
+}
+
+/** Whose tokens a role accepts; see {@link RoleTrust}. */
+export interface RoleTrustOptions
+  extends Pick<RoleTrust, "issuer" | "audience">, Partial<Omit<RoleTrust, "issuer" | "audience">> {
+  /** For a role with `login`, if its client is confidential. If absent, a role keeps the one that it has. */
+  readonly clientSecret?: string | undefined;
+}
+
+/** A user, a service account or a role: a name, rights, and the pairs of access key and secret that clients sign with. */
+export interface AccessKeyInfo extends KeyGrants {
   readonly name: string;
-  /** Like `read,write:BUCKET/PREFIX` or `all:*`; what no rule allows is refused. */
+  /** Like `read,write:BUCKET/PREFIX` or `all:*`; what no rule and no policy allows is refused. */
   readonly allow: readonly string[];
   /** Requests with a disabled key are refused. */
   readonly enabled: boolean;
@@ -34,12 +56,13 @@ export interface AccessKeyPairInfo {
 export interface NewAccessKey extends AccessKeyInfo {
   /** What S3 clients call the access key id; empty for `anonymous`. */
   readonly accessKey: string;
-  /** Empty for `anonymous`. */
+  /** Empty for `anonymous` and for a role. */
   readonly secretKey: string;
 }
 
 /** A key with its secrets, as plain JSON. Times are in ms since 1970. */
-export interface ExportedAccessKey {
+export interface ExportedAccessKey extends Omit<KeyGrants, "trust"> {
+  readonly trust?: RoleTrustOptions;
   readonly name: string;
   readonly allow: readonly string[];
   readonly enabled: boolean;
@@ -58,14 +81,58 @@ export interface ExportedAccessKey {
 }
 
 export function toExportedAccessKey({ key, secrets }: AccessKeySecrets): ExportedAccessKey {
-  const { rules, pairs, ...rest } = required(key, "key");
+  const { rules, pairs, identity, ...rest } = required(key, "key");
+  const { trust, ...grants } = grantsOf(identity);
+  const clientSecret = identity?.trust?.clientSecret || undefined;
   const withSecrets = pairs.map((pair) => ({ ...pair, secretKey: secrets.get(pair.accessKey) ?? "" }));
-  return { ...rest, allow: rules, pairs: withSecrets };
+  return { ...rest, allow: rules, pairs: withSecrets, ...grants, ...(trust && { trust: { ...trust, clientSecret } }) };
 }
 
-export function fromExportedAccessKey({ allow, pairs, ...rest }: ExportedAccessKey): AccessKeySecrets {
+export function fromExportedAccessKey(key: ExportedAccessKey): AccessKeySecrets {
+  const { allow, pairs, groups = [], policies = [], parent = "", limit = "", trust, ...rest } = key;
+  const hasIdentity = trust !== undefined || groups.length + policies.length + parent.length + limit.length > 0;
+  const identity = {
+    groups: [...groups],
+    policies: [...policies],
+    parent,
+    parentCreatedAtMs: 0,
+    limit,
+    trust: trust && fromRoleTrust(trust),
+  };
   const secrets = new Map(pairs.map(({ accessKey, secretKey }) => [accessKey, secretKey]));
-  return { key: { ...rest, rules: [...allow], pairs: [...pairs] }, secrets };
+  return { key: { ...rest, rules: [...allow], pairs: [...pairs], ...(hasIdentity && { identity }) }, secrets };
+}
+
+/** A role for logins trusts every subject unless it names some, since its groups decide. */
+export function fromRoleTrust(trust: RoleTrustOptions): RoleTrustMessage {
+  const {
+    issuer,
+    audience,
+    subjects,
+    jwks = "",
+    groupsClaim = "",
+    groupByClaim = {},
+    login = false,
+    scopes = [],
+    clientSecret = "",
+  } = trust;
+  return {
+    ...{ issuer, audience, jwks, groupsClaim, login, clientSecret },
+    subjects: [...(subjects ?? (login ? ["*"] : []))],
+    scopes: [...scopes],
+    groupByClaim: new Map(Object.entries(groupByClaim)),
+  };
+}
+
+function grantsOf(identity: KeyIdentity | undefined): KeyGrants {
+  const { groups = [], policies = [], parent, limit, trust } = identity ?? {};
+  return {
+    ...(groups.length > 0 && { groups }),
+    ...(policies.length > 0 && { policies }),
+    ...(parent && { parent }),
+    ...(limit && { limit }),
+    ...(trust && { trust: roleTrustOf(trust) }),
+  };
 }
 
 export function toAccessKeyInfo(key: AccessKey): AccessKeyInfo {
@@ -83,6 +150,7 @@ export function toAccessKeyInfo(key: AccessKey): AccessKeyInfo {
     ...(expiresAtMs !== undefined && { expiresAt: wallDate(expiresAtMs) }),
     ...(lastUsedAtMs !== undefined && { lastUsedAt: wallDate(lastUsedAtMs) }),
     ...(gateway && { isGateway: true }),
+    ...grantsOf(key.identity),
   };
 }
 

@@ -19,6 +19,9 @@ export interface AuditEntry {
   readonly operation: string;
   /** Name of the access key. Undefined if there was none; `address` then identifies the caller. */
   readonly key: string | undefined;
+  /** Set if the caller had a session: the person or program that it belongs to, and its id. */
+  readonly person?: string;
+  readonly session?: string;
   /** The component that made the call, if it was not a client: `gateway`, `DataNode 3`. */
   readonly by: string | undefined;
   /** IP address and port of the caller. */
@@ -114,12 +117,13 @@ export function toAuditEntry(node: number, line: string): AuditEntry | undefined
   const at = count("at");
   const operation = text("op");
   if (at === undefined || operation === undefined) return undefined;
-  const reason = text("reason");
+  const [reason, person, session] = ["reason", "person", "session"].map(text);
   return {
     node,
     at: wallDate(at),
     operation,
     key: text("key"),
+    ...(person !== undefined && session !== undefined && { person, session }),
     by: text("by"),
     address: text("from"),
     bucket: text("bucket"),

@@ -25,6 +25,11 @@ export interface BucketInfo {
   readonly feedKeepMs?: number;
   /** Grows with every change of its {@link BucketSettings}. Absent if it has never had any. */
   readonly settingsRevision?: number;
+  /**
+   * Set if it has a policy that every door enforces: the `settingsRevision` at which that last changed, and whether it
+   * has a Deny.
+   */
+  readonly policy?: { readonly revision: number; readonly denies: boolean };
   /** Absent if it has never been versioned. */
   readonly versioning?: BucketVersioning;
   /** Absent if it has no Object Lock. */
@@ -70,13 +75,20 @@ export interface BucketSettingsInfo {
   /** Grows with every change; 0 if the bucket has never had settings. */
   readonly revision: number;
   readonly settings: BucketSettings;
+  /** Set if every door enforces its policy. One that an earlier release has saved counts only for S3. */
+  readonly isPolicyEnforced?: true;
   /** For each notification target that has rules: the change feed's cursor at the time its first rule was added. */
   readonly notificationCursors?: Readonly<Record<string, string>>;
 }
 
 export function toBucketSettingsInfo(stored: StoredBucketSettings): BucketSettingsInfo {
   const { bucketId, revision, documents, notificationCursors: cursors } = stored;
-  const info = { id: bucketId, revision, settings: JSON.parse(documents) as BucketSettings };
+  const info = {
+    id: bucketId,
+    revision,
+    settings: JSON.parse(documents) as BucketSettings,
+    ...(stored.policyEnforced && { isPolicyEnforced: true as const }),
+  };
   return cursors.size === 0 ? info : { ...info, notificationCursors: Object.fromEntries(cursors) };
 }
 
@@ -92,6 +104,7 @@ export function toBucketInfo(bucket: Bucket, replicas: number): BucketInfo {
     audit: toAuditSetting(bucket.audit),
     ...(bucket.feed && { feedKeepMs: bucket.feed.keepMs }),
     ...(bucket.settingsRevision !== undefined && { settingsRevision: bucket.settingsRevision }),
+    ...(bucket.policy && { policy: { revision: bucket.policy.revision, denies: bucket.policy.denies } }),
     ...versioningFromWire(bucket),
     ...(bucket.quotaBytes !== undefined && { quotaBytes: bucket.quotaBytes, full: bucket.full ?? false }),
     ...(bucket.store && { store: toBucketStoreInfo(bucket.store) }),

@@ -31,8 +31,14 @@ export interface ClusterStatus {
   readonly protection?: readonly (Protection & { readonly buckets: readonly string[] })[];
   /** The sum over the DataNodes that are not down. Absent while no bucket has a scheme. */
   readonly coding?: CodingInfo;
-  /** This client's own access key, with its rules. Absent without TLS, and if the SuperNode runs an earlier release. */
-  readonly key?: { readonly name: string; readonly allow: readonly string[] };
+  /** This client's own access key. Absent without TLS, and if the SuperNode runs an earlier release. */
+  readonly key?: {
+    readonly name: string;
+    /** Its rules. With policies: the most that it may do, written as rules. */
+    readonly allow: readonly string[];
+    /** Set if the client has a session. */
+    readonly session?: { readonly id: string; readonly person: string };
+  };
 }
 
 const tlsModes: Partial<Record<TlsMode, ClusterStatus["tls"]>> = {
@@ -59,6 +65,10 @@ export function toClusterStatus(response: GetStatusResponse): ClusterStatus {
       protection: response.schemes.uses.map(({ protection, buckets }) => ({ ...toProtection(protection), buckets })),
       coding: toCodingInfo(cluster.nodes.flatMap(({ load }) => load?.coding ?? [])),
     }),
-    ...(response.caller && { key: { name: response.caller.name, allow: response.caller.rules } }),
+    ...(response.caller && { key: toOwnKey(response.caller) }),
   };
+}
+
+function toOwnKey({ name, rules, session, person = "" }: NonNullable<GetStatusResponse["caller"]>) {
+  return { name, allow: rules, ...(session !== undefined && { session: { id: session, person } }) };
 }

@@ -85,7 +85,15 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     const copier = new Copier({ run, cluster, repository, lock, packs, indexes });
     const buckets: SavedBucket[] = [];
     for (const info of infos) {
-      const { name, id: _id, createdAt: _createdAt, full: _full, settingsRevision, ...settings } = info;
+      const {
+        name,
+        id: _id,
+        createdAt: _createdAt,
+        full: _full,
+        policy: _policy,
+        settingsRevision,
+        ...settings
+      } = info;
       const documents =
         settingsRevision === undefined ? undefined : (await cluster.buckets.settings(name, call)).settings;
       buckets.push({ name, settings, ...(documents && { documents }), pages: await copier.copyBucket(info) });

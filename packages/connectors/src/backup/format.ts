@@ -56,7 +56,7 @@ export interface BucketIndex {
   readonly pages: readonly Page[];
 }
 
-export type BucketSettings = Omit<BucketInfo, "name" | "id" | "createdAt" | "settingsRevision" | "full">;
+export type BucketSettings = Omit<BucketInfo, "name" | "id" | "createdAt" | "settingsRevision" | "full" | "policy">;
 
 export interface SavedBucket extends BucketIndex {
   readonly settings: BucketSettings;

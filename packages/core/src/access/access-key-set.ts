@@ -22,6 +22,46 @@ export interface AccessCredential extends KeyPair {
    * signatures with these, so a stolen copy is useless after a few days.
    */
   readonly dayKeys?: ReadonlyMap<number, Uint8Array> | undefined;
+  /** Absent for a user with nothing but rules. */
+  readonly identity?: KeyIdentity | undefined;
+}
+
+/** What a key has besides its rules. */
+export interface KeyIdentity {
+  readonly groups: readonly string[];
+  readonly policies: readonly string[];
+  /** Set for a service account, which has the rights of this user and none of its own. */
+  readonly parent?: { readonly name: string; readonly createdAtMs: number } | undefined;
+  /** A policy that must allow each request as well. */
+  readonly limit?: string | undefined;
+  /** Set for a role, whose secret signs nothing itself. Sessions are derived from it. */
+  readonly trust?: RoleTrust | undefined;
+}
+
+/** Whose tokens can be exchanged for sessions of a role. */
+export interface RoleTrust {
+  readonly issuer: string;
+  /** For a login, the client's id at the provider. */
+  readonly audience: string;
+  /** Patterns with `*` and `?`, one of which the claim `sub` must match. */
+  readonly subjects: readonly string[];
+  /** The issuer's public keys as a JWK set. If absent, they are fetched from the issuer. */
+  readonly jwks?: string | undefined;
+  /** The claim that lists a person's groups. */
+  readonly groupsClaim: string;
+  /** The group that each value of that claim stands for. */
+  readonly groupByClaim: Readonly<Record<string, string>>;
+  /** Whether the console and `quorumfs login` offer the role. */
+  readonly login: boolean;
+  /** If empty, a login asks for those of `profile`, `email`, `groups` and `offline_access` that the provider has. */
+  readonly scopes: readonly string[];
+}
+
+/** A policy, a group, a revocation of sessions, or a bucket's policy; see identity.proto. */
+export interface AccessDocument {
+  readonly kind: string;
+  readonly name: string;
+  readonly text: string;
 }
 
 /** All access keys of a cluster, with their secrets. Only processes that verify signatures may get it. */
@@ -32,4 +72,6 @@ export interface AccessKeySet {
   readonly credentials: readonly AccessCredential[];
   /** What requests without a key may do. */
   readonly anonymousRules: readonly AccessRule[];
+  /** Absent if there are none. */
+  readonly documents?: readonly AccessDocument[];
 }

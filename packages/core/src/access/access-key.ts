@@ -24,6 +24,20 @@ export interface KeyPair {
   readonly secretKey: string;
 }
 
+/** A pair, which may be that of a session. */
+export interface SigningKey extends KeyPair {
+  readonly sessionToken?: string | undefined;
+}
+
+/** Names a revocation that is about sessions instead of a key. Key names have no colon. */
+export function sessionRevocationName(target: { session: string } | { role: string; person: string }): string {
+  return "session" in target ? `session:${target.session}` : `person:${target.role}/${target.person}`;
+}
+
+export function isSessionRevocation(name: string): boolean {
+  return /^(session:ASIA[A-Z2-7]{16}|person:[A-Za-z0-9._@-]{1,64}\/\P{Cc}{1,255})$/u.test(name);
+}
+
 export function newKeyPair(random: Random): KeyPair {
   return {
     accessKey: accessKeyPrefix + randomText(random, accessKeyLetters, accessKeyLength - accessKeyPrefix.length),
@@ -43,10 +57,10 @@ function randomText(random: Random, letters: string, length: number): string {
 }
 
 /** @throws QuorumError `invalid_argument` */
-export function checkKeyName(name: string): string {
+export function checkKeyName(name: string, kind = "key"): string {
   if (namePattern.test(name)) return name;
   throw invalidArgument(
-    `key name ${JSON.stringify(name.slice(0, 80))} is not valid; use 1 to 64 letters, digits and . _ @ -, ` +
+    `${kind} name ${JSON.stringify(name.slice(0, 80))} is not valid; use 1 to 64 letters, digits and . _ @ -, ` +
       "with a letter or digit first",
   );
 }

@@ -1,17 +1,51 @@
+import type { Identity } from "../policy/question.js";
 import type { AccessCredential, AccessKeySet } from "./access-key-set.js";
 import type { AccessRule } from "./access-rule.js";
+import { Identities } from "./identities.js";
+
+/** What is needed beyond the lookup of a key: its policies, and the keys that sessions are derived from. */
+export type Directory = Pick<AccessKeys, "identities" | "identityOf" | "issuer" | "role" | "revokedAtMs">;
 
 /** Finds the credential that a request is signed with. Knows no key until a set is installed. */
 export class AccessKeys {
   #credentials: ReadonlyMap<string, AccessCredential> = new Map();
+  /** Each key's pairs, newest first. */
+  #credentialsByName = new Map<string, AccessCredential[]>();
   #anonymousRules: readonly AccessRule[] = [];
+  #identities = new Identities();
+  #identityByCredential = new WeakMap<AccessCredential, Identity>();
   /** Revocation time by key name. It overrides the installed set. */
   readonly #revoked = new Map<string, number>();
 
   /** Replaces the previous set: keys that are missing from the new one stop working. */
-  install({ credentials, anonymousRules }: AccessKeySet): void {
+  install({ credentials, anonymousRules, documents }: AccessKeySet): void {
     this.#credentials = new Map(credentials.map((credential) => [credential.accessKey, credential]));
+    this.#credentialsByName = new Map();
+    for (const credential of credentials) {
+      this.#credentialsByName.set(credential.name, [...this.#pairsOf(credential.name), credential]);
+    }
     this.#anonymousRules = anonymousRules;
+    this.#identities = new Identities(documents);
+    this.#identityByCredential = new WeakMap();
+  }
+
+  get directory(): Directory {
+    return this;
+  }
+
+  /** Replaced with each set that is installed. */
+  get identities(): Identities {
+    return this.#identities;
+  }
+
+  /** Returns the same object until the next set is installed. @param furtherGroups those of a session */
+  identityOf(credential: AccessCredential, furtherGroups?: readonly string[]): Identity {
+    const known = furtherGroups ? undefined : this.#identityByCredential.get(credential);
+    if (known) return known;
+    const [parent] = this.#parentsOf(credential);
+    const identity = this.#identities.of(credential, { parent, ...(furtherGroups && { furtherGroups }) });
+    if (!furtherGroups) this.#identityByCredential.set(credential, identity);
+    return identity;
   }
 
   /**
@@ -32,8 +66,24 @@ export class AccessKeys {
    *   so that a caller cannot find out which keys exist
    */
   find(accessKey: string, wallMs: number): AccessCredential | undefined {
+    const credential = this.issuer(accessKey, wallMs);
+    return credential?.identity?.trust ? undefined : credential;
+  }
+
+  /** Like {@link find}, for the pair that a session is derived from, which may be that of a role. */
+  issuer(accessKey: string, wallMs: number): AccessCredential | undefined {
     const credential = this.#credentials.get(accessKey);
     return credential && this.#isValid(credential, wallMs) ? credential : undefined;
+  }
+
+  /** The newest valid pair of a role. */
+  role(name: string, wallMs: number): AccessCredential | undefined {
+    return this.#pairsOf(name).find((credential) => credential.identity?.trust && this.#isValid(credential, wallMs));
+  }
+
+  /** @param name `session:ID` or `person:ROLE/PERSON`. @returns 0 if it was never revoked */
+  revokedAtMs(name: string): number {
+    return Math.max(this.#revoked.get(name) ?? 0, this.#identities.revokedAtMs(name));
   }
 
   /**
@@ -42,8 +92,8 @@ export class AccessKeys {
    * @param issuedAtMs when the certificate was issued
    */
   named(name: string, issuedAtMs: number, wallMs: number): AccessCredential | undefined {
-    for (const credential of this.#credentials.values()) {
-      if (credential.name !== name || !this.#isValid(credential, wallMs)) continue;
+    for (const credential of this.#pairsOf(name)) {
+      if (credential.identity?.trust || !this.#isValid(credential, wallMs)) continue;
       if (issuedAtMs > this.#revokedAtMs(credential)) return credential;
     }
     return undefined;
@@ -63,7 +113,21 @@ export class AccessKeys {
     const { isEnabled, createdAtMs, expiresAtMs } = credential;
     if (!isEnabled || (expiresAtMs !== undefined && wallMs >= expiresAtMs)) return false;
     const revokedAtMs = this.#revokedAtMs(credential);
-    return revokedAtMs === 0 || createdAtMs > revokedAtMs;
+    if (revokedAtMs !== 0 && createdAtMs <= revokedAtMs) return false;
+    return !credential.identity?.parent || this.#parentsOf(credential).some((parent) => this.#isValid(parent, wallMs));
+  }
+
+  #pairsOf(name: string): readonly AccessCredential[] {
+    return this.#credentialsByName.get(name) ?? [];
+  }
+
+  /** The pairs of the user that a service account belongs to. */
+  #parentsOf({ identity }: AccessCredential): readonly AccessCredential[] {
+    const parent = identity?.parent;
+    if (!parent) return [];
+    return this.#pairsOf(parent.name).filter(
+      (one) => one.keyCreatedAtMs === parent.createdAtMs && !one.identity?.parent,
+    );
   }
 
   #revokedAtMs({ name, revokedAtMs }: AccessCredential): number {

@@ -1,10 +1,10 @@
 /**
- * Bucket policies: the part of S3's policy language that can be enforced exactly. Statements only allow, so they cannot
- * contradict each other or a key's rules. Anything else is refused, because a policy with an ignored `Deny` or
- * condition would open more than its author meant to.
+ * Basic bucket policies: the part of the policy language that release 0.2.0 knows, in which statements only allow. A
+ * policy that such a release has saved keeps this reading until it is saved again. `policy/policy.ts` reads all others.
  */
 import { invalidArgument } from "../errors/invalid-argument.js";
 import { quoteJson } from "../file/quote.js";
+import { compilePolicy } from "../policy/policy.js";
 import { anonymousName } from "./access-key.js";
 import type { Right } from "./access-rule.js";
 
@@ -78,8 +78,17 @@ export function parsePolicy(policy: string, bucket: string): Grant[] {
   return statementsOf(policy).flatMap((statement) => grantsOfStatement(statement, bucket));
 }
 
+export function isBasicPolicy(policy: string, bucket: string): boolean {
+  try {
+    parsePolicy(policy, bucket);
+    return !policy.startsWith("\uFEFF");
+  } catch {
+    return false;
+  }
+}
+
 /**
- * Replaces what a policy allows to everybody, and keeps its statements for named keys.
+ * Replaces what a policy allows to everybody, and keeps its other statements.
  *
  * @returns undefined if no statement is left
  */
@@ -88,9 +97,9 @@ export function withPublicAccess(
   access: { readonly bucket: string; readonly actions: readonly PolicyAction[]; readonly prefixes: readonly string[] },
 ): string | undefined {
   const { bucket, actions, prefixes } = access;
-  const patterns = prefixes.map((prefix) => `${prefix}*`);
+  const patterns = prefixes.map((prefix) => `${prefix.replaceAll(/\?|\$(?=\{)/g, "${$&}")}*`);
   const keptStatements = (policy === undefined ? [] : statementsOf(policy)).filter(
-    (statement) => !grantsOfStatement(statement, bucket).some(isPublicGrant),
+    (statement) => !isPolicyForEverybody(JSON.stringify({ Statement: statement }), bucket),
   );
   const addedStatements = actions.map((action) => ({
     Effect: "Allow",
@@ -104,6 +113,12 @@ export function withPublicAccess(
   return statements.length === 0 ? undefined : JSON.stringify({ Version: "2012-10-17", Statement: statements });
 }
 
+function isPolicyForEverybody(policy: string, bucket: string): boolean {
+  const nobody = { kind: "anonymous", rules: [] } as const;
+  const statements = compilePolicy(policy, { title: "the policy", bucket });
+  return statements.some((statement) => statement.effect === "Allow" && statement.reach(nobody, bucket));
+}
+
 function statementsOf(policy: string): unknown[] {
   if (policy.length > policyLengthMax) throw policyError(`is longer than ${policyLengthMax} characters`);
   const { Version = "2012-10-17", Statement = [] } = fieldsOf(parseJson(policy), ["Version", "Id", "Statement"]);
@@ -115,7 +130,7 @@ function statementsOf(policy: string): unknown[] {
 
 function parseJson(policy: string): unknown {
   try {
-    return JSON.parse(policy);
+    return JSON.parse(policy.replace(/^\uFEFF/, ""));
   } catch {
     throw policyError("is not valid JSON");
   }

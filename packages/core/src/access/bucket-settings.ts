@@ -1,10 +1,11 @@
 /**
- * A bucket's settings: independent documents, which the SuperNode stores and S3 gateways enforce. A new kind of
- * document needs a field in {@link BucketSettings} and a check in `checks`.
+ * A bucket's settings: independent documents, which the SuperNode stores. A new kind of document needs a field in
+ * {@link BucketSettings}, a check in `checks`, and its actions in `policy/bucket-access.ts`.
  */
 import { checkLifecycleRules, type LifecycleRule } from "../bucket-rules/lifecycle.js";
 import { checkNotificationRules, type NotificationRule } from "../bucket-rules/notifications.js";
 import { QuorumError } from "../errors.js";
+import { compilePolicy } from "../policy/policy.js";
 import {
   type BucketVersioning,
   checkObjectLock,
@@ -12,7 +13,14 @@ import {
   type ObjectLockSettings,
 } from "../versions/bucket-versioning.js";
 import { type AccessRule, isAllowed, type Right, rights } from "./access-rule.js";
-import { everyPath, type Grant, isPublicGrant, parsePolicy, type PolicyAction } from "./bucket-policy.js";
+import {
+  everyPath,
+  type Grant,
+  isBasicPolicy,
+  isPublicGrant,
+  parsePolicy,
+  type PolicyAction,
+} from "./bucket-policy.js";
 import { checkTags, ensure, hasOnly, isListOf } from "./document-checks.js";
 
 /** The canned ACLs that grant something. Without one, a bucket or an object is `private`. */
@@ -45,7 +53,7 @@ export interface CorsRule {
   readonly maxAgeSeconds?: number;
 }
 
-/** Policy, ACL and CORS apply to requests through S3 gateways. */
+/** ACL and CORS apply to requests through S3 gateways. */
 export interface BucketSettings {
   /** Absent if the bucket has never been versioned. Once set, it cannot be removed. */
   readonly versioning?: BucketVersioning;
@@ -53,7 +61,7 @@ export interface BucketSettings {
   readonly objectLock?: ObjectLockSettings;
   /** Writes are refused once all versions of the bucket's files have this total size. Checked every ten seconds. */
   readonly quotaBytes?: number;
-  /** An S3 bucket policy as JSON text, at most 20 KiB; docs/S3.md says which statements are supported. */
+  /** An S3 bucket policy as JSON text, at most 20 KiB; docs/ACCESS.md says which statements are supported. */
   readonly policy?: string;
   readonly acl?: PublicAcl;
   /** If absent, the gateway's `--public-acls` decides whether ACLs count, and nothing else is blocked. */
@@ -91,7 +99,7 @@ const checks: Readonly<Record<keyof BucketSettings, (document: unknown, bucket: 
   quotaBytes: (bytes) => ensure(Number.isSafeInteger(bytes) && Number(bytes) > 0, "a quota must be at least 1 byte"),
   policy: (policy, bucket) => {
     ensure(typeof policy === "string", "the policy must be JSON text");
-    parsePolicy(policy, bucket);
+    compilePolicy(policy, { title: "the policy", bucket });
   },
   acl: (acl) => ensure(isPublicAcl(acl), `the ACL must be one of ${publicAcls.join(", ")}`),
   publicAccessBlock: (block) => {
@@ -172,7 +180,8 @@ export function mayReadSettings(rules: readonly AccessRule[], bucket: string): b
 }
 
 export function isPolicyPublic(policy: string, bucket: string): boolean {
-  return parsePolicy(policy, bucket).some(isPublicGrant);
+  if (isBasicPolicy(policy, bucket)) return parsePolicy(policy, bucket).some(isPublicGrant);
+  return compilePolicy(policy, { title: "the policy", bucket }).some(({ isPublic }) => isPublic);
 }
 
 export function isPublicAcl(name: unknown): name is PublicAcl {
@@ -184,7 +193,7 @@ const listActions: readonly PolicyAction[] = ["ListBucket", "ListBucketVersions"
 const writeActions: readonly PolicyAction[] = ["PutObject", "AbortMultipartUpload", "DeleteObject"];
 
 /**
- * What the settings allow, given the public access block.
+ * What the ACL and a basic policy allow, given the public access block.
  *
  * @param honorsAcls whether ACLs count if the bucket has no public access block
  */

@@ -4,10 +4,14 @@ import { isAllowedInCluster } from "./access-rule.js";
 
 type Credentials = readonly AccessCredential[];
 
-/** Until when somebody can operate the cluster with these credentials; 0 if nobody can. */
+/**
+ * Until when somebody can operate the cluster with these credentials; 0 if nobody can. Only a user's own rule counts,
+ * since policies and groups can change, and a role depends on its provider.
+ */
 export function operableUntilMs(credentials: Credentials): number {
   return credentials
     .filter(({ isEnabled, rules }) => isEnabled && isAllowedInCluster(rules, "operate"))
+    .filter(({ identity }) => !identity?.trust && !identity?.limit)
     .reduce((latestMs, { expiresAtMs = Infinity }) => Math.max(latestMs, expiresAtMs), 0);
 }
 

@@ -1,75 +1,132 @@
-/** The identity of a caller, and what it may do. */
+/** The caller of the native protocol, and what it may do. */
 import { QuorumError } from "../errors.js";
-import {
-  type AccessRequest,
-  type AccessRule,
-  type ClusterRight,
-  isAllowed,
-  isAllowedInCluster,
-  isBucketVisible,
-  type Right,
-} from "./access-rule.js";
+import { isInternalBucket } from "../file/bucket-name.js";
+import { type Action, actionNeeds } from "../policy/actions.js";
+import { decide, type Decision, describeDecision, hasBusinessIn, noPolicy } from "../policy/decide.js";
+import type { ActionRequest, Identity, Origin, Policy } from "../policy/question.js";
+import type { AccessRequest, ClusterRight, Right } from "./access-rule.js";
 
 /**
  * - `datanode`, `supernode`, `gateway`: proved by a certificate.
- * - `key`: a caller with an access key, or with a client certificate for that key. `rules` are replaced when
- *   the key changes, also for streams that are open.
+ * - `key`: a caller with an access key, a session, or a client certificate for a key. It is replaced when the key or
+ *   its policies change, also for streams that are open.
  * - `anonymous`: over TLS, but without a key; `rules` are what everybody may do.
  * - `trusted`: any caller of a cluster that has no TLS, or does not insist on it yet.
  */
 export type Principal =
   | { readonly kind: "datanode"; readonly node: number | undefined; readonly certificateId: string }
   | { readonly kind: "supernode" | "gateway"; readonly certificateId: string }
-  | { readonly kind: "key"; readonly name: string; readonly rules: readonly AccessRule[] }
-  | { readonly kind: "anonymous"; readonly rules: readonly AccessRule[] }
+  | (Client & { readonly kind: "key"; readonly name: string })
+  | (Client & { readonly kind: "anonymous" })
   | { readonly kind: "trusted" };
 
-/**
- * Whether a caller may access a bucket or its files. A call without a principal, which no guard has checked, is denied.
- */
-export function mayAccess(principal: Principal | undefined, request: AccessRequest): boolean {
+interface Client extends Identity {
+  readonly surroundings?: Surroundings;
+}
+
+/** What a decision needs besides the caller and the request. */
+export interface Surroundings {
+  /** A request must be allowed from each of them. The console's has two: its own, and that of the browser. */
+  readonly origins: readonly Origin[];
+  wallMs(): number;
+  /** @throws QuorumError `unavailable` if this node has not received it yet */
+  bucketPolicy(bucket: string): Policy;
+  hasPublicBucket(): boolean;
+}
+
+const unknownSurroundings: Surroundings = {
+  origins: [{ address: undefined, isEncrypted: true }],
+  wallMs: () => 0,
+  bucketPolicy: () => noPolicy,
+  hasPublicBucket: () => false,
+};
+
+const allowedToNodes: Decision = {
+  outcome: "allowed",
+  statement: { source: "the cluster", text: "" },
+  isByBucket: false,
+};
+const notAllowedAtAll: Decision = { outcome: "not allowed" };
+
+/** A call without a principal, which no guard has checked, is refused. */
+export function decideFor(principal: Principal | undefined, request: ActionRequest): Decision {
   switch (principal?.kind) {
     case "trusted":
     case "supernode":
+      return allowedToNodes;
     case "datanode":
     case "gateway":
-      return true;
+      return request.action === "quorumfs:Operate" ? notAllowedAtAll : allowedToNodes;
     case "key":
-    case "anonymous":
-      return isAllowed(principal.rules, request);
+    case "anonymous": {
+      const { surroundings = unknownSurroundings } = principal;
+      const policy = request.bucket === undefined ? noPolicy : surroundings.bucketPolicy(request.bucket);
+      let decision = notAllowedAtAll;
+      for (const origin of surroundings.origins) {
+        decision = decide({ identity: principal, request, origin, wallMs: surroundings.wallMs() }, policy);
+        if (decision.outcome !== "allowed") break;
+      }
+      return decision;
+    }
     case undefined:
-      return false;
+      return notAllowedAtAll;
   }
+}
+
+export function may(principal: Principal | undefined, request: ActionRequest): boolean {
+  return decideFor(principal, request).outcome === "allowed";
 }
 
 /** Whether a caller may see or change the cluster itself. */
 export function mayInCluster(principal: Principal | undefined, right: ClusterRight): boolean {
-  switch (principal?.kind) {
-    case "trusted":
-    case "supernode":
-      return true;
-    case "datanode":
-    case "gateway":
-      return right === "observe";
-    case "key":
-    case "anonymous":
-      return isAllowedInCluster(principal.rules, right);
-    case undefined:
-      return false;
-  }
+  return may(principal, { action: right === "observe" ? "quorumfs:Observe" : "quorumfs:Operate" });
 }
 
 /** Whether a caller may know that the bucket exists. */
 export function maySee(principal: Principal | undefined, bucket: string): boolean {
-  const isLimited = principal?.kind === "key" || principal?.kind === "anonymous";
-  if (!isLimited) return principal !== undefined;
-  return isBucketVisible(principal.rules, bucket) || isAllowedInCluster(principal.rules, "observe");
+  if (principal?.kind !== "key" && principal?.kind !== "anonymous") return principal !== undefined;
+  if (hasBusinessIn(principal, bucket, principal.surroundings?.bucketPolicy(bucket) ?? noPolicy)) return true;
+  return (
+    mayInCluster(principal, "observe") ||
+    (!isInternalBucket(bucket) && may(principal, { action: "s3:ListAllMyBuckets" }))
+  );
 }
 
-const verbs: Readonly<Partial<Record<Right, string>>> = {
+/** Whether anything but rules can have a say for this caller in the bucket. */
+export function isUnderPolicies(principal: Principal | undefined, bucket: string): boolean {
+  if (principal?.kind !== "key" && principal?.kind !== "anonymous") return false;
+  const { policies = [], limits = [], surroundings = unknownSurroundings } = principal;
+  return policies.length + limits.length + surroundings.bucketPolicy(bucket).length > 0;
+}
+
+/** The action that each right is mainly about. */
+export const actionOfRight = {
+  read: "s3:GetObject",
+  write: "s3:PutObject",
+  delete: "s3:DeleteObject",
+  list: "s3:ListBucket",
+  admin: "s3:DeleteBucket",
+  purge: "s3:DeleteObjectVersion",
+  bypass: "s3:BypassGovernanceRetention",
+} as const satisfies Record<Right, Action>;
+
+/** Like {@link may}, for the main action of a right. */
+export function mayAccess(principal: Principal | undefined, { right, ...file }: AccessRequest): boolean {
+  return may(principal, { action: actionOfRight[right], ...file });
+}
+
+/** Like {@link requireAction}, for the main action of a right. */
+export function requireAccess(principal: Principal | undefined, { right, ...file }: AccessRequest): void {
+  requireAction(principal, { action: actionOfRight[right], ...file });
+}
+
+const verbs: Readonly<Record<string, string>> = {
   admin: "create or delete",
   purge: "purge versions of",
   bypass: "bypass the retention of",
+  visible: "see",
+  settings: "read the settings of",
+  all: "change these settings of",
 };
 
 /**
@@ -77,11 +134,36 @@ const verbs: Readonly<Partial<Record<Right, string>>> = {
  *
  * @throws QuorumError `permission_denied`
  */
-export function requireAccess(principal: Principal | undefined, request: AccessRequest): void {
-  if (mayAccess(principal, request)) return;
-  const { right, bucket, path = "" } = request;
-  const verb = verbs[right] ?? right;
-  throw notAllowed(principal, `to ${verb} ${path === "" ? `bucket ${bucket}` : `${bucket}/${path}`}`);
+export function requireAction(principal: Principal | undefined, request: ActionRequest): void {
+  const decision = decideFor(principal, request);
+  if (decision.outcome === "allowed") return;
+  const { action, bucket = "", path = "", furtherRight } = request;
+  const need = furtherRight ?? actionNeeds[action];
+  const what = `to ${verbs[need] ?? need} ${path === "" ? `bucket ${bucket}` : `${bucket}/${path}`}`;
+  // The reason is only for callers that know of the bucket, since it shows that the bucket has a policy.
+  if (isUnderPolicies(principal, bucket) && maySee(principal, bucket)) {
+    throw notAllowed(principal, `${what} (${action}: ${describeDecision(decision)})`);
+  }
+  throw notAllowed(principal, need === "all" ? `${what}; that needs the rule all:${bucket}` : what);
+}
+
+/**
+ * The caller in the audit log: the name of its key, or `KEY/PERSON/SESSION`. Gateways pass it on as one text, and
+ * {@link parseAuditName} takes it apart.
+ */
+export function auditNameOf({ name = "", session }: Pick<Identity, "name" | "session">): string {
+  return session ? `${name}/${session.person}/${session.id}` : name;
+}
+
+export function parseAuditName(text: string): { key: string; person?: string; session?: string } {
+  const [, key, person = "", session = ""] = /^([^/]+)\/(.*)\/([^/]+)$/s.exec(text) ?? [];
+  return key === undefined ? { key: text } : { key, person, session };
+}
+
+/** For logs and events: `access key ci`, `ada@example.com (session ASIA… of sso)`. */
+export function describeAuditName(text: string): string {
+  const { key, person, session } = parseAuditName(text);
+  return session === undefined ? `access key ${key}` : `${person} (session ${session} of ${key})`;
 }
 
 /** The error for a caller that lacks a permission. */
@@ -94,7 +176,7 @@ export function notAllowed(principal: Principal | undefined, what: string): Quor
 export function describePrincipal(principal: Principal | undefined): string {
   switch (principal?.kind) {
     case "key":
-      return `access key ${principal.name}`;
+      return describeAuditName(auditNameOf(principal));
     case "datanode":
       return principal.node === undefined ? "a DataNode that has not joined yet" : `DataNode ${principal.node}`;
     case "supernode":

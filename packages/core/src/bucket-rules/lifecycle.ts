@@ -3,7 +3,7 @@
  */
 import { parsePosixMode } from "../file/posix-mode.js";
 import { checkRules, checkTags, ensure } from "../access/document-checks.js";
-import { s3TagsAttribute } from "../content/s3-facts.js";
+import { parseS3Tags, s3TagsAttribute } from "../content/s3-facts.js";
 import { checkPrefix } from "../file/path.js";
 
 /** A rule applies to what matches all of its filters, and needs at least one action. Days are whole numbers from 1. */
@@ -188,17 +188,6 @@ function matches({ prefix = "", tags, largerThan, smallerThan }: LifecycleRule, 
   if (isDeleteMarker) return [tags, largerThan, smallerThan].every((filter) => filter === undefined);
   if (size <= (largerThan ?? -1) || size >= (smallerThan ?? Infinity)) return false;
   if (!tags) return true;
-  const fileTags = (attributes[s3TagsAttribute] ?? "").split("&").map((pair) => pair.split("=").map(decodeFormValue));
-  return Object.entries(tags).every(([key, value]) =>
-    fileTags.some((tag) => tag[0] === key && (tag[1] ?? "") === value),
-  );
-}
-
-/** Decodes leniently: any client can write the tags attribute, so it may be malformed. */
-function decodeFormValue(text: string): string {
-  try {
-    return decodeURIComponent(text.replaceAll("+", " "));
-  } catch {
-    return text;
-  }
+  const fileTags = parseS3Tags(attributes[s3TagsAttribute] ?? "");
+  return Object.entries(tags).every(([key, value]) => fileTags.some((tag) => tag[0] === key && tag[1] === value));
 }

@@ -10,6 +10,10 @@ export const s3TagsAttribute = "s3:tags";
 /** The attribute with an object's canned S3 ACL. */
 export const s3AclAttribute = "s3:acl";
 
+/** The attributes with an object's storage class, and with the encryption that its writer asked for. */
+export const s3ClassAttribute = "s3:class";
+export const s3EncryptionAttribute = "s3:encryption";
+
 /**
  * How many digits of the content hash the attribute holds. It takes the last digits, because all multipart etags share
  * a prefix.
@@ -43,5 +47,21 @@ function fieldsOf(text: string | undefined): Readonly<Record<string, unknown>> {
     return typeof parsed === "object" && parsed !== null ? (parsed as Record<string, unknown>) : {};
   } catch {
     return {};
+  }
+}
+
+/** Decodes leniently: any client can write {@link s3TagsAttribute}, so it may be malformed. */
+export function parseS3Tags(text: string): (readonly [key: string, value: string])[] {
+  return text.split("&").flatMap((pair) => {
+    const [key = "", ...value] = pair.split("=");
+    return pair === "" ? [] : [[decodeFormValue(key), decodeFormValue(value.join("="))] as const];
+  });
+}
+
+function decodeFormValue(text: string): string {
+  try {
+    return decodeURIComponent(text.replaceAll("+", " "));
+  } catch {
+    return text;
   }
 }

@@ -106,7 +106,7 @@ export const eventKinds = {
     meaning: "An operator has accepted that a part of an audit log is missing or was changed.",
   },
   "key.created": { severity: "info", meaning: "An access key was created." },
-  "key.changed": { severity: "info", meaning: "The rules, the expiry or the secret of an access key were changed." },
+  "key.changed": { severity: "info", meaning: "The rights, the expiry or the secret of an access key were changed." },
   "key.disabled": {
     severity: "info",
     meaning: "An access key was disabled: requests that are signed with it are refused.",
@@ -122,6 +122,9 @@ export const eventKinds = {
     severity: "info",
     meaning: "An access key got a new secret; the old one may keep working for a while.",
   },
+  "session.revoked": { severity: "info", meaning: "A session, or all sessions of a person, were revoked." },
+  "policy.changed": { severity: "info", meaning: "A named policy was created, replaced or deleted." },
+  "group.changed": { severity: "info", meaning: "A group was created, changed or deleted." },
   "key.certified": { severity: "info", meaning: "A client certificate was issued for an access key." },
   "token.created": { severity: "info", meaning: "A join token was created." },
   "repair.started": { severity: "info", meaning: "A DataNode is behind the others and is catching up." },

@@ -61,6 +61,8 @@ export interface BucketView {
   readonly objectLock?: ObjectLockSettings | undefined;
   /** Its erasure coding settings; undefined if its chunks have only ever been N copies. */
   readonly store?: BucketStore | undefined;
+  /** The revision of its policy; undefined if it has none that DataNodes enforce. */
+  readonly policyRevision?: number | undefined;
   /** Undefined while its change feed is off. */
   readonly feed?: { readonly bucket: number; readonly epoch: number; readonly keepMs: number } | undefined;
 }
@@ -358,6 +360,7 @@ export function bucketView(bucket: Bucket, replicas: number): BucketView {
     deleting: bucket.deleting,
     full: bucket.full,
     store: bucket.store,
+    policyRevision: bucket.policy?.revision,
     audit: auditOf(bucket.audit),
     ...versioningFromWire(bucket),
     feed: bucket.feed && bucket.feed.keepMs > 0 ? { bucket: bucket.id, ...bucket.feed } : undefined,

@@ -7,7 +7,7 @@ import { invalidArgument } from "@quorumfs/core";
 import type { ClusterView } from "./cluster-view.js";
 
 /** Version of the file rules that this release supports, reported on joining; see `JoinRequest`. */
-export const fileRules = 5;
+export const fileRules = 6;
 
 /** Nodes below level 4 would take a manifest with an earlier modification time for an expired one. */
 export function mayKeepManifestTime(view: ClusterView): boolean {

@@ -110,7 +110,11 @@ export class SuperNode {
   /** Yields all access keys, immediately and after each change. */
   accessKeys(signal: CancelSignal): AsyncIterable<WatchAccessKeysResponse> {
     const { position } = this.#options.store.view;
-    return this.#leaderChannel().serverStream(AccessServiceService.watchAccessKeys, { position }, { signal });
+    return this.#leaderChannel().serverStream(
+      AccessServiceService.watchAccessKeys,
+      { position, knowsPolicies: true },
+      { signal },
+    );
   }
 
   async revokeAccessKey(request: RevokeAccessKeyRequest): Promise<void> {

@@ -1,5 +1,5 @@
 /** Describes S3 requests in the words of the audit log. */
-import type { Right } from "@quorumfs/core";
+import { type Action, actionNeeds, type Need } from "@quorumfs/core";
 import type { RefusalAudit } from "@quorumfs/security";
 import type { Address } from "../http/address.js";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
@@ -26,12 +26,13 @@ const operationByName: Readonly<Record<string, string>> = {
   DeleteBucket: "delete-bucket",
 };
 
-const operationByRight: Readonly<Record<Right, string>> = {
+const operationByRight: Readonly<Partial<Record<Need, string>>> = {
   read: "get",
   write: "put",
   delete: "delete",
   list: "list",
-  admin: "set-settings",
+  visible: "get-settings",
+  settings: "get-settings",
   purge: "purge",
   bypass: "purge-bypass",
 };
@@ -42,9 +43,10 @@ export function attemptOf(head: RequestHead, address: Address): Attempt {
   return { operation, bucket: address.bucket ?? "", path: path ?? "", key: "" };
 }
 
-/** The operation to record if a request is refused for lack of this further right. */
-export function operationNeeding(right: Right, requestName: string): string {
-  return (requestName === "DeleteObjects" ? undefined : operationByName[requestName]) ?? operationByRight[right];
+/** The operation to record if a request is refused for lack of this further action. */
+export function operationNeeding(action: Action, requestName: string): string {
+  const byName = requestName === "DeleteObjects" ? undefined : operationByName[requestName];
+  return byName ?? operationByRight[actionNeeds[action]] ?? "set-settings";
 }
 
 function operationNameOf(head: RequestHead, { key }: Address): string {
@@ -59,7 +61,7 @@ function operationNameOf(head: RequestHead, { key }: Address): string {
   } = operationOf(method, level, { query, header: (one) => headers[one] }) ?? {};
   if (operationByName[name]) return operationByName[name];
   if (name === "DeleteObject" && parameterOf(head, "versionId")) return "purge";
-  if (permission === "list") return "list";
+  if (permission?.startsWith("s3:ListBucket") && name !== "HeadBucket") return "list";
   if (level === "object" || parameter === undefined) return byMethod;
   return method === "GET" ? "get-settings" : "set-settings";
 }

@@ -1,9 +1,8 @@
-import { type AccessCredential, type AccessRule, anonymousName } from "@quorumfs/core";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
 import { chunkSignerOf, type PayloadSignature } from "./payload-signature.js";
 import { hoistedHeaders } from "./hoisted-headers.js";
-import type { Identity } from "./identity.js";
+import { anonymousIdentity, type Credentials, type Identity, identityOf, withSession } from "./identity.js";
 import { checkSelectorV2, isPresignedV2, isSignedV2, verifyHeaderV2, verifyPresignedV2 } from "./signature-v2.js";
 import {
   isPresignedV4,
@@ -13,12 +12,7 @@ import {
   verifyPresignedV4,
 } from "./signature-v4.js";
 
-/** The current access keys; implemented by `AccessKeys` in core. */
-export interface Credentials {
-  /** @returns undefined if the key is not currently valid for signing */
-  find(accessKey: string, wallMs: number): AccessCredential | undefined;
-  readonly anonymousRules: readonly AccessRule[];
-}
+export const tokenHeader = "x-amz-security-token";
 
 export interface AuthenticateOptions {
   readonly credentials: Credentials;
@@ -59,20 +53,26 @@ export function authenticate(head: RequestHead, options: AuthenticateOptions): A
   }
   if (isPresigned) return authenticatePresigned(head, options);
   const { headers } = head;
+  const { credentials } = options;
+  const token = headers[tokenHeader];
+  const checks = token === undefined ? options : { ...options, credentials: withSession(credentials, token) };
   const payloadOf = (signature?: VerifiedSignature): PayloadSignature =>
     payloadSignature(headers["x-amz-content-sha256"], signature);
   if (isSignedV4(authorization)) {
-    const signature = verifyHeaderV4(head, authorization, options);
-    return { identity: identityOf(signature.credential), isPresigned, payload: payloadOf(signature), headers };
+    const signature = verifyHeaderV4(head, authorization, checks);
+    return {
+      identity: identityOf(signature.credential, credentials),
+      isPresigned,
+      payload: payloadOf(signature),
+      headers,
+    };
   }
   if (isSignedV2(authorization)) {
-    const credential = verifyHeaderV2(head, authorization, options);
-    return { identity: identityOf(credential), isPresigned, payload: payloadOf(), headers };
+    const credential = verifyHeaderV2(head, authorization, checks);
+    return { identity: identityOf(credential, credentials), isPresigned, payload: payloadOf(), headers };
   }
   if (authorization !== "") throw new S3Error("InvalidArgument", "Unsupported Authorization Type");
-  const { anonymousRules } = options.credentials;
-  const identity = { name: anonymousName, accessKey: undefined, rules: anonymousRules };
-  return { identity, isPresigned, payload: payloadOf(), headers };
+  return { identity: anonymousIdentity(credentials), isPresigned, payload: payloadOf(), headers };
 }
 
 /**
@@ -89,11 +89,13 @@ function authenticatePresigned(head: RequestHead, options: AuthenticateOptions):
   // These override the request's own headers: the signer put them in the URL, and the signature covers them.
   const hoisted = hoistedHeaders(head);
   const isV4 = isPresignedV4(head);
-  const signature = isV4 ? verifyPresignedV4(head, options) : undefined;
-  const credential =
-    signature?.credential ?? verifyPresignedV2({ ...head, headers: { ...head.headers, ...hoisted } }, options);
+  const token = head.query.find(([name]) => name.toLowerCase() === tokenHeader)?.[1] ?? head.headers[tokenHeader];
+  const checks = { ...options, credentials: withSession(options.credentials, token) };
+  const signature = isV4 ? verifyPresignedV4(head, checks) : undefined;
+  const headersV2 = () => ({ ...head.headers, ...hoisted, ...(token !== undefined && { [tokenHeader]: token }) });
+  const credential = signature?.credential ?? verifyPresignedV2({ ...head, headers: headersV2() }, checks);
   return {
-    identity: identityOf(credential),
+    identity: identityOf(credential, options.credentials),
     isPresigned: true,
     payload: payloadSignature(presignedPayload(head), signature),
     headers: { ...head.headers, ...withoutEmptyChecksum(hoisted) },
@@ -110,10 +112,6 @@ function presignedPayload(head: RequestHead): string | undefined {
 function withoutEmptyChecksum(hoisted: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
   const { "x-amz-checksum-crc32": checksum, "x-amz-sdk-checksum-algorithm": _algorithm, ...others } = hoisted;
   return checksum === "AAAAAA==" ? others : hoisted;
-}
-
-export function identityOf({ name, accessKey, rules }: AccessCredential): Identity {
-  return { name, accessKey, rules };
 }
 
 const unsignedPayload = "UNSIGNED-PAYLOAD";

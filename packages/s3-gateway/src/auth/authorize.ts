@@ -1,173 +1,273 @@
 /**
- * Decides whether a caller may do something. Its key's rules are checked first, since they need no lookup. Failing
- * that, the bucket's policy or ACL may allow it, and last, for a read, the object's own ACL.
+ * Asks the evaluator in core about one S3 request. Most requests are decided at once, with the cached settings. If only
+ * the bucket allows a request, the DataNodes must first confirm that those settings are current.
  */
-import type { FileInfo } from "@quorumfs/client";
+import type { BucketInfo, FileInfo } from "@quorumfs/client";
 import {
-  type AccessRequest,
-  isAllowed,
-  isBucketVisible,
-  isGranted,
-  type PolicyAction,
-  policyActions,
+  type Action,
+  actionOnVersion,
+  type ActionRequest,
+  auditNameOf,
+  decide,
+  type Decision,
+  hasBusinessIn,
+  noPolicy,
+  objectAclPolicy,
+  type Policy,
+  type RequestFacts,
+  scopeOf,
 } from "@quorumfs/core";
+import type { CachedSettings } from "../buckets/settings-cache.js";
+import { isoDateOf } from "../http/adapters/http-date.js";
 import type { Address } from "../http/address.js";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
 import { aclOf } from "../objects/object-options.js";
 import { currentFile } from "../objects/write-condition.js";
-import type { Call, GatewayContext } from "../operations/call.js";
-import { FailureLog } from "../operations/failure-log.js";
+import type { GatewayContext } from "../operations/call.js";
 import type { Operation } from "../operations/operations.js";
 import { S3Error } from "../s3-error.js";
 import { actingFor } from "./acting-for.js";
 import type { Identity } from "./identity.js";
+import type { RequestOrigin } from "./origin.js";
 
-/** The action that a policy must allow for an operation. Policies cannot allow unlisted operations. */
-const actionOf: Readonly<Record<string, PolicyAction>> = {
-  GetObject: "GetObject",
-  HeadObject: "GetObject",
-  GetObjectAttributes: "GetObject",
-  GetObjectAcl: "GetObjectAcl",
-  GetObjectTagging: "GetObjectTagging",
-  PutObject: "PutObject",
-  PostObject: "PutObject",
-  CopyObject: "PutObject",
-  CreateMultipartUpload: "PutObject",
-  UploadPart: "PutObject",
-  UploadPartCopy: "PutObject",
-  CompleteMultipartUpload: "PutObject",
-  AbortMultipartUpload: "AbortMultipartUpload",
-  ListParts: "ListMultipartUploadParts",
-  PutObjectAcl: "PutObjectAcl",
-  PutObjectTagging: "PutObjectTagging",
-  DeleteObjectTagging: "DeleteObjectTagging",
-  DeleteObject: "DeleteObject",
-  DeleteObjects: "DeleteObject",
-  HeadBucket: "ListBucket",
-  ListObjects: "ListBucket",
-  ListObjectsV2: "ListBucket",
-  ListObjectVersions: "ListBucketVersions",
-  ListMultipartUploads: "ListBucketMultipartUploads",
-  GetBucketLocation: "GetBucketLocation",
-};
-
-/** Operations that an object's ACL can allow. They call {@link checkAcl} for each version that they read. */
+/** These take `versionId`, and find out themselves whether the bucket has versions; see `resolveVersion`. */
+const takesVersion =
+  /^(HeadObject|GetObjectAttributes|(Get|Delete)Object|(Get|Put|Delete)Object(Tagging|Acl|Retention|LegalHold))$/;
+/** Operations that an object's ACL can allow. They call {@link RequestAccess.checkAcl} for each version that they read. */
 const grantableByAcl: ReadonlySet<string> = new Set(["GetObject", "HeadObject"]);
-
-interface AccessAttempt {
-  readonly identity: Identity;
-  readonly action: PolicyAction;
-  readonly bucket: string;
-  /** The file's path, or the listed prefix. If undefined, access to any path is enough. */
-  readonly path: string | undefined;
-}
 
 export interface S3Request {
   readonly operation: Operation;
-  readonly identity: Identity;
   readonly address: Address;
   readonly head: RequestHead;
-}
-
-export function isAllowedByKey(request: S3Request): boolean {
-  const { permission } = request.operation;
-  const { bucket } = request.address;
-  const { rules } = request.identity;
-  // `own`: the operation checks permissions itself. `visible`: any rule for the bucket is enough.
-  // The only supported operation without a bucket is ListBuckets, which lists just those that the caller may see.
-  if (permission === "own" || bucket === undefined) return true;
-  if (permission === "visible") return isBucketVisible(rules, bucket);
-  return isAllowed(rules, { right: permission, bucket, path: pathOf(request) });
-}
-
-function pathOf({ operation: { permission }, address, head }: S3Request): string | undefined {
-  return permission === "list" ? (parameterOf(head, "prefix") ?? "") : address.key;
-}
-
-/**
- * Requires the right from the caller's own key; a policy, an ACL or the `anonymous` key cannot grant it.
- * @throws S3Error `AccessDenied`
- */
-export function requireKeyRight(call: Call, access: AccessRequest, identity = call.identity): void {
-  if (identity.accessKey === undefined || !isAllowed(identity.rules, access)) throw call.refuse(access, identity);
-}
-
-/** Requires the object's ACL to allow the caller to read it. @throws S3Error `AccessDenied` */
-export function checkAcl(file: FileInfo, identity: Identity): void {
-  if (!isReadableBy(file, identity)) throw accessDenied();
-}
-
-function isReadableBy(file: FileInfo, { accessKey }: Identity): boolean {
-  // Undefined if the object is private.
-  const publicAcl = aclOf(file);
-  return publicAcl === "authenticated-read" ? accessKey !== undefined : publicAcl !== undefined;
+  readonly headers: RequestHead["headers"];
+  readonly requestId: string;
 }
 
 export function accessDenied(): S3Error {
   return new S3Error("AccessDenied", "Access Denied");
 }
 
-export class Authorizer {
-  readonly #context: Omit<GatewayContext, "authorizer">;
-  readonly #refusals: FailureLog;
+/** What conditions can know from the headers of a request, or the fields of a form. */
+export function factsOfHeaders(headers: RequestHead["headers"]): RequestFacts {
+  const until = headers["x-amz-object-lock-retain-until-date"];
+  return {
+    acl: headers["x-amz-acl"],
+    copySource: headers["x-amz-copy-source"],
+    metadataDirective: headers["x-amz-metadata-directive"],
+    encryption: headers["x-amz-server-side-encryption"],
+    storageClass: headers["x-amz-storage-class"],
+    tags: headers["x-amz-tagging"],
+    lockMode: headers["x-amz-object-lock-mode"],
+    retainUntilMs: until === undefined ? undefined : isoDateOf(until)?.getTime(),
+    legalHold: headers["x-amz-object-lock-legal-hold"],
+  };
+}
 
-  constructor(context: Omit<GatewayContext, "authorizer">) {
+/** The same request for one version. */
+export function onVersionId(request: ActionRequest, versionId: string | undefined): ActionRequest {
+  if (!versionId) return request;
+  return { ...request, action: actionOnVersion(request.action, versionId), facts: { ...request.facts, versionId } };
+}
+
+function actionRequestOf(action: Action, { operation, address, head, headers }: S3Request): ActionRequest {
+  const { bucket, key } = address;
+  const { isPartial } = operation;
+  if (!action.startsWith("s3:ListBucket")) {
+    return {
+      action,
+      bucket,
+      path: scopeOf(action) === "object" ? key : undefined,
+      facts: factsOfHeaders(headers),
+      isPartial,
+    };
+  }
+  // HeadBucket asks whether any prefix may be listed.
+  const path = isPartial ? undefined : (parameterOf(head, "prefix") ?? "");
+  const facts = { delimiter: parameterOf(head, "delimiter") || undefined, maxKeys: parameterOf(head, "max-keys") };
+  return { action, bucket, path, facts, isPartial };
+}
+
+export class RequestAccess {
+  /** For a browser's upload, this becomes the signer of the form. */
+  identity: Identity;
+  readonly origin: RequestOrigin;
+  readonly #context: GatewayContext;
+  readonly #onRefused: (request: ActionRequest) => void;
+  /** What the operation asks for, apart from a version. */
+  #request: ActionRequest | undefined;
+  /** What must stay allowed while the operation runs. */
+  #admitted: ActionRequest | undefined;
+  /** Set if only the object's ACL allows the request. */
+  #objectPolicy = noPolicy;
+
+  /** @param onRefused audits the refusal of anything but the operation itself */
+  constructor(
+    context: GatewayContext,
+    identity: Identity,
+    origin: RequestOrigin,
+    onRefused: (request: ActionRequest) => void,
+  ) {
     this.#context = context;
-    this.#refusals = new FailureLog(context);
+    this.identity = identity;
+    this.origin = origin;
+    this.#onRefused = onRefused;
   }
 
-  /** Whether the caller's key, or the bucket's policy or ACL, allows it. */
-  async allows(attempt: AccessAttempt & { readonly path: string }): Promise<boolean> {
-    const { identity, action, bucket, path } = attempt;
-    return isAllowed(identity.rules, { right: policyActions[action], bucket, path }) || this.#isGranted(attempt);
+  /** The operation's own action, with these further facts. Only for operations that have one. */
+  request(facts?: RequestFacts): ActionRequest {
+    if (!this.#request) throw new RangeError("the operation has no action of its own");
+    return facts ? { ...this.#request, facts: { ...this.#request.facts, ...facts }, isPartial: false } : this.#request;
   }
 
   /**
-   * Checks whether a policy or an ACL allows a request that the caller's key does not. The refusal is the same whether
-   * or not the bucket and the object exist, unless the bucket's policy or ACL lets the caller list the object.
+   * Checks the operation's own action. The refusal is the same whether or not the bucket and the object exist, unless
+   * the caller may list the object.
    *
-   * @returns whether the grant comes from the bucket or from the object's ACL
+   * @returns a promise only if the decision needs a lookup
    * @throws S3Error `AccessDenied`, `NoSuchKey`
    */
-  async admit(request: S3Request, requestId: string): Promise<"bucket" | "object"> {
-    const { fs, buckets, settings } = this.#context;
-    const { operation, identity, address } = request;
-    const action = actionOf[operation.name];
-    const bucket = buckets.find(address.bucket ?? "");
-    if (!action || !bucket) throw accessDenied();
-    const path = pathOf(request);
-    if (await this.#isGranted({ identity, action, bucket: bucket.name, path })) return "bucket";
-    const cachedSettings = await settings.of(bucket);
-    if (grantableByAcl.has(operation.name)) {
-      const honorsAcls = cachedSettings.honorsAcls && (await settings.confirmed(bucket)).honorsAcls;
-      const mayList = await this.#isGranted({ identity, action: "ListBucket", bucket: bucket.name, path });
-      const stat = () => (honorsAcls || mayList ? currentFile(fs, `${bucket.name}/${path}`) : undefined);
-      const file = await (buckets.areAudited ? actingFor(identity.name, stat) : stat());
-      if (honorsAcls && file && isReadableBy(file, identity)) return "object";
-      if (mayList && !file) throw new S3Error("NoSuchKey", "The specified key does not exist.");
+  admit(s3Request: S3Request): Promise<void> | undefined {
+    const { permission, name } = s3Request.operation;
+    if (permission === "own") return undefined;
+    if (permission === "visible") {
+      const bucket = s3Request.address.bucket ?? "";
+      if (hasBusinessIn(this.identity, bucket, noPolicy)) return undefined;
+      if (name === "DeleteObjects") return this.#admitDeletes(bucket);
+      throw accessDenied();
     }
-    if (identity.accessKey === undefined && (action === "GetObject" || action === "ListBucket")) {
-      const policyReason = cachedSettings.settings.publicAccessBlock?.restrictPublicBuckets
-        ? "the bucket's public access block overrides public policies"
-        : `no policy allows s3:${action} here (see quorumfs bucket set --public)`;
-      const aclReason = cachedSettings.honorsAcls
-        ? `the ${action === "GetObject" ? "object is missing or" : "bucket"} has no public ACL`
-        : `ACLs such as public-read are ignored (to honor them: quorumfs bucket set ${bucket.name} --public-acls honor)`;
-      const fields = { requestId, operation: operation.name, bucket: bucket.name, path };
-      this.#refusals.warn("s3.anonymous-refused", { ...fields, reason: `${policyReason}, and ${aclReason}` });
+    const request = (this.#request = this.#admitted = actionRequestOf(permission, s3Request));
+    const versionId = parameterOf(s3Request.head, "versionId");
+    if (!versionId && this.#isAllowedAtOnce(request)) return undefined;
+    return this.#admitSlowly(s3Request, request, takesVersion.test(name) ? versionId : undefined);
+  }
+
+  /** For an operation that learns from its body what it is asked. @throws S3Error `AccessDenied` */
+  async admitLate(request: ActionRequest): Promise<void> {
+    await this.require(request);
+    this.#request = this.#admitted = request;
+  }
+
+  /** @throws QuorumError `unavailable` if the bucket's settings are needed, and cannot be fetched */
+  async allows(request: ActionRequest): Promise<boolean> {
+    return (await this.#decide(request)).outcome === "allowed";
+  }
+
+  /** @throws S3Error `AccessDenied` */
+  async require(request: ActionRequest): Promise<void> {
+    if (!(await this.allows(request))) throw this.refuse(request);
+  }
+
+  /** With the cached settings. Only for a bucket that this request has been allowed into already. */
+  decideNow(request: ActionRequest): Decision {
+    return this.#decideWith(request, this.#context.settings.peek(this.#bucketOf(request)));
+  }
+
+  /** @returns the error to throw */
+  refuse(request: ActionRequest): S3Error {
+    this.#onRefused(request);
+    return accessDenied();
+  }
+
+  /** If the object's ACL has allowed the request, that of the version that is read must too. @throws S3Error */
+  checkAcl(file: FileInfo): void {
+    if (this.#objectPolicy === noPolicy) return;
+    this.#objectPolicy = objectAclPolicy(aclOf(file));
+    if (this.decideNow(this.request()).outcome !== "allowed") throw accessDenied();
+  }
+
+  /** Whether the operation may go on, now that the caller's rights are these. */
+  async isStillAllowed(identity: Identity): Promise<boolean> {
+    this.identity = identity;
+    return this.#admitted === undefined || this.allows(this.#admitted);
+  }
+
+  #bucketOf({ bucket }: ActionRequest): BucketInfo | undefined {
+    return bucket === undefined ? undefined : this.#context.buckets.find(bucket);
+  }
+
+  #decideWith(request: ActionRequest, { statements, honorsAcls }: CachedSettings): Decision {
+    const isOwnObject = request.bucket === this.#request?.bucket && request.path === this.#request?.path;
+    const hasAcl = this.#objectPolicy !== noPolicy && honorsAcls && isOwnObject;
+    const question = { identity: this.identity, request, origin: this.origin, wallMs: this.#context.clock.wallMs() };
+    return decide(question, hasAcl ? [...statements, ...this.#objectPolicy] : statements);
+  }
+
+  /** A caller's own rights need no settings, and so no SuperNode, unless the bucket's policy has a Deny. */
+  #isAllowedAtOnce(request: ActionRequest): boolean {
+    const bucket = this.#bucketOf(request);
+    const cached = this.#context.settings.peek(bucket);
+    if (bucket?.policy?.denies && cached.revision < bucket.policy.revision) return false;
+    const decision = this.#decideWith(request, cached);
+    return decision.outcome === "allowed" && !decision.isByBucket;
+  }
+
+  /** The cached settings are enough to refuse. A grant is checked again, in case it has been taken back. */
+  async #decide(request: ActionRequest): Promise<Decision> {
+    const { settings } = this.#context;
+    const bucket = this.#bucketOf(request);
+    if (!bucket || this.#isAllowedAtOnce(request)) return this.decideNow(request);
+    const decision = this.#decideWith(request, await settings.of(bucket));
+    if (decision.outcome !== "allowed" || !decision.isByBucket) return decision;
+    return this.#decideWith(request, await settings.confirmed(bucket));
+  }
+
+  async #admitDeletes(name: string): Promise<void> {
+    const { buckets, settings } = this.#context;
+    const bucket = buckets.find(name);
+    const statements: Policy = bucket ? (await settings.of(bucket)).statements : noPolicy;
+    const isAboutDeletes = (action: Action) => action === "s3:DeleteObject" || action === "s3:DeleteObjectVersion";
+    const deleting = statements.filter((statement) =>
+      statement.reach(this.identity, name)?.actions.some(isAboutDeletes),
+    );
+    if (!hasBusinessIn(this.identity, name, deleting)) throw accessDenied();
+  }
+
+  async #admitSlowly(s3Request: S3Request, request: ActionRequest, versionId: string | undefined): Promise<void> {
+    if (versionId && (await this.allows(onVersionId(request, versionId)))) {
+      this.#admitted = onVersionId(request, versionId);
+      return;
     }
+    const { outcome } = await this.#decide(request);
+    if (outcome === "allowed") return;
+    const bucket = this.#bucketOf(request);
+    if (!bucket || outcome !== "not allowed") throw accessDenied();
+    if (grantableByAcl.has(s3Request.operation.name) && (await this.#isAllowedByAcl(request, bucket))) return;
+    await this.#explainToOperator(s3Request, request, bucket);
     throw accessDenied();
   }
 
-  /**
-   * Whether the bucket's policy or ACL allows it. The cached settings are enough to refuse. A grant is checked again
-   * with settings that the DataNodes have just confirmed, in case it has been revoked.
-   */
-  async #isGranted({ identity, action, bucket: name, path }: AccessAttempt): Promise<boolean> {
-    const { buckets, settings } = this.#context;
-    const bucket = buckets.find(name);
-    const request = { key: identity.accessKey === undefined ? undefined : identity.name, action, path };
-    if (!bucket || !isGranted((await settings.of(bucket)).grants, request)) return false;
-    return isGranted((await settings.confirmed(bucket)).grants, request);
+  /** @throws S3Error `NoSuchKey` if the caller may know that */
+  async #isAllowedByAcl(request: ActionRequest, bucket: BucketInfo): Promise<boolean> {
+    const { fs, buckets, settings } = this.#context;
+    const honorsAcls = (await settings.of(bucket)).honorsAcls && (await settings.confirmed(bucket)).honorsAcls;
+    const listing = await this.#decide({ action: "s3:ListBucket", bucket: bucket.name, path: request.path });
+    const mayList = listing.outcome === "allowed" && listing.isByBucket;
+    const stat = () => (honorsAcls || mayList ? currentFile(fs, `${bucket.name}/${request.path}`) : undefined);
+    const file = await (buckets.areAudited ? actingFor(auditNameOf(this.identity), stat) : stat());
+    if (mayList && !file) throw new S3Error("NoSuchKey", "The specified key does not exist.");
+    if (!honorsAcls || !file) return false;
+    this.#objectPolicy = objectAclPolicy(aclOf(file));
+    return this.decideNow(request).outcome === "allowed";
+  }
+
+  async #explainToOperator(
+    { operation, requestId }: S3Request,
+    { action, path }: ActionRequest,
+    bucket: BucketInfo,
+  ): Promise<void> {
+    if (this.identity.kind !== "anonymous" || (action !== "s3:GetObject" && action !== "s3:ListBucket")) return;
+    const { settings, honorsAcls } = await this.#context.settings.of(bucket);
+    const policyReason = settings.publicAccessBlock?.restrictPublicBuckets
+      ? "the bucket's public access block overrides public policies"
+      : `no policy allows ${action} here (see quorumfs bucket set --public)`;
+    const aclReason = honorsAcls
+      ? `the ${action === "s3:GetObject" ? "object is missing or" : "bucket"} has no public ACL`
+      : `ACLs such as public-read are ignored (to honor them: quorumfs bucket set ${bucket.name} --public-acls honor)`;
+    const fields = { requestId, operation: operation.name, bucket: bucket.name, path };
+    this.#context.anonymousRefusals.warn("s3.anonymous-refused", {
+      ...fields,
+      reason: `${policyReason}, and ${aclReason}`,
+    });
   }
 }

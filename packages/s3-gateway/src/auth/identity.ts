@@ -1,10 +1,69 @@
-import type { AccessRule } from "@quorumfs/core";
+/** Who has signed a request: a key, a session, or nobody. */
+import {
+  type AccessCredential,
+  type AccessRule,
+  anonymousName,
+  type Directory,
+  type Identity as Rights,
+} from "@quorumfs/core";
+import { type SessionCredential, Sessions } from "@quorumfs/security";
+import { S3Error } from "../s3-error.js";
+
+/** The current access keys; implemented by `AccessKeys` in core. */
+export interface Credentials {
+  /** @returns undefined if the key is not currently valid for signing */
+  find(accessKey: string, wallMs: number): AccessCredential | undefined;
+  readonly anonymousRules: readonly AccessRule[];
+  /** Without it, keys have only their rules, and there are no sessions. */
+  readonly directory?: Directory | undefined;
+}
 
 /** The caller, and what it may do. */
-export interface Identity {
+export interface Identity extends Rights {
   /** The access key's name, or `anonymous`. */
   readonly name: string;
   /** The access key id that signed the request; undefined for an anonymous caller. */
   readonly accessKey: string | undefined;
-  readonly rules: readonly AccessRule[];
+  readonly sessionToken?: string | undefined;
+}
+
+const sessionsOf = new WeakMap<Credentials, Sessions>();
+
+/** Also finds the session of this token. A stored key with a token, which may be left in an environment, ignores it. */
+export function withSession(credentials: Credentials, sessionToken: string | undefined): Credentials {
+  const { directory, anonymousRules } = credentials;
+  if (!sessionToken || !directory) return credentials;
+  const sessions = sessionsOf.get(credentials) ?? new Sessions();
+  sessionsOf.set(credentials, sessions);
+  const find = (accessKey: string, wallMs: number): AccessCredential | undefined => {
+    const found = credentials.find(accessKey, wallMs) ?? sessions.find(directory, { accessKey, sessionToken }, wallMs);
+    if (found === "expired") throw new S3Error("ExpiredToken", "The provided token has expired.");
+    return found;
+  };
+  return { find, anonymousRules, directory };
+}
+
+export function identityOf(credential: AccessCredential | SessionCredential, { directory }: Credentials): Identity {
+  const { name, accessKey } = credential;
+  const isSession = "sessionIdentity" in credential;
+  const rights = isSession ? credential.sessionIdentity : directory?.identityOf(credential);
+  const { rules = credential.rules, policies, limits, principals, session } = rights ?? {};
+  const sessionToken = isSession ? credential.sessionToken : undefined;
+  // Listed one by one, since a spread with further fields is slow in Node.js 20.
+  return { kind: "key", name, accessKey, sessionToken, rules, policies, limits, principals, session };
+}
+
+export function anonymousIdentity({ anonymousRules }: Credentials): Identity {
+  return { kind: "anonymous", name: anonymousName, accessKey: undefined, rules: anonymousRules };
+}
+
+/** The same caller with its current rights. @returns undefined if its key or its session is no longer valid */
+export function currentIdentity(
+  { accessKey, sessionToken }: Identity,
+  credentials: Credentials,
+  wallMs: number,
+): Identity | undefined {
+  if (accessKey === undefined) return anonymousIdentity(credentials);
+  const credential = withSession(credentials, sessionToken).find(accessKey, wallMs);
+  return credential && identityOf(credential, credentials);
 }

@@ -4,11 +4,11 @@
  * https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-HTTPPOSTConstructPolicy.html
  */
 import { createHmac } from "node:crypto";
-import { type AccessCredential, anonymousName, quoteJson } from "@quorumfs/core";
+import { type AccessCredential, quoteJson } from "@quorumfs/core";
 import type { SizeRange } from "../body/checked-body.js";
 import { S3Error } from "../s3-error.js";
-import { type Credentials, identityOf } from "./authenticate.js";
-import type { Identity } from "./identity.js";
+import { tokenHeader } from "./authenticate.js";
+import { anonymousIdentity, type Credentials, type Identity, identityOf, withSession } from "./identity.js";
 import { unknownAccessKey, wrongSignature } from "./refusals.js";
 import { parseTime } from "./request-time.js";
 import { isSameText } from "./same-text.js";
@@ -44,12 +44,10 @@ export function checkPostPolicy(
 ): AllowedPost {
   if (!fields.has("key")) throw missingField("key");
   const policy = fields.get("policy");
-  if (policy === undefined) {
-    const identity = { name: anonymousName, accessKey: undefined, rules: credentials.anonymousRules };
-    return { identity, sizeRange: undefined };
-  }
+  if (policy === undefined) return { identity: anonymousIdentity(credentials), sizeRange: undefined };
   const verifySignature = fields.has("x-amz-signature") || fields.has("x-amz-credential") ? verifyV4 : verifyV2;
-  const identity = identityOf(verifySignature(fields, policy, { credentials, nowMs }));
+  const signers = withSession(credentials, fields.get(tokenHeader));
+  const identity = identityOf(verifySignature(fields, policy, { credentials: signers, nowMs }), credentials);
   const { expiresAtMs, conditions } = parsePolicy(policy);
   if (nowMs >= expiresAtMs) throw notAllowed("Policy expired.");
   return { identity, sizeRange: checkConditions(conditions, new Map([...fields, ["bucket", bucket]])) };

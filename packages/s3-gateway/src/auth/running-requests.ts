@@ -2,18 +2,14 @@
 import type { ServerResponse } from "node:http";
 import type { GatewayContext } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import type { Credentials } from "./authenticate.js";
-import { isAllowedByKey, type S3Request } from "./authorize.js";
+import type { RequestAccess } from "./authorize.js";
+import { type Credentials, currentIdentity } from "./identity.js";
 
-/** Nothing announces the expiry of a key, so requests are checked at this interval. */
+/** Nothing announces the expiry of a key or of a condition, so requests are checked at this interval. */
 const checkEveryMs = 1000;
 
 export interface RunningRequest {
-  /** As it was last allowed. */
-  access: S3Request;
-  /** The revision of the bucket's settings at that time. */
-  settingsRevision: number | undefined;
-  readonly requestId: string;
+  readonly access: RequestAccess;
   readonly onRefused: () => void;
 }
 
@@ -53,24 +49,13 @@ export class RunningRequests {
     response.destroy();
   }
 
-  async #mayContinue(request: RunningRequest): Promise<boolean> {
-    const { authorizer, buckets, clock } = this.#context;
-    const credentials = this.#credentials;
-    const { identity, address } = request.access;
-    const { accessKey } = identity;
-    const rules =
-      accessKey === undefined ? credentials.anonymousRules : credentials.find(accessKey, clock.wallMs())?.rules;
-    if (!rules) return false;
-    const settingsRevision = buckets.find(address.bucket ?? "")?.settingsRevision;
-    if (rules === identity.rules && settingsRevision === request.settingsRevision) return true;
-    const access = { ...request.access, identity: { ...identity, rules } };
+  async #mayContinue({ access }: RunningRequest): Promise<boolean> {
     try {
-      if (!isAllowedByKey(access)) await authorizer.admit(access, request.requestId);
+      const identity = currentIdentity(access.identity, this.#credentials, this.#context.clock.wallMs());
+      return identity !== undefined && (await access.isStillAllowed(identity));
     } catch (thrown) {
       // If the settings cannot be fetched now, the next check tries again.
       return S3Error.from(thrown).status >= 500;
     }
-    Object.assign(request, { access, settingsRevision });
-    return true;
   }
 }

@@ -5,8 +5,8 @@ import { bucketOfHost } from "../http/address.js";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
 import { basicTimeOf, isoTimeOf } from "./adapters/time-text.js";
-import type { Credentials } from "./authenticate.js";
 import { canonicalRequest } from "./canonical-request.js";
+import type { Credentials } from "./identity.js";
 import { expired, missingDate, unknownAccessKey, wrongSignature } from "./refusals.js";
 import { checkSkew, parseBasicTime, parseTime, skewMsMax } from "./request-time.js";
 import { isSameText } from "./same-text.js";
@@ -81,10 +81,18 @@ export function isPresignedV4(head: RequestHead): boolean {
   );
 }
 
-/** @throws S3Error */
-export function verifyHeaderV4(head: RequestHead, authorization: string, options: VerifyV4Options): VerifiedSignature {
-  const signature = parseAuthorization(authorization);
-  const payload = head.headers[payloadHeader];
+/**
+ * @param stsBody the body of a request to STS, whose clients sign its hash without sending that
+ * @throws S3Error
+ */
+export function verifyHeaderV4(
+  head: RequestHead,
+  authorization: string,
+  options: VerifyV4Options,
+  stsBody?: Uint8Array,
+): VerifiedSignature {
+  const signature = parseAuthorization(authorization, stsBody ? "sts" : "s3");
+  const payload = stsBody ? hash("sha256", stsBody) : head.headers[payloadHeader];
   if (payload === undefined) {
     throw new S3Error("InvalidRequest", `Missing required header for this request: ${payloadHeader}`);
   }
@@ -200,27 +208,27 @@ function forwardedHosts({ headers }: RequestHead, domains: readonly string[]): r
 const authorizationPattern =
   /^AWS4-HMAC-SHA256\s+Credential=([^,\s]+)[,\s]+SignedHeaders=([^,\s]+)[,\s]+Signature=(\S+)\s*$/;
 
-function parseAuthorization(authorization: string): SignatureV4 {
+function parseAuthorization(authorization: string, service: string): SignatureV4 {
   const [, credential, signedHeaders, signature] = authorizationPattern.exec(authorization) ?? [];
   if (!credential || !signedHeaders || !signature) {
     throw malformedHeader(
       "it needs Credential, SignedHeaders and Signature, in this order and with commas between them",
     );
   }
-  const signer = parseCredential(credential);
+  const signer = parseCredential(credential, service);
   if (!signer && /\/s3(express|-[a-z-]+)\/aws4_request$/.test(credential)) {
     throw new S3Error("NotImplemented", "Directory buckets, Object Lambda and Outposts are not supported.");
   }
-  if (!signer) throw malformedHeader('the credential must be "KEY/DATE/REGION/s3/aws4_request"');
+  if (!signer) throw malformedHeader(`the credential must be "KEY/DATE/REGION/${service}/aws4_request"`);
   return { signer, signedHeaders: signedHeaders.split(";"), signature };
 }
 
-const credentialPattern = /^([^/]+)\/(\d{8}\/[^/]*\/s3\/aws4_request)$/;
+const credentialPattern = /^([^/]+)\/(\d{8}\/[^/]*\/(s3|sts)\/aws4_request)$/;
 
 /** `KEY/20130524/us-east-1/s3/aws4_request`, with any region. */
-export function parseCredential(text: string): Signer | undefined {
-  const [, accessKey, scope] = credentialPattern.exec(text) ?? [];
-  return accessKey === undefined || scope === undefined ? undefined : { accessKey, scope };
+export function parseCredential(text: string, service = "s3"): Signer | undefined {
+  const [, accessKey, scope, signedService] = credentialPattern.exec(text) ?? [];
+  return accessKey === undefined || scope === undefined || signedService !== service ? undefined : { accessKey, scope };
 }
 
 function isSameDay({ scope }: Signer, time: string): boolean {

@@ -6,8 +6,9 @@ import { isPublicAcl, type PublicAcl, publicAcls } from "@quorumfs/core";
 import type { Answer } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { parseXml } from "../http/xml-request.js";
+import { onVersionId } from "../auth/authorize.js";
 import { amendAttributes } from "../objects/change-attributes.js";
-import { aclOf, checkMayPublish, withAcl } from "../objects/object-options.js";
+import { aclOf, checkNotBlocked, withAcl } from "../objects/object-options.js";
 import { requestedVersion, statVersion, versionHeaders } from "../objects/object-version.js";
 import { owner, ownerXml } from "../objects/owner.js";
 import type { Call } from "../operations/call.js";
@@ -38,21 +39,22 @@ export async function putBucketAcl(call: Call): Promise<Answer> {
 }
 
 export async function getObjectAcl(call: Call): Promise<Answer> {
-  const file = await statVersion(call, await requestedVersion(call, "read"));
+  const file = await statVersion(call, await requestedVersion(call));
   return { ...aclAnswer(aclOf(file)), headers: versionHeaders(file) };
 }
 
 export async function putObjectAcl(call: Call): Promise<Answer> {
-  const { identity, bucket, key: path } = call;
-  const version = await requestedVersion(call, "write");
+  const { access, bucket, key: path } = call;
+  const version = await requestedVersion(call);
   let file = await statVersion(call, version);
   const acl = await requestedAcl(call);
+  await access.require(
+    onVersionId(access.request({ acl: acl ?? call.header("x-amz-acl") ?? "private" }), version.versionId),
+  );
   if (acl !== undefined) {
-    await checkMayPublish(call, { key: path, identity });
+    await checkNotBlocked(call);
     // The caller must also be allowed to read. Otherwise, one that may only write could read by publishing.
-    if (!(await call.context.authorizer.allows({ identity, action: "GetObject", bucket, path }))) {
-      throw call.refuse({ right: "read", bucket, path }, identity);
-    }
+    await access.require({ action: "s3:GetObject", bucket, path });
   }
   if (acl !== aclOf(file)) file = await amendAttributes(call, version, ({ attributes }) => withAcl(attributes, acl));
   return { status: 200, headers: versionHeaders(file) };

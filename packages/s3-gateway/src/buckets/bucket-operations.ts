@@ -2,12 +2,15 @@
 import { isDeepStrictEqual } from "node:util";
 import {
   type BucketSettingsChange,
-  isBucketVisible,
+  auditNameOf,
+  hasBusinessIn,
+  noPolicy,
   isPublicAcl,
   noop,
   publicAccessBlock,
   QuorumError,
 } from "@quorumfs/core";
+import { accessDenied } from "../auth/authorize.js";
 import { type Answer, noContent } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { parseXml } from "../http/xml-request.js";
@@ -37,10 +40,15 @@ export async function listBuckets(call: Call): Promise<Answer> {
   const prefix = call.parameter("prefix") ?? "";
   const after = call.parameter("continuation-token") ?? "";
   const bucketsMax = Math.max(1, Math.min(bucketsPerPageMax, wholeNumber(call, "max-buckets", bucketsPerPageMax)));
+  const { outcome } = call.access.decideNow({ action: "s3:ListAllMyBuckets" });
+  if (outcome === "denied") throw accessDenied();
   // All buckets are in the one region, so a filter for any other matches none.
   const allBuckets = (call.parameter("bucket-region") || region) === region ? await call.context.buckets.list() : [];
   const matchingBuckets = allBuckets.filter(
-    ({ name }) => name.startsWith(prefix) && name > after && isBucketVisible(call.identity.rules, name),
+    ({ name }) =>
+      name.startsWith(prefix) &&
+      name > after &&
+      (outcome === "allowed" || hasBusinessIn(call.identity, name, noPolicy)),
   );
   const page = matchingBuckets.slice(0, bucketsMax);
   const buckets = page.map(({ name, createdAt }) =>
@@ -63,10 +71,14 @@ export async function createBucket(call: Call): Promise<Answer> {
   const tags = tagsOfConfiguration(await call.readDocument({ bytesMax: documentBytesMax }));
   if (tags) checkChange(call, { tags }, "InvalidTag");
   const settings = initialSettings(call);
-  if (settings) checkMayChange(call, settings);
   const isLocked = call.header("x-amz-bucket-object-lock-enabled")?.toLowerCase() === "true";
+  await checkMayChange(call, {
+    ...settings,
+    ...(tags && { tags }),
+    ...(isLocked && { versioning: "enabled", objectLock: {} }),
+  });
   try {
-    await fs.buckets.create(bucket, { actsFor: call.identity.name, ...(isLocked && { objectLock: {} }) });
+    await fs.buckets.create(bucket, { actsFor: auditNameOf(call.identity), ...(isLocked && { objectLock: {} }) });
   } catch (thrown) {
     // As in us-east-1, creating a bucket that already exists succeeds.
     if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
@@ -138,7 +150,7 @@ export async function headBucket(call: Call): Promise<Answer> {
 export async function deleteBucket(call: Call): Promise<Answer> {
   const { versioning } = await call.bucketInfo();
   try {
-    await call.fs.buckets.delete(call.bucket, { actsFor: call.identity.name });
+    await call.fs.buckets.delete(call.bucket, { actsFor: auditNameOf(call.identity) });
   } catch (thrown) {
     const error = QuorumError.from(thrown);
     if (error.code !== "precondition_failed") throw thrown;

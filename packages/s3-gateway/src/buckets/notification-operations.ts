@@ -2,8 +2,7 @@
  * A bucket's notification rules, translated between S3's document and the cluster's. The notifications themselves
  * are sent by `quorumfs notify serve`.
  */
-import { mayReadSettings, type NotificationRule, parseTargetArn, targetArn } from "@quorumfs/core";
-import { accessDenied } from "../auth/authorize.js";
+import { type NotificationRule, parseTargetArn, targetArn } from "@quorumfs/core";
 import type { Answer } from "../http/answer.js";
 import { element, text } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
@@ -13,11 +12,9 @@ import { generatedId } from "./lifecycle-operations.js";
 import { changeSettings, documentBytesMax, settingsOf, requireOnlyChildren, xmlAnswer } from "./settings-operations.js";
 
 export async function getBucketNotification(call: Call): Promise<Answer> {
-  const { identity, bucket } = call;
   const { notifications = [] } = await settingsOf(call);
   // The rules reveal prefixes of paths, so it is not enough that the caller can see the bucket.
-  const mayRead = identity.accessKey !== undefined && mayReadSettings(identity.rules, bucket);
-  if (notifications.length > 0 && !mayRead) throw accessDenied();
+  if (notifications.length > 0) await call.access.require(call.access.request({}));
   return xmlAnswer("NotificationConfiguration", notifications.map(ruleXml));
 }
 

@@ -13,7 +13,7 @@ import type { BucketInfo, BucketSettingsInfo, QuorumFs } from "@quorumfs/client"
 import {
   type BucketSettingsChange,
   type Clock,
-  grantsOf,
+  bucketAccessOf,
   LifecyclePolicy,
   type Log,
   noop,
@@ -22,7 +22,7 @@ import {
 } from "@quorumfs/core";
 import type { PrivateFile } from "@quorumfs/platform";
 
-export interface CachedSettings extends BucketSettingsInfo, ReturnType<typeof grantsOf> {
+export interface CachedSettings extends BucketSettingsInfo, ReturnType<typeof bucketAccessOf> {
   readonly lifecycle: LifecyclePolicy;
 }
 
@@ -153,7 +153,15 @@ export class SettingsCache {
 
   #compile(bucket: string, info: BucketSettingsInfo): CachedSettings {
     const lifecycle = new LifecyclePolicy(info.settings.lifecycle ?? []);
-    return { ...info, lifecycle, ...grantsOf(info.settings, { bucket, honorsAcls: this.#options.honorsAcls }) };
+    return {
+      ...info,
+      lifecycle,
+      ...bucketAccessOf(info.settings, {
+        bucket,
+        honorsAcls: this.#options.honorsAcls,
+        isPolicyForS3Only: !info.isPolicyEnforced,
+      }),
+    };
   }
 
   /** Fetches settings before a request needs them, because the SuperNode may be down by then. */
@@ -179,10 +187,10 @@ export class SettingsCache {
     const names = new Map(fs.buckets.known().map((bucket) => [cacheKeyOf(bucket), bucket.name]));
     for (const cacheKey of this.#cached.keys()) if (!names.has(cacheKey)) this.#cached.delete(cacheKey);
     const content = JSON.stringify(
-      [...this.#cached].map(([cacheKey, { id, revision, settings }]) => [
+      [...this.#cached].map(([cacheKey, { id, revision, settings, isPolicyEnforced }]) => [
         names.get(cacheKey),
         cacheKey,
-        { id, revision, settings },
+        { id, revision, settings, isPolicyEnforced },
       ]),
     );
     await file?.write(`${crc32(content)}\n${content}\n`).catch((thrown: unknown) => {

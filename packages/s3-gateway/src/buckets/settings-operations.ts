@@ -3,18 +3,16 @@
  * cluster's.
  */
 import {
+  actionsToChange,
+  auditNameOf,
   type BucketSettings,
   type BucketSettingsChange,
   checkSettingsChange,
   type CorsRule,
-  isAllowed,
   isPolicyPublic,
-  mayReadSettings,
   publicAccessBlock,
   QuorumError,
-  rightsToChange,
 } from "@quorumfs/core";
-import { accessDenied } from "../auth/authorize.js";
 import { type Answer, noContent } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
@@ -43,11 +41,11 @@ export function operationsFor<Kind extends keyof BucketSettings>(
 ) {
   return {
     get: async (call: Call, answerWith = answer): Promise<Answer> => {
-      const { identity, bucket } = call;
+      const { access, bucket } = call;
       const document = (await settingsOf(call))[kind];
       if (document === undefined) throw new S3Error(...missing, { elements: { BucketName: bucket } });
       // Settings reveal access key names and path prefixes, so it is not enough that the caller can see the bucket.
-      if (identity.accessKey === undefined || !mayReadSettings(identity.rules, bucket)) throw accessDenied();
+      await access.require(access.request({}));
       return answerWith(document, bucket);
     },
     put: async (call: Call): Promise<Answer> => {
@@ -90,8 +88,8 @@ export async function changeSettings(
     // SuperNode of an earlier release.
     const isRemoval = Object.values(change).every((document) => document === null);
     if (isRemoval && (await fs.buckets.info(bucket.name)).settingsRevision === undefined) return;
-    checkMayChange(call, change);
-    await context.settings.change(bucket, change, { actsFor: identity.name, ...condition });
+    await checkMayChange(call, change);
+    await context.settings.change(bucket, change, { actsFor: auditNameOf(identity), ...condition });
   } catch (thrown) {
     const code = thrown instanceof QuorumError && s3CodeOf[thrown.code];
     throw code ? new S3Error(code, messageAsSentence(thrown), { cause: thrown }) : thrown;
@@ -104,9 +102,12 @@ const s3CodeOf: Partial<Record<QuorumError["code"], S3ErrorCode>> = {
 };
 
 /** The cluster trusts gateways, so this is the only check of the caller's rights. @throws S3Error `AccessDenied` */
-export function checkMayChange({ identity, bucket }: Call, change: BucketSettingsChange): void {
-  if (rightsToChange(change).every((right) => isAllowed(identity.rules, { right, bucket }))) return;
-  throw new S3Error("AccessDenied", `Only a key with the rule all:${bucket} can change this setting.`);
+export async function checkMayChange({ access, bucket }: Call, change: BucketSettingsChange): Promise<void> {
+  const facts = { acl: change.acl === null ? "private" : change.acl };
+  for (const action of actionsToChange(change)) {
+    if (await access.allows({ action, bucket, facts })) continue;
+    throw new S3Error("AccessDenied", `To change this setting, a key needs ${action}, or the rule all:${bucket}.`);
+  }
 }
 
 export function messageAsSentence(thrown: unknown): string {

@@ -4,6 +4,7 @@
  */
 import { noop } from "@quorumfs/core";
 import type { FileInfo } from "@quorumfs/client";
+import { onVersionId } from "../auth/authorize.js";
 import type { ChecksumAlgorithm } from "../body/checksum-algorithm.js";
 import { type ContentHashes, contentHashes } from "../body/content-hashes.js";
 import type { Answer } from "../http/answer.js";
@@ -22,7 +23,7 @@ import { encryptionHeader, optionAttributes, optionHeaders } from "./object-opti
 import { newVersionHeaders, type ObjectVersion } from "./object-version.js";
 import { storageClassOf, uploadIdFor } from "./storage-class.js";
 import { requestedChecksum } from "./store-object.js";
-import { tagsAttribute, tagsOf, tagsOfHeader } from "./tags.js";
+import { tagsAttribute, tagsOf, tagsOfHeader, tagsToHeader } from "./tags.js";
 import { checkWriteConditions, runConditional, type WriteOptions } from "./write-condition.js";
 
 const sourceConditions = { prefix: "x-amz-copy-source-" };
@@ -48,11 +49,20 @@ export async function copyObject(call: Call): Promise<Answer> {
         "metadata, storage class, website redirect location or encryption attributes.",
     );
   }
-  const attributesFrom = (file: FileInfo): Record<string, string> => ({
-    ...(replacesMetadata ? attributesOfHeaders(call.headers) : withoutReserved(file)),
-    ...tagsAttribute(replacesTags ? tagsOfHeader(call.header("x-amz-tagging")) : tagsOf(file)),
-    ...options,
-  });
+  const attributesFrom = (file: FileInfo): Record<string, string> => {
+    const tags = replacesTags ? tagsOfHeader(call.header("x-amz-tagging")) : tagsOf(file);
+    const put = call.access.request({ tags: tagsToHeader(tags) || undefined });
+    const readTags = onVersionId(
+      { action: "s3:GetObjectTagging", bucket: source.bucket, path: source.path },
+      source.versionId,
+    );
+    const withTags = [{ ...put, action: "s3:PutObjectTagging" } as const, ...(replacesTags ? [] : [readTags])];
+    for (const request of [put, ...(tags.length > 0 ? withTags : [])]) {
+      if (call.access.decideNow(request).outcome !== "allowed") throw call.access.refuse(request);
+    }
+    const metadata = replacesMetadata ? attributesOfHeaders(call.headers) : withoutReserved(file);
+    return { ...metadata, ...tagsAttribute(tags), ...options };
+  };
   // Set by the callback below, for the response header that names the version that was copied.
   let sourceFile: Pick<FileInfo, "versionId"> = {};
   const checkSourceAndGetAttributes = (file: FileInfo): Record<string, string> => {

@@ -1,6 +1,6 @@
 /** `x-amz-copy-source: /bucket/key?versionId=41`: the object that a copy reads. */
 import type { FileInfo, ReadResult } from "@quorumfs/client";
-import type { PolicyAction } from "@quorumfs/core";
+import { onVersionId } from "../auth/authorize.js";
 import type { AnswerHeaders } from "../http/answer.js";
 import { decodePercent } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
@@ -19,24 +19,25 @@ interface Source {
  *
  * @throws S3Error
  */
-export async function copySourceOf(call: Call): Promise<ObjectVersion> {
+export async function copySourceOf(call: Call): Promise<ObjectVersion & Source> {
   const header = Buffer.from(call.header("x-amz-copy-source") ?? "", "latin1").toString("utf8");
   const [encoded = "", version] = header.split("?versionId=");
   const withSpaces = sourceOf(encoded.replaceAll("+", " "));
   const literal = sourceOf(encoded);
-  const isAllowedTo = (action: PolicyAction, source: Source) =>
-    call.context.authorizer.allows({ identity: call.identity, action, ...source });
+  const { access } = call;
+  const mayRead = async (source: Source): Promise<boolean> => {
+    const request = { action: "s3:GetObject", ...source } as const;
+    return (await access.allows(request)) || (Boolean(version) && access.allows(onVersionId(request, version)));
+  };
   // Try the name with spaces only if the caller may read or delete that object. Otherwise the result would reveal
   // whether it exists.
-  const source =
-    (await isAllowedTo("GetObject", withSpaces)) || (await isAllowedTo("DeleteObject", withSpaces))
-      ? withSpaces
-      : literal;
-  if (!(await isAllowedTo("GetObject", source))) throw call.refuse({ right: "read", ...source }, call.identity);
+  const mayKnow = (await mayRead(withSpaces)) || (await access.allows({ action: "s3:DeleteObject", ...withSpaces }));
+  const source = mayKnow ? withSpaces : literal;
+  if (!(await mayRead(source))) throw access.refuse({ action: "s3:GetObject", ...source });
   await call.context.buckets.require(source.bucket);
-  const hasFallback = source.path !== literal.path && (await isAllowedTo("GetObject", literal));
+  const hasFallback = source.path !== literal.path && (await mayRead(literal));
   const chosen = hasFallback && !(await currentFile(call.fs, nameOf(source))) ? literal : source;
-  return resolveVersion(call, version, { right: "read", ...chosen });
+  return { ...(await resolveVersion(call, version, { action: "s3:GetObject", ...chosen })), ...chosen };
 }
 
 /** @throws S3Error `NoSuchKey`, `NoSuchVersion`; `InvalidRequest` if it names a delete marker */

@@ -41,7 +41,7 @@ type RemovalResult = Pick<DeleteResult, "versionId" | "deleteMarker">;
 export async function removeObject(call: Call, removal: Removal): Promise<RemovalResult> {
   const { key: path, ifMatch, mutation } = removal;
   const { name, versionId } = await resolveVersion(call, removal.versionId, {
-    right: "purge",
+    action: "s3:DeleteObject",
     bucket: call.bucket,
     path,
   });

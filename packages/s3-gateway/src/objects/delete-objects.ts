@@ -48,10 +48,8 @@ async function resultOf(
   const versionId = object.text("VersionId");
   try {
     if (checkKey(key) === "") throw malformed();
-    const { identity, bucket } = call;
-    if (!(await call.context.authorizer.allows({ identity, action: "DeleteObject", bucket, path: key }))) {
-      throw call.refuse({ right: versionId ? "purge" : "delete", bucket, path: key }, identity);
-    }
+    // A version is checked when it is resolved.
+    if (!versionId) await call.access.require({ action: "s3:DeleteObject", bucket: call.bucket, path: key });
     // An unknown element may be a condition, so it cannot be ignored.
     const unknown = object.nonEmptyChildNames.find((name) => !knownElements.includes(name));
     if (unknown !== undefined) throw new S3Error("NotImplemented", `The element ${unknown} is not supported.`);

@@ -1,6 +1,5 @@
 /** ListObjects, ListObjectsV2, and ListObjectVersions: one listing, three XML formats. */
 import type { FileInfo, ListEntry, VersionEntry } from "@quorumfs/client";
-import { accessDenied } from "../auth/authorize.js";
 import { isoSecondsOf } from "../http/adapters/http-date.js";
 import type { Answer } from "../http/answer.js";
 import { element, escaped, text, xmlDocument } from "../http/xml.js";
@@ -159,7 +158,8 @@ async function versionPageOf(
   const { bucket, identity, signal, fs, context } = call;
   // A bucket that was never versioned needs only a plain listing, which DataNodes of earlier releases support too.
   if (!(await context.buckets.isVersioned(bucket))) return pageOf(call, request, after);
-  if (identity.accessKey === undefined) throw accessDenied();
+  // The key `anonymous` and ACLs show only what is current, and do not allow a request with a version among its facts.
+  if (identity.kind === "anonymous") await call.access.require(call.access.request({ versionId: "" }));
   if (afterVersionId !== "" && after === "") {
     throw new S3Error("InvalidArgument", "A version-id marker cannot be specified without a key marker.");
   }

@@ -15,7 +15,7 @@ const partsMax = 1000;
 const attributeNames = ["ETag", "Checksum", "ObjectParts", "StorageClass", "ObjectSize"];
 
 export async function getObjectAttributes(call: Call): Promise<Answer> {
-  const version = await requestedVersion(call, "read");
+  const version = await requestedVersion(call);
   const requestedNames = new Set((call.header("x-amz-object-attributes") ?? "").split(",").map((name) => name.trim()));
   requestedNames.delete("");
   if (requestedNames.size === 0) throw new S3Error("InvalidArgument", "The x-amz-object-attributes header is missing.");

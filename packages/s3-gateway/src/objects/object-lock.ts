@@ -3,8 +3,8 @@
  * trust gateways, so the caller's rights are checked here.
  */
 import type { FileInfo } from "@quorumfs/client";
-import { isAllowed, retentionMsMax } from "@quorumfs/core";
-import { requireKeyRight } from "../auth/authorize.js";
+import { type RequestFacts, retentionMsMax } from "@quorumfs/core";
+import { factsOfHeaders, onVersionId } from "../auth/authorize.js";
 import { documentBytesMax, requireOnlyChildren } from "../buckets/settings-operations.js";
 import { isoDateOf } from "../http/adapters/http-date.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
@@ -29,12 +29,14 @@ export const lockHeaderNames = [modeHeader, untilHeader, holdHeader];
  */
 export async function lockOfRequest(
   call: Call,
-  { key, identity, headers }: Pick<Call, "key" | "identity" | "headers"> = call,
+  { key, headers }: Pick<Call, "key" | "headers"> = call,
 ): Promise<{ readonly lock?: Lock }> {
   const { [modeHeader]: mode, [untilHeader]: until, [holdHeader]: hold } = headers;
   if ((mode ?? until ?? hold) === undefined) return {};
-  // A bucket policy can allow a write but not a lock, which would stop the owner from deleting the data.
-  requireKeyRight(call, { right: "write", bucket: call.bucket, path: key }, identity);
+  // A policy can allow a write but not a lock, which would stop the owner from deleting the data.
+  const object = { bucket: call.bucket, path: key, facts: factsOfHeaders(headers) };
+  if ((mode ?? until) !== undefined) await call.access.require({ action: "s3:PutObjectRetention", ...object });
+  if (hold !== undefined) await call.access.require({ action: "s3:PutObjectLegalHold", ...object });
   await requireObjectLock(call);
   const invalid = (fault: string) => new S3Error("InvalidArgument", fault);
   const retention = retentionOf(call, { mode, until }, invalid);
@@ -56,13 +58,15 @@ export function lockHeaders({ lock }: FileInfo): AnswerHeaders | undefined {
  * Many clients always send the bypass header. So if the caller lacks the right, the header is ignored, and the request
  * fails only if a retention applies.
  */
-export function bypassesGovernance({ headers, identity, bucket }: Call, path: string): boolean {
+export function bypassesGovernance({ headers, access, bucket }: Call, path: string): boolean {
   const isRequested = headers["x-amz-bypass-governance-retention"]?.toLowerCase() === "true";
-  return isRequested && isAllowed(identity.rules, { right: "bypass", bucket, path });
+  return (
+    isRequested && access.decideNow({ action: "s3:BypassGovernanceRetention", bucket, path }).outcome === "allowed"
+  );
 }
 
 export async function getObjectRetention(call: Call): Promise<Answer> {
-  const file = await statVersion(call, await lockableVersion(call, "read"));
+  const file = await statVersion(call, await lockableVersion(call));
   const { mode, until } = file.lock?.retention ?? {};
   if (!mode || !until) {
     throw new S3Error("NoSuchObjectLockConfiguration", "The specified object does not have a retention.");
@@ -73,11 +77,12 @@ export async function getObjectRetention(call: Call): Promise<Answer> {
 
 /** An empty document removes the retention. */
 export async function putObjectRetention(call: Call): Promise<Answer> {
-  const version = await lockableVersion(call, "write");
+  const version = await lockableVersion(call);
   const body = await call.readDocument({ bytesMax: documentBytesMax });
   const root = requireOnlyChildren(parseXml(body, "Retention"), ["Mode", "RetainUntilDate"]);
   const [mode, until] = ["Mode", "RetainUntilDate"].map((name) => root.text(name)?.trim() || undefined);
   const retention = retentionOf(call, { mode, until }, malformed) ?? null;
+  await call.access.require(requestWith(call, version, { lockMode: mode, retainUntilMs: retention?.until.getTime() }));
   const bypassGovernance = bypassesGovernance(call, call.key);
   await onVersion(version, (name, versionOption) =>
     call.fs.lock(name, { ...versionOption, retention, bypassGovernance }),
@@ -86,26 +91,31 @@ export async function putObjectRetention(call: Call): Promise<Answer> {
 }
 
 export async function getObjectLegalHold(call: Call): Promise<Answer> {
-  const file = await statVersion(call, await lockableVersion(call, "read"));
+  const file = await statVersion(call, await lockableVersion(call));
   const body = xmlDocument("LegalHold", text("Status", file.lock?.legalHold ? "ON" : "OFF"));
   return { status: 200, headers: versionHeaders(file), body };
 }
 
 export async function putObjectLegalHold(call: Call): Promise<Answer> {
-  const version = await lockableVersion(call, "write");
+  const version = await lockableVersion(call);
   const root = requireOnlyChildren(parseXml(await call.readDocument({ bytesMax: documentBytesMax }), "LegalHold"), [
     "Status",
   ]);
   const legalHold = isHeld(root.text("Status")?.trim(), malformed);
   // Lifting a hold can let a lifecycle rule purge the version.
-  if (!legalHold) requireKeyRight(call, { right: "purge", bucket: call.bucket, path: call.key });
+  const request = requestWith(call, version, { legalHold: legalHold ? "ON" : "OFF" });
+  await call.access.require({ ...request, furtherRight: legalHold ? undefined : "purge" });
   await onVersion(version, (name, versionOption) => call.fs.lock(name, { ...versionOption, legalHold }));
   return { status: 200 };
 }
 
-async function lockableVersion(call: Call, right: "read" | "write"): Promise<ObjectVersion> {
+function requestWith({ access }: Call, { versionId }: ObjectVersion, facts: RequestFacts) {
+  return onVersionId(access.request(facts), versionId);
+}
+
+async function lockableVersion(call: Call): Promise<ObjectVersion> {
   await requireObjectLock(call);
-  return requestedVersion(call, right);
+  return requestedVersion(call);
 }
 
 async function requireObjectLock(call: Call): Promise<void> {

@@ -3,18 +3,18 @@
  * value.
  */
 import type { FileInfo } from "@quorumfs/client";
-import { isPublicAcl, type PublicAcl, s3AclAttribute } from "@quorumfs/core";
+import { isPublicAcl, type PublicAcl, s3AclAttribute, s3EncryptionAttribute } from "@quorumfs/core";
+import { factsOfHeaders } from "../auth/authorize.js";
 import type { AnswerHeaders } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { reservedPrefix } from "./content-facts.js";
 import { checkStorageClass, classAttributeOf, storageClassOf } from "./storage-class.js";
 
 type Attributes = FileInfo["attributes"];
 type HasAttributes = Pick<FileInfo, "attributes">;
 
-export const encryptionAttribute = `${reservedPrefix}encryption`;
+export const encryptionAttribute = s3EncryptionAttribute;
 export const encryptionHeader = "x-amz-server-side-encryption";
 
 /**
@@ -25,7 +25,7 @@ export const encryptionHeader = "x-amz-server-side-encryption";
  */
 export async function optionAttributes(
   call: Call,
-  { key, headers, identity }: Pick<Call, "key" | "identity"> & Pick<RequestHead, "headers">,
+  { key, headers }: Pick<Call, "key"> & Pick<RequestHead, "headers">,
 ): Promise<Attributes> {
   const { settings } = call.context;
   const bucket = call.knownBucket ?? (await call.bucketInfo());
@@ -41,7 +41,15 @@ export async function optionAttributes(
     const cachedSettings = await settings.of(bucket);
     // As in S3, the bucket's ACL lets writers choose the ACL of what they upload.
     const isPubliclyWritable = cachedSettings.honorsAcls && cachedSettings.settings.acl === "public-read-write";
-    await (isPubliclyWritable ? checkNotBlocked(call) : checkMayPublish(call, { key, identity }));
+    const request = {
+      action: "s3:PutObjectAcl",
+      bucket: call.bucket,
+      path: key,
+      facts: factsOfHeaders(headers),
+    } as const;
+    if (!isPubliclyWritable || call.access.decideNow(request).outcome !== "not allowed")
+      await call.access.require(request);
+    await checkNotBlocked(call);
   }
   return {
     ...(isPublicAcl(acl) && { [s3AclAttribute]: acl }),
@@ -61,16 +69,7 @@ export function requireEncryption({ fs }: Call): void {
 }
 
 /** @throws S3Error `AccessDenied` */
-export async function checkMayPublish(call: Call, { key, identity }: Pick<Call, "key" | "identity">): Promise<void> {
-  const { authorizer } = call.context;
-  const object = { bucket: call.bucket, path: key };
-  if (!(await authorizer.allows({ identity, action: "PutObjectAcl", ...object }))) {
-    throw call.refuse({ right: "write", ...object }, identity);
-  }
-  await checkNotBlocked(call);
-}
-
-async function checkNotBlocked(call: Call): Promise<void> {
+export async function checkNotBlocked(call: Call): Promise<void> {
   if ((await call.context.settings.of(await call.bucketInfo())).settings.publicAccessBlock?.blockPublicAcls) {
     throw new S3Error("AccessDenied", "The public access block of this bucket forbids public ACLs.");
   }

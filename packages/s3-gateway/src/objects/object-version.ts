@@ -1,7 +1,7 @@
 /** Version ids in requests and responses, and the rights needed to access a specific version. */
 import type { FileInfo } from "@quorumfs/client";
-import { type AccessRequest, parseVersionId, QuorumError } from "@quorumfs/core";
-import { requireKeyRight } from "../auth/authorize.js";
+import { type ActionRequest, parseVersionId, QuorumError } from "@quorumfs/core";
+import { onVersionId } from "../auth/authorize.js";
 import type { AnswerHeaders } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -14,32 +14,34 @@ export interface ObjectVersion {
 }
 
 /** The version in the request's query. @throws S3Error `NoSuchBucket`, and the same errors as {@link resolveVersion} */
-export async function requestedVersion(call: Call, right: AccessRequest["right"]): Promise<ObjectVersion> {
+export async function requestedVersion(call: Call): Promise<ObjectVersion> {
   if (!call.knownBucket) await call.bucketInfo();
   const versionId = call.parameter("versionId");
   if (!versionId) return { name: `${call.bucket}/${call.key}` };
-  return resolveVersion(call, versionId, { right, bucket: call.bucket, path: call.key });
+  return resolveVersion(call, versionId, call.access.request());
 }
 
 /**
- * Resolves a version id. Policies, ACLs and the `anonymous` key grant access only to current versions, so that
- * overwriting a public object makes its old content private.
+ * Resolves a version id. A version needs an action of its own, such as `s3:GetObjectVersion`, so that overwriting a
+ * public object makes its old content private.
  *
- * @param access what the caller's key must allow if a version is named
+ * @param request what the caller asks for, apart from the version. It is checked only if there is a `versionId`
  * @throws S3Error `AccessDenied`, `NoSuchVersion`
  */
 export async function resolveVersion(
   call: Call,
   versionId: string | undefined,
-  access: AccessRequest & { readonly path: string },
+  request: ActionRequest,
 ): Promise<ObjectVersion> {
-  const name = `${access.bucket}/${access.path}`;
+  const { bucket = "", path } = request;
+  const name = `${bucket}/${path}`;
   if (!versionId) return { name };
-  if (!(await call.context.buckets.isVersioned(access.bucket))) {
-    if (versionId === "null") return { name };
-    throw noSuchVersion(versionId);
+  if (!(await call.context.buckets.isVersioned(bucket))) {
+    if (versionId !== "null") throw noSuchVersion(versionId);
+    await call.access.require(request);
+    return { name };
   }
-  requireKeyRight(call, access);
+  await call.access.require(onVersionId(request, versionId));
   try {
     parseVersionId(versionId);
   } catch {

@@ -1,5 +1,7 @@
 /** PostObject: a browser uploads a file with a form. */
+import { auditNameOf } from "@quorumfs/core";
 import { actingFor } from "../auth/acting-for.js";
+import { factsOfHeaders } from "../auth/authorize.js";
 import { checkKey } from "../http/address.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
 import { element, text } from "../http/xml.js";
@@ -18,21 +20,19 @@ export async function postObject(call: Call): Promise<Answer> {
     const { identity, sizeRange } = call.checkPolicy(fields);
     const key = checkKey(fields.get("key") ?? "");
     if (key === "") throw new S3Error("InvalidArgument", "User key must have a length greater than 0.");
-    if (!(await call.context.authorizer.allows({ identity, action: "PutObject", bucket, path: key }))) {
-      throw call.refuse({ right: "write", bucket, path: key }, identity);
-    }
     const tagging = fields.get("tagging");
     const headers = withoutEmptyHeaders({
       ...form.headers,
       ...(tagging && { "x-amz-tagging": tagsToHeader(tagsOfXml(Buffer.from(tagging))) }),
     });
+    await call.access.admitLate({ action: "s3:PutObject", bucket, path: key, facts: factsOfHeaders(headers) });
     checkHeaders("PostObject", headers);
     await call.bucketInfo();
     // `isSha256Given`: the SDK computes the SHA-256 while it stores the content, so the body need not compute it too.
     const openBody = () => form.openFile({ isSha256Given: true, sizeRange, checksum: requestedChecksum(headers) });
-    const store = () => storeObject(call, { key, identity, headers, openBody });
+    const store = () => storeObject(call, { key, headers, openBody });
     // The request itself is anonymous, because the signature is in the form.
-    const storing = call.context.buckets.areAudited ? actingFor(identity.name, store) : store();
+    const storing = call.context.buckets.areAudited ? actingFor(auditNameOf(identity), store) : store();
     const { etag, checksum, headers: objectHeaders } = await storing;
     const location = `${call.origin}${call.address.isBucketInHost ? "" : `/${bucket}`}/${encodeURIComponent(key)}`;
     const stored = { bucket, key, etag, location };

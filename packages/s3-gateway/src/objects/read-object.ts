@@ -1,7 +1,6 @@
 /** GET and HEAD of an object. */
 import { QuorumError } from "@quorumfs/core";
 import type { FileInfo, ReadResult } from "@quorumfs/client";
-import { checkAcl } from "../auth/authorize.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -25,7 +24,7 @@ const overridableHeaders = [
 ];
 
 export async function headObject(call: Call): Promise<Answer> {
-  const version = await requestedVersion(call, "read");
+  const version = await requestedVersion(call);
   const file = await statVersion(call, version);
   checkConditions(call, file);
   const facts = factsOf(file);
@@ -37,7 +36,7 @@ export async function headObject(call: Call): Promise<Answer> {
 }
 
 export async function getObject(call: Call): Promise<Answer> {
-  const version = await requestedVersion(call, "read");
+  const version = await requestedVersion(call);
   // Validate before the download starts, since nothing would close it afterwards.
   overrideHeaders(call);
   const range = rangeOfHeader(call.header("range"));
@@ -116,7 +115,7 @@ async function read(
 }
 
 function checkConditions(call: Call, file: FileInfo): void {
-  if (call.needsAcl) checkAcl(file, call.identity);
+  call.access.checkAcl(file);
   checkReadConditions(file, call.headers, { overrides: overrideHeaders(call) });
 }
 

@@ -3,13 +3,11 @@
  * also encoded in the upload id, which is part of each chunk's name.
  */
 import type { BucketInfo, FileInfo } from "@quorumfs/client";
-import { withStorageClass } from "@quorumfs/core";
+import { s3ClassAttribute as classAttribute, withStorageClass } from "@quorumfs/core";
 import { S3Error } from "../s3-error.js";
-import { reservedPrefix } from "./content-facts.js";
 
 type HasAttributes = Pick<FileInfo, "attributes">;
 
-const classAttribute = `${reservedPrefix}class`;
 const classPattern = /^[A-Z][A-Z0-9_]{0,31}$/;
 
 /**

@@ -2,6 +2,7 @@
 import { crc32 } from "node:zlib";
 import type { FileInfo } from "@quorumfs/client";
 import { inlineBytesMax } from "@quorumfs/core";
+import { factsOfHeaders } from "../auth/authorize.js";
 import type { ChecksumAlgorithm } from "../body/checksum-algorithm.js";
 import { algorithmOf } from "../body/claimed-digests.js";
 import type { BodyDigests, RequestBody } from "../body/request-body.js";
@@ -19,8 +20,6 @@ import { runConditional } from "./write-condition.js";
 
 export interface ObjectToStore {
   readonly key: string;
-  /** For a browser upload, the signer of the form. */
-  readonly identity: Call["identity"];
   /** The headers that carry the object's metadata. */
   readonly headers: RequestHead["headers"];
   /** Called only after the rest of the request has been validated. */
@@ -81,8 +80,17 @@ export async function attributesOfRequest(
   call: Call,
   object: Omit<ObjectToStore, "openBody"> = call,
 ): Promise<Record<string, string>> {
-  const { headers } = object;
-  const tags = tagsAttribute(tagsOfHeader(headers["x-amz-tagging"]));
+  const { key, headers } = object;
+  const tagList = tagsOfHeader(headers["x-amz-tagging"]);
+  if (tagList.length > 0) {
+    await call.access.require({
+      action: "s3:PutObjectTagging",
+      bucket: call.bucket,
+      path: key,
+      facts: factsOfHeaders(headers),
+    });
+  }
+  const tags = tagsAttribute(tagList);
   return { ...attributesOfHeaders(headers), ...tags, ...(await optionAttributes(call, object)) };
 }
 

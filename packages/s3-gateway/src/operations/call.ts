@@ -1,8 +1,8 @@
 /** One request, as operations see it: the caller, the target, and the means to answer. */
 import { hash } from "node:crypto";
-import type { AccessRequest, Clock, Log, Random } from "@quorumfs/core";
+import type { Clock, Log, Random } from "@quorumfs/core";
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
-import type { Authorizer } from "../auth/authorize.js";
+import type { RequestAccess } from "../auth/authorize.js";
 import type { Identity } from "../auth/identity.js";
 import type { Address } from "../http/address.js";
 import { clientOriginOf } from "../http/client-origin.js";
@@ -13,13 +13,14 @@ import type { BodyOptions, RequestBody } from "../body/request-body.js";
 import type { BucketNames } from "../buckets/bucket-names.js";
 import type { SettingsCache } from "../buckets/settings-cache.js";
 import type { UploadRecords } from "../multipart/upload-records.js";
+import type { FailureLog } from "./failure-log.js";
 
 /** What all requests share. */
 export interface GatewayContext {
   readonly fs: QuorumFs;
   readonly buckets: BucketNames;
   readonly settings: SettingsCache;
-  readonly authorizer: Authorizer;
+  readonly anonymousRefusals: FailureLog;
   readonly uploads: UploadRecords;
   readonly clock: Clock;
   readonly random: Random;
@@ -30,9 +31,7 @@ export interface CallOptions {
   readonly context: GatewayContext;
   readonly head: RequestHead;
   readonly address: Address;
-  readonly identity: Identity;
-  /** Only the object's ACL allows the request, so the ACL of whichever version is read must allow it too. */
-  readonly needsAcl: boolean;
+  readonly access: RequestAccess;
   /** Includes headers hoisted into a presigned URL, and omits empty ones that count as absent. */
   readonly headers: RequestHead["headers"];
   /** Whether the request arrived over TLS. */
@@ -47,8 +46,6 @@ export interface CallOptions {
   readonly readForm: () => Promise<PostForm>;
   /** Checks the signature of a form, and returns its signer and what it allows. @throws S3Error */
   readonly checkPolicy: (fields: PostForm["fields"]) => AllowedPost;
-  /** Audits a denied access to an object other than the one in the URL. @returns the error to throw */
-  readonly refuse: (access: AccessRequest, identity: Identity) => Error;
 }
 
 /** Lets a retry of this request find the first attempt's result. */
@@ -62,8 +59,7 @@ export class Call {
   readonly context: GatewayContext;
   readonly head: RequestHead;
   readonly address: Address;
-  readonly identity: Identity;
-  readonly needsAcl: boolean;
+  readonly access: RequestAccess;
   readonly requestId: string;
   readonly #isEncrypted: boolean;
   readonly #signalOf: () => AbortSignal;
@@ -71,15 +67,13 @@ export class Call {
   readonly openBody: CallOptions["openBody"];
   readonly readForm: CallOptions["readForm"];
   readonly checkPolicy: CallOptions["checkPolicy"];
-  readonly refuse: CallOptions["refuse"];
   readonly headers: RequestHead["headers"];
 
   constructor(options: CallOptions) {
     this.context = options.context;
     this.head = options.head;
     this.address = options.address;
-    this.identity = options.identity;
-    this.needsAcl = options.needsAcl;
+    this.access = options.access;
     this.headers = options.headers;
     this.#isEncrypted = options.isEncrypted;
     this.requestId = options.requestId;
@@ -87,7 +81,10 @@ export class Call {
     this.openBody = options.openBody;
     this.readForm = options.readForm;
     this.checkPolicy = options.checkPolicy;
-    this.refuse = options.refuse;
+  }
+
+  get identity(): Identity {
+    return this.access.identity;
   }
 
   get fs(): QuorumFs {

@@ -1,5 +1,5 @@
-/** Every supported S3 operation, with the right that it requires. Only operations in this table can run. */
-import type { Right } from "@quorumfs/core";
+/** Every supported S3 operation, with the action that it requires. Only operations in this table can run. */
+import { type Action, actionNeeds } from "@quorumfs/core";
 import { getBucketAcl, getObjectAcl, putBucketAcl, putObjectAcl } from "../buckets/acl-operations.js";
 import {
   createBucket,
@@ -48,10 +48,11 @@ import { postObject } from "../objects/post-object.js";
 import { putObject } from "../objects/put-object.js";
 import { getObject, headObject } from "../objects/read-object.js";
 import { S3Error, type S3ErrorCode } from "../s3-error.js";
+import { stsOperationNames } from "../sts/sts.js";
 import type { Call } from "./call.js";
 
-/** `visible`: any rule for the bucket is enough. `own`: the operation checks permissions itself. */
-export type Permission = Right | "visible" | "own";
+/** `visible`: any right in the bucket is enough. `own`: the operation checks permissions itself. */
+export type Permission = Action | "visible" | "own";
 
 export interface Operation {
   /** The name in S3's documentation, also used in metrics. */
@@ -59,6 +60,8 @@ export interface Operation {
   /** The query parameter that selects it, if any. */
   readonly parameter: string | undefined;
   readonly permission: Permission;
+  /** Its headers do not have all that conditions may ask about; see {@link isPartial}. */
+  readonly isPartial: boolean;
   readonly run: (call: Call) => Promise<Answer>;
 }
 
@@ -75,20 +78,37 @@ interface Selector {
 
 type Row = readonly [method: string, selector: Selector, name: string, permission: Permission, run: Operation["run"]];
 
-function neverConfigured(parameter: string, name: string, code: S3ErrorCode, message: string): Row {
-  return ["GET", { parameter }, name, "visible", missingConfiguration(code, message)];
+function neverConfigured(parameter: string, name: string, action: Action, code: S3ErrorCode, message: string): Row {
+  return ["GET", { parameter }, name, action, missingConfiguration(code, message)];
 }
 
 function unsupported(method: string, parameter: string, name: string): Row {
   return [method, { parameter }, name, "visible", notImplemented(name)];
 }
 
-function setting(parameter: string, name: string, run: Record<"get" | "put" | "delete", Operation["run"]>): Row[] {
+function setting(
+  parameter: string,
+  name: string,
+  [get, put, remove = put]: readonly [Action, Action, Action?],
+  run: Record<"get" | "put" | "delete", Operation["run"]>,
+): Row[] {
   return [
-    ["GET", { parameter }, `Get${name}`, "visible", run.get],
-    ["PUT", { parameter }, `Put${name}`, "admin", run.put],
-    ["DELETE", { parameter }, `Delete${name}`, "admin", run.delete],
+    ["GET", { parameter }, `Get${name}`, get, run.get],
+    ["PUT", { parameter }, `Put${name}`, put, run.put],
+    ["DELETE", { parameter }, `Delete${name}`, remove, run.delete],
   ];
+}
+
+/**
+ * The parts of an upload were decided with its creation. HeadBucket asks about any prefix. All others ask again, once
+ * they have read their body, the source of their copy, or the setting.
+ */
+function isPartial(name: string, permission: Permission): boolean {
+  if (permission === "visible" || permission === "own") return false;
+  const isSetting = actionNeeds[permission] === "settings" || actionNeeds[permission] === "all";
+  return (
+    isSetting || /^(UploadPart(Copy)?|CompleteMultipartUpload|HeadBucket|CopyObject|PutObject[A-Z]\w+)$/.test(name)
+  );
 }
 
 const bucketConfigurations = [
@@ -101,51 +121,127 @@ const bucketConfigurations = [
 const tables: Readonly<Record<Level, readonly Row[]>> = {
   service: [unsupported("GET", "events", "ListenNotification"), ["GET", {}, "ListBuckets", "own", listBuckets]],
   bucket: [
-    ["GET", { parameter: "location" }, "GetBucketLocation", "visible", getBucketLocation],
-    ["GET", { parameter: "versioning" }, "GetBucketVersioning", "visible", getBucketVersioning],
-    ["PUT", { parameter: "versioning" }, "PutBucketVersioning", "admin", putBucketVersioning],
-    ["GET", { parameter: "object-lock" }, "GetObjectLockConfiguration", "visible", getObjectLockConfiguration],
-    ["PUT", { parameter: "object-lock" }, "PutObjectLockConfiguration", "admin", putObjectLockConfiguration],
-    ["GET", { parameter: "requestPayment" }, "GetBucketRequestPayment", "visible", getBucketRequestPayment],
-    ["GET", { parameter: "acl" }, "GetBucketAcl", "visible", getBucketAcl],
-    ["PUT", { parameter: "acl" }, "PutBucketAcl", "admin", putBucketAcl],
-    ["GET", { parameter: "uploads" }, "ListMultipartUploads", "list", listMultipartUploads],
-    ["GET", { parameter: "versions" }, "ListObjectVersions", "list", listObjectVersions],
+    ["GET", { parameter: "location" }, "GetBucketLocation", "s3:GetBucketLocation", getBucketLocation],
+    ["GET", { parameter: "versioning" }, "GetBucketVersioning", "s3:GetBucketVersioning", getBucketVersioning],
+    ["PUT", { parameter: "versioning" }, "PutBucketVersioning", "s3:PutBucketVersioning", putBucketVersioning],
+    [
+      "GET",
+      { parameter: "object-lock" },
+      "GetObjectLockConfiguration",
+      "s3:GetBucketObjectLockConfiguration",
+      getObjectLockConfiguration,
+    ],
+    [
+      "PUT",
+      { parameter: "object-lock" },
+      "PutObjectLockConfiguration",
+      "s3:PutBucketObjectLockConfiguration",
+      putObjectLockConfiguration,
+    ],
+    [
+      "GET",
+      { parameter: "requestPayment" },
+      "GetBucketRequestPayment",
+      "s3:GetBucketRequestPayment",
+      getBucketRequestPayment,
+    ],
+    ["GET", { parameter: "acl" }, "GetBucketAcl", "s3:GetBucketAcl", getBucketAcl],
+    ["PUT", { parameter: "acl" }, "PutBucketAcl", "s3:PutBucketAcl", putBucketAcl],
+    ["GET", { parameter: "uploads" }, "ListMultipartUploads", "s3:ListBucketMultipartUploads", listMultipartUploads],
+    ["GET", { parameter: "versions" }, "ListObjectVersions", "s3:ListBucketVersions", listObjectVersions],
     ["POST", { parameter: "delete" }, "DeleteObjects", "visible", deleteObjects],
-    ...setting("policy", "BucketPolicy", bucketPolicy),
-    ["GET", { parameter: "policyStatus" }, "GetBucketPolicyStatus", "visible", getBucketPolicyStatus],
-    ...setting("publicAccessBlock", "PublicAccessBlock", bucketPublicAccessBlock),
-    ...setting("cors", "BucketCors", bucketCors),
-    ...setting("tagging", "BucketTagging", bucketTagging),
-    ...setting("encryption", "BucketEncryption", bucketEncryption),
-    ["GET", { parameter: "lifecycle" }, "GetBucketLifecycleConfiguration", "visible", bucketLifecycle.get],
-    ["PUT", { parameter: "lifecycle" }, "PutBucketLifecycleConfiguration", "admin", bucketLifecycle.put],
-    ["DELETE", { parameter: "lifecycle" }, "DeleteBucketLifecycle", "admin", bucketLifecycle.delete],
-    ["GET", { parameter: "notification" }, "GetBucketNotificationConfiguration", "visible", getBucketNotification],
-    ["PUT", { parameter: "notification" }, "PutBucketNotificationConfiguration", "admin", putBucketNotification],
+    ...setting(
+      "policy",
+      "BucketPolicy",
+      ["s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:DeleteBucketPolicy"],
+      bucketPolicy,
+    ),
+    ["GET", { parameter: "policyStatus" }, "GetBucketPolicyStatus", "s3:GetBucketPolicyStatus", getBucketPolicyStatus],
+    ...setting(
+      "publicAccessBlock",
+      "PublicAccessBlock",
+      ["s3:GetBucketPublicAccessBlock", "s3:PutBucketPublicAccessBlock"],
+      bucketPublicAccessBlock,
+    ),
+    ...setting("cors", "BucketCors", ["s3:GetBucketCORS", "s3:PutBucketCORS"], bucketCors),
+    ...setting("tagging", "BucketTagging", ["s3:GetBucketTagging", "s3:PutBucketTagging"], bucketTagging),
+    ...setting(
+      "encryption",
+      "BucketEncryption",
+      ["s3:GetEncryptionConfiguration", "s3:PutEncryptionConfiguration"],
+      bucketEncryption,
+    ),
+    [
+      "GET",
+      { parameter: "lifecycle" },
+      "GetBucketLifecycleConfiguration",
+      "s3:GetLifecycleConfiguration",
+      bucketLifecycle.get,
+    ],
+    [
+      "PUT",
+      { parameter: "lifecycle" },
+      "PutBucketLifecycleConfiguration",
+      "s3:PutLifecycleConfiguration",
+      bucketLifecycle.put,
+    ],
+    [
+      "DELETE",
+      { parameter: "lifecycle" },
+      "DeleteBucketLifecycle",
+      "s3:PutLifecycleConfiguration",
+      bucketLifecycle.delete,
+    ],
+    [
+      "GET",
+      { parameter: "notification" },
+      "GetBucketNotificationConfiguration",
+      "s3:GetBucketNotification",
+      getBucketNotification,
+    ],
+    [
+      "PUT",
+      { parameter: "notification" },
+      "PutBucketNotificationConfiguration",
+      "s3:PutBucketNotification",
+      putBucketNotification,
+    ],
     neverConfigured(
       "website",
       "GetBucketWebsite",
+      "s3:GetBucketWebsite",
       "NoSuchWebsiteConfiguration",
       "The specified bucket has no website configuration",
     ),
     neverConfigured(
       "ownershipControls",
       "GetBucketOwnershipControls",
+      "s3:GetBucketOwnershipControls",
       "OwnershipControlsNotFoundError",
       "The bucket ownership controls were not found",
     ),
     neverConfigured(
       "replication",
       "GetBucketReplication",
+      "s3:GetReplicationConfiguration",
       "ReplicationConfigurationNotFoundError",
       "The replication configuration was not found",
     ),
-    ...Object.entries({
-      ownershipControls: "DeleteBucketOwnershipControls",
-      replication: "DeleteBucketReplication",
-      website: "DeleteBucketWebsite",
-    }).map(([parameter, name]): Row => ["DELETE", { parameter }, name, "admin", deleteMissingConfiguration]),
+    [
+      "DELETE",
+      { parameter: "ownershipControls" },
+      "DeleteBucketOwnershipControls",
+      "s3:PutBucketOwnershipControls",
+      deleteMissingConfiguration,
+    ],
+    [
+      "DELETE",
+      { parameter: "replication" },
+      "DeleteBucketReplication",
+      "s3:PutReplicationConfiguration",
+      deleteMissingConfiguration,
+    ],
+    ["DELETE", { parameter: "website" }, "DeleteBucketWebsite", "s3:DeleteBucketWebsite", deleteMissingConfiguration],
     ...bucketConfigurations.flatMap((parameter) => [
       unsupported("GET", parameter, "GetBucketConfiguration"),
       unsupported("PUT", parameter, "PutBucketConfiguration"),
@@ -153,12 +249,12 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
     ]),
     unsupported("GET", "session", "CreateSession"),
     unsupported("GET", "events", "ListenBucketNotification"),
-    ["GET", { parameter: "list-type", value: "2" }, "ListObjectsV2", "list", listObjectsV2],
-    ["GET", {}, "ListObjects", "list", listObjectsV1],
+    ["GET", { parameter: "list-type", value: "2" }, "ListObjectsV2", "s3:ListBucket", listObjectsV2],
+    ["GET", {}, "ListObjects", "s3:ListBucket", listObjectsV1],
     ["POST", {}, "PostObject", "own", postObject],
-    ["PUT", {}, "CreateBucket", "admin", createBucket],
-    ["HEAD", {}, "HeadBucket", "visible", headBucket],
-    ["DELETE", {}, "DeleteBucket", "admin", deleteBucket],
+    ["PUT", {}, "CreateBucket", "s3:CreateBucket", createBucket],
+    ["HEAD", {}, "HeadBucket", "s3:ListBucket", headBucket],
+    ["DELETE", {}, "DeleteBucket", "s3:DeleteBucket", deleteBucket],
   ],
   object: [
     // These select an operation only if they have no value. With a value, they are an application's own parameters in a
@@ -170,31 +266,31 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
       "visible",
       notImplemented(name),
     ]),
-    ["GET", { parameter: "uploadId" }, "ListParts", "write", listParts],
-    ["PUT", { parameter: "uploadId", header: "x-amz-copy-source" }, "UploadPartCopy", "write", uploadPartCopy],
-    ["PUT", { parameter: "uploadId" }, "UploadPart", "write", uploadPart],
-    ["POST", { parameter: "uploadId" }, "CompleteMultipartUpload", "write", completeMultipartUpload],
-    ["DELETE", { parameter: "uploadId" }, "AbortMultipartUpload", "write", abortMultipartUpload],
-    ["POST", { parameter: "uploads" }, "CreateMultipartUpload", "write", createMultipartUpload],
-    ["GET", { parameter: "tagging" }, "GetObjectTagging", "read", getObjectTagging],
-    ["PUT", { parameter: "tagging" }, "PutObjectTagging", "write", putObjectTagging],
-    ["DELETE", { parameter: "tagging" }, "DeleteObjectTagging", "write", deleteObjectTagging],
-    ["GET", { parameter: "attributes" }, "GetObjectAttributes", "read", getObjectAttributes],
-    ["GET", { parameter: "acl" }, "GetObjectAcl", "read", getObjectAcl],
-    ["PUT", { parameter: "acl" }, "PutObjectAcl", "write", putObjectAcl],
-    ["GET", { parameter: "retention" }, "GetObjectRetention", "read", getObjectRetention],
-    ["PUT", { parameter: "retention" }, "PutObjectRetention", "write", putObjectRetention],
-    ["GET", { parameter: "legal-hold" }, "GetObjectLegalHold", "read", getObjectLegalHold],
-    ["PUT", { parameter: "legal-hold" }, "PutObjectLegalHold", "write", putObjectLegalHold],
+    ["GET", { parameter: "uploadId" }, "ListParts", "s3:ListMultipartUploadParts", listParts],
+    ["PUT", { parameter: "uploadId", header: "x-amz-copy-source" }, "UploadPartCopy", "s3:PutObject", uploadPartCopy],
+    ["PUT", { parameter: "uploadId" }, "UploadPart", "s3:PutObject", uploadPart],
+    ["POST", { parameter: "uploadId" }, "CompleteMultipartUpload", "s3:PutObject", completeMultipartUpload],
+    ["DELETE", { parameter: "uploadId" }, "AbortMultipartUpload", "s3:AbortMultipartUpload", abortMultipartUpload],
+    ["POST", { parameter: "uploads" }, "CreateMultipartUpload", "s3:PutObject", createMultipartUpload],
+    ["GET", { parameter: "tagging" }, "GetObjectTagging", "s3:GetObjectTagging", getObjectTagging],
+    ["PUT", { parameter: "tagging" }, "PutObjectTagging", "s3:PutObjectTagging", putObjectTagging],
+    ["DELETE", { parameter: "tagging" }, "DeleteObjectTagging", "s3:DeleteObjectTagging", deleteObjectTagging],
+    ["GET", { parameter: "attributes" }, "GetObjectAttributes", "s3:GetObject", getObjectAttributes],
+    ["GET", { parameter: "acl" }, "GetObjectAcl", "s3:GetObjectAcl", getObjectAcl],
+    ["PUT", { parameter: "acl" }, "PutObjectAcl", "s3:PutObjectAcl", putObjectAcl],
+    ["GET", { parameter: "retention" }, "GetObjectRetention", "s3:GetObjectRetention", getObjectRetention],
+    ["PUT", { parameter: "retention" }, "PutObjectRetention", "s3:PutObjectRetention", putObjectRetention],
+    ["GET", { parameter: "legal-hold" }, "GetObjectLegalHold", "s3:GetObjectLegalHold", getObjectLegalHold],
+    ["PUT", { parameter: "legal-hold" }, "PutObjectLegalHold", "s3:PutObjectLegalHold", putObjectLegalHold],
     unsupported("GET", "torrent", "GetObjectTorrent"),
     unsupported("PUT", "torrent", "PutObjectTorrent"),
     unsupported("POST", "select", "SelectObjectContent"),
     unsupported("POST", "restore", "RestoreObject"),
-    ["GET", {}, "GetObject", "read", getObject],
-    ["HEAD", {}, "HeadObject", "read", headObject],
-    ["PUT", { header: "x-amz-copy-source" }, "CopyObject", "write", copyObject],
-    ["PUT", {}, "PutObject", "write", putObject],
-    ["DELETE", {}, "DeleteObject", "delete", deleteObject],
+    ["GET", {}, "GetObject", "s3:GetObject", getObject],
+    ["HEAD", {}, "HeadObject", "s3:GetObject", headObject],
+    ["PUT", { header: "x-amz-copy-source" }, "CopyObject", "s3:PutObject", copyObject],
+    ["PUT", {}, "PutObject", "s3:PutObject", putObject],
+    ["DELETE", {}, "DeleteObject", "s3:DeleteObject", deleteObject],
   ],
 };
 
@@ -210,7 +306,10 @@ function indexOperations(): ReadonlyMap<string, readonly Choice[]> {
   for (const level of ["service", "bucket", "object"] as const) {
     for (const [method, selector, name, permission, run] of tables[level]) {
       const key = `${method} ${level}`;
-      const choice = { selector, operation: { name, parameter: selector.parameter, permission, run } };
+      const choice = {
+        selector,
+        operation: { name, parameter: selector.parameter, permission, isPartial: isPartial(name, permission), run },
+      };
       const others = byMethodAndLevel.get(key);
       if (others) others.push(choice);
       else byMethodAndLevel.set(key, [choice]);
@@ -240,6 +339,7 @@ export function operationOf(
 export const operationNames: readonly string[] = [
   "Health",
   "Preflight",
+  ...stsOperationNames,
   ...new Set(Object.values(tables).flatMap((rows) => rows.map(([, , name]) => name))),
 ];
 

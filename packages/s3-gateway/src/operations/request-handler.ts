@@ -1,13 +1,16 @@
 /** Handles one request: authenticates it, finds its operation, checks the permission, and reports the outcome. */
 import type { ServerResponse } from "node:http";
-import type { RefusalAudit } from "@quorumfs/security";
+import { type ActionRequest, auditNameOf, type IpRange, parseIpRange } from "@quorumfs/core";
+import type { RefusalAudit, TokenVerifier } from "@quorumfs/security";
 import { isEncrypted, allowsPlaintextDefault } from "@quorumfs/service/http";
 import { actingFor } from "../auth/acting-for.js";
-import { authenticate, checkOperationIsSigned, type Credentials } from "../auth/authenticate.js";
-import { isAllowedByKey } from "../auth/authorize.js";
+import { authenticate, checkOperationIsSigned } from "../auth/authenticate.js";
+import { RequestAccess } from "../auth/authorize.js";
+import type { Credentials, Identity } from "../auth/identity.js";
+import { RequestOrigin } from "../auth/origin.js";
 import { checkPostPolicy } from "../auth/post-policy.js";
 import { type Attempt, attemptOf, operationNeeding, type RefusedRequest } from "../auth/attempt.js";
-import { type RunningRequest, RunningRequests } from "../auth/running-requests.js";
+import { RunningRequests } from "../auth/running-requests.js";
 import { discardBody } from "../body/discard-body.js";
 import { readForm } from "../body/form.js";
 import { openBody } from "../body/request-body.js";
@@ -19,6 +22,7 @@ import { bucketCorsHeaders, corsHeaders } from "../http/cors.js";
 import { type RequestHead, requestHeadOf } from "../http/request-head.js";
 import type { GatewayInstruments } from "../metrics.js";
 import { S3Error } from "../s3-error.js";
+import { answerSts, isStsRequest, stsErrorAnswer, stsBodyBytesMax } from "../sts/sts.js";
 import { Call, type GatewayContext } from "./call.js";
 import { FailureLog } from "./failure-log.js";
 import type { Reports } from "../reports.js";
@@ -30,9 +34,10 @@ import { checkParameters } from "./request-parameters.js";
 export interface RequestHandlerOptions {
   readonly context: GatewayContext;
   readonly credentials: Credentials;
+  readonly tokens: TokenVerifier;
   readonly refusals: RefusalAudit;
   readonly reports: Pick<Reports, "keyUsed">;
-  readonly config: Pick<S3GatewayConfig, "domains" | "corsOrigins" | "transfersMax">;
+  readonly config: Pick<S3GatewayConfig, "domains" | "corsOrigins" | "transfersMax" | "trustedProxies">;
   /** If set, requests from other machines must use TLS. */
   readonly needsTls?: boolean;
   readonly instruments: GatewayInstruments;
@@ -43,6 +48,7 @@ export class RequestHandler {
   readonly #failures: FailureLog;
   readonly #health: Health;
   readonly #running: RunningRequests;
+  readonly #proxies: readonly IpRange[];
   #downloads = 0;
 
   constructor(options: RequestHandlerOptions) {
@@ -50,6 +56,7 @@ export class RequestHandler {
     this.#failures = new FailureLog(options.context);
     this.#health = new Health(options.context);
     this.#running = new RunningRequests(options);
+    this.#proxies = (options.config.trustedProxies ?? []).flatMap((range) => parseIpRange(range) ?? []);
   }
 
   /** Never rejects: an error is sent as the response, or cuts the connection if the response has started. */
@@ -78,7 +85,8 @@ export class RequestHandler {
         const { operation } = state;
         this.#failures.warn("s3.request-failed", { requestId, operation, code: failure.code, error: failure });
       }
-      answer = errorAnswer(failure, { resource: request.url?.split("?")[0] ?? "", requestId });
+      const resource = request.url?.split("?")[0] ?? "";
+      answer = state.isSts ? stsErrorAnswer(failure, requestId) : errorAnswer(failure, { resource, requestId });
     }
     if (exchange.expectsContinue && !state.hasSentContinue) {
       // The client may or may not send the body now, so the start of its next request is unknown.
@@ -149,6 +157,7 @@ export class RequestHandler {
       throw new S3Error("AccessDenied", "CORSResponse: This CORS request is not allowed.");
     }
     const address = addressOf(head, config.domains);
+    if (address.bucket === undefined && isStsRequest(head)) return this.#answerSts(exchange, head, requestId, state);
     const { bucket = "", isBucketInHost } = address;
     // The bucket may have CORS rules of its own.
     if (config.corsOrigins.length === 0 && context.buckets.find(bucket)?.settingsRevision)
@@ -161,19 +170,26 @@ export class RequestHandler {
     const operation = chosenOperation(head, address, headers);
     state.operation = operation.name;
     checkOperationIsSigned(head, operation);
-    if (authentication.identity.accessKey !== undefined) attempt.key = authentication.identity.name;
-    if (attempt.key) reports.keyUsed(attempt.key);
-    const accessRequest = { operation, identity: authentication.identity, address, head };
-    const settingsRevision = context.buckets.find(bucket)?.settingsRevision;
-    // If the key does not allow the request, `admit` tries the bucket's policy and the ACLs, and throws if none does.
-    // If only the object's ACL allows it, the operation must check the ACL again on the version that it reads.
-    const needsAcl =
-      !isAllowedByKey(accessRequest) && (await context.authorizer.admit(accessRequest, requestId)) === "object";
+    const noteCaller = (identity: Identity): void => {
+      if (identity.kind === "anonymous") return;
+      attempt.key = auditNameOf(identity);
+      reports.keyUsed(identity.name);
+    };
+    noteCaller(authentication.identity);
+    const origin = new RequestOrigin(request, this.#proxies);
+    if (attempt.key) origin.authType = authentication.isPresigned ? "REST-QUERY-STRING" : "REST-HEADER";
+    const access = new RequestAccess(context, authentication.identity, origin, (refused: ActionRequest) => {
+      state.attempt = undefined;
+      const subject = { bucket: refused.bucket ?? "", path: refused.path ?? "", key: attempt.key };
+      const operationName = operationNeeding(refused.action, operation.name);
+      this.#audit(exchange, { operation: operationName, ...subject, reason: "AccessDenied", requestId });
+    });
+    const admitting = access.admit({ operation, address, head, headers, requestId });
+    if (admitting) await admitting;
     if (head.query.length > 0) checkParameters(operation, head, authentication.isPresigned);
     checkHeaders(operation.name, headers);
     const onRefused = () => this.#audit(exchange, { ...attempt, reason: "AccessDenied", requestId });
-    const running: RunningRequest = { access: accessRequest, settingsRevision, requestId, onRefused };
-    this.#running.add(response, running);
+    this.#running.add(response, { access, onRefused });
     const { clock } = context;
     if (operation.name === "GetObject") {
       this.#checkRoom("downloads", this.#downloads);
@@ -193,8 +209,7 @@ export class RequestHandler {
       context,
       head,
       address,
-      identity: authentication.identity,
-      needsAcl,
+      access,
       headers,
       isEncrypted: isEncrypted(request),
       requestId,
@@ -210,27 +225,33 @@ export class RequestHandler {
       },
       checkPolicy: (fields) => {
         const allowed = checkPostPolicy(fields, { credentials, nowMs, bucket });
-        if (allowed.identity.accessKey !== undefined) reports.keyUsed((attempt.key = allowed.identity.name));
         // Only the form says who uploads what.
+        access.identity = allowed.identity;
+        origin.authType = allowed.identity.kind === "key" ? "POST" : undefined;
+        attempt.key = "";
         attempt.path = fields.get("key") ?? "";
-        running.access = {
-          operation: { ...operation, permission: "write" },
-          identity: allowed.identity,
-          address: { ...address, key: attempt.path },
-          head,
-        };
+        noteCaller(allowed.identity);
         return allowed;
-      },
-      refuse: ({ right, bucket: name, path = "" }, identity) => {
-        state.attempt = undefined;
-        const key = identity.accessKey === undefined ? "" : identity.name;
-        const refused = { operation: operationNeeding(right, operation.name), bucket: name, path, key };
-        this.#audit(exchange, { ...refused, reason: "AccessDenied", requestId });
-        return new S3Error("AccessDenied", "Access Denied");
       },
     });
     const run = () => operation.run(call);
-    return context.buckets.areAudited ? actingFor(authentication.identity.name, run) : run();
+    return context.buckets.areAudited ? actingFor(auditNameOf(access.identity), run) : run();
+  }
+
+  async #answerSts(exchange: Exchange, head: RequestHead, requestId: string, state: RequestState): Promise<Answer> {
+    const { context, credentials, tokens, config, reports } = this.#options;
+    const { clock } = context;
+    state.isSts = true;
+    const unsigned = { payload: { kind: "unsigned" }, headers: head.headers } as const;
+    const incoming = openBody(exchange.request, head, unsigned, { clock, bytesMax: stsBodyBytesMax });
+    if (exchange.expectsContinue) exchange.response.writeContinue();
+    state.hasSentContinue = true;
+    const body = await incoming.readAll(stsBodyBytesMax);
+    const onOperation = (name: string) => void (state.operation = name);
+    return answerSts(
+      { head, body, requestId, onOperation },
+      { ...context, credentials, tokens, reports, domains: config.domains },
+    );
   }
 
   #checkRoom(kind: "uploads" | "downloads", running: number): void {
@@ -261,6 +282,7 @@ interface RequestState {
   hasSentContinue?: boolean;
   isReadingBody?: boolean;
   isDownload?: boolean;
+  isSts?: boolean;
   /** Audited if the request is refused. Undefined until the request is parsed, and once its refusal is recorded. */
   attempt?: Attempt | undefined;
 }

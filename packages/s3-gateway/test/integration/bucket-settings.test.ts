@@ -153,8 +153,8 @@ describe("a policy", () => {
   test("is refused if it cannot be enforced, or if the caller lacks a right that a policy could grant", async () => {
     const Bucket = await newBucket();
     const Policy = policyOf(Bucket, "s3:GetObject");
-    const deny = gateway.s3("PutBucketPolicy", { Bucket, Policy: Policy.replace("Allow", "Deny") });
-    await expect(deny).rejects.toMatchObject({ name: "MalformedPolicy", message: expect.stringContaining("Deny") });
+    const typo = gateway.s3("PutBucketPolicy", { Bucket, Policy: Policy.replace("GetObject", "GetObjekt") });
+    await expect(typo).rejects.toMatchObject({ name: "MalformedPolicy", message: expect.stringContaining("Action") });
     await expect(gateway.s3("PutBucketPolicy", { Bucket, Policy }, "creator")).rejects.toMatchObject(denied);
     await expect(gateway.s3("CreateBucket", { Bucket, ACL: "public-read" }, "creator")).rejects.toMatchObject(denied);
     expect(await fs.buckets.settings(Bucket)).toMatchObject({ revision: 0 });

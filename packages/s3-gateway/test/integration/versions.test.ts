@@ -200,7 +200,7 @@ describe("in a versioned bucket", () => {
     const Bucket = "public";
     const object = { Bucket, Key: "a" };
     await s3("CreateBucket", { Bucket, ObjectLockEnabledForBucket: true });
-    const Action = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucketVersions"];
+    const Action = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucket"];
     const Statement = {
       Effect: "Allow",
       Principal: "*",

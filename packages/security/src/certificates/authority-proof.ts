@@ -4,7 +4,7 @@
  * present a different authority.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
-import { type AccessCredential, type KeyPair, type Network, QuorumError } from "@quorumfs/core";
+import { type AccessCredential, type Network, QuorumError, type SigningKey } from "@quorumfs/core";
 import { type ProveAuthorityRequest, type ProveAuthorityResponse, TrustServiceService } from "@quorumfs/proto";
 import { fetchAuthorities } from "../adapters/fetch-authorities.js";
 import { checkSkew } from "../credentials/clock-skew.js";
@@ -26,7 +26,7 @@ export interface ProvedAuthority {
  */
 export async function proveAuthority(options: {
   readonly address: string;
-  readonly pair: KeyPair;
+  readonly pair: SigningKey;
   readonly wallMs: number;
   readonly networkFor: NetworkFor;
 }): Promise<ProvedAuthority> {
@@ -39,7 +39,7 @@ export async function proveAuthority(options: {
   const dayKey = dayKeyOf(pair.secretKey, dayOf(wallMs));
   const proof = proofOf(dayKey, "client", fingerprint, atSeconds);
   const network: Network = networkFor(knownAuthority(authority));
-  const request = { accessKey: pair.accessKey, atSeconds, proof };
+  const request = { accessKey: pair.accessKey, atSeconds, proof, sessionToken: pair.sessionToken };
   const response = await withSuperNode({ address, network }, (channel) =>
     channel.unary(TrustServiceService.proveAuthority, request, { timeoutMs }),
   );

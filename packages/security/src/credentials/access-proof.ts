@@ -3,9 +3,10 @@
  * over TLS. The proof names the server, so a compromised node cannot replay it to another server.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
-import { type AccessCredential, type KeyPair, QuorumError } from "@quorumfs/core";
+import { type AccessCredential, QuorumError, type SigningKey } from "@quorumfs/core";
 import { checkSkew, type ServerTime } from "./clock-skew.js";
 import { dayKeyOf, dayOf, signingKeyFor } from "./day-keys.js";
+import { sessionHeader } from "./session.js";
 
 export const accessHeader = "quorumfs-access";
 
@@ -13,10 +14,11 @@ export const accessHeader = "quorumfs-access";
 const headerPattern = /^1 ([A-Za-z0-9._~@+-]{3,128}) (\d{1,12}) ([0-9a-f]{64})$/;
 
 /** @param server the identity in the server's verified certificate: `datanode/ID`, or `supernode` */
-export function proveAccess(pair: KeyPair, server: string, wallMs: number): ReadonlyMap<string, string> {
+export function proveAccess(pair: SigningKey, server: string, wallMs: number): ReadonlyMap<string, string> {
   const seconds = Math.floor(wallMs / 1000);
   const proof = proofOf(dayKeyOf(pair.secretKey, dayOf(wallMs)), server, seconds);
-  return new Map([[accessHeader, `1 ${pair.accessKey} ${seconds} ${proof.toString("hex")}`]]);
+  const headers = new Map([[accessHeader, `1 ${pair.accessKey} ${seconds} ${proof.toString("hex")}`]]);
+  return pair.sessionToken === undefined ? headers : headers.set(sessionHeader, pair.sessionToken);
 }
 
 export interface AccessChecks extends ServerTime {

@@ -1,5 +1,5 @@
 /** Everything a client needs to connect to a cluster. `quorumfs login` and the SuperNode write it as JSON. */
-import { invalidArgument, type KeyPair, type OwnCertificate, parseEndpoint } from "@quorumfs/core";
+import { invalidArgument, type OwnCertificate, parseEndpoint, type SigningKey } from "@quorumfs/core";
 
 export interface Login {
   /** HOST:PORT of SuperNodes. */
@@ -7,13 +7,25 @@ export interface Login {
   readonly clusterId: string;
   /** PEM: the authority that issues the certificates of the cluster's servers. */
   readonly authority: string;
-  /** An access key, or a client certificate with the rights of one. */
-  readonly key?: KeyPair | undefined;
+  /** An access key or a session, or a client certificate with the rights of a key. */
+  readonly key?: SigningKey | undefined;
   readonly certificate?: OwnCertificate | undefined;
+  /** Set if `key` is a session of a role. */
+  readonly session?: LoginSession | undefined;
 }
 
-export function formatLogin({ endpoints, clusterId, authority, key, certificate }: Login): string {
-  return `${JSON.stringify({ endpoints, clusterId, authority, ...key, ...certificate }, undefined, 2)}\n`;
+export interface LoginSession {
+  readonly role: string;
+  readonly person: string;
+  readonly expiresAtMs: number;
+  /** Gives the next session, as long as the provider knows the person. */
+  readonly ticket?: string | undefined;
+  /** A file in which Kubernetes or a CI system keeps a fresh token, which gives the next session. */
+  readonly tokenFile?: string | undefined;
+}
+
+export function formatLogin({ endpoints, clusterId, authority, key, certificate, session }: Login): string {
+  return `${JSON.stringify({ endpoints, clusterId, authority, ...key, ...certificate, ...session }, undefined, 2)}\n`;
 }
 
 /**
@@ -40,7 +52,20 @@ export function parseLogin(text: string, source: string): Login {
     key:
       optionalField("accessKey") === undefined
         ? undefined
-        : { accessKey: requiredField("accessKey"), secretKey: requiredField("secretKey") },
+        : {
+            accessKey: requiredField("accessKey"),
+            secretKey: requiredField("secretKey"),
+            ...(fields.has("sessionToken") && { sessionToken: requiredField("sessionToken") }),
+          },
+    ...(fields.has("role") && {
+      session: {
+        role: requiredField("role"),
+        person: requiredField("person"),
+        expiresAtMs: Number(fields.get("expiresAtMs")) || 0,
+        ticket: optionalField("ticket"),
+        tokenFile: optionalField("tokenFile"),
+      },
+    }),
     certificate:
       optionalField("chain") === undefined
         ? undefined

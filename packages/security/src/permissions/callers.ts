@@ -5,12 +5,26 @@ import {
   type CertificateName,
   certificateTickMs,
   type Clock,
+  type Directory,
+  type Identity,
+  ipAddressIn,
+  noPolicy,
+  type Origin,
+  type Policy,
   type Principal,
   type ProvedCaller,
   QuorumError,
+  type Surroundings,
 } from "@quorumfs/core";
 import { accessHeader, checkAccess } from "../credentials/access-proof.js";
 import { refusalByTime } from "../credentials/clock-skew.js";
+import { type SessionCredential, sessionHeader, Sessions } from "../credentials/session.js";
+
+/**
+ * With this header, a program that acts for somebody else names that caller's address. Requests must then be allowed
+ * from both addresses, so the header can only take rights away, and nobody needs to be trusted with it.
+ */
+export const forwardedForHeader = "quorumfs-forwarded-for";
 
 /** Looks up access keys; see `AccessKeys` in core. */
 export interface KeyLookup {
@@ -20,6 +34,8 @@ export interface KeyLookup {
   /** The key that a certificate names; undefined if it is invalid, or was revoked after the certificate was issued. */
   named(name: string, issuedAtMs: number): AccessCredential | undefined;
   readonly anonymousRules: readonly AccessRule[];
+  /** Without it, keys have only their rules, and there are no sessions. */
+  readonly directory?: Directory | undefined;
 }
 
 export interface CallersOptions {
@@ -32,6 +48,8 @@ export interface CallersOptions {
   /** The node id of the member with this certificate id; undefined if there is none. */
   readonly nodeOf: (certificateId: string) => number | undefined;
   readonly keys: KeyLookup;
+  /** Default: no bucket has a policy. */
+  readonly buckets?: Pick<Surroundings, "bucketPolicy" | "hasPublicBucket">;
   /** Admits DataNodes and gateways whose certificates are not valid yet, so that they can renew them. */
   readonly admitsPostdated?: boolean;
   readonly clock: Pick<Clock, "wallMs" | "isInDoubt">;
@@ -48,6 +66,7 @@ const trusted: Principal = { kind: "trusted" };
 /** Authenticates callers. */
 export class Callers {
   readonly #options: CallersOptions;
+  readonly #sessions = new Sessions();
 
   constructor(options: CallersOptions) {
     this.#options = options;
@@ -60,14 +79,49 @@ export class Callers {
    *   open; it throws `permission_denied` once the credentials are no longer valid.
    * @throws QuorumError `permission_denied` if the credentials are invalid
    */
-  identify({ proved, identity }: CallContext): () => Principal {
+  identify(call: CallContext): () => Principal {
+    const { proved, identity } = call;
     // `proved` is what TLS has verified, and is undefined over plaintext. `identity` holds the caller's own headers.
     if (!proved) return () => this.#withoutTls();
     const { name, issuedAtMs } = proved.fault === undefined ? proved : this.#despiteFault(proved);
-    if (name) return () => this.#fromCertificate(name, issuedAtMs, identity);
+    if (name) return () => this.#fromCertificate(name, issuedAtMs, call);
     const access = identity.get(accessHeader);
-    if (access !== undefined) return this.#fromAccessKey(access);
-    return () => this.#withoutKey();
+    if (access !== undefined) return this.#fromAccessKey(access, call);
+    return () => this.#withoutKey(call);
+  }
+
+  /** Finds a key, or else a session if the caller has sent a token. */
+  #find(
+    accessKey: string,
+    sessionToken: string | undefined,
+  ): AccessCredential | SessionCredential | "expired" | undefined {
+    const { keys, clock } = this.#options;
+    const credential = keys.find(accessKey);
+    if (credential || sessionToken === undefined || !keys.directory) return credential;
+    return this.#sessions.find(keys.directory, { accessKey, sessionToken }, clock.wallMs());
+  }
+
+  #principalOf(credential: AccessCredential | SessionCredential, call: CallContext): Principal {
+    const { name, rules } = credential;
+    const identity: Partial<Identity> | undefined =
+      "sessionIdentity" in credential
+        ? credential.sessionIdentity
+        : this.#options.keys.directory?.identityOf(credential);
+    return { rules, ...identity, kind: "key", name, surroundings: this.#surroundingsOf(call) };
+  }
+
+  #surroundingsOf({ peer, identity }: CallContext): Surroundings {
+    const { buckets, clock } = this.#options;
+    const originAt = (text: string): Origin => ({ address: ipAddressIn(text), isEncrypted: true });
+    const forwardedFor = identity.get(forwardedForHeader);
+    return {
+      origins: [peer.slice(0, peer.lastIndexOf(":")), ...(forwardedFor === undefined ? [] : [forwardedFor])].map(
+        originAt,
+      ),
+      wallMs: () => clock.wallMs(),
+      bucketPolicy: (bucket): Policy => buckets?.bucketPolicy(bucket) ?? noPolicy,
+      hasPublicBucket: () => buckets?.hasPublicBucket() ?? false,
+    };
   }
 
   /** TLS judges dates by the machine's clock. The cluster's time overrules its refusal. */
@@ -89,14 +143,14 @@ export class Callers {
     );
   }
 
-  #withoutKey(): Principal {
+  #withoutKey(call: CallContext): Principal {
     const { tlsMode, keys } = this.#options;
     if (tlsMode() !== "required") return trusted;
     this.#requireKeys();
-    return { kind: "anonymous", rules: keys.anonymousRules };
+    return { kind: "anonymous", rules: keys.anonymousRules, surroundings: this.#surroundingsOf(call) };
   }
 
-  #fromCertificate(name: CertificateName, issuedAtMs: number, identity: ReadonlyMap<string, string>): Principal {
+  #fromCertificate(name: CertificateName, issuedAtMs: number, call: CallContext): Principal {
     const { clusterId, keys, nodeOf } = this.#options;
     const ownClusterId = clusterId();
     if (ownClusterId !== undefined && name.clusterId !== ownClusterId) {
@@ -112,7 +166,7 @@ export class Callers {
         throw denied(`this gateway was locked out: access key ${gatewayKeyName(certificateId)} is disabled or revoked`);
       case "datanode": {
         const node = nodeOf(certificateId);
-        const claimedNode = identity.get("quorumfs-node");
+        const claimedNode = call.identity.get("quorumfs-node");
         // A member may have a new certificate that is not known here yet. A request to renew a certificate claims no
         // node id.
         if (node === undefined || claimedNode === undefined || claimedNode === String(node)) {
@@ -128,7 +182,7 @@ export class Callers {
         this.#requireKeys();
         const credential = keys.named(certificateId, issuedAtMs);
         const isOlderThanKey = issuedAtMs + certificateTickMs <= (credential?.keyCreatedAtMs ?? 0);
-        if (credential && !isOlderThanKey) return { kind: "key", name: credential.name, rules: credential.rules };
+        if (credential && !isOlderThanKey) return this.#principalOf(credential, call);
         throw denied(`the certificate for access key ${certificateId} was revoked, or the key is disabled or deleted`);
       }
     }
@@ -140,10 +194,15 @@ export class Callers {
     throw new QuorumError({ code: "unavailable", message: "this node has not received the cluster's access keys yet" });
   }
 
-  #fromAccessKey(text: string): () => Principal {
-    const { server, keys, clock } = this.#options;
+  #fromAccessKey(text: string, call: CallContext): () => Principal {
+    const { server, clock } = this.#options;
     this.#requireKeys();
-    const find = (accessKey: string) => keys.find(accessKey);
+    const sessionToken = call.identity.get(sessionHeader);
+    const find = (accessKey: string): AccessCredential | undefined => {
+      const found = this.#find(accessKey, sessionToken);
+      if (found === "expired") throw denied("the session has expired; log in again");
+      return found;
+    };
     const { accessKey, name: keyName } = checkAccess(text, {
       find,
       server: server(),
@@ -152,8 +211,11 @@ export class Callers {
     });
     // The proof is verified only once per stream, because it expires after a few minutes.
     return () => {
-      const credential = find(accessKey);
-      if (credential) return { kind: "key", name: credential.name, rules: credential.rules };
+      const credential = this.#find(accessKey, sessionToken);
+      // Not a refusal, so that a client which has renewed its session repeats its calls with the new one.
+      if (credential === "expired") throw new QuorumError({ code: "unavailable", message: "the session has expired" });
+      if (credential) return this.#principalOf(credential, call);
+      if (sessionToken !== undefined) throw denied(`the session of ${keyName} was revoked`);
       throw denied(`access key ${keyName} was disabled, revoked or replaced, or has expired`);
     };
   }

@@ -1,13 +1,16 @@
 import {
   type AccessRequest,
+  actionNeeds,
+  type ActionRequest,
   type CallContext,
   type Clock,
+  decideFor,
   mayInCluster,
   maySee,
   notAllowed,
   type Principal,
   QuorumError,
-  requireAccess,
+  requireAction,
   type Route,
   type ServedDuplex,
   unaryRoute,
@@ -166,8 +169,9 @@ export class Guard {
     try {
       checkPermission(permission, call.principal, request);
     } catch (error) {
-      const access = typeof permission === "object" && "access" in permission ? permission.access(request) : undefined;
-      if (access) this.#onRefused?.(route.method.path, access, call);
+      const [asked] = typeof permission === "object" && "actions" in permission ? permission.actions(request) : [];
+      const isRefusal = QuorumError.from(error).code === "permission_denied";
+      if (asked && isRefusal) this.#onRefused?.(route.method.path, accessOf(asked), call);
       throw error;
     }
   }
@@ -211,7 +215,8 @@ function checkPermission(permission: RoutePermission, principal: Principal, requ
   if (permission === "each request") return;
   // Open to every authenticated caller, and to anonymous callers if they have any rights.
   if (permission === "known") {
-    if (principal.kind === "anonymous" && principal.rules.length === 0) throw notAllowed(principal, "to do this");
+    if (principal.kind !== "anonymous" || principal.rules.length > 0) return;
+    if (!principal.surroundings?.hasPublicBucket()) throw notAllowed(principal, "to do this");
     return;
   }
   if ("nodes" in permission) {
@@ -228,11 +233,20 @@ function checkPermission(permission: RoutePermission, principal: Principal, requ
     if (!maySee(principal, bucket)) throw notAllowed(principal, `to see bucket ${bucket}`);
     return;
   }
-  const access = permission.access(request);
-  // `access` is undefined if the request is about all buckets. `observe` reveals the names of all files anyway.
-  if (mayInCluster(principal, "observe") && (access === undefined || access.right === "list")) return;
-  if (access) requireAccess(principal, access);
-  else throw notAllowed(principal, "to see all buckets; name one");
+  const requests = permission.actions(request);
+  // There are none if the request is about all buckets.
+  if (requests.length === 0 && !mayInCluster(principal, "observe"))
+    throw notAllowed(principal, "to see all buckets; name one");
+  for (const asked of requests) {
+    // `observe` reveals the names of all files anyway.
+    const isObserving = asked.action === "s3:ListBucket" && mayInCluster(principal, "observe");
+    if (!isObserving || decideFor(principal, asked).outcome === "denied") requireAction(principal, asked);
+  }
+}
+
+function accessOf({ action, bucket = "", path }: ActionRequest): AccessRequest {
+  const right = (["read", "write", "delete", "list"] as const).find((one) => one === actionNeeds[action]) ?? "admin";
+  return { right, bucket, path };
 }
 
 /** A DataNode that is not a member may join and see the cluster's status. */

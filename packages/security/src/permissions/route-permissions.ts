@@ -2,26 +2,17 @@
  * The permission that each route needs. The table must name every route of every service, or it does not compile.
  * `guard.ts` checks every call against it.
  */
-import {
-  type AccessRequest,
-  type ClusterRight,
-  type Method,
-  notAllowed,
-  type Principal,
-  requireAccess,
-  type Right,
-} from "@quorumfs/core";
+import type { Action, ActionRequest, ClusterRight, Method, Principal } from "@quorumfs/core";
 import type {
   AccessServiceService,
   AdminServiceService,
   AuditServiceService,
-  ChangeVersionRequest,
   ChunkServiceService,
   ClusterServiceService,
   ControlServiceService,
   FeedServiceService,
-  FileRequest,
   FileServiceService,
+  IdentityServiceService,
   MaintenanceServiceService,
   RecoveryServiceService,
   ReplicaServiceService,
@@ -30,6 +21,7 @@ import type {
   SyncServiceService,
   TrustServiceService,
 } from "@quorumfs/proto";
+import { listActions, putActions } from "./file-actions.js";
 
 type MethodIn<Service> = Service[keyof Service];
 
@@ -42,6 +34,7 @@ type AnyMethod =
   | MethodIn<ControlServiceService>
   | MethodIn<FeedServiceService>
   | MethodIn<FileServiceService>
+  | MethodIn<IdentityServiceService>
   | MethodIn<MaintenanceServiceService>
   | MethodIn<RecoveryServiceService>
   | MethodIn<ReplicaServiceService>
@@ -65,7 +58,7 @@ type NodeKind = Extract<Principal["kind"], "datanode" | "supernode" | "gateway">
  * - `each request`: the handler checks permissions itself, as for streams and calls that name a bucket by its id.
  * - `nodes`: only these kinds of nodes. A DataNode must be a member, unless `joins` is set.
  * - `cluster`: this right on the cluster.
- * - `access`: a right on the bucket or path in the request; `observe` if the function returns undefined.
+ * - `actions`: all of these, on the bucket or path in the request; `observe` if the function returns none.
  * - `sees`: any right in the bucket.
  */
 export type RoutePermission<Request = unknown> =
@@ -74,7 +67,7 @@ export type RoutePermission<Request = unknown> =
   | "each request"
   | { readonly nodes: readonly NodeKind[]; readonly joins?: true }
   | { readonly cluster: ClusterRight }
-  | { readonly access: (request: Request) => AccessRequest | undefined }
+  | { readonly actions: (request: Request) => readonly ActionRequest[] }
   | { readonly sees: (request: Request) => string };
 
 const dataNodes = { nodes: ["datanode"] } as const;
@@ -83,33 +76,33 @@ const superNodes = { nodes: ["supernode"] } as const;
 const observe = { cluster: "observe" } as const;
 const operate = { cluster: "operate" } as const;
 
-const read = { access: ({ bucket, path }: FileNameFields): AccessRequest => ({ right: "read", bucket, path }) };
-const list = {
-  access: ({ bucket, prefix }: { bucket: string; prefix: string }): AccessRequest => ({
-    right: "list",
-    bucket,
-    path: prefix,
-  }),
+const read = {
+  actions: ({ bucket, path }: { bucket: string; path: string }): ActionRequest[] => [
+    { action: "s3:GetObject", bucket, path },
+  ],
 };
-const bucketAdmin = { access: ({ name }: { name: string }): AccessRequest => ({ right: "admin", bucket: name }) };
-
-interface FileNameFields {
-  readonly bucket: string;
-  readonly path: string;
-}
+const list = {
+  actions: ({ bucket, prefix }: { bucket: string; prefix: string }): ActionRequest[] => [
+    { action: "s3:ListBucket", bucket, path: prefix },
+  ],
+};
+const onBucket = (action: Action) => ({
+  actions: ({ name }: { name: string }): ActionRequest[] => [{ action, bucket: name }],
+});
+const configure = onBucket("quorumfs:ConfigureBucket");
 
 /** Seeing file names requires the right to list them, or `observe`. */
 const stateQuery = {
-  access: ({ filter }: { filter: StateFilter | undefined }): AccessRequest | undefined =>
-    filter === undefined || filter.bucket === ""
-      ? undefined
-      : { right: "list", bucket: filter.bucket, path: filter.prefix },
+  actions: ({ filter }: { filter: StateFilter | undefined }) => (filter?.bucket ? list.actions(filter) : []),
 };
 
 export const routePermissions = {
   "/quorumfs.v1.AccessService/CreateAccessKey": operate,
   "/quorumfs.v1.AccessService/CreateLink": {
-    access: ({ upload, bucket, path }) => ({ right: upload ? "write" : "read", bucket, path }),
+    // The gateway decides again when the link is used, and knows the rest of the request then.
+    actions: ({ upload, bucket, path }) => [
+      { action: upload ? "s3:PutObject" : "s3:GetObject", bucket, path, isPartial: true },
+    ],
   },
   "/quorumfs.v1.AccessService/DeleteAccessKey": operate,
   // This reveals nothing new: the same right can create a token for a gateway, and gateways receive the secrets.
@@ -128,8 +121,8 @@ export const routePermissions = {
   "/quorumfs.v1.AccessService/WatchAccessKeys": { nodes: ["gateway", "datanode"] },
 
   "/quorumfs.v1.AdminService/ApplyLayout": operate,
-  "/quorumfs.v1.AdminService/CreateBucket": bucketAdmin,
-  "/quorumfs.v1.AdminService/DeleteBucket": bucketAdmin,
+  "/quorumfs.v1.AdminService/CreateBucket": onBucket("s3:CreateBucket"),
+  "/quorumfs.v1.AdminService/DeleteBucket": onBucket("s3:DeleteBucket"),
   "/quorumfs.v1.AdminService/GetBucket": { sees: ({ name }) => name },
   // The handlers of the next five routes check further rights.
   "/quorumfs.v1.AdminService/GetBucketSettings": { sees: ({ name }) => name },
@@ -147,14 +140,14 @@ export const routePermissions = {
   "/quorumfs.v1.AdminService/ListWorkloadReports": observe,
   "/quorumfs.v1.AdminService/PlanBucketStore": { sees: ({ name }) => name },
   "/quorumfs.v1.AdminService/PlanLayout": observe,
-  "/quorumfs.v1.AdminService/ReportLifecyclePass": bucketAdmin,
+  "/quorumfs.v1.AdminService/ReportLifecyclePass": configure,
   "/quorumfs.v1.AdminService/ReportReplication": {
-    access: ({ name, report }) => ({ right: "read", bucket: name, path: report?.prefix }),
+    actions: ({ name, report }) => [{ action: "s3:GetObject", bucket: name, path: report?.prefix }],
   },
   "/quorumfs.v1.AdminService/SaveWorkloadReport": observe,
   // A bucket's administrators may not do this, or they could turn off the log of their own actions.
   "/quorumfs.v1.AdminService/SetBucketAudit": operate,
-  "/quorumfs.v1.AdminService/SetBucketStore": bucketAdmin,
+  "/quorumfs.v1.AdminService/SetBucketStore": configure,
   "/quorumfs.v1.AdminService/SetJobRate": operate,
   "/quorumfs.v1.AdminService/SetNotificationTarget": operate,
   "/quorumfs.v1.AdminService/StopLayout": operate,
@@ -192,23 +185,31 @@ export const routePermissions = {
   "/quorumfs.v1.FeedService/AwaitChangeLog": dataNodes,
   "/quorumfs.v1.FeedService/ReadChangeLog": dataNodes,
   "/quorumfs.v1.FeedService/ReadChanges": list,
-  "/quorumfs.v1.FeedService/SetFeed": bucketAdmin,
+  "/quorumfs.v1.FeedService/SetFeed": configure,
   "/quorumfs.v1.FeedService/StartFeed": list,
 
   "/quorumfs.v1.FileService/ChangeVersion": "each request",
   "/quorumfs.v1.FileService/Delete": {
-    access: ({ bucket, path }) => ({ right: "delete", bucket, path }),
+    actions: ({ bucket, path }) => [{ action: "s3:DeleteObject", bucket, path }],
   },
   "/quorumfs.v1.FileService/Explain": read,
   "/quorumfs.v1.FileService/Get": read,
-  "/quorumfs.v1.FileService/List": list,
+  "/quorumfs.v1.FileService/List": { actions: listActions },
   "/quorumfs.v1.FileService/ListVersions": "each request",
-  "/quorumfs.v1.FileService/Put": {
-    access: ({ bucket, path }) => ({ right: "write", bucket, path }),
-  },
+  "/quorumfs.v1.FileService/Put": { actions: putActions },
   "/quorumfs.v1.FileService/ReadVersion": "each request",
   "/quorumfs.v1.FileService/Session": "each request",
   "/quorumfs.v1.FileService/Stat": read,
+
+  // A caller that logs in presents a ticket, or a token of the role's issuer.
+  "/quorumfs.v1.IdentityService/BeginLogin": "anyone",
+  "/quorumfs.v1.IdentityService/ExchangeToken": "anyone",
+  "/quorumfs.v1.IdentityService/FinishLogin": "anyone",
+  "/quorumfs.v1.IdentityService/ListLoginRoles": "anyone",
+  "/quorumfs.v1.IdentityService/CheckAccess": operate,
+  "/quorumfs.v1.IdentityService/ListAccessDocuments": operate,
+  "/quorumfs.v1.IdentityService/ListBucketAccess": operate,
+  "/quorumfs.v1.IdentityService/SetAccessDocument": operate,
 
   "/quorumfs.v1.MaintenanceService/AcceptClock": operate,
   "/quorumfs.v1.MaintenanceService/DescribeProcess": observe,
@@ -265,70 +266,4 @@ export const routePermissions = {
 export function permissionOf(path: string): RoutePermission | undefined {
   const table: Readonly<Record<string, RoutePermission<never>>> = routePermissions;
   return Object.hasOwn(table, path) ? (table[path] as RoutePermission) : undefined;
-}
-
-type FileOperation = NonNullable<FileRequest["operation"]>;
-
-/**
- * Authorizes an operation within a session exactly like the equivalent standalone call.
- *
- * @throws QuorumError `permission_denied`
- */
-export function requireFileAccess(principal: Principal | undefined, operation: FileOperation): void {
-  // Every caller is `trusted` in a cluster that does not require TLS.
-  if (principal?.kind === "trusted") return;
-  const { $case } = operation;
-  // A public bucket shows only what is current: an overwrite or a delete may have been meant to hide something.
-  if (
-    principal?.kind === "anonymous" &&
-    ($case === "readVersion" || $case === "listVersions" || $case === "changeVersion")
-  ) {
-    throw notAllowed(principal, "to use versions");
-  }
-  if ($case === "changeVersion") {
-    const { bucket, path } = operation.value;
-    for (const right of rightsToChange(operation.value)) requireAccess(principal, { right, bucket, path });
-    return;
-  }
-  const access = accessOf(operation);
-  if (access) requireAccess(principal, access);
-}
-
-function rightsToChange({ change, bypassGovernance }: ChangeVersionRequest): readonly Right[] {
-  const bypass = bypassGovernance ? (["bypass"] as const) : [];
-  switch (change?.$case) {
-    case "restore":
-      return ["read", "write", ...bypass];
-    case "amend": {
-      // Attributes include the S3 ACL, so a key that may only write could otherwise read by publishing.
-      const toSetAttributes = change.value.attributes ? (["read"] as const) : [];
-      // Lifting a hold can let a lifecycle rule purge the version.
-      const toLiftHold = change.value.legalHold === false ? (["purge"] as const) : [];
-      return [...toSetAttributes, "write", ...toLiftHold, ...bypass];
-    }
-    case "purge":
-    case undefined:
-      return ["purge", ...bypass];
-  }
-}
-
-function accessOf(operation: Exclude<FileOperation, { $case: "changeVersion" }>): AccessRequest | undefined {
-  switch (operation.$case) {
-    case "put":
-      return routePermissions["/quorumfs.v1.FileService/Put"].access(operation.value);
-    case "delete":
-      return routePermissions["/quorumfs.v1.FileService/Delete"].access(operation.value);
-    case "get":
-      return routePermissions["/quorumfs.v1.FileService/Get"].access(operation.value);
-    case "stat":
-      return routePermissions["/quorumfs.v1.FileService/Stat"].access(operation.value);
-    case "list":
-      return routePermissions["/quorumfs.v1.FileService/List"].access(operation.value);
-    case "readVersion":
-      return read.access(operation.value);
-    case "listVersions":
-      return list.access(operation.value);
-    case "cancel":
-      return undefined;
-  }
 }

@@ -3,8 +3,10 @@ import { crc32 } from "node:zlib";
 import { type AccessCredential, type AccessKeySet, formatAccessRule, parseAccessRule } from "@quorumfs/core";
 
 const formatName = "quorumfs-access-keys-1";
+/** Earlier releases ignore a file with this name, instead of serving its keys without their policies. */
+const policiesFormatName = "quorumfs-access-keys-2";
 
-export function accessKeysText({ clusterId, revision, credentials, anonymousRules }: AccessKeySet): string {
+export function accessKeysText({ clusterId, revision, credentials, anonymousRules, documents }: AccessKeySet): string {
   const content = JSON.stringify({
     clusterId,
     revision,
@@ -14,14 +16,18 @@ export function accessKeysText({ clusterId, revision, credentials, anonymousRule
       ...(dayKeys && { dayKeys: [...dayKeys].map(([day, key]) => [day, Buffer.from(key).toString("hex")] as const) }),
     })),
     anonymousRules: anonymousRules.map(formatAccessRule),
+    documents,
   });
-  return `${formatName} ${checksumOf(content)}\n${content}\n`;
+  const hasPolicies = documents !== undefined || credentials.some(({ identity }) => identity);
+  return `${hasPolicies ? policiesFormatName : formatName} ${checksumOf(content)}\n${content}\n`;
 }
 
 /** @returns undefined if it is damaged, or was written by a version with another format */
 export function parseAccessKeysText(text: string): AccessKeySet | undefined {
   const [head, content, end] = text.split("\n");
-  if (content === undefined || end !== "" || head !== `${formatName} ${checksumOf(content)}`) return undefined;
+  if (content === undefined || end !== "") return undefined;
+  const checksum = checksumOf(content);
+  if (head !== `${formatName} ${checksum}` && head !== `${policiesFormatName} ${checksum}`) return undefined;
   // The checksum shows that `accessKeysText` wrote this, so the cast is safe.
   const set = JSON.parse(content) as StoredSet;
   return {

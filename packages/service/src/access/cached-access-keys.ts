@@ -5,6 +5,7 @@ import {
   type AccessRule,
   BackOff,
   type Clock,
+  type Directory,
   type Log,
   pause,
   QuorumError,
@@ -65,6 +66,10 @@ export class CachedAccessKeys {
   /** Undefined until the first set of keys is available. */
   get revision(): number | undefined {
     return this.#currentSet?.revision;
+  }
+
+  get directory(): Directory {
+    return this.#keys;
   }
 
   /** The credential to check a signature with; undefined if the access key is unknown, disabled or expired. */

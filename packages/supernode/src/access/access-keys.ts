@@ -8,19 +8,17 @@
  *
  * Any change fails with `precondition_failed` if it would lock the operator out.
  */
+import { isDeepStrictEqual } from "node:util";
 import {
   anonymousName,
   type AccessRule,
   checkAnonymousRules,
   checkKeyName,
   checkKeyPair,
-  type Clock,
-  type Disk,
   formatAccessRule,
   invalidArgument,
   isAllowedInCluster,
   type KeyPair,
-  type Log,
   newKeyPair,
   parseAccessRule,
   QuorumError,
@@ -30,7 +28,7 @@ import {
 import {
   type AccessKey,
   type AccessKeyPair,
-  AccessKeySecrets,
+  type AccessKeySecrets,
   type CreateAccessKeyRequest,
   type CreateAccessKeyResponse,
   type GatewayRecord,
@@ -42,52 +40,40 @@ import {
   type SetAccessKeyResponse,
 } from "@quorumfs/proto";
 import type { Notice } from "../events/event-log.js";
-import { Notifier } from "../notifier.js";
-import { KeyStore } from "./key-store.js";
+import { AccessState, type AccessStateOptions, type StoredKey, withoutClientSecret } from "./access-state.js";
+import { changedIdentity, changeTo } from "./key-identity.js";
 import { KeyUse } from "./key-use.js";
 import { checkOperatorsRemain, hasOperator } from "./operators.js";
 
-/** Watchers get all keys in one message, which is limited to 4 MiB. This is enough for about 10,000 keys. */
-const keysBytesMax = 3 * 1024 * 1024;
 /** Kept low, so that an old pair that is still in use gets noticed: it has the same rights as the newest. */
 const pairsMax = 5;
+const roleHasNoSecret = "a role cannot be given a secret, since only its sessions sign requests";
 const graceMsMax = 365 * 24 * 60 * 60 * 1000;
 
-export interface AccessKeysOptions {
-  readonly disk: Disk;
-  /** Stores a change of the keys. Default: straight to `disk`. */
-  readonly commit?: Disk["commit"];
+export interface AccessKeysOptions extends AccessStateOptions {
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
   /** Whether callers log in, so that a change could lock them out. */
   readonly hasLogins: boolean;
   /** The pair that is derived from the cluster secret. */
   readonly machinesPair: KeyPair | undefined;
+  /** Resolves to the check that every process of the cluster enforces policies. */
+  readonly preparePolicies?: () => Promise<() => void>;
   readonly notice: Notice;
-  readonly clock: Clock;
   readonly random: Random;
-  readonly log: Log;
 }
 
 export class AccessKeys {
-  /** Announces each change once it is durable. */
-  readonly changed = new Notifier();
+  readonly state: AccessState;
   readonly #options: AccessKeysOptions;
-  readonly #store: KeyStore;
   readonly #usage: KeyUse;
-  readonly #keys: Map<string, StoredKey>;
-  #revision: number;
+  readonly #keys: ReadonlyMap<string, StoredKey>;
 
   constructor(options: AccessKeysOptions) {
     this.#options = options;
-    this.#store = new KeyStore(options);
+    this.state = new AccessState(options, withRulesSpelledOut);
     this.#usage = new KeyUse(options);
-    const { keys, revision } = this.#store.read();
-    this.#keys = new Map(
-      keys.flatMap(({ key, secrets }) => (key ? [[key.name, { key: withRulesSpelledOut(key), secrets }]] : [])),
-    );
-    // Keys without a revision mean that the revision's row was damaged.
-    this.#revision = revision === 0 && keys.length > 0 ? options.clock.wallMs() : revision;
+    this.#keys = this.state.keys;
   }
 
   get machinesAccessKey(): string | undefined {
@@ -96,12 +82,15 @@ export class AccessKeys {
 
   /** Increases with every change; 0 if no key has ever been created. */
   get revision(): number {
-    return this.#revision;
+    return this.state.revision;
   }
 
   /** The keys, sorted by name, without their secrets. */
   list(): AccessKey[] {
-    return this.withSecrets().map(({ key }) => ({ ...key, lastUsedAtMs: this.#usage.lastUsedAtMs(key) }));
+    return this.withSecrets().map(({ key }) => ({
+      ...withoutClientSecret(key),
+      lastUsedAtMs: this.#usage.lastUsedAtMs(key),
+    }));
   }
 
   has(name: string): boolean {
@@ -142,12 +131,16 @@ export class AccessKeys {
     by: string,
   ): Promise<CreateAccessKeyResponse> {
     const name = checkKeyName(request.name);
-    const rules = checkRules(name, request.rules);
+    const rules = request.identity && request.rules.length === 0 ? [] : checkRules(name, request.rules);
+    if (request.identity?.trust && request.accessKey !== "") throw invalidArgument(roleHasNoSecret);
     const pair = givenPair(name, request) ?? (name === anonymousName ? undefined : newKeyPair(this.#options.random));
     const { expiresAtMs = 0 } = request;
     this.#checkExpiry(name, expiresAtMs);
+    const requireSupported = await this.#prepareIdentity(request.identity);
     return this.#options.changes.run(async () => {
       this.#requireNewName(name);
+      const identity = changedIdentity({ name, rules }, request.identity, { state: this.state, isNew: true });
+      requireSupported(identity);
       if (pair) this.#requireUnusedAccessKey(pair.accessKey);
       const createdAtMs = this.#options.clock.wallMs();
       const pairs = pair ? [{ accessKey: pair.accessKey, createdAtMs, expiresAtMs }] : [];
@@ -160,10 +153,11 @@ export class AccessKeys {
         revokedAtMs: 0,
         gateway: request.gateway,
         expiresAtMs: expiresAtMs || undefined,
+        ...(identity && { identity }),
       };
       await this.#put({ key, secrets: new Map(pair && [[pair.accessKey, pair.secretKey]]) });
       this.#recordEvent("key.created", name, "was created", by);
-      return { key, secretKey: pair?.secretKey ?? "" };
+      return withSecret(key, pair?.secretKey ?? "");
     });
   }
 
@@ -182,20 +176,26 @@ export class AccessKeys {
     if (!exported?.key) throw invalidArgument("there is no access key to import");
     const { key, secrets } = exported;
     const name = checkKeyName(key.name);
-    const rules = checkRules(name, key.rules);
+    const rules = key.rules.length === 0 && name !== anonymousName ? [] : checkRules(name, key.rules);
     const pairsAllowed = name === anonymousName ? 0 : pairsMax;
     if (key.pairs.length > pairsAllowed)
       throw invalidArgument(`access key ${name} can have at most ${pairsAllowed} secrets`);
     for (const { accessKey } of key.pairs) checkKeyPair({ accessKey, secretKey: secrets.get(accessKey) ?? "" });
+    const requireSupported = await this.#prepareIdentity(key.identity);
     return this.#options.changes.run(async () => {
       this.#requireNewName(name);
+      const change = key.identity && changeTo(key.identity);
+      const identity = changedIdentity({ name, rules }, change, { state: this.state, isNew: true });
+      requireSupported(identity);
       for (const { accessKey } of key.pairs) this.#requireUnusedAccessKey(accessKey);
       const wallMs = this.#options.clock.wallMs();
       // A pair dated in the future would survive a revocation.
       const pairs = key.pairs
         .map((pair) => ({ ...pair, createdAtMs: Math.min(pair.createdAtMs, wallMs) }))
         .filter(({ createdAtMs }) => createdAtMs > key.revokedAtMs);
-      await this.#put(withoutExpired({ key: { ...key, rules, pairs, lastUsedAtMs: undefined }, secrets }, wallMs));
+      await this.#put(
+        withoutExpired({ key: { ...key, rules, pairs, identity, lastUsedAtMs: undefined }, secrets }, wallMs),
+      );
       this.#recordEvent("key.created", name, "was imported", by);
     });
   }
@@ -230,7 +230,7 @@ export class AccessKeys {
   }
 
   /**
-   * Changes the rules, expiry or pair that the request gives. A pair that the key does not have replaces all its pairs.
+   * Changes the rules, identity, expiry or pair that the request gives. A pair that the key does not have replaces all its pairs.
    *
    * @throws QuorumError `not_found`; `invalid_argument`; `precondition_failed` if the pair is taken or the key was
    *   revoked
@@ -238,26 +238,36 @@ export class AccessKeys {
   async set(request: SetAccessKeyRequest, by: string): Promise<SetAccessKeyResponse> {
     const { name } = request;
     const pair = givenPair(name, request);
+    const requireSupported = await this.#prepareIdentity(request.identity);
     return this.#options.changes.run(async () => {
       const stored = this.get(name);
+      if (pair && stored.key.identity?.trust) throw invalidArgument(roleHasNoSecret);
       const { expiresAtMs: oldExpiryMs = 0, rules: oldRules } = stored.key;
       const { expiresAtMs = oldExpiryMs } = request;
-      const rules = request.rules.length === 0 ? oldRules : checkRules(name, request.rules);
+      const keptRules = request.identity?.clearsRules ? [] : oldRules;
+      const rules = request.rules.length === 0 ? keptRules : checkRules(name, request.rules);
+      const identity = changedIdentity({ ...stored.key, rules }, request.identity, { state: this.state, isNew: false });
+      requireSupported(identity);
+      const identityChanged = !isDeepStrictEqual(identity, stored.key.identity);
       const rulesChanged = rules.toSorted().join("\n") !== oldRules.toSorted().join("\n");
       const expiryChanged = expiresAtMs !== oldExpiryMs;
       const pairChanged = pair !== undefined && stored.secrets.get(pair.accessKey) !== pair.secretKey;
       if (expiryChanged) this.#checkExpiry(name, expiresAtMs);
       const { key: keyWithPair, secrets } = pairChanged ? this.#withOnlyPair(stored, pair) : stored;
-      const key = withExpiry({ ...keyWithPair, rules }, expiresAtMs);
-      const changedParts = [rulesChanged && "rules", expiryChanged && "expiry", pairChanged && "secret"].filter(
-        Boolean,
-      );
+      const key = withExpiry({ ...keyWithPair, rules, identity }, expiresAtMs);
+      const changedParts = [
+        rulesChanged && "rules",
+        identityChanged && "policies",
+        expiryChanged && "expiry",
+        pairChanged && "secret",
+      ].filter(Boolean);
       this.#checkOperatorsRemain(name, { key, secrets });
       if (changedParts.length > 0 && !request.dryRun) {
         await this.#put({ key, secrets });
         this.#recordEvent("key.changed", name, `had its ${changedParts.join(" and ")} changed`, by);
       }
-      return { key: { ...key, lastUsedAtMs: this.#usage.lastUsedAtMs(key) }, rulesChanged, expiryChanged, pairChanged };
+      const shown = { ...withoutClientSecret(key), lastUsedAtMs: this.#usage.lastUsedAtMs(key) };
+      return { key: shown, rulesChanged, expiryChanged, pairChanged, identityChanged };
     });
   }
 
@@ -275,24 +285,27 @@ export class AccessKeys {
   setEnabled({ name, enabled }: SetAccessKeyEnabledRequest, by: string): Promise<AccessKey> {
     return this.#options.changes.run(async () => {
       const { key, secrets } = this.get(name);
-      if (key.enabled === enabled) return key;
+      if (key.enabled === enabled) return withoutClientSecret(key);
       const updatedKey = { ...key, enabled };
       this.#checkOperatorsRemain(name, { key: updatedKey, secrets });
       await this.#put({ key: updatedKey, secrets });
       if (enabled) this.#recordEvent("key.enabled", name, "was enabled", by);
       else this.#recordEvent("key.disabled", name, "was disabled", by);
-      return updatedKey;
+      return withoutClientSecret(updatedKey);
     });
   }
 
-  /** @throws QuorumError `not_found` */
+  /** Deletes a user's service accounts too. @throws QuorumError `not_found` */
   delete(name: string, by: string): Promise<void> {
     return this.#options.changes.run(async () => {
       this.get(name);
       this.#checkOperatorsRemain(name, undefined);
-      await this.#commit(name, undefined);
-      this.#usage.forget(name);
-      this.#recordEvent("key.deleted", name, "was deleted", by);
+      const accounts = [...this.#keys.values()].flatMap(({ key }) => (key.identity?.parent === name ? key.name : []));
+      await this.state.commit({ keys: new Map([name, ...accounts].map((one) => [one, undefined])) });
+      for (const one of [name, ...accounts]) {
+        this.#usage.forget(one);
+        this.#recordEvent("key.deleted", one, "was deleted", by);
+      }
     });
   }
 
@@ -325,7 +338,7 @@ export class AccessKeys {
       this.#checkOperatorsRemain(name, rotated);
       await this.#put(rotated);
       this.#recordEvent("key.rotated", name, "was given a new secret", by);
-      return { key: rotated.key, secretKey };
+      return withSecret(rotated.key, secretKey);
     });
   }
 
@@ -393,8 +406,9 @@ export class AccessKeys {
   }
 
   #requireUnusedAccessKey(accessKey: string): void {
-    const owner = [...this.#keys.values()].find(({ secrets }) => secrets.has(accessKey));
-    if (owner) throw refused(`${accessKey} already belongs to access key ${owner.key.name}`);
+    for (const { key, secrets } of this.#keys.values()) {
+      if (secrets.has(accessKey)) throw refused(`${accessKey} already belongs to access key ${key.name}`);
+    }
   }
 
   #checkExpiry(name: string, expiresAtMs: number | undefined): void {
@@ -405,25 +419,18 @@ export class AccessKeys {
     }
   }
 
-  async #put(stored: StoredKey): Promise<void> {
-    const others = [...this.#keys.values()].filter(({ key }) => key.name !== stored.key.name);
-    const bytes = [...others, stored].reduce((sum, one) => sum + AccessKeySecrets.encode(one).finish().length, 0);
-    if (bytes > keysBytesMax) {
-      const message = "the cluster has no room for more access keys; delete some that are no longer needed";
-      throw new QuorumError({ code: "resource_exhausted", message });
-    }
-    await this.#commit(stored.key.name, stored);
+  #put(stored: StoredKey): Promise<void> {
+    return this.#commit(stored.key.name, stored);
   }
 
-  async #commit(name: string, key: StoredKey | undefined): Promise<void> {
-    // The revision is based on the time, so that a rebuilt or restored store never reuses a revision for different
-    // keys.
-    const revision = Math.max(this.#revision + 1, this.#options.clock.wallMs());
-    await this.#store.commit({ name, key, revision });
-    this.#revision = revision;
-    if (key) this.#keys.set(name, key);
-    else this.#keys.delete(name);
-    this.changed.announce();
+  #commit(name: string, key: StoredKey | undefined): Promise<void> {
+    return this.state.commit({ keys: new Map([[name, key]]) });
+  }
+
+  /** Resolves to the check to run under the lock, for a key that is to have more than rules. */
+  async #prepareIdentity(isNeeded: unknown): Promise<(identity: unknown) => void> {
+    const requireUpgraded = isNeeded ? await this.#options.preparePolicies?.() : undefined;
+    return (identity) => void (identity && requireUpgraded?.());
   }
 
   #recordEvent(kind: Extract<Parameters<Notice>[0], `key.${string}`>, name: string, what: string, by: string): void {
@@ -432,9 +439,9 @@ export class AccessKeys {
   }
 }
 
-/** A key with the secret of each of its pairs. */
-export interface StoredKey extends AccessKeySecrets {
-  key: AccessKey;
+/** Whoever had a role's secret could make sessions in anybody's name. */
+function withSecret(key: AccessKey, secretKey: string): CreateAccessKeyResponse {
+  return { key: withoutClientSecret(key), secretKey: key.identity?.trust ? "" : secretKey };
 }
 
 /** The pair that a request supplies; undefined if it leaves both parts empty. */
@@ -480,10 +487,12 @@ function withExpiry(key: AccessKey, expiresAtMs: number): AccessKey {
 }
 
 /** An expired key keeps its newest pair, so that it can be extended. */
-function withoutExpired({ key, secrets }: StoredKey, wallMs: number): StoredKey {
+function withoutExpired(stored: StoredKey, wallMs: number): StoredKey {
+  const { key, secrets } = stored;
   const isKept = (pair: AccessKeyPair, index: number): boolean =>
     wallMs < expiryOf(pair) || (index === 0 && pair.expiresAtMs === key.expiresAtMs);
   const pairs = key.pairs.filter(isKept);
+  if (pairs.length === key.pairs.length && secrets.size === pairs.length) return stored;
   const remainingSecrets = pairs.flatMap(({ accessKey }) => {
     const secret = secrets.get(accessKey);
     return secret === undefined ? [] : [[accessKey, secret] as const];

@@ -3,39 +3,29 @@ import {
   type CancelSignal,
   type Clock,
   describePrincipal,
+  isSessionRevocation,
   mayInCluster,
   notAllowed,
   QuorumError,
-  requireAccess,
+  requireAction,
   type Route,
   serverStreamRoute,
   unaryRoute,
-  watchForStep,
 } from "@quorumfs/core";
-import {
-  AccessServiceService,
-  type DayKeys,
-  type RevokeAccessKeyRequest,
-  type WatchAccessKeysResponse,
-} from "@quorumfs/proto";
-import { dayKeyOf, dayOf } from "@quorumfs/security";
+import { AccessServiceService, IdentityServiceService, type RevokeAccessKeyRequest } from "@quorumfs/proto";
 import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireConfirmed, requireFollowable } from "../cluster/confirmation.js";
-import { outdatedMessage } from "../cluster/identity.js";
+import { outdatedMessage, policiesFormat, replicatedFormat, shardsFormat } from "../cluster/identity.js";
 import { Watchers } from "../watchers.js";
-import type { AccessKeys, StoredKey } from "./access-keys.js";
+import type { AccessKeys } from "./access-keys.js";
+import type { Documents } from "./documents.js";
 import type { GatewayKeys } from "./gateway-keys.js";
-
-/** How often day keys are refreshed. A DataNode can do without the SuperNode for a week minus this interval. */
-const dayKeysEveryMs = 12 * 60 * 60 * 1000;
-/** Day keys start with yesterday's, since callers' clocks may be behind. */
-const daysBefore = 1;
-/** How long DataNodes can verify signatures while no SuperNode is up. */
-const daysAhead = 7;
+import { watchKeys } from "./key-feed.js";
 
 export interface AccessRoutesOptions {
   readonly keys: AccessKeys;
+  readonly documents: Documents;
   readonly gateways: GatewayKeys;
   readonly state: ClusterState;
   readonly clock: Clock;
@@ -43,8 +33,15 @@ export interface AccessRoutesOptions {
   readonly stopping: CancelSignal;
 }
 
-/** The routes of AccessService. */
-export function accessRoutes({ keys, gateways, state, clock, stopping }: AccessRoutesOptions): readonly Route[] {
+/** The routes of AccessService, and those of IdentityService that change something. */
+export function accessRoutes({
+  keys,
+  documents,
+  gateways,
+  state,
+  clock,
+  stopping,
+}: AccessRoutesOptions): readonly Route[] {
   const { clusterId } = state;
   const {
     createAccessKey,
@@ -103,6 +100,14 @@ export function accessRoutes({ keys, gateways, state, clock, stopping }: AccessR
         return {};
       }),
     ),
+    unaryRoute(
+      IdentityServiceService.setAccessDocument,
+      withClusterCheck(async (request, by) => ({ changed: await documents.set(request, by) })),
+    ),
+    unaryRoute(
+      IdentityServiceService.listAccessDocuments,
+      withClusterCheck(() => ({ documents: documents.list() })),
+    ),
     unaryRoute(revokeAccessKey, async (request: RevokeAccessKeyRequest, call) => {
       checkCluster(call);
       const { principal } = call;
@@ -115,99 +120,29 @@ export function accessRoutes({ keys, gateways, state, clock, stopping }: AccessR
       const atMs = request.revokedAtMs === 0 ? clock.wallMs() : request.revokedAtMs;
       const isInForce =
         principal?.kind === "datanode" || (principal?.kind === "trusted" && call.identity.has("quorumfs-node"));
-      await keys.revoke(request.name, atMs, { by: describePrincipal(principal), isInForce });
+      const by = describePrincipal(principal);
+      if (isSessionRevocation(request.name)) await documents.revokeSessions(request.name, atMs, by);
+      else await keys.revoke(request.name, atMs, { by, isInForce });
       return { revokedAtMs: atMs };
     }),
     unaryRoute(AccessServiceService.removeAnonymousRules, async (request, call) => {
       checkCluster(call);
       const { bucket, dryRun } = request;
-      if (!dryRun) requireAccess(call.principal, { right: "admin", bucket });
+      if (!dryRun) requireAction(call.principal, { action: "s3:PutBucketPolicy", bucket, isPartial: true });
       return { rules: await keys.removeAnonymousRules(request, describePrincipal(call.principal)) };
     }),
-    serverStreamRoute(watchAccessKeys, ({ knowsBucketSettings = false, position }, call) => {
+    serverStreamRoute(watchAccessKeys, ({ knowsBucketSettings = false, knowsPolicies = false, position }, call) => {
       checkCluster(call);
       if (state.isOutdated) requireConfirmed(state);
       requireFollowable(state, position);
       const isDataNode = call.principal?.kind === "datanode";
       if (call.principal?.kind === "gateway") gateways.markConnected(call.principal.certificateId, call.signal);
-      // A gateway of an earlier release would ignore bucket settings. While one is connected, the SuperNode refuses the
-      // first use of them.
-      if (!isDataNode && !knowsBucketSettings) gateways.markOutdatedConnected(call);
-      return watchers.track(watchKeys({ keys, clusterId, isDataNode, clock, signals: [call.signal, stopping] }));
+      // While a gateway of an earlier release is connected, the SuperNode refuses the first use of what it would ignore.
+      if (!isDataNode && !knowsPolicies)
+        gateways.markOutdatedConnected(call, knowsBucketSettings ? shardsFormat : replicatedFormat);
+      const isShutOut = () => !knowsPolicies && state.storeFormat >= policiesFormat;
+      const feed = { keys, clusterId, isDataNode, takesChanges: knowsPolicies, clock };
+      return watchers.track(watchKeys({ ...feed, isShutOut, signals: [call.signal, stopping] }));
     }),
   ];
-}
-
-/** Nothing is queued: a slow reader gets only the newest keys. */
-async function* watchKeys(options: {
-  readonly keys: AccessKeys;
-  readonly clusterId: string;
-  /** A DataNode gets day keys instead of secrets, and new ones long before they run out. */
-  readonly isDataNode: boolean;
-  readonly clock: Clock;
-  /** The watch ends when any of these signals is aborted. */
-  readonly signals: readonly CancelSignal[];
-}): AsyncGenerator<WatchAccessKeysResponse> {
-  const { keys, clusterId, isDataNode, clock, signals } = options;
-  const done = new AbortController();
-  const end = (): void => done.abort();
-  for (const signal of signals) signal.addEventListener("abort", end, { once: true });
-  if (signals.some((signal) => signal.aborted)) end();
-  try {
-    let sentRevision: number | undefined;
-    let dueMs = Infinity;
-    let sentDay: number | undefined;
-    while (!done.signal.aborted) {
-      // After a step of the clock, the day keys that were sent may be for the wrong days.
-      const isOtherDay = isDataNode && dayOf(clock.wallMs()) !== sentDay;
-      if (keys.revision === sentRevision && !isOtherDay && clock.nowMs() < dueMs) {
-        await waitForChangeOrDeadline(keys, { clock, dueMs, signal: done.signal });
-        continue;
-      }
-      sentRevision = keys.revision;
-      const currentKeys = keys.withSecrets();
-      if (isDataNode) {
-        sentDay = dayOf(clock.wallMs());
-        dueMs = clock.nowMs() + dayKeysEveryMs;
-        const withoutSecrets = currentKeys.map(({ key }) => ({ key, secrets: new Map<string, string>() }));
-        yield {
-          clusterId,
-          revision: sentRevision,
-          keys: withoutSecrets,
-          dayKeys: dayKeysOf(currentKeys, clock),
-          machinesAccessKey: keys.machinesAccessKey,
-        };
-      } else {
-        yield { clusterId, revision: sentRevision, keys: currentKeys, dayKeys: [] };
-      }
-    }
-  } finally {
-    for (const signal of signals) signal.removeEventListener("abort", end);
-  }
-}
-
-async function waitForChangeOrDeadline(
-  keys: AccessKeys,
-  { clock, dueMs, signal }: { readonly clock: Clock; readonly dueMs: number; readonly signal: AbortSignal },
-): Promise<void> {
-  if (dueMs === Infinity) return keys.changed.next(signal);
-  const wake = new AbortController();
-  const end = (): void => wake.abort();
-  signal.addEventListener("abort", end, { once: true });
-  await Promise.race([keys.changed.next(wake.signal), watchForStep(clock)(dueMs - clock.nowMs(), wake.signal)]);
-  signal.removeEventListener("abort", end);
-  end();
-}
-
-/** The daily signing keys that DataNodes get instead of secrets. If stolen, they expire within days. */
-function dayKeysOf(keys: readonly StoredKey[], clock: Clock): DayKeys[] {
-  const firstDay = dayOf(clock.wallMs()) - daysBefore;
-  const days = Array.from({ length: daysBefore + 1 + daysAhead }, (_, index) => firstDay + index);
-  return keys.flatMap(({ secrets }) =>
-    [...secrets].map(([accessKey, secretKey]) => ({
-      accessKey,
-      firstDay,
-      keys: Buffer.concat(days.map((day) => dayKeyOf(secretKey, day))),
-    })),
-  );
 }

@@ -16,8 +16,8 @@ export class GatewayKeys {
   readonly #keys: AccessKeys;
   /** The gateway's key name for each open WatchAccessKeys stream. */
   readonly #streams = new Map<CancelSignal, string>();
-  /** The open streams of gateways whose release predates bucket settings. */
-  readonly #outdatedStreams = new Set<CallContext>();
+  /** The open streams of gateways of earlier releases, each with the newest store format whose features it knows. */
+  readonly #outdatedStreams = new Map<CallContext, number>();
 
   constructor(keys: AccessKeys) {
     this.#keys = keys;
@@ -30,15 +30,15 @@ export class GatewayKeys {
     signal.addEventListener("abort", () => this.#streams.delete(signal), { once: true });
   }
 
-  /** The addresses from which gateways of earlier releases are connected. */
-  get outdatedPeers(): readonly string[] {
-    return [...this.#outdatedStreams].map(({ peer }) => peer);
+  /** The addresses from which gateways are connected that do not know the features of this store format. */
+  peersBelow(format: number): readonly string[] {
+    return [...this.#outdatedStreams].flatMap(([{ peer }, known]) => (known < format ? peer : []));
   }
 
   /** Notes that a gateway of an earlier release is connected, until its call ends. */
-  markOutdatedConnected(call: CallContext): void {
+  markOutdatedConnected(call: CallContext, knownFormat: number): void {
     if (call.signal.aborted) return;
-    this.#outdatedStreams.add(call);
+    this.#outdatedStreams.set(call, knownFormat);
     call.signal.addEventListener("abort", () => this.#outdatedStreams.delete(call), { once: true });
   }
 

@@ -2,25 +2,40 @@ import {
   type AccessCredential,
   AccessKeys as KeysByPair,
   type AccessRule,
+  type CallContext,
   type Clock,
+  type Directory,
   type Route,
 } from "@quorumfs/core";
-import { accessKeySetOf, Callers, Guard, type KeyLookup, type RefusalAudit } from "@quorumfs/security";
+import {
+  accessHeader,
+  AccessKeyStream,
+  Callers,
+  Guard,
+  type KeyLookup,
+  type RefusalAudit,
+  type SessionCredential,
+  sessionHeader,
+  Sessions,
+} from "@quorumfs/security";
 import { auditIfRefused } from "../audit/refusals.js";
+import type { BucketPolicies } from "../buckets/policies.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { AccessKeys } from "./access-keys.js";
+import { KeyFeed } from "./key-feed.js";
 
 /** Looks up stored keys, to authenticate the callers of this SuperNode. */
 export class KnownKeys implements KeyLookup {
   readonly #keys: AccessKeys;
-  readonly #clusterId: string;
+  readonly #feed: KeyFeed;
+  readonly #stream = new AccessKeyStream();
+  readonly #sessions = new Sessions();
   readonly #clock: Clock;
   readonly #keysByPair = new KeysByPair();
-  #revision: number | undefined;
 
   constructor(options: { readonly keys: AccessKeys; readonly clusterId: string; readonly clock: Clock }) {
     this.#keys = options.keys;
-    this.#clusterId = options.clusterId;
+    this.#feed = new KeyFeed({ ...options, isDataNode: false, takesChanges: true });
     this.#clock = options.clock;
   }
 
@@ -40,6 +55,22 @@ export class KnownKeys implements KeyLookup {
     return this.#current().anonymousRules;
   }
 
+  get directory(): Directory {
+    return this.#current();
+  }
+
+  /** Undefined unless the session is valid. */
+  findSession(accessKey: string, sessionToken: string | undefined): SessionCredential | undefined {
+    const session =
+      sessionToken && this.#sessions.find(this.#current(), { accessKey, sessionToken }, this.#clock.wallMs());
+    return typeof session === "object" ? session : undefined;
+  }
+
+  /** The session that a call was admitted with. */
+  sessionOf({ identity }: CallContext): SessionCredential | undefined {
+    return this.findSession(identity.get(accessHeader)?.split(" ")[1] ?? "", identity.get(sessionHeader));
+  }
+
   has(name: string): boolean {
     return this.#keys.has(name);
   }
@@ -50,18 +81,16 @@ export class KnownKeys implements KeyLookup {
 
   /** Calls the listener after each change, from now on. */
   onChange(listener: () => void): void {
-    void this.#keys.changed.next().then(() => {
+    void this.#keys.state.changed.next().then(() => {
       listener();
       this.onChange(listener);
     });
   }
 
   #current(): KeysByPair {
-    const { revision } = this.#keys;
-    if (revision !== this.#revision) {
-      this.#revision = revision;
-      const keys = this.#keys.withSecrets();
-      this.#keysByPair.install(accessKeySetOf({ clusterId: this.#clusterId, revision, keys, dayKeys: [] }));
+    for (const message of this.#feed.isBehind ? this.#feed.next() : []) {
+      const set = this.#stream.add(message);
+      if (set) this.#keysByPair.install(set);
     }
     return this.#keysByPair;
   }
@@ -70,19 +99,22 @@ export class KnownKeys implements KeyLookup {
 /** Wraps a SuperNode's routes in the permission checks. */
 export function guardSuperNode(
   routes: readonly Route[],
-  {
-    state,
-    keys,
-    refusals,
-    clock,
-  }: { readonly state: ClusterState; readonly keys: KnownKeys; readonly refusals: RefusalAudit; readonly clock: Clock },
+  options: {
+    readonly state: ClusterState;
+    readonly keys: KnownKeys;
+    readonly policies: BucketPolicies;
+    readonly refusals: RefusalAudit;
+    readonly clock: Clock;
+  },
 ): readonly Route[] {
+  const { state, keys, policies, refusals, clock } = options;
   const callers = new Callers({
     clusterId: () => state.clusterId,
     tlsMode: () => state.tlsMode,
     server: () => "supernode",
     nodeOf: (certificateId) => state.memberWithCertificate(certificateId)?.id,
     keys,
+    buckets: policies,
     admitsPostdated: true,
     clock,
   });

@@ -1,71 +1,86 @@
-/** Stores access keys in separate tables, which older SuperNodes ignore. */
-import { type Disk, type Log, QuorumError, type Table, type TableWrite } from "@quorumfs/core";
+/** Stores access keys, policies and groups in separate tables, which older SuperNodes ignore. */
+import { type AccessDocument, type Disk, type Log, QuorumError, type TableWrite } from "@quorumfs/core";
 import { AccessKeySecrets } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { StoredRow } from "../cluster/stored-row.js";
 
 export interface StoredKeys {
   readonly keys: readonly AccessKeySecrets[];
+  readonly documents: readonly AccessDocument[];
   /** 0 if no key was ever stored. */
   readonly revision: number;
 }
 
-export interface KeyCommit {
-  readonly name: string;
-  /** The key to store, or undefined to delete it. */
-  readonly key: AccessKeySecrets | undefined;
-  readonly revision: number;
+export interface AccessChange<Key = AccessKeySecrets> {
+  /** By name; undefined deletes the key. */
+  readonly keys?: ReadonlyMap<string, Key | undefined>;
+  /** An empty text deletes it. */
+  readonly document?: AccessDocument;
 }
 
 const revisionKey = Buffer.from("revision");
 const lowestRowKey = new Uint8Array(1);
+/** The access keys by name, and the texts of the documents by `KIND/NAME`. */
+const tables = { keys: "access-keys", documents: "access-documents", meta: "access-meta" };
 
 export class KeyStore {
-  readonly #commit: Disk["commit"];
+  readonly #disk: Disk;
   readonly #log: Log;
-  /** The raw table under `#keys`. Used only to list the names, so that each row can be read, and fail, by itself. */
-  readonly #rows: Table;
-  /** The access keys, by name. A `SealedTable` adds a checksum to each row; it does not encrypt. */
-  readonly #keys: SealedTable;
-  readonly #meta: SealedTable;
 
-  constructor(options: { readonly disk: Disk; readonly log: Log; readonly commit?: Disk["commit"] }) {
-    this.#commit = options.commit ?? ((writes) => options.disk.commit(writes));
+  constructor(options: { readonly disk: Disk; readonly log: Log }) {
+    this.#disk = options.disk;
     this.#log = options.log;
-    this.#rows = options.disk.table("access-keys");
-    this.#keys = new SealedTable(this.#rows);
-    this.#meta = new SealedTable(options.disk.table("access-meta"));
   }
 
-  /** Skips damaged keys: their clients are refused from then on, but the cluster keeps running. */
+  /** Skips damaged rows: the clients that need them are refused from then on, but the cluster keeps running. */
   read(): StoredKeys {
-    const names = [...this.#rows.range({ start: lowestRowKey })].map(({ key }) => Buffer.from(key));
-    const keys = names.flatMap((name) => {
-      const row = this.#rowOf(this.#keys, name);
-      return row ? [AccessKeySecrets.decode(row)] : [];
-    });
-    const meta = this.#rowOf(this.#meta, revisionKey);
-    return { keys, revision: meta ? new StoredRow("the revision of the access keys", meta).count("revision") : 0 };
+    const meta = this.#rowOf(tables.meta, revisionKey);
+    return {
+      keys: this.#rowsOf(tables.keys).map(([, row]) => AccessKeySecrets.decode(row)),
+      documents: this.#rowsOf(tables.documents).map(([key, row]) => {
+        const [kind = "", ...name] = key.split("/");
+        return { kind, name: name.join("/"), text: Buffer.from(row).toString() };
+      }),
+      revision: meta ? new StoredRow("the revision of the access keys", meta).count("revision") : 0,
+    };
   }
 
-  /** Resolves when the change is durable. */
-  async commit(change: KeyCommit): Promise<void> {
-    await this.#commit(this.writesFor(change));
-  }
-
-  writesFor({ name, key, revision }: KeyCommit): readonly TableWrite[] {
+  writesFor({ keys = new Map(), document }: AccessChange, revision: number): readonly TableWrite[] {
+    const write = (table: string, key: string, row: Uint8Array | undefined) =>
+      this.#table(table).write(Buffer.from(key), row);
     return [
-      this.#keys.write(Buffer.from(name), key && AccessKeySecrets.encode(key).finish()),
-      this.#meta.write(revisionKey, Buffer.from(JSON.stringify({ revision }))),
+      ...Array.from(keys, ([name, key]) => write(tables.keys, name, key && AccessKeySecrets.encode(key).finish())),
+      ...(document
+        ? [write(tables.documents, documentKeyOf(document), document.text ? Buffer.from(document.text) : undefined)]
+        : []),
+      write(tables.meta, "revision", Buffer.from(JSON.stringify({ revision }))),
     ];
   }
 
-  #rowOf(table: SealedTable, key: Buffer): Uint8Array | undefined {
+  /** A `SealedTable` adds a checksum to each row; it does not encrypt. */
+  #table(name: string): SealedTable {
+    return new SealedTable(this.#disk.table(name));
+  }
+
+  /** Lists the names first, so that each row can be read, and fail, by itself. */
+  #rowsOf(table: string): [string, Uint8Array][] {
+    const names = [...this.#disk.table(table).range({ start: lowestRowKey })].map(({ key }) => Buffer.from(key));
+    return names.flatMap((name): [string, Uint8Array][] => {
+      const row = this.#rowOf(table, name);
+      return row ? [[name.toString(), row]] : [];
+    });
+  }
+
+  #rowOf(table: string, key: Buffer): Uint8Array | undefined {
     try {
-      return table.get(key);
+      return this.#table(table).get(key);
     } catch (thrown) {
       this.#log.error("access.row-damaged", { row: key.toString("latin1"), reason: QuorumError.from(thrown).message });
       return undefined;
     }
   }
+}
+
+export function documentKeyOf({ kind, name }: Omit<AccessDocument, "text">): string {
+  return `${kind}/${name}`;
 }

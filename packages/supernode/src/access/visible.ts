@@ -1,5 +1,14 @@
-import { maySee, type Principal } from "@quorumfs/core";
-import type { Bucket, Cluster } from "@quorumfs/proto";
+import {
+  formatAccessRule,
+  isUnderPolicies,
+  may,
+  mayInCluster,
+  maySee,
+  noPolicy,
+  type Principal,
+  reachIn,
+} from "@quorumfs/core";
+import type { Bucket, CallerKey, Cluster } from "@quorumfs/proto";
 
 /** Leaves out the buckets that the caller may not see. */
 export function visibleBuckets(buckets: readonly Bucket[], principal: Principal | undefined): Bucket[] {
@@ -10,4 +19,20 @@ export function visibleBuckets(buckets: readonly Bucket[], principal: Principal 
 export function visibleCluster(cluster: Cluster, principal: Principal | undefined): Cluster {
   const buckets = visibleBuckets(cluster.buckets, principal);
   return buckets.length === cluster.buckets.length ? cluster : { ...cluster, buckets };
+}
+
+/** Tells a caller what it may do at most, so that the console can hide the rest. */
+export function callerKeyOf(principal: Principal | undefined, buckets: readonly Bucket[]): CallerKey | undefined {
+  if (principal?.kind !== "key") return undefined;
+  const { name, session, policies = [], limits = [], surroundings } = principal;
+  const caller = { name, session: session?.id, person: session?.person };
+  const ownRules = principal.rules.map(formatAccessRule);
+  const inBuckets = buckets
+    .filter(({ name: bucket }) => isUnderPolicies(principal, bucket))
+    .flatMap(({ name: bucket }) => reachIn(principal, bucket, surroundings?.bucketPolicy(bucket) ?? noPolicy).rules);
+  const inCluster = (["operate", "observe"] as const).find((right) => mayInCluster(principal, right));
+  const mayCreate = may(principal, { action: "s3:CreateBucket", bucket: "new-bucket" });
+  const further = policies.length + limits.length === 0 ? [] : [inCluster && `${inCluster}:*`, mayCreate && "admin:*"];
+  const rules = [...(limits.length > 0 ? [] : ownRules), ...inBuckets.map(formatAccessRule), ...further];
+  return { ...caller, rules: [...new Set(rules.filter((rule) => typeof rule === "string"))] };
 }

@@ -1,3 +1,4 @@
+import { auditNameOf } from "@quorumfs/core";
 import { AccessServiceService, AdminServiceService, FeedServiceService } from "@quorumfs/proto";
 import type { FailedCall, RefusalAudit } from "@quorumfs/security";
 
@@ -24,6 +25,6 @@ export function auditIfRefused(audit: RefusalAudit, { path, request, call, error
   if (!operation || !isClient || error.code !== "permission_denied") return;
   const field = (name: string) => String(Reflect.get(Object(request), name) ?? "");
   const subject = { bucket: field("bucket") || field("name"), path: field("path") };
-  const key = principal.kind === "key" ? principal.name : "";
+  const key = principal.kind === "key" ? auditNameOf(principal) : "";
   audit.record({ ...subject, operation, key, address, reason: "", requestId: "" });
 }

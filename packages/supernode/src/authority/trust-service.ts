@@ -139,6 +139,7 @@ class TrustService {
       const message = `there is no access key ${JSON.stringify(name.slice(0, 80))}; a certificate gets its rights from the key of the same name`;
       throw new QuorumError({ code: "not_found", message });
     }
+    if (keys.directory.role(name, clock.wallMs())) throw invalidArgument(`${name} is a role, which has only sessions`);
     const publicKey = checkPublicKey(request.publicKey);
     const days = validMs === 0 ? clientDaysDefault : validMs / dayMs;
     // A certificate's second decides whether it is older than its key, or than a revocation. So it must not share that
@@ -156,7 +157,7 @@ class TrustService {
     const { clusterId, keys, clock } = this.#options;
     const { fingerprint } = this.#authority();
     return answerProof(request, {
-      find: (accessKey) => keys.find(accessKey),
+      find: (accessKey) => keys.find(accessKey) ?? keys.findSession(accessKey, request.sessionToken),
       fingerprint,
       clusterId,
       wallMs: clock.wallMs(),

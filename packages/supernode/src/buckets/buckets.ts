@@ -22,6 +22,8 @@ import {
   QuorumError,
   type QuorumSettings,
   quorumsFor,
+  actionsToChange,
+  requireAction,
   rightsToChange,
   type Semaphore,
 } from "@quorumfs/core";
@@ -207,6 +209,11 @@ export class Buckets {
       ...(storePlan && { store: storePlan.store }),
     };
     const settings = request.settings === undefined ? undefined : initialSettings(request.settings, name);
+    const furtherActions = [
+      ...actionsToChange(settings ?? {}),
+      ...(request.store ? (["quorumfs:ConfigureBucket"] as const) : []),
+    ];
+    for (const action of furtherActions) requireAction(principal, { action, bucket: name });
     const change = settings ? withSettings(bucket, settings, clock.wallMs()) : { buckets: [bucket] };
     await requests.apply({ ...change, ...(storePlan && { shardTables: storePlan.shardTables }) }, requestId);
     log.info("bucket.created", { bucket: name, bucketId: bucket.id, read: quorum.read, write: quorum.write });

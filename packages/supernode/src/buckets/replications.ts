@@ -6,7 +6,7 @@ import { type Clock, dayMs, describePrincipal, invalidArgument, type Route, unar
 import { AdminServiceService, type ReplicationReport } from "@quorumfs/proto";
 import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
-import { requireMayReadSettings } from "./settings.js";
+import { requireMayWatch } from "./settings.js";
 
 /** Beyond this limit, the oldest report is dropped. */
 const replicationsMax = 1000;
@@ -31,7 +31,7 @@ export function replicationRoutes(options: { readonly state: ClusterState; reado
     }),
     unaryRoute(AdminServiceService.listReplications, async ({ name }, call) => {
       checkCallersCluster(call, state.clusterId);
-      requireMayReadSettings(call.principal, name);
+      requireMayWatch(call.principal, name);
       const { id } = state.requireBucket(name);
       const reports = [...latestReports.values()].flatMap(({ bucketId, report }) => (bucketId === id ? report : []));
       return { reports: reports.filter(({ reportedAtMs }) => clock.wallMs() - reportedAtMs < dayMs) };

@@ -6,18 +6,22 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import {
+  type Action,
+  actionNeeds,
+  actions,
+  actionsToChange,
+  actionsToRead,
   type BucketSettings,
   type BucketSettingsChange,
   changeSettings,
-  formatAccessRule,
+  compilePolicy,
+  isBasicPolicy,
   isPolicyPublic,
-  mayAccess,
-  mayReadSettings,
-  notAllowed,
+  may,
   type Principal,
   publicAccessBlock,
   QuorumError,
-  rightsToChange,
+  requireAction,
   type Route,
   unaryRoute,
 } from "@quorumfs/core";
@@ -28,9 +32,11 @@ import {
   type StoredBucketSettings,
 } from "@quorumfs/proto";
 import { checkCallersCluster, describeCaller } from "../caller.js";
+import { policiesFormat } from "../cluster/identity.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import { parseSettings, requireChangeable } from "./buckets.js";
 import type { NotificationTargets } from "./notification-targets.js";
+import type { BucketPolicies } from "./policies.js";
 import { publishedSettings, withSettings } from "./published-settings.js";
 import { applyQuota, type QuotasOptions } from "./quotas.js";
 import { prepareUpgradeCheck, type UpgradeGateOptions } from "./upgrade-gate.js";
@@ -38,6 +44,7 @@ import { prepareUpgradeCheck, type UpgradeGateOptions } from "./upgrade-gate.js"
 export interface SettingsOptions extends UpgradeGateOptions, QuotasOptions {
   readonly requests: RequestLog;
   readonly targets: NotificationTargets;
+  readonly policies: BucketPolicies;
   /** How long to wait for the DataNodes to confirm a change. */
   readonly timeoutMs: number;
 }
@@ -47,9 +54,17 @@ export function settingsRoutes(options: SettingsOptions): readonly Route[] {
   return [
     unaryRoute(AdminServiceService.getBucketSettings, async ({ name }, call) => {
       checkCallersCluster(call, state.clusterId);
-      requireMayReadSettings(call.principal, name);
+      const { principal } = call;
+      if (!settingReads.some((action) => may(principal, { action, bucket: name }))) {
+        requireAction(principal, { action: "s3:GetBucketPolicy", bucket: name });
+      }
       // Read under the lock, because the store may already show a commit that is not durable yet.
-      return changes.run(async () => ({ settings: settingsOf(state.requireBucket(name), options) }));
+      const settings = await changes.run(async () => settingsOf(state.requireBucket(name), options));
+      // All or nothing, since a caller that took a part for the whole would lose the rest in a change or a backup.
+      for (const action of actionsToRead(JSON.parse(settings.documents) as BucketSettings)) {
+        if (settingReads.includes(action)) requireAction(principal, { action, bucket: name });
+      }
+      return { settings };
     }),
     unaryRoute(AdminServiceService.setBucketSettings, async (request, call) => {
       checkCallersCluster(call, state.clusterId);
@@ -58,11 +73,14 @@ export function settingsRoutes(options: SettingsOptions): readonly Route[] {
   ];
 }
 
-export function requireMayReadSettings(principal: Principal | undefined, bucket: string): void {
-  if (principal?.kind === "anonymous" || (principal?.kind === "key" && !mayReadSettings(principal.rules, bucket))) {
-    throw notAllowed(principal, `to read the settings of bucket ${bucket}`);
-  }
+/** Reports about a whole bucket, such as its size, are for those who may list all of it, or configure it. */
+export function requireMayWatch(principal: Principal | undefined, bucket: string): void {
+  if (principal?.kind !== "anonymous" && may(principal, { action: "s3:ListBucket", bucket, path: "" })) return;
+  requireAction(principal, { action: "quorumfs:ConfigureBucket", bucket });
 }
+
+/** The actions that read settings which not every caller with a right in the bucket may see. */
+const settingReads: readonly Action[] = actions.filter((action) => actionNeeds[action] === "settings");
 
 type SettingsSource = Pick<SettingsOptions, "state" | "log">;
 
@@ -75,14 +93,15 @@ export function parsedSettingsOf(bucket: Bucket, source: SettingsSource): Bucket
 function settingsOf(bucket: Bucket, options: SettingsSource): StoredBucketSettings {
   const stored = documentsOf(bucket, options);
   const documents = { ...(JSON.parse(stored.documents) as BucketSettings), ...publishedSettings(bucket) };
-  return { ...stored, documents: JSON.stringify(documents) };
+  return { ...stored, documents: JSON.stringify(documents), ...(bucket.policy && { policyEnforced: true }) };
 }
 
 /**
  * A rebuilt, restored or damaged store may lack the bucket's latest settings. Public access is then blocked until they
- * are set again.
+ * are set again. If the lost policy had a Deny, all access is.
  */
-function documentsOf({ id, name, settingsRevision = 0 }: Bucket, { state, log }: SettingsSource): StoredBucketSettings {
+function documentsOf(bucket: Bucket, { state, log }: SettingsSource): StoredBucketSettings {
+  const { id, name, settingsRevision = 0 } = bucket;
   const empty = { bucketId: id, revision: settingsRevision, documents: "{}", notificationCursors: new Map() };
   if (settingsRevision === 0) return empty;
   try {
@@ -92,7 +111,9 @@ function documentsOf({ id, name, settingsRevision = 0 }: Bucket, { state, log }:
     if (QuorumError.from(thrown).code !== "corrupt") throw thrown;
   }
   log.warn("bucket.settings-lost", { bucket: name, reason: "public access is blocked until they are set again" });
-  return { ...empty, documents: JSON.stringify({ publicAccessBlock: publicAccessBlock(true) }) };
+  const denial = { Sid: "PolicyWasLost", Effect: "Deny", Principal: "*", Action: "s3:*", Resource: "*" };
+  const policy = bucket.policy?.denies ? JSON.stringify({ Version: "2012-10-17", Statement: [denial] }) : undefined;
+  return { ...empty, documents: JSON.stringify({ publicAccessBlock: publicAccessBlock(true), policy }) };
 }
 
 async function setSettings(
@@ -100,14 +121,15 @@ async function setSettings(
   principal: Principal | undefined,
   options: SettingsOptions,
 ): Promise<StoredBucketSettings> {
-  const { state, changes, requests, targets, clock } = options;
+  const { state, changes, requests, targets, policies, clock } = options;
   const change = parseSettings(documents, name);
-  const rights = rightsToChange(change);
-  if (!rights.every((right) => mayAccess(principal, { right, bucket: name }))) {
-    const rule = formatAccessRule({ rights, bucket: name, prefix: "" });
-    throw notAllowed(principal, `to change these settings of bucket ${name}; that needs the rule ${rule}`);
+  const needed = actionsToChange(change);
+  for (const action of needed.length > 0 ? needed : (["quorumfs:ConfigureBucket"] as const)) {
+    requireAction(principal, { action, bucket: name });
   }
   const requireUpgraded = await prepareUpgradeCheck(options);
+  const isEnforcedByAll = change.policy ? await preparePolicy(change.policy, name, options) : undefined;
+  let hadPolicy = false;
   const settings = await changes.run(async () => {
     const bucket = requireChangeable(state, name);
     const stored = settingsOf(bucket, options);
@@ -117,19 +139,52 @@ async function setSettings(
     }
     const before = JSON.parse(stored.documents) as BucketSettings;
     const after = changeSettings(before, change, name);
-    if (isDeepStrictEqual(before, after)) return stored;
+    hadPolicy = bucket.policy !== undefined;
+    const hasPolicy = after.policy !== undefined && (isEnforcedByAll?.() ?? hadPolicy);
+    if (isDeepStrictEqual(before, after) && hasPolicy === hadPolicy) return stored;
     requireUpgraded();
     const cursors = { before: stored.notificationCursors, now: feedCursor };
     const notificationCursors = targets.cursorsFor(after.notifications ?? [], cursors);
     const next = withSettings(bucket, after, clock.wallMs());
-    await requests.apply({ ...next, settings: { ...next.settings, notificationCursors } }, requestId);
+    const isPolicySame = hadPolicy && change.policy === undefined && change.publicAccessBlock === undefined;
+    const newPolicy = () => ({ revision: next.settings.revision, denies: hasDeny(after.policy ?? "", name) });
+    const changed = { ...next.buckets[0], policy: !hasPolicy ? undefined : isPolicySame ? bucket.policy : newPolicy() };
+    await policies.store(changed, after, () =>
+      requests.apply({ buckets: [changed], settings: { ...next.settings, notificationCursors } }, requestId),
+    );
     recordChange({ bucket: name, change, by: describeCaller(principal, actsFor) }, options);
     return settingsOf(state.requireBucket(name), options);
   });
   if (change.quotaBytes) await applyQuota(state.requireBucket(name), options);
   // DataNodes enforce these settings, so the change is in effect only once they know of it.
-  if (change.versioning || change.objectLock || change.quotaBytes !== undefined) await awaitDataNodes(name, options);
+  const touchesPolicy =
+    (change.policy !== undefined || change.publicAccessBlock !== undefined) &&
+    (hadPolicy || state.bucket(name)?.policy);
+  if (change.versioning || change.objectLock || change.quotaBytes !== undefined || (touchesPolicy && options.hasTls)) {
+    await awaitDataNodes(name, options);
+  }
   return settings;
+}
+
+/**
+ * Resolves to a function that says, under the lock, whether every door will enforce a policy. During an upgrade, a basic
+ * one is stored for the gateways alone, and for any other it throws `precondition_failed`.
+ */
+async function preparePolicy(policy: string, bucket: string, options: SettingsOptions): Promise<() => boolean> {
+  const requireUpgraded = await prepareUpgradeCheck(options, "buckets cannot have such a policy", policiesFormat);
+  return () => {
+    try {
+      requireUpgraded();
+      return true;
+    } catch (refusal) {
+      if (isBasicPolicy(policy, bucket)) return false;
+      throw refusal;
+    }
+  };
+}
+
+function hasDeny(policy: string, bucket: string): boolean {
+  return compilePolicy(policy, { title: "the policy", bucket }).some(({ effect }) => effect === "Deny");
 }
 
 /**

@@ -1,5 +1,5 @@
 /**
- * Holds back new features until the whole cluster is upgraded. Earlier releases would ignore bucket settings, mistake
+ * Holds back new features until the whole cluster is upgraded. Earlier releases would ignore bucket settings and policies, mistake
  * versioned records for damage, miscount votes while N changes, and not find shards. Using any of these features raises
  * the format number of the SuperNode's store, after which earlier DataNodes and SuperNodes cannot join.
  */
@@ -51,7 +51,7 @@ export async function prepareUpgradeCheck(
     const obstacles = [
       ...superNodes.flat(),
       ...dataNodes.map(({ id }) => upgradeAdvice(`DataNode ${id}`)),
-      ...gateways.outdatedPeers.map((peer) => upgradeAdvice(`the S3 gateway that connects from ${peer}`)),
+      ...gateways.peersBelow(format).map((peer) => upgradeAdvice(`the S3 gateway that connects from ${peer}`)),
     ];
     if (obstacles.length === 0) return;
     const message = `${refusal} yet: ${obstacles.join("; ")}`;

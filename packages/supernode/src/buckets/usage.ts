@@ -20,7 +20,7 @@ import { SealedTable } from "@quorumfs/storage";
 import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { BucketTotals, StateQueries } from "../state/state-queries.js";
-import { requireMayReadSettings } from "./settings.js";
+import { requireMayWatch } from "./settings.js";
 
 export interface BucketUsageOptions {
   readonly state: ClusterState;
@@ -67,7 +67,7 @@ export class BucketUsage {
     return [
       unaryRoute(AdminServiceService.getBucketUsage, async ({ name }, call) => {
         checkCallersCluster(call, state.clusterId);
-        if (!mayInCluster(call.principal, "observe")) requireMayReadSettings(call.principal, name);
+        if (!mayInCluster(call.principal, "observe")) requireMayWatch(call.principal, name);
         const bucket = state.requireBucket(name);
         const measurementDone = new AbortController();
         void this.#measure(bucket, pauseFactors.requested, totalsOf).then(() => measurementDone.abort());

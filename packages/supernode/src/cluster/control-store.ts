@@ -27,6 +27,7 @@ import {
   outdatedMessage,
   replicatedFormat,
   revisionsPerChange,
+  policiesFormat,
   settingsFormat,
   shardsFormat,
 } from "./identity.js";
@@ -70,6 +71,8 @@ export interface ControlChange {
   readonly settings?: StoredBucketSettings;
   /** Set if other SuperNodes share this store from now on. */
   readonly isReplicated?: boolean;
+  /** Set if the commit stores a policy, a group or a role. */
+  readonly hasPolicies?: boolean;
 }
 
 const identityKey = Buffer.from("identity");
@@ -238,7 +241,9 @@ export class ControlStore {
     // "Resized" means that N, the number of replicas, has been changed.
     const isResized = change.layout?.resizedAt !== undefined;
     const requiredFormat = settings || isResized ? settingsFormat : isReplicated ? replicatedFormat : 0;
-    const format = Math.max(this.#identity.format, requiredFormat, shardTables ? shardsFormat : 0);
+    const hasPolicies = change.hasPolicies || change.buckets?.some(({ policy }) => policy);
+    const newerFormat = hasPolicies ? policiesFormat : shardTables ? shardsFormat : 0;
+    const format = Math.max(this.#identity.format, requiredFormat, newerFormat);
     // The counter grows by 2 here but only by 1 at a start. A SuperNode that starts from an old copy of the store,
     // without this change, therefore has a lower count, by which the DataNodes notice that its store is out of date.
     this.#identity = {

@@ -48,6 +48,8 @@ export const replicatedFormat = 3;
 export const settingsFormat = 4;
 /** The format once the store also has shard tables, which earlier releases would not publish. */
 export const shardsFormat = 5;
+/** The format once there has been a policy, a group or a role. Earlier releases would ignore a Deny. */
+export const policiesFormat = 6;
 
 export function encodeIdentity(identity: Identity): Uint8Array {
   return Buffer.from(JSON.stringify(identity));
@@ -57,8 +59,8 @@ export function encodeIdentity(identity: Identity): Uint8Array {
 export function decodeIdentity(bytes: Uint8Array): Identity {
   const content = parse(Buffer.from(bytes).toString("utf8"));
   const { format, clusterId, replicas, starts, changes, bucketsMade } = content;
-  if (!isCount(format) || format < identityFormat || format > shardsFormat) {
-    throw corrupt(`format ${String(format)}; this program reads formats ${identityFormat} to ${shardsFormat}`);
+  if (!isCount(format) || format < identityFormat || format > policiesFormat) {
+    throw corrupt(`format ${String(format)}; this program reads formats ${identityFormat} to ${policiesFormat}`);
   }
   const isComplete =
     isCount(replicas) && isCount(starts) && isCount(changes) && isCount(bucketsMade) && typeof clusterId === "string";

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { hostOf, type NodeId, nodeId } from "@quorumfs/core";
 import { type JoinRequest, NodeRole } from "@quorumfs/proto";
-import { settingsFormat, shardsFormat } from "./identity.js";
+import { policiesFormat, settingsFormat, shardsFormat } from "./identity.js";
 import { hex, StoredRow } from "./stored-row.js";
 
 /**
@@ -15,6 +15,7 @@ export type Role = (typeof roles)[number];
 
 /** The minimum `JoinRequest.file_rules` that a DataNode needs in a cluster whose store has this format. */
 export function fileRulesFor(format: number): number {
+  if (format >= policiesFormat) return 6;
   if (format >= shardsFormat) return 3;
   return format >= settingsFormat ? 2 : 0;
 }

@@ -3,8 +3,10 @@
  * with a certificate needs no secret, and a link stops working when that key does.
  */
 import {
+  type AccessRequest,
   type CallContext,
   type Clock,
+  describePrincipal,
   formatFileName,
   invalidArgument,
   isAllowed,
@@ -14,11 +16,14 @@ import {
   parseFileName,
   type Principal,
   QuorumError,
+  type SigningKey,
 } from "@quorumfs/core";
 import type { CreateLinkRequest, CreateLinkResponse } from "@quorumfs/proto";
 import { parseGatewayUrl } from "@quorumfs/service/http";
 import aws4 from "aws4";
-import type { AccessKeys, StoredKey } from "../access/access-keys.js";
+import type { AccessKeys } from "../access/access-keys.js";
+import type { StoredKey } from "../access/access-state.js";
+import type { KnownKeys } from "../access/guard.js";
 import { signatureTime } from "./adapters/signature-time.js";
 import type { GatewayList } from "./gateway-list.js";
 
@@ -32,6 +37,7 @@ const sharedKey = { name: "share-links", rules: ["read,write:*"], accessKey: "",
 
 export interface ShareLinkOptions {
   readonly keys: AccessKeys;
+  readonly knownKeys: KnownKeys;
   readonly gatewayList: GatewayList;
   readonly log: Log;
   readonly clock: Clock;
@@ -40,9 +46,11 @@ export interface ShareLinkOptions {
 /** @throws QuorumError `invalid_argument`, `permission_denied`; `precondition_failed` without a gateway */
 export async function createLink(
   request: CreateLinkRequest,
-  { principal, signal }: CallContext,
-  { keys, gatewayList, log, clock }: ShareLinkOptions,
+  call: CallContext,
+  options: ShareLinkOptions,
 ): Promise<CreateLinkResponse> {
+  const { principal, signal } = call;
+  const { gatewayList, log, clock } = options;
   const { upload, validMs, versionId } = request;
   const file = parseFileName(formatFileName(request));
   if (validMs < 1000 || validMs > validMsMax) throw invalidArgument("a link can be valid for 1 second to 7 days");
@@ -54,15 +62,14 @@ export async function createLink(
   const gateway = new URL(
     request.gatewayUrl ? parseGatewayUrl(request.gatewayUrl) : await gatewayList.runningUrl(signal),
   );
-  const { key, secrets } = await signingKey(principal, keys);
   const right = upload ? "write" : "read";
-  // The first pair is the newest. A link cannot outlive it; an expiry of 0 means never.
-  const [pair] = key.pairs;
+  const signer = await signerFor(call, { right, ...file }, options);
   // Signatures count in whole seconds.
   const signedAtMs = Math.floor(clock.wallMs() / 1000) * 1000;
-  const seconds = Math.floor(Math.min(validMs, (pair?.expiresAtMs || Infinity) - signedAtMs) / 1000);
-  if (!pair || !key.enabled || seconds < 1 || !isAllowed(key.rules.map(parseAccessRule), { right, ...file })) {
-    const message = `access key ${key.name} is not allowed to ${right} ${formatFileName(file)}, so it cannot sign this link`;
+  const seconds = Math.floor(Math.min(validMs, (signer?.expiresAtMs || Infinity) - signedAtMs) / 1000);
+  if (!signer || seconds < 1) {
+    const who = principal?.kind === "key" ? describePrincipal(principal) : `access key ${sharedKey.name}`;
+    const message = `${who} is not allowed to ${right} ${formatFileName(file)}, so it cannot sign this link`;
     throw new QuorumError({ code: "permission_denied", message });
   }
   const query = new URLSearchParams({ "X-Amz-Date": signatureTime(signedAtMs), "X-Amz-Expires": String(seconds) });
@@ -75,16 +82,38 @@ export async function createLink(
       path: `/${segments.map(encodeURIComponent).join("/")}?${query.toString()}`,
       signQuery: true,
     },
-    { accessKeyId: pair.accessKey, secretAccessKey: secrets.get(pair.accessKey) ?? "" },
+    {
+      accessKeyId: signer.accessKey,
+      secretAccessKey: signer.secretKey,
+      ...(signer.sessionToken && { sessionToken: signer.sessionToken }),
+    },
   );
   const expiresAtMs = signedAtMs + seconds * 1000;
   // Logged but not recorded as an event: any key may create links, and could flood the event log.
-  log.info("link.created", { ...file, right, key: key.name, expiresAtMs });
-  return { url: gateway.origin + path, expiresAtMs, key: key.name };
+  log.info("link.created", { ...file, right, key: signer.name, expiresAtMs });
+  return { url: gateway.origin + path, expiresAtMs, key: signer.name };
 }
 
-async function signingKey(principal: Principal | undefined, keys: AccessKeys): Promise<StoredKey> {
-  if (principal?.kind === "key") return keys.get(principal.name);
+/** A link cannot outlive what has signed it; an expiry of 0 means never. */
+type Signer = SigningKey & { readonly name: string; readonly expiresAtMs: number | undefined };
+
+/** The guard has checked the rights of a caller with a key. @returns undefined if there is nothing valid to sign with */
+async function signerFor(
+  call: CallContext,
+  access: AccessRequest,
+  { keys, knownKeys }: ShareLinkOptions,
+): Promise<Signer | undefined> {
+  const { principal } = call;
+  if (principal?.kind === "key" && principal.session) return knownKeys.sessionOf(call);
+  const { key, secrets } = principal?.kind === "key" ? keys.get(principal.name) : await sharedKeyFor(principal, keys);
+  // The first pair is the newest.
+  const [pair] = key.pairs;
+  if (!pair || !key.enabled || (principal?.kind !== "key" && !isAllowed(key.rules.map(parseAccessRule), access)))
+    return undefined;
+  return { ...pair, name: key.name, secretKey: secrets.get(pair.accessKey) ?? "" };
+}
+
+async function sharedKeyFor(principal: Principal | undefined, keys: AccessKeys): Promise<StoredKey> {
   if (principal?.kind !== "trusted") throw notAllowed(principal, "to create links; log in with an access key");
   if (!keys.has(sharedKey.name)) {
     await keys.create(sharedKey, "the SuperNode, to sign links").catch((thrown: unknown) => {

@@ -10,14 +10,13 @@ import {
   invalidArgument,
   type Log,
   QuorumError,
-  requireAccess,
+  requireAction,
   type Route,
   type Semaphore,
   unaryRoute,
 } from "@quorumfs/core";
 import { AdminServiceService, type Bucket, LifecyclePass, type ReportLifecyclePassRequest } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
-import { requireMayReadSettings } from "../buckets/settings.js";
 import { checkCallersCluster, describeCaller } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireConfirmed } from "../cluster/confirmation.js";
@@ -60,9 +59,9 @@ export class LifecyclePasses {
     return [
       unaryRoute(AdminServiceService.getLifecycle, ({ name, toRun }, call) => {
         checkCallersCluster(call, state.clusterId);
-        requireMayReadSettings(call.principal, name);
+        requireAction(call.principal, { action: "s3:GetLifecycleConfiguration", bucket: name });
         // A caller that intends to apply the rules must also have the right to report the result.
-        if (toRun) requireAccess(call.principal, { right: "admin", bucket: name });
+        if (toRun) requireAction(call.principal, { action: "quorumfs:ConfigureBucket", bucket: name });
         return changes.run(async () => {
           // An old copy of the store may have rules that were removed since.
           if (toRun) requireConfirmed(state);

@@ -3,7 +3,7 @@ import { type Clock, continues, type Log, type NodeId, QuorumError, type Semapho
 import type { JoinRequest, JoinResponse } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { defaultBucket, layoutIfDue } from "../cluster/forming.js";
-import { outdatedMessage, shardsFormat } from "../cluster/identity.js";
+import { outdatedMessage, policiesFormat, shardsFormat } from "../cluster/identity.js";
 import { admit, senderOf } from "../cluster/joining.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
 import { fileRulesFor, isUnchanged } from "../cluster/member.js";
@@ -60,7 +60,8 @@ export class Joins {
       }
       // `fileRules` is the feature level of the DataNode's release.
       if (member.fileRules < fileRulesFor(state.storeFormat)) {
-        const feature = state.storeFormat >= shardsFormat ? "erasure coding" : "bucket settings";
+        const features: Record<number, string> = { [policiesFormat]: "policies", [shardsFormat]: "erasure coding" };
+        const feature = features[state.storeFormat] ?? "bucket settings";
         const message = `this DataNode runs an earlier release, which does not know ${feature}; upgrade it`;
         throw new QuorumError({ code: "permission_denied", message });
       }

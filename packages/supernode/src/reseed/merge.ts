@@ -99,7 +99,12 @@ function withSettingsOf(view: Cluster, bucket: Bucket): Bucket {
   return {
     ...bucket,
     // No store has documents of this revision, so a rule that one history has removed cannot return with the other.
-    ...(isOtherLater && { settingsRevision: otherRevision + 1, quotaBytes: other.quotaBytes, full: other.full }),
+    ...(isOtherLater && {
+      settingsRevision: otherRevision + 1,
+      quotaBytes: other.quotaBytes,
+      full: other.full,
+      policy: other.policy,
+    }),
     objectLock,
     versioning: objectLock ? Versioning.VERSIONING_ENABLED : (later.versioning ?? earlier.versioning),
     store: bucket.store ?? other.store,

@@ -147,12 +147,13 @@ export async function storeSeed(
 function bucketWarnings({ buckets }: Seed, memories: readonly NodeMemory[], stored: StoredCluster): string[] {
   const remembered = memories.flatMap(({ cluster }) => cluster.buckets);
   const warnings: string[] = [];
-  for (const { id, name, settingsRevision } of buckets) {
+  for (const { id, name, settingsRevision, policy } of buckets) {
     const renamed = remembered.find((bucket) => bucket.id === id && bucket.name !== name);
     if (renamed) warnings.push(`two buckets were named ${renamed.name}; one of them is now ${name}`);
     if (settingsRevision !== stored.buckets.find((bucket) => bucket.id === id)?.settingsRevision) {
       warnings.push(
-        `bucket ${name} has lost its policy and its lifecycle, CORS and notification rules; set them again`,
+        `bucket ${name} has lost its policy and its lifecycle, CORS and notification rules; set them again` +
+          (policy?.denies ? ". The policy had a Deny, so the bucket refuses every request until then" : ""),
       );
     }
   }

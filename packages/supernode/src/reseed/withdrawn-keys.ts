@@ -6,6 +6,7 @@ import {
   anonymousName,
   type Disk,
   everyBucket,
+  Identities,
   type KeyPair,
   type Log,
   parseAccessRule,
@@ -13,6 +14,7 @@ import {
   type TableWrite,
 } from "@quorumfs/core";
 import type { AccessKey, Cluster, RememberedKeys } from "@quorumfs/proto";
+import { identityDigestOf, keyIdentityOf } from "@quorumfs/security";
 import { KeyStore } from "../access/key-store.js";
 import { checkOperatorsRemain } from "../access/operators.js";
 import type { NodeMemory } from "./memory.js";
@@ -32,7 +34,8 @@ export function planWithdrawals(
   options: WithdrawalOptions,
 ): { readonly writes: readonly TableWrite[]; readonly warnings: readonly string[] } {
   const store = new KeyStore(options);
-  const { keys, revision } = store.read();
+  const { keys, documents, revision } = store.read();
+  const identities = new Identities(documents);
   // The old copy has the higher revision if it has changed a key since the restore.
   const [known] = memories
     .filter((memory) => (memory.keys?.revision ?? 0) > revision || !descendsFrom(options.view, memory.cluster))
@@ -42,7 +45,7 @@ export function planWithdrawals(
   const warnings: string[] = [];
   let before = keys;
   for (const [index, { key, secrets }] of keys.entries()) {
-    if (!known || !key?.enabled || !isWithdrawn(key, known)) continue;
+    if (!known || !key?.enabled || !isWithdrawn(key, known, identities)) continue;
     const { name } = key;
     const disabled = { key: { ...key, enabled: false }, secrets };
     const after = before.with(index, disabled);
@@ -55,21 +58,36 @@ export function planWithdrawals(
     }
     before = after;
     // The smallest step, so that a gateway keeps its newer keys, of whose secrets it has the only copy.
-    writes.push(...store.writesFor({ name, key: disabled, revision: revision + 1 }));
+    writes.push(...store.writesFor({ keys: new Map([[name, disabled]]) }, revision + 1));
     warnings.push(`${finding}, and is now disabled`);
   }
   return { writes, warnings };
 }
 
-function isWithdrawn(key: AccessKey, { revision, pairs, anonymousRules }: RememberedKeys): boolean {
+function isWithdrawn(
+  key: AccessKey,
+  { revision, pairs, anonymousRules }: RememberedKeys,
+  identities: Identities,
+): boolean {
   // A revision is the time of the last change, which tells nothing of later keys, nor of pairs that had expired.
   if (key.createdAtMs > revision) return false;
   if (key.name === anonymousName) return !allowsAll(anonymousRules, key);
+  // Whether other policies allow less cannot be told, so any change of them counts.
+  const digest = identityDigestOf(identities, {
+    name: key.name,
+    rules: [],
+    identity: key.identity && keyIdentityOf(key.identity),
+  });
   return key.pairs.some(({ accessKey, createdAtMs, expiresAtMs }) => {
     const endMs = expiresAtMs || Infinity;
     if (endMs <= revision) return false;
     const known = pairs.find((pair) => pair.accessKey === accessKey && pair.createdAtMs === createdAtMs);
-    return !known || (known.expiresAtMs || Infinity) < endMs || !allowsAll(known.rules, key);
+    return (
+      !known ||
+      known.identityDigest !== digest ||
+      (known.expiresAtMs || Infinity) < endMs ||
+      !allowsAll(known.rules, key)
+    );
   });
 }
 

@@ -1,18 +1,23 @@
 /** Access control of this DataNode: follows the cluster's access keys, and rejects unauthorized callers. */
 import {
+  type AccessKeySet,
   type CancelSignal,
   type ClusterClock,
   type Disk,
   formatAccessRule,
+  Identities,
+  isSessionRevocation,
   type Log,
   noop,
+  noPolicy,
+  type Policy,
   QuorumError,
   type Random,
   type Route,
 } from "@quorumfs/core";
 import type { PrivateFile } from "@quorumfs/platform";
 import { AccessServiceService, type RememberedKeys } from "@quorumfs/proto";
-import { accessKeySetOf, Callers, Guard, type OnRefused } from "@quorumfs/security";
+import { AccessKeyStream, Callers, Guard, identityDigestOf, type OnRefused } from "@quorumfs/security";
 import { CachedAccessKeys } from "@quorumfs/service/access";
 import { SealedTable } from "@quorumfs/storage";
 import type { ClusterStore } from "../cluster-store.js";
@@ -62,6 +67,13 @@ export class NodeAccess {
         get anonymousRules() {
           return cachedKeys()?.anonymousRules ?? [];
         },
+        get directory() {
+          return cachedKeys()?.directory;
+        },
+      },
+      buckets: {
+        bucketPolicy: (bucket) => this.#bucketPolicy(bucket),
+        hasPublicBucket: () => cachedKeys()?.directory.identities.hasPublicBucket ?? false,
       },
       clock: {
         // In doubt, go by the machine, so that an operator with the right time can get in to end the doubt.
@@ -87,10 +99,14 @@ export class NodeAccess {
   /** Undefined if this node does not get the keys. */
   get rememberedKeys(): RememberedKeys | undefined {
     if (this.#keys?.revision === undefined) return undefined;
-    const { revision, unrevoked, anonymousRules } = this.#keys;
-    const pairs = unrevoked.flatMap(({ isEnabled, accessKey, createdAtMs, expiresAtMs = 0, rules }) =>
-      isEnabled ? { accessKey, createdAtMs, expiresAtMs, rules: rules.map(formatAccessRule) } : [],
-    );
+    const { revision, unrevoked, anonymousRules, directory } = this.#keys;
+    const pairs = unrevoked.flatMap((credential) => {
+      const { isEnabled, accessKey, createdAtMs, expiresAtMs = 0, rules } = credential;
+      const identityDigest = identityDigestOf(directory.identities, credential);
+      return isEnabled
+        ? { accessKey, createdAtMs, expiresAtMs, rules: rules.map(formatAccessRule), identityDigest }
+        : [];
+    });
     return { revision, pairs, anonymousRules: anonymousRules.map(formatAccessRule) };
   }
 
@@ -133,16 +149,26 @@ export class NodeAccess {
     const { superNode } = this.#options;
     // This runs every few seconds while no SuperNode answers.
     this.#fetchRevocations(signal);
+    const stream = new AccessKeyStream();
     for await (const update of superNode.accessKeys(signal)) {
-      yield accessKeySetOf(update);
+      const set = stream.add(update);
+      if (!set) continue;
+      yield set;
       // Report revocations to a SuperNode that missed them, or it would hand the revoked key to new nodes.
-      for (const [name, revokedAtMs] of this.#revocations.all) {
-        const superNodeKnowsRevocation = update.keys.every(
-          ({ key }) => key?.name !== name || key.revokedAtMs >= revokedAtMs || key.createdAtMs > revokedAtMs,
-        );
-        if (!superNodeKnowsRevocation) await superNode.revokeAccessKey({ name, revokedAtMs });
+      for (const [name, revokedAtMs] of missedBy(set, this.#revocations.all)) {
+        await superNode.revokeAccessKey({ name, revokedAtMs });
       }
     }
+  }
+
+  /** The view announces a policy, which then comes with the keys. */
+  #bucketPolicy(name: string): Policy {
+    const bucket = this.#options.store.view.bucketNamed(name);
+    if (bucket?.policyRevision === undefined) return noPolicy;
+    const policy = this.#keys?.directory.identities.bucketPolicy(bucket.id);
+    if (policy && policy.revision >= bucket.policyRevision) return policy.statements;
+    const message = "this DataNode has not received the bucket's settings yet";
+    throw new QuorumError({ code: "unavailable", message, details: { mayHaveRun: false } });
   }
 
   /** Without the keys, this node cannot tell which revocations the SuperNode has missed, so it reports all. */
@@ -182,6 +208,20 @@ export class NodeAccess {
         });
     }
   }
+}
+
+function missedBy(
+  { credentials, documents }: AccessKeySet,
+  revocations: ReadonlyMap<string, number>,
+): [string, number][] {
+  if (revocations.size === 0) return [];
+  const identities = new Identities(documents);
+  const keys = new Map(credentials.map((credential) => [credential.name, credential]));
+  return [...revocations].filter(([name, atMs]) => {
+    if (isSessionRevocation(name)) return identities.revokedAtMs(name) < atMs;
+    const key = keys.get(name);
+    return key !== undefined && key.revokedAtMs < atMs && (key.keyCreatedAtMs ?? 0) <= atMs;
+  });
 }
 
 /** A text value, kept in the node's own store. */

@@ -1,5 +1,5 @@
 /**
- * Access keys that were revoked while no SuperNode was up. Any DataNode accepts such a revocation, stores it and
+ * Access keys and sessions that were revoked while no SuperNode was up. Any DataNode accepts such a revocation, stores it and
  * forwards it to the others, and gateways ask for it. The SuperNode is informed as soon as it is back.
  */
 import {
@@ -7,6 +7,7 @@ import {
   checkKeyName,
   checkNoLockout,
   type Clock,
+  isSessionRevocation,
   type Log,
   machinesNeedKey,
   mayInCluster,
@@ -80,6 +81,7 @@ export class Revocations {
 
   /** Refuses what the SuperNode would refuse, as far as this node can tell. */
   #check({ name, isAccepted }: RevokeAccessKeyRequest): void {
+    if (isSessionRevocation(name)) return;
     checkKeyName(name);
     const before = this.#options.credentials();
     if (!before) return;

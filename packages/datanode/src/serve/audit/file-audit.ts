@@ -1,5 +1,5 @@
 /** Records who did what to which file, in buckets that have auditing enabled. */
-import { type CallContext, type Clock, type Principal, QuorumError } from "@quorumfs/core";
+import { auditNameOf, parseAuditName, type CallContext, type Clock, type Principal, QuorumError } from "@quorumfs/core";
 import type { ChangeVersionRequest, FileInfo, OmittedRefusals, RecordRefusalsRequest } from "@quorumfs/proto";
 import { type OnRefused, RefusalLimit } from "@quorumfs/security";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
@@ -89,7 +89,7 @@ export class FileAudit {
     if (first) this.#requireLog(first.bucket);
     const by = principal?.kind === "supernode" ? "supernode" : "gateway";
     for (const { key, address, operation, bucket, path, reason, requestId } of refused) {
-      const callerFields = { ...(key !== "" && { key }), by, from: address };
+      const callerFields = { ...(key !== "" && parseAuditName(key)), by, from: address };
       const operationFields = {
         op: operation,
         bucket,
@@ -182,14 +182,18 @@ export class AuditedCaller {
   text(actsFor?: string): string {
     const kind = this.#principal?.kind;
     if (actsFor === undefined || (kind !== "gateway" && kind !== "trusted")) return this.#text;
-    return `"key":${JSON.stringify(actsFor)},"by":"gateway",${this.#from}`;
+    return `${keyText(actsFor)}"by":"gateway",${this.#from}`;
   }
+}
+
+function keyText(auditName: string): string {
+  return `${JSON.stringify(parseAuditName(auditName)).slice(1, -1)},`;
 }
 
 function principalText(principal: Principal | undefined): string {
   switch (principal?.kind) {
     case "key":
-      return `"key":${JSON.stringify(principal.name)},`;
+      return keyText(auditNameOf(principal));
     case "datanode":
       return `"by":"DataNode ${principal.node ?? 0}",`;
     case "supernode":

@@ -6,11 +6,10 @@ import {
   holds,
   invalidArgument,
   type Log,
-  mayAccess,
+  may,
   nodeId,
   notAllowed,
   QuorumError,
-  type Right,
   type Route,
   sameScheme,
   sameShard,
@@ -87,6 +86,15 @@ const queriedChunksMax = 4 * statChunksMax;
 const queriesWaitingMax = 4096;
 
 const retryAfterMs = 100;
+
+/** A chunk's name says nothing of the version that it belongs to. */
+const actionsByUse = {
+  read: ["s3:GetObject", "s3:GetObjectVersion"],
+  write: ["s3:PutObject"],
+  list: ["s3:ListBucketMultipartUploads"],
+  abort: ["s3:AbortMultipartUpload"],
+} as const;
+type Use = keyof typeof actionsByUse;
 
 export interface ChunkRoutesOptions {
   readonly store: ChunkStore;
@@ -332,17 +340,21 @@ class ChunkService {
 
   async abortUpload({ owner, upload }: AbortUploadRequest, call: CallContext): Promise<AbortUploadResponse> {
     const file = ownerFromWire(owner);
-    this.#requireAnyRight(call, file, ["write"]);
+    this.#requireAnyRight(call, file, ["abort"]);
     return this.#options.store.abortUpload(file, uploadFromWire(upload), this.#options.withdraw);
   }
 
-  #hasAnyRight({ principal }: CallContext, { bucket, path }: FileOwner, rights: readonly Right[]): boolean {
+  #hasAnyRight({ principal }: CallContext, { bucket, path }: FileOwner, rights: readonly Use[]): boolean {
     if (principal?.kind === "trusted" || principal?.kind === "datanode") return true;
     const name = this.#options.context.bucket(bucket)?.name;
-    return name !== undefined && rights.some((right) => mayAccess(principal, { right, bucket: name, path }));
+    if (name === undefined) return false;
+    // Conditions on a file's attributes are checked when the file is committed.
+    return rights.some((use) =>
+      actionsByUse[use].some((action) => may(principal, { action, bucket: name, path, isPartial: use === "write" })),
+    );
   }
 
-  #requireAnyRight(call: CallContext, owner: FileOwner, rights: readonly Right[]): void {
+  #requireAnyRight(call: CallContext, owner: FileOwner, rights: readonly Use[]): void {
     if (this.#hasAnyRight(call, owner, rights)) return;
     const { bucket, path } = owner;
     const knownBucket = this.#options.context.bucket(bucket);

@@ -1,5 +1,6 @@
 import { type CallContext, type Clock, type Disk, type Random, type Route, unaryRoute } from "@quorumfs/core";
 import { FeedServiceService, ListRequest, ListResponse, type ReadChangesRequest } from "@quorumfs/proto";
+import { attributeFilterFor } from "@quorumfs/security";
 import type { Cluster } from "../../cluster/cluster.js";
 import type { LocalState } from "../../cluster/local-state.js";
 import type { Jobs } from "../../jobs/jobs.js";
@@ -52,9 +53,14 @@ export class Feed {
     this.#trimmer = new ChangeLogTrimmer({ changeLog, keepMsOf, disk, jobs, clock });
     this.routes = [
       unaryRoute(FeedServiceService.readChanges, async (request, call) => {
+        const filter = attributeFilterFor(call.principal, request.bucket);
         const response = await reader.read(request, call.signal);
         if (response.changes.length > 0) auditAsListing(fileAudit, request, call);
-        return response;
+        if (!filter) return response;
+        return {
+          ...response,
+          changes: response.changes.map((one) => ({ ...one, file: one.file && filter(one.file) })),
+        };
       }),
       unaryRoute(FeedServiceService.readChangeLog, async (request, call) => {
         // Throws unless the caller is a node of this cluster.

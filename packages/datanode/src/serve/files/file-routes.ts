@@ -6,14 +6,12 @@ import {
   duplexRoute,
   invalidArgument,
   type Log,
-  mayAccess,
   QuorumError,
   type Route,
   type Tracer,
   unaryRoute,
 } from "@quorumfs/core";
 import {
-  type ChangeVersionRequest,
   type ChangeVersionResponse,
   type DeleteRequest,
   type DeleteResponse,
@@ -39,6 +37,7 @@ import { OperationTracer } from "../../observe/tracing/operation-tracer.js";
 import type { LaneMeter } from "../../observe/lane-meter.js";
 import type { FileOperationMessage, FileResult } from "./call.js";
 import type { FileDispatcher } from "./file-dispatcher.js";
+import { resultFilterFor } from "./visible-results.js";
 
 export interface FileRoutesOptions {
   readonly lanes: LaneMeter;
@@ -89,9 +88,7 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
     unaryRoute(service.delete, (value, context) => runUnary(unaryDeps, { $case: "delete", value }, context)),
     unaryRoute(service.list, (value, context) => runUnary(unaryDeps, { $case: "list", value }, context)),
     unaryRoute(service.readVersion, (value, context) => checkAndRunUnary({ $case: "readVersion", value }, context)),
-    unaryRoute(service.changeVersion, async (value, context) =>
-      visibleTo(context, value, await checkAndRunUnary({ $case: "changeVersion", value }, context)),
-    ),
+    unaryRoute(service.changeVersion, (value, context) => checkAndRunUnary({ $case: "changeVersion", value }, context)),
     unaryRoute(service.listVersions, (value, context) => checkAndRunUnary({ $case: "listVersions", value }, context)),
     duplexRoute(service.session, (stream: Duplex<SessionResponse, SessionRequest>, call) => {
       const { signal } = call;
@@ -141,31 +138,20 @@ function requireAccess(
   try {
     requireFileAccess(principal, operation);
   } catch (error) {
-    if (operation.$case !== "cancel") audit.recordRefusedOperation(auditedCaller, operation);
+    const isRefusal = QuorumError.from(error).code === "permission_denied";
+    if (isRefusal && operation.$case !== "cancel") audit.recordRefusedOperation(auditedCaller, operation);
     throw error;
   }
 }
 
-/** A caller that may neither read nor list a version learns only its id and its lock by changing it. */
-function visibleTo(
-  { principal }: CallContext,
-  { bucket, path }: ChangeVersionRequest,
-  response: ChangeVersionResponse,
-): ChangeVersionResponse {
-  const maySee = (["read", "list"] as const).some((right) => mayAccess(principal, { right, bucket, path }));
-  if (maySee || !response.file) return response;
-  return { ...response, file: { ...response.file, size: 0, etag: noBytes, modifiedAtMs: 0, attributes: new Map() } };
-}
-
 type Reply = (response: FileResponse) => void;
 
-/** Applies {@link visibleTo} within a session. */
-function replyTo(call: CallContext, { operation }: FileRequest, reply: Reply): Reply {
-  if (operation?.$case !== "changeVersion") return reply;
+function replyTo({ principal }: CallContext, { operation }: FileRequest, reply: Reply): Reply {
+  const filter = operation && operation.$case !== "cancel" && resultFilterFor(principal, operation);
+  if (!filter) return reply;
   return (response) => {
     const { result } = response;
-    if (result?.$case !== "changeVersion") return reply(response);
-    reply({ ...response, result: { ...result, value: visibleTo(call, operation.value, result.value) } });
+    reply(result && result.$case !== "error" ? { ...response, result: filter(result) } : response);
   };
 }
 
@@ -255,11 +241,13 @@ function runUnary<Case extends keyof Responses>(
   const operationTracer = tracer.enabled ? traceOperation(deps, operation, untraced) : undefined;
   const callOptions = { timeoutMs: 0, caller, operationId: noBytes, tracer: operationTracer };
   return new Promise((resolve, reject) => {
+    const filter = resultFilterFor(call.principal, operation);
     const recordEnd = audit.begin(new AuditedCaller(call), operation, { operationId: noBytes });
-    const cancel = dispatcher.dispatch(operation, callOptions, (error, result) => {
+    const cancel = dispatcher.dispatch(operation, callOptions, (error, wholeResult) => {
       signal.removeEventListener("abort", onAbort);
       operationTracer?.ended(error);
-      recordEnd?.(error, result);
+      recordEnd?.(error, wholeResult);
+      const result = wholeResult && filter ? filter(wholeResult) : wholeResult;
       if (!result) reject(QuorumError.from(error));
       else if (isResultOf(operation.$case, result)) resolve(result.value);
     });

@@ -20,6 +20,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { ViewPosition } from "./cluster.js";
+import { AccessDocument, KeyIdentity, KeyIdentityChange } from "./identity.js";
 
 /** A key without its secrets. */
 export interface AccessKey {
@@ -41,7 +42,11 @@ export interface AccessKey {
     | number
     | undefined;
   /** Only in ListAccessKeys and SetAccessKey. Absent means that no use has been recorded. */
-  lastUsedAtMs?: number | undefined;
+  lastUsedAtMs?:
+    | number
+    | undefined;
+  /** Absent means a user with nothing but rules. */
+  identity?: KeyIdentity | undefined;
 }
 
 /** Used to decide when a gateway's key is no longer needed. */
@@ -88,7 +93,11 @@ export interface CreateAccessKeyRequest {
   accessKey: string;
   secretKey: string;
   /** Absent means never. */
-  expiresAtMs?: number | undefined;
+  expiresAtMs?:
+    | number
+    | undefined;
+  /** SuperNodes with a FindLeaderResponse.store_format below 6 ignore this. */
+  identity?: KeyIdentityChange | undefined;
 }
 
 export interface CreateAccessKeyResponse {
@@ -119,6 +128,7 @@ export interface SetAccessKeyRequest {
   secretKey: string;
   /** Only reports what would change. */
   dryRun: boolean;
+  identity?: KeyIdentityChange | undefined;
 }
 
 export interface SetAccessKeyResponse {
@@ -126,6 +136,8 @@ export interface SetAccessKeyResponse {
   rulesChanged: boolean;
   expiryChanged: boolean;
   pairChanged: boolean;
+  /** Absent from SuperNodes that ignore SetAccessKeyRequest.identity. */
+  identityChanged?: boolean | undefined;
 }
 
 export interface SetAccessKeyEnabledRequest {
@@ -159,6 +171,7 @@ export interface RotateAccessKeyResponse {
 }
 
 export interface RevokeAccessKeyRequest {
+  /** The name of a key; `session:ID` for one session; or `person:ROLE/PERSON` for the sessions of one person. */
   name: string;
   /** 0 means now. A node that forwards a revocation sends its original time. */
   revokedAtMs: number;
@@ -218,7 +231,14 @@ export interface WatchAccessKeysRequest {
     | boolean
     | undefined;
   /** See WatchLayoutRequest.position. */
-  position?: ViewPosition | undefined;
+  position?:
+    | ViewPosition
+    | undefined;
+  /**
+   * The caller enforces policies, and takes WatchAccessKeysResponse.changes. Other callers get no keys at all once the
+   * cluster has policies.
+   */
+  knowsPolicies?: boolean | undefined;
 }
 
 export interface WatchAccessKeysResponse {
@@ -228,12 +248,22 @@ export interface WatchAccessKeysResponse {
    * perhaps because its store was rebuilt; watchers that already have this cluster's keys keep them.
    */
   revision: number;
-  /** The complete set: a key that is missing was deleted. */
+  /** The complete set, unless `changes` says otherwise: a key that is missing was deleted. */
   keys: AccessKeySecrets[];
   /** For DataNodes, which do not get the secrets: one entry for each valid pair. */
   dayKeys: DayKeys[];
   /** For DataNodes: the id of the pair that belongs to the cluster secret, which they must not revoke on their own. */
   machinesAccessKey?: string | undefined;
+  changes?: AccessChanges | undefined;
+}
+
+export interface AccessChanges {
+  /** The message holds only what has changed since the one before it. */
+  isPartial: boolean;
+  /** The next message belongs to the same revision. */
+  hasMore: boolean;
+  deletedKeys: string[];
+  documents: AccessDocument[];
 }
 
 export interface ReportGatewayRequest {
@@ -299,6 +329,7 @@ function createBaseAccessKey(): AccessKey {
     gateway: undefined,
     expiresAtMs: undefined,
     lastUsedAtMs: undefined,
+    identity: undefined,
   };
 }
 
@@ -330,6 +361,9 @@ export const AccessKey: MessageFns<AccessKey> = {
     }
     if (message.lastUsedAtMs !== undefined) {
       writer.uint32(72).uint64(message.lastUsedAtMs);
+    }
+    if (message.identity !== undefined) {
+      KeyIdentity.encode(message.identity, writer.uint32(82).fork()).join();
     }
     return writer;
   },
@@ -419,6 +453,14 @@ export const AccessKey: MessageFns<AccessKey> = {
             message.lastUsedAtMs = reader.safeUint64();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.identity = KeyIdentity.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -447,6 +489,9 @@ export const AccessKey: MessageFns<AccessKey> = {
       : undefined;
     message.expiresAtMs = object.expiresAtMs ?? undefined;
     message.lastUsedAtMs = object.lastUsedAtMs ?? undefined;
+    message.identity = (object.identity !== undefined && object.identity !== null)
+      ? KeyIdentity.fromPartial(object.identity)
+      : undefined;
     return message;
   },
 };
@@ -824,7 +869,7 @@ export const DayKeys: MessageFns<DayKeys> = {
 };
 
 function createBaseCreateAccessKeyRequest(): CreateAccessKeyRequest {
-  return { name: "", rules: [], accessKey: "", secretKey: "", expiresAtMs: undefined };
+  return { name: "", rules: [], accessKey: "", secretKey: "", expiresAtMs: undefined, identity: undefined };
 }
 
 export const CreateAccessKeyRequest: MessageFns<CreateAccessKeyRequest> = {
@@ -843,6 +888,9 @@ export const CreateAccessKeyRequest: MessageFns<CreateAccessKeyRequest> = {
     }
     if (message.expiresAtMs !== undefined) {
       writer.uint32(40).uint64(message.expiresAtMs);
+    }
+    if (message.identity !== undefined) {
+      KeyIdentityChange.encode(message.identity, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -900,6 +948,14 @@ export const CreateAccessKeyRequest: MessageFns<CreateAccessKeyRequest> = {
             message.expiresAtMs = reader.safeUint64();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.identity = KeyIdentityChange.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -922,6 +978,9 @@ export const CreateAccessKeyRequest: MessageFns<CreateAccessKeyRequest> = {
     message.accessKey = object.accessKey ?? "";
     message.secretKey = object.secretKey ?? "";
     message.expiresAtMs = object.expiresAtMs ?? undefined;
+    message.identity = (object.identity !== undefined && object.identity !== null)
+      ? KeyIdentityChange.fromPartial(object.identity)
+      : undefined;
     return message;
   },
 };
@@ -1092,7 +1151,15 @@ export const ListAccessKeysResponse: MessageFns<ListAccessKeysResponse> = {
 };
 
 function createBaseSetAccessKeyRequest(): SetAccessKeyRequest {
-  return { name: "", rules: [], expiresAtMs: undefined, accessKey: "", secretKey: "", dryRun: false };
+  return {
+    name: "",
+    rules: [],
+    expiresAtMs: undefined,
+    accessKey: "",
+    secretKey: "",
+    dryRun: false,
+    identity: undefined,
+  };
 }
 
 export const SetAccessKeyRequest: MessageFns<SetAccessKeyRequest> = {
@@ -1114,6 +1181,9 @@ export const SetAccessKeyRequest: MessageFns<SetAccessKeyRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(48).bool(message.dryRun);
+    }
+    if (message.identity !== undefined) {
+      KeyIdentityChange.encode(message.identity, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -1179,6 +1249,14 @@ export const SetAccessKeyRequest: MessageFns<SetAccessKeyRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.identity = KeyIdentityChange.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1202,12 +1280,15 @@ export const SetAccessKeyRequest: MessageFns<SetAccessKeyRequest> = {
     message.accessKey = object.accessKey ?? "";
     message.secretKey = object.secretKey ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.identity = (object.identity !== undefined && object.identity !== null)
+      ? KeyIdentityChange.fromPartial(object.identity)
+      : undefined;
     return message;
   },
 };
 
 function createBaseSetAccessKeyResponse(): SetAccessKeyResponse {
-  return { key: undefined, rulesChanged: false, expiryChanged: false, pairChanged: false };
+  return { key: undefined, rulesChanged: false, expiryChanged: false, pairChanged: false, identityChanged: undefined };
 }
 
 export const SetAccessKeyResponse: MessageFns<SetAccessKeyResponse> = {
@@ -1223,6 +1304,9 @@ export const SetAccessKeyResponse: MessageFns<SetAccessKeyResponse> = {
     }
     if (message.pairChanged !== false) {
       writer.uint32(32).bool(message.pairChanged);
+    }
+    if (message.identityChanged !== undefined) {
+      writer.uint32(40).bool(message.identityChanged);
     }
     return writer;
   },
@@ -1272,6 +1356,14 @@ export const SetAccessKeyResponse: MessageFns<SetAccessKeyResponse> = {
             message.pairChanged = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.identityChanged = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1293,6 +1385,7 @@ export const SetAccessKeyResponse: MessageFns<SetAccessKeyResponse> = {
     message.rulesChanged = object.rulesChanged ?? false;
     message.expiryChanged = object.expiryChanged ?? false;
     message.pairChanged = object.pairChanged ?? false;
+    message.identityChanged = object.identityChanged ?? undefined;
     return message;
   },
 };
@@ -2286,7 +2379,7 @@ export const ImportAccessKeyResponse: MessageFns<ImportAccessKeyResponse> = {
 };
 
 function createBaseWatchAccessKeysRequest(): WatchAccessKeysRequest {
-  return { knowsBucketSettings: undefined, position: undefined };
+  return { knowsBucketSettings: undefined, position: undefined, knowsPolicies: undefined };
 }
 
 export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
@@ -2296,6 +2389,9 @@ export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
     }
     if (message.position !== undefined) {
       ViewPosition.encode(message.position, writer.uint32(322).fork()).join();
+    }
+    if (message.knowsPolicies !== undefined) {
+      writer.uint32(328).bool(message.knowsPolicies);
     }
     return writer;
   },
@@ -2329,6 +2425,14 @@ export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
             message.position = ViewPosition.decode(reader, reader.uint32());
             continue;
           }
+          case 41: {
+            if (tag !== 328) {
+              break;
+            }
+
+            message.knowsPolicies = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2350,12 +2454,13 @@ export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
     message.position = (object.position !== undefined && object.position !== null)
       ? ViewPosition.fromPartial(object.position)
       : undefined;
+    message.knowsPolicies = object.knowsPolicies ?? undefined;
     return message;
   },
 };
 
 function createBaseWatchAccessKeysResponse(): WatchAccessKeysResponse {
-  return { clusterId: "", revision: 0, keys: [], dayKeys: [], machinesAccessKey: undefined };
+  return { clusterId: "", revision: 0, keys: [], dayKeys: [], machinesAccessKey: undefined, changes: undefined };
 }
 
 export const WatchAccessKeysResponse: MessageFns<WatchAccessKeysResponse> = {
@@ -2374,6 +2479,9 @@ export const WatchAccessKeysResponse: MessageFns<WatchAccessKeysResponse> = {
     }
     if (message.machinesAccessKey !== undefined) {
       writer.uint32(802).string(message.machinesAccessKey);
+    }
+    if (message.changes !== undefined) {
+      AccessChanges.encode(message.changes, writer.uint32(810).fork()).join();
     }
     return writer;
   },
@@ -2431,6 +2539,14 @@ export const WatchAccessKeysResponse: MessageFns<WatchAccessKeysResponse> = {
             message.machinesAccessKey = reader.string();
             continue;
           }
+          case 101: {
+            if (tag !== 810) {
+              break;
+            }
+
+            message.changes = AccessChanges.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2453,6 +2569,100 @@ export const WatchAccessKeysResponse: MessageFns<WatchAccessKeysResponse> = {
     message.keys = object.keys?.map((e) => AccessKeySecrets.fromPartial(e)) || [];
     message.dayKeys = object.dayKeys?.map((e) => DayKeys.fromPartial(e)) || [];
     message.machinesAccessKey = object.machinesAccessKey ?? undefined;
+    message.changes = (object.changes !== undefined && object.changes !== null)
+      ? AccessChanges.fromPartial(object.changes)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseAccessChanges(): AccessChanges {
+  return { isPartial: false, hasMore: false, deletedKeys: [], documents: [] };
+}
+
+export const AccessChanges: MessageFns<AccessChanges> = {
+  encode(message: AccessChanges, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.isPartial !== false) {
+      writer.uint32(8).bool(message.isPartial);
+    }
+    if (message.hasMore !== false) {
+      writer.uint32(16).bool(message.hasMore);
+    }
+    for (const v of message.deletedKeys) {
+      writer.uint32(26).string(v!);
+    }
+    for (const v of message.documents) {
+      AccessDocument.encode(v!, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AccessChanges {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAccessChanges();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.isPartial = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.hasMore = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.deletedKeys.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.documents.push(AccessDocument.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AccessChanges>, I>>(base?: I): AccessChanges {
+    return AccessChanges.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AccessChanges>, I>>(object: I): AccessChanges {
+    const message = createBaseAccessChanges();
+    message.isPartial = object.isPartial ?? false;
+    message.hasMore = object.hasMore ?? false;
+    message.deletedKeys = object.deletedKeys?.map((e) => e) || [];
+    message.documents = object.documents?.map((e) => AccessDocument.fromPartial(e)) || [];
     return message;
   },
 };

@@ -263,6 +263,8 @@ export interface StoredBucketSettings {
   documents: string;
   /** For each notification target with rules: the change feed's cursor at the time when its first rule was added. */
   notificationCursors: Map<string, string>;
+  /** Only in responses: Bucket.policy is set, so every door enforces the policy, in the whole language. */
+  policyEnforced?: boolean | undefined;
 }
 
 export interface StoredBucketSettings_NotificationCursorsEntry {
@@ -418,8 +420,11 @@ export interface GetStatusResponse {
 
 export interface CallerKey {
   name: string;
-  /** Each rule has the form `read,write:BUCKET/PREFIX`. */
+  /** Each rule has the form `read,write:BUCKET/PREFIX`. With policies, these are the most that the caller may do. */
   rules: string[];
+  /** Set for a session: its id, and the person or program that has it. */
+  session?: string | undefined;
+  person?: string | undefined;
 }
 
 /** The requested role change for one DataNode. */
@@ -2789,7 +2794,7 @@ export const SchemeUse: MessageFns<SchemeUse> = {
 };
 
 function createBaseStoredBucketSettings(): StoredBucketSettings {
-  return { bucketId: 0, revision: 0, documents: "", notificationCursors: new Map() };
+  return { bucketId: 0, revision: 0, documents: "", notificationCursors: new Map(), policyEnforced: undefined };
 }
 
 export const StoredBucketSettings: MessageFns<StoredBucketSettings> = {
@@ -2806,6 +2811,9 @@ export const StoredBucketSettings: MessageFns<StoredBucketSettings> = {
     message.notificationCursors.forEach((value, key) => {
       StoredBucketSettings_NotificationCursorsEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
     });
+    if (message.policyEnforced !== undefined) {
+      writer.uint32(40).bool(message.policyEnforced);
+    }
     return writer;
   },
 
@@ -2857,6 +2865,14 @@ export const StoredBucketSettings: MessageFns<StoredBucketSettings> = {
             }
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.policyEnforced = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2886,6 +2902,7 @@ export const StoredBucketSettings: MessageFns<StoredBucketSettings> = {
       });
       return m;
     })();
+    message.policyEnforced = object.policyEnforced ?? undefined;
     return message;
   },
 };
@@ -4411,7 +4428,7 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
 };
 
 function createBaseCallerKey(): CallerKey {
-  return { name: "", rules: [] };
+  return { name: "", rules: [], session: undefined, person: undefined };
 }
 
 export const CallerKey: MessageFns<CallerKey> = {
@@ -4421,6 +4438,12 @@ export const CallerKey: MessageFns<CallerKey> = {
     }
     for (const v of message.rules) {
       writer.uint32(18).string(v!);
+    }
+    if (message.session !== undefined) {
+      writer.uint32(26).string(message.session);
+    }
+    if (message.person !== undefined) {
+      writer.uint32(34).string(message.person);
     }
     return writer;
   },
@@ -4454,6 +4477,22 @@ export const CallerKey: MessageFns<CallerKey> = {
             message.rules.push(reader.string());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.session = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.person = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4473,6 +4512,8 @@ export const CallerKey: MessageFns<CallerKey> = {
     const message = createBaseCallerKey();
     message.name = object.name ?? "";
     message.rules = object.rules?.map((e) => e) || [];
+    message.session = object.session ?? undefined;
+    message.person = object.person ?? undefined;
     return message;
   },
 };

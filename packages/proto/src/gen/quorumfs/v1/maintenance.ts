@@ -191,6 +191,8 @@ export interface RememberedPair {
   createdAtMs: number;
   expiresAtMs: number;
   rules: string[];
+  /** A hash of the key's groups, policies and trust, with their texts. Absent if it has none. */
+  identityDigest?: string | undefined;
 }
 
 export interface DescribeProcessRequest {
@@ -1375,7 +1377,7 @@ export const RememberedKeys: MessageFns<RememberedKeys> = {
 };
 
 function createBaseRememberedPair(): RememberedPair {
-  return { accessKey: "", createdAtMs: 0, expiresAtMs: 0, rules: [] };
+  return { accessKey: "", createdAtMs: 0, expiresAtMs: 0, rules: [], identityDigest: undefined };
 }
 
 export const RememberedPair: MessageFns<RememberedPair> = {
@@ -1391,6 +1393,9 @@ export const RememberedPair: MessageFns<RememberedPair> = {
     }
     for (const v of message.rules) {
       writer.uint32(34).string(v!);
+    }
+    if (message.identityDigest !== undefined) {
+      writer.uint32(42).string(message.identityDigest);
     }
     return writer;
   },
@@ -1440,6 +1445,14 @@ export const RememberedPair: MessageFns<RememberedPair> = {
             message.rules.push(reader.string());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.identityDigest = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1461,6 +1474,7 @@ export const RememberedPair: MessageFns<RememberedPair> = {
     message.createdAtMs = object.createdAtMs ?? 0;
     message.expiresAtMs = object.expiresAtMs ?? 0;
     message.rules = object.rules?.map((e) => e) || [];
+    message.identityDigest = object.identityDigest ?? undefined;
     return message;
   },
 };

@@ -89,6 +89,8 @@ export interface ProveAuthorityRequest {
   /** Seconds since 1970; must be within 15 minutes of the server's clock. */
   atSeconds: number;
   proof: Uint8Array;
+  /** Set if the access key is that of a session. */
+  sessionToken?: string | undefined;
 }
 
 export interface ProveAuthorityResponse {
@@ -576,7 +578,7 @@ export const IssueClientCertificateResponse: MessageFns<IssueClientCertificateRe
 };
 
 function createBaseProveAuthorityRequest(): ProveAuthorityRequest {
-  return { accessKey: "", atSeconds: 0, proof: noBytes };
+  return { accessKey: "", atSeconds: 0, proof: noBytes, sessionToken: undefined };
 }
 
 export const ProveAuthorityRequest: MessageFns<ProveAuthorityRequest> = {
@@ -589,6 +591,9 @@ export const ProveAuthorityRequest: MessageFns<ProveAuthorityRequest> = {
     }
     if (message.proof.length !== 0) {
       writer.uint32(26).bytes(message.proof);
+    }
+    if (message.sessionToken !== undefined) {
+      writer.uint32(34).string(message.sessionToken);
     }
     return writer;
   },
@@ -630,6 +635,14 @@ export const ProveAuthorityRequest: MessageFns<ProveAuthorityRequest> = {
             message.proof = reader.bytes();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.sessionToken = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -650,6 +663,7 @@ export const ProveAuthorityRequest: MessageFns<ProveAuthorityRequest> = {
     message.accessKey = object.accessKey ?? "";
     message.atSeconds = object.atSeconds ?? 0;
     message.proof = object.proof ?? noBytes;
+    message.sessionToken = object.sessionToken ?? undefined;
     return message;
   },
 };

@@ -272,7 +272,18 @@ export interface Bucket {
     | Quorums
     | undefined;
   /** Absent means that its chunks have only ever been N copies. Once present, it stays. */
-  store?: BucketStore | undefined;
+  store?:
+    | BucketStore
+    | undefined;
+  /** Absent if the bucket has no policy, or one that an earlier release has saved, which only gateways enforce. */
+  policy?: BucketPolicyState | undefined;
+}
+
+export interface BucketPolicyState {
+  /** The settings revision at which the policy or the public access block last changed. */
+  revision: number;
+  /** The policy has a Deny, so nothing may be allowed without it. */
+  denies: boolean;
 }
 
 /** How a bucket stores the content of its large files. */
@@ -1005,6 +1016,7 @@ function createBaseBucket(): Bucket {
     quotaBytes: undefined,
     firstQuorums: undefined,
     store: undefined,
+    policy: undefined,
   };
 }
 
@@ -1057,6 +1069,9 @@ export const Bucket: MessageFns<Bucket> = {
     }
     if (message.store !== undefined) {
       BucketStore.encode(message.store, writer.uint32(130).fork()).join();
+    }
+    if (message.policy !== undefined) {
+      BucketPolicyState.encode(message.policy, writer.uint32(138).fork()).join();
     }
     return writer;
   },
@@ -1202,6 +1217,14 @@ export const Bucket: MessageFns<Bucket> = {
             message.store = BucketStore.decode(reader, reader.uint32());
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.policy = BucketPolicyState.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1243,6 +1266,76 @@ export const Bucket: MessageFns<Bucket> = {
     message.store = (object.store !== undefined && object.store !== null)
       ? BucketStore.fromPartial(object.store)
       : undefined;
+    message.policy = (object.policy !== undefined && object.policy !== null)
+      ? BucketPolicyState.fromPartial(object.policy)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseBucketPolicyState(): BucketPolicyState {
+  return { revision: 0, denies: false };
+}
+
+export const BucketPolicyState: MessageFns<BucketPolicyState> = {
+  encode(message: BucketPolicyState, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.revision !== 0) {
+      writer.uint32(8).uint64(message.revision);
+    }
+    if (message.denies !== false) {
+      writer.uint32(16).bool(message.denies);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BucketPolicyState {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBucketPolicyState();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.revision = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.denies = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<BucketPolicyState>, I>>(base?: I): BucketPolicyState {
+    return BucketPolicyState.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BucketPolicyState>, I>>(object: I): BucketPolicyState {
+    const message = createBaseBucketPolicyState();
+    message.revision = object.revision ?? 0;
+    message.denies = object.denies ?? false;
     return message;
   },
 };

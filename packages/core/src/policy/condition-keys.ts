@@ -1,0 +1,106 @@
+/**
+ * The keys that conditions and variables can name. All are about the caller or the request, so a decision needs no
+ * lookup. That leaves out keys about stored objects, such as `s3:ExistingObjectTag`.
+ */
+import { parseS3Tags } from "../content/s3-facts.js";
+import { type Identity, principalsOf, type Question, type RequestFacts } from "./question.js";
+
+export interface ConditionKey {
+  readonly name: string;
+  readonly type: "string" | "number" | "date" | "boolean" | "address";
+  /** A date is in seconds since 1970. Undefined if the request has no such value. */
+  readonly valueOf: (question: Question) => string | readonly string[] | undefined;
+}
+
+export const jwtClaims = ["sub", "iss", "aud", "email", "preferred_username"] as const;
+
+/** The keys about the caller. Only these can be variables. */
+const callerKeys = new Map<string, (identity: Identity) => string | undefined>([
+  ["aws:username", userNameOf],
+  ["aws:userid", userIdOf],
+  ["aws:PrincipalType", (identity) => (userNameOf(identity) ? "User" : identity.session ? "AssumedRole" : "Anonymous")],
+  ["aws:PrincipalArn", (identity) => principalsOf(identity).map(principalArn)[0]],
+  ...jwtClaims.map((claim) => [`jwt:${claim}`, ({ session }: Identity) => session?.claims?.[`jwt:${claim}`]] as const),
+]);
+
+const dayMs = 24 * 60 * 60 * 1000;
+const tagKeyPrefix = "s3:RequestObjectTag/";
+
+const fact =
+  (name: Exclude<keyof RequestFacts, "retainUntilMs">) =>
+  ({ request }: Question) =>
+    request.facts?.[name];
+
+const retention =
+  (convert: (untilMs: number, wallMs: number) => number) =>
+  ({ request, wallMs }: Question) =>
+    request.facts?.retainUntilMs === undefined ? undefined : String(convert(request.facts.retainUntilMs, wallMs));
+
+const keys: readonly (readonly [ConditionKey["name"], ConditionKey["type"], ConditionKey["valueOf"]])[] = [
+  ...[...callerKeys].map(([name, read]) => [name, "string", ({ identity }: Question) => read(identity)] as const),
+  ["aws:SourceIp", "address", ({ origin }) => origin.address],
+  ["aws:SecureTransport", "boolean", ({ origin }) => String(origin.isEncrypted)],
+  ["aws:CurrentTime", "date", ({ wallMs }) => String(wallMs / 1000)],
+  ["aws:EpochTime", "date", ({ wallMs }) => String(Math.floor(wallMs / 1000))],
+  ["aws:Referer", "string", ({ origin }) => origin.referer],
+  ["aws:UserAgent", "string", ({ origin }) => origin.userAgent],
+  ["s3:authType", "string", ({ origin }) => origin.authType],
+  ["s3:prefix", "string", ({ request }) => (request.action.startsWith("s3:ListBucket") ? request.path : undefined)],
+  ["s3:delimiter", "string", fact("delimiter")],
+  ["s3:max-keys", "number", fact("maxKeys")],
+  ["s3:VersionId", "string", ({ request }) => request.facts?.versionId || undefined],
+  ["s3:x-amz-acl", "string", fact("acl")],
+  ["s3:x-amz-copy-source", "string", fact("copySource")],
+  ["s3:x-amz-metadata-directive", "string", fact("metadataDirective")],
+  ["s3:x-amz-server-side-encryption", "string", fact("encryption")],
+  ["s3:x-amz-storage-class", "string", fact("storageClass")],
+  ["s3:RequestObjectTagKeys", "string", (question) => tagsOf(question)?.map(([key]) => key)],
+  ["s3:object-lock-mode", "string", fact("lockMode")],
+  ["s3:object-lock-legal-hold", "string", fact("legalHold")],
+  ["s3:object-lock-retain-until-date", "date", retention((untilMs) => untilMs / 1000)],
+  [
+    "s3:object-lock-remaining-retention-days",
+    "number",
+    retention((untilMs, nowMs) => Math.ceil((untilMs - nowMs) / dayMs)),
+  ],
+];
+
+/** Finds a key by its name in any case. */
+export function conditionKeyNamed(text: string): ConditionKey | undefined {
+  if (text.toLowerCase().startsWith(tagKeyPrefix.toLowerCase())) {
+    const tag = text.slice(tagKeyPrefix.length);
+    // A native caller could repeat a tag, to show a condition another value than readers will see.
+    const valueOf = (question: Question) => {
+      const values = tagsOf(question)?.flatMap(([key, value]) => (key === tag ? value : []));
+      return values?.length ? values.join() : undefined;
+    };
+    return { name: tagKeyPrefix + tag, type: "string", valueOf };
+  }
+  const found = keys.find(([name]) => name.toLowerCase() === text.toLowerCase());
+  return found && { name: found[0], type: found[1], valueOf: found[2] };
+}
+
+export const variableNames: readonly string[] = [...callerKeys.keys()];
+
+export function variableOf(identity: Identity, name: string): string | undefined {
+  return callerKeys.get(name)?.(identity);
+}
+
+/** @param principal `user/NAME`, `role/NAME` or `group/NAME` */
+export function principalArn(principal: string): string {
+  return `arn:aws:iam:::${principal}`;
+}
+
+function userNameOf(identity: Identity): string | undefined {
+  const [principal] = principalsOf(identity);
+  return principal?.startsWith("user/") ? principal.slice("user/".length) : undefined;
+}
+
+export function userIdOf(identity: Identity): string {
+  const { name, session } = identity;
+  return userNameOf(identity) ?? (session ? `${name}:${session.claims?.["jwt:sub"]}` : "anonymous");
+}
+
+function tagsOf({ request }: Question): ReturnType<typeof parseS3Tags> | undefined {
+  return request.facts?.tags ? parseS3Tags(request.facts.tags) : undefined;
+}

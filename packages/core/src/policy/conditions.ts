@@ -1,0 +1,180 @@
+/** The Condition of a statement. All of its operators and keys must hold; of the values for one key, any may match. */
+import { parseIsoTime } from "./adapters/iso-time.js";
+import { type ConditionKey, conditionKeyNamed, variableNames, variableOf } from "./condition-keys.js";
+import { isInRange, parseIpRange } from "./ip-range.js";
+import { Pattern } from "./pattern.js";
+import { Place } from "./place.js";
+import type { Question } from "./question.js";
+
+export interface Condition {
+  /** Undefined if that depends on a fact that a partial request lacks. */
+  holds(question: Question): boolean | undefined;
+  /** Only certain callers can meet it, so a statement for everybody is not public. */
+  readonly selectsCallers: boolean;
+}
+
+type Test = (actual: string, question: Question) => boolean;
+
+interface Operator {
+  /** The types of key that it can compare. */
+  readonly types: readonly ConditionKey["type"][];
+  readonly testFor: (expected: Place) => Test;
+  readonly isNegated?: boolean;
+}
+
+/** Parses a text that may have variables. */
+export function patternAt(place: Place, text: string, hasWildcards = true): Pattern {
+  const variableNamed = (name: string): string => {
+    const known = variableNames.find((candidate) => candidate.toLowerCase() === name.toLowerCase());
+    if (known) return known;
+    throw place.error(`has the variable ${JSON.stringify(name.slice(0, 80))}; use ${variableNames.join(", ")}`);
+  };
+  return Pattern.parse(text, { hasWildcards, variableNamed });
+}
+
+function textOperator({ hasWildcards = false, ignoresCase = false }): Operator {
+  const fold = (text: string): string => (ignoresCase ? text.toLowerCase() : text);
+  return {
+    types: ["string", "number", "boolean", "address"],
+    testFor: (expected) => {
+      const pattern = patternAt(expected, fold(expected.text), hasWildcards);
+      return (actual, { identity }) =>
+        pattern.matches(fold(actual), (name) => fold(variableOf(identity, name) ?? "")) === true;
+    },
+  };
+}
+
+function numberAt(place: Place): number {
+  if (/^-?\d+(\.\d+)?$/.test(place.text)) return Number(place.text);
+  throw place.unsupported("a number");
+}
+
+function secondsAt(place: Place): number {
+  const seconds = /^\d+$/.test(place.text) ? Number(place.text) : parseIsoTime(place.text) / 1000;
+  if (Number.isNaN(seconds)) throw place.unsupported("a time such as 2030-12-31T12:00:00Z");
+  return seconds;
+}
+
+function booleanAt(place: Place): string {
+  const text = place.text.toLowerCase();
+  if (text === "true" || text === "false") return text;
+  throw place.unsupported("true or false");
+}
+
+const comparisons: Readonly<Record<string, (actual: number, expected: number) => boolean>> = {
+  Equals: (actual, expected) => actual === expected,
+  LessThan: (actual, expected) => actual < expected,
+  LessThanEquals: (actual, expected) => actual <= expected,
+  GreaterThan: (actual, expected) => actual > expected,
+  GreaterThanEquals: (actual, expected) => actual >= expected,
+};
+
+function comparingOperators(family: string, types: Operator["types"], parse: (place: Place) => number) {
+  return Object.entries(comparisons).map(([name, compare]): [string, Operator] => {
+    const testFor = (place: Place): Test => {
+      const expected = parse(place);
+      return (actual) => compare(Number(actual), expected);
+    };
+    return [family + name, { types, testFor }];
+  });
+}
+
+function addressTestFor(place: Place): Test {
+  const range = parseIpRange(place.text);
+  if (!range) throw place.unsupported("an IP address, or a range such as 10.0.0.0/8");
+  return (actual) => {
+    const address = parseIpRange(actual);
+    return address !== undefined && isInRange(address, range);
+  };
+}
+
+function booleanTestFor(place: Place): Test {
+  const expected = booleanAt(place);
+  return (actual) => actual === expected;
+}
+
+const positiveOperators = new Map<string, Operator>([
+  ["StringEquals", textOperator({})],
+  ["StringEqualsIgnoreCase", textOperator({ ignoresCase: true })],
+  ["StringLike", textOperator({ hasWildcards: true })],
+  ["ArnEquals", textOperator({ hasWildcards: true })],
+  ["ArnLike", textOperator({ hasWildcards: true })],
+  ...comparingOperators("Numeric", ["number", "date"], numberAt),
+  ...comparingOperators("Date", ["date"], secondsAt),
+  ["Bool", { types: ["boolean"], testFor: booleanTestFor }],
+  ["IpAddress", { types: ["address"], testFor: addressTestFor }],
+]);
+
+function operatorNamed(name: string): Operator | undefined {
+  const isNegated = /^(NotIpAddress|(String|Arn|Numeric|Date)Not(Equals|EqualsIgnoreCase|Like))$/.test(name);
+  const operator = positiveOperators.get(isNegated ? name.replace("Not", "") : name);
+  return operator && { ...operator, isNegated };
+}
+
+export function parseConditions(block: Place): Condition[] {
+  return [...block.fields()].flatMap(([operator, keys]) => {
+    const fields = [...keys.fields()];
+    if (fields.length === 0) throw keys.error("names no key");
+    return fields.map(([name, values]) => {
+      const key = conditionKeyNamed(name);
+      if (!key) throw values.error("is a condition key that is not supported; docs/ACCESS.md lists those that are");
+      return conditionOf(operator, key, values);
+    });
+  });
+}
+
+function conditionOf(operatorName: string, key: ConditionKey, place: Place): Condition {
+  const values = place.items().map(asText);
+  const holdsFor = operatorName === "Null" ? nullTest(values) : valueTest(operatorName, key, { place, values });
+  const isFact = key.name.startsWith("s3:") && key.name !== "s3:authType";
+  return {
+    holds: (question) => {
+      const actual = key.valueOf(question);
+      return actual === undefined && isFact && question.request.isPartial ? undefined : holdsFor(actual, question);
+    },
+    selectsCallers: values.every(({ text }) => selectsCallers(operatorName, key, text)),
+  };
+}
+
+type KeyTest = (actual: ReturnType<ConditionKey["valueOf"]>, question: Question) => boolean;
+
+function nullTest(values: readonly Place[]): KeyTest {
+  const expected = values.map(booleanAt);
+  return (actual) => expected.includes(String(actual === undefined));
+}
+
+function valueTest(
+  operatorName: string,
+  key: ConditionKey,
+  { place, values }: { readonly place: Place; readonly values: readonly Place[] },
+): KeyTest {
+  const [, quantifier, name = "", ifExists] =
+    /^(?:(ForAllValues|ForAnyValue):)?(.*?)(IfExists)?$/s.exec(operatorName) ?? [];
+  const operator = operatorNamed(name);
+  if (!operator) throw place.error("has an operator that is not supported; docs/ACCESS.md lists those that are");
+  if (!operator.types.includes(key.type)) throw place.error(`has an operator that cannot compare a ${key.type}`);
+  const { isNegated = false } = operator;
+  const tests = values.map(operator.testFor);
+  // Without a quantifier, a key that is missing is unlike every value.
+  const needsAll = quantifier === undefined ? isNegated : quantifier === "ForAllValues";
+  return (actual, question) => {
+    if (actual === undefined) return needsAll || ifExists !== undefined;
+    const passes = (value: string): boolean => tests.some((test) => test(value, question)) !== isNegated;
+    if (typeof actual === "string") return passes(actual);
+    return needsAll ? actual.every(passes) : actual.some(passes);
+  };
+}
+
+/** Numbers and booleans may be written without quotes. */
+function asText(place: Place): Place {
+  const { value, path } = place;
+  return typeof value === "number" || typeof value === "boolean" ? new Place(String(value), path) : place;
+}
+
+/** S3's limits: a range that is wider than /8, or /32 for IPv6, is as good as everybody. */
+function selectsCallers(operator: string, { name }: ConditionKey, value: string): boolean {
+  const range = operator === "IpAddress" ? parseIpRange(value) : undefined;
+  if (range) return range.prefixBits >= range.width / 4;
+  const namesCaller = ["aws:username", "aws:userid", "aws:PrincipalArn", "jwt:sub"].includes(name);
+  return namesCaller && /^(String|Arn)(Equals|Like)$/.test(operator) && !/[*?$]|^anonymous$/.test(value);
+}

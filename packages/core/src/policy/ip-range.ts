@@ -1,0 +1,53 @@
+/** Ranges of IP addresses in CIDR notation. An IPv4 address that is written as IPv6 (`::ffff:10.0.0.1`) counts as IPv4. */
+
+export interface IpRange {
+  /** 32 or 128. */
+  readonly width: number;
+  readonly prefixBits: number;
+  readonly value: bigint;
+}
+
+/** Reads `10.0.0.0/8`, `2001:db8::/32` or a single address. @returns undefined if it is none of these */
+export function parseIpRange(text: string): IpRange | undefined {
+  const [, address = "", bits] = /^([^/]+)(?:\/(\d{1,3}))?$/.exec(text) ?? [];
+  const width = address.includes(":") ? 128 : 32;
+  const value = width === 32 ? parseV4(address) : parseV6(address);
+  const prefixBits = Number(bits ?? width);
+  if (value === undefined || prefixBits > width) return undefined;
+  const isMapped = width === 128 && prefixBits >= 96 && value >> 32n === 0xffffn;
+  return isMapped
+    ? { width: 32, prefixBits: prefixBits - 96, value: value & 0xffffffffn }
+    : { width, prefixBits, value };
+}
+
+export function isInRange(address: IpRange, { width, prefixBits, value }: IpRange): boolean {
+  const shift = BigInt(width - prefixBits);
+  return address.width === width && address.value >> shift === value >> shift;
+}
+
+/** The IP address in `ADDRESS`, `ADDRESS:PORT` or `[ADDRESS]:PORT`; undefined if there is none. */
+export function ipAddressIn(text: string): string | undefined {
+  const [, bracketed, withPort] = /^(?:\[(.*)\](?::\d+)?|([\d.]+):\d+)$/.exec(text) ?? [];
+  const address = (bracketed ?? withPort ?? text).replace(/%.*$/, "").replace(/^::ffff:(?=\d+\.)/i, "");
+  return !address.includes("/") && parseIpRange(address) ? address : undefined;
+}
+
+function parseV4(text: string): bigint | undefined {
+  const bytes = text.split(".");
+  if (bytes.length !== 4 || bytes.some((byte) => !/^(0|[1-9]\d{0,2})$/.test(byte) || Number(byte) > 255)) {
+    return undefined;
+  }
+  return BigInt(bytes.reduce((value, byte) => value * 256 + Number(byte), 0));
+}
+
+function parseV6(text: string): bigint | undefined {
+  const [, head = text, dotted] = /^(.*:)([^:]*\.[^:]*)$/.exec(text) ?? [];
+  const tail = dotted === undefined ? 0n : parseV4(dotted);
+  const halves = (dotted === undefined ? head : `${head}0:0`).split("::");
+  const [left = [], right = []] = halves.map((half) => (half === "" ? [] : half.split(":")));
+  const missing = 8 - left.length - right.length;
+  if (tail === undefined || halves.length > 2 || (halves.length === 2 ? missing < 1 : missing !== 0)) return undefined;
+  const groups = [...left, ...Array<string>(missing).fill("0"), ...right];
+  if (groups.some((group) => !/^[0-9a-f]{1,4}$/i.test(group))) return undefined;
+  return BigInt(`0x${groups.map((group) => group.padStart(4, "0")).join("")}`) | tail;
+}

@@ -1,0 +1,240 @@
+/**
+ * Compiles IAM policies. Whatever cannot be enforced exactly is refused, because a policy of which a part is ignored
+ * allows more than its author meant to.
+ */
+import { anonymousName } from "../access/access-key.js";
+import { type Action, actions, foreignActions, includedActions, scopeOf } from "./actions.js";
+import { variableOf } from "./condition-keys.js";
+import { type Condition, parseConditions, patternAt } from "./conditions.js";
+import { Pattern, type Variables } from "./pattern.js";
+import { Place } from "./place.js";
+import { type Identity, type Policy, principalsOf, type Question, type Reach, type Statement } from "./question.js";
+
+/** S3's limit for a bucket's policy. */
+const policyLengthMax = 20 * 1024;
+const resourcePrefix = "arn:aws:s3:::";
+const principalPattern = /^(?:arn:aws:iam::(?:quorumfs)?:(user|role|group)\/)?([A-Za-z0-9][A-Za-z0-9._@-]{0,63})$/;
+
+export interface PolicyOwner {
+  /** For people: `policy readers`, `the session's policy`. */
+  readonly title: string;
+  /** Set for the policy of a bucket, whose statements name principals. */
+  readonly bucket?: string | undefined;
+}
+
+/** @throws QuorumError `invalid_argument`, with the place of the mistake */
+export function compilePolicy(text: string, owner: PolicyOwner): Policy {
+  const root = new Place(parseJson(text));
+  const fields = root.fields(["Version", "Id", "Statement"]);
+  const version = fields.get("Version");
+  // The older version has no variables.
+  if (version && version.value !== "2012-10-17" && (version.value !== "2008-10-17" || text.includes("${"))) {
+    throw version.unsupported("2012-10-17");
+  }
+  const statements = fields.get("Statement");
+  if (!statements) throw root.error("has no Statement");
+  return statements.items().map((place, index) => new PolicyStatement(place, index, owner));
+}
+
+/** Stands in for a policy that is lost, or that only a later release can read. It might have denied anything. */
+export function refusingPolicy(title: string): Policy {
+  const reach = (): Reach => ({ actions, prefixes: [""], isRestricted: false });
+  return [{ effect: "Deny", source: `${title}, which is missing or unreadable`, text: "", applies: () => true, reach }];
+}
+
+/** For a policy that was checked when it was saved. Never throws. */
+export function compileStoredPolicy(text: string | undefined, owner: PolicyOwner): Policy {
+  try {
+    return compilePolicy(text ?? "", owner);
+  } catch {
+    return refusingPolicy(owner.title);
+  }
+}
+
+function parseJson(text: string): unknown {
+  const whole = new Place(undefined);
+  if (text.length > policyLengthMax) throw whole.error(`is longer than ${policyLengthMax} characters`);
+  let value: unknown;
+  try {
+    // Windows editors begin a file with a byte order mark.
+    value = JSON.parse(text.replace(/^\uFEFF/, ""));
+  } catch (thrown) {
+    const position = /position (\d+)/.exec(String(thrown))?.[1];
+    const line = position && ` in line ${text.slice(0, Number(position)).split("\n").length}`;
+    throw whole.error(`is not valid JSON${line ?? ""}`);
+  }
+  // JSON.parse keeps the last of two elements with one name, and the first may be a restriction.
+  const names: Set<unknown>[] = [];
+  for (const [token, name, colon] of text.matchAll(/("(?:[^"\\]|\\.)*")(\s*:)?|[{}]/g)) {
+    if (token === "{") names.push(new Set());
+    else if (token === "}") names.pop();
+    else if (name && colon) {
+      if (names.at(-1)?.has(JSON.parse(name)))
+        throw whole.error(`has the element ${name.slice(0, 80)} twice in one object`);
+      names.at(-1)?.add(JSON.parse(name));
+    }
+  }
+  return value;
+}
+
+/** An element that has a negated form, such as Action and NotAction. */
+interface Selection<Item> {
+  readonly items: readonly Item[];
+  readonly isNegated: boolean;
+}
+
+interface Resource {
+  /** Matches `BUCKET` or `BUCKET/PATH`. */
+  readonly pattern: Pattern;
+  /** The part before the first slash. */
+  readonly bucket: Pattern;
+  readonly text: string;
+  /** Written as a lone `*`, which includes the cluster. */
+  readonly isEverything: boolean;
+}
+
+class PolicyStatement implements Statement {
+  readonly effect: Statement["effect"];
+  readonly source: string;
+  readonly text: string;
+  readonly isPublic: boolean;
+  readonly #principals: Selection<string> | undefined;
+  readonly #actions: ReadonlySet<Action>;
+  readonly #resources: Selection<Resource>;
+  readonly #conditions: readonly Condition[];
+
+  constructor(place: Place, index: number, { title, bucket }: PolicyOwner) {
+    const names = ["Sid", "Effect", "Action", "NotAction", "Resource", "NotResource", "Condition"];
+    const fields = place.fields(bucket === undefined ? names : [...names, "Principal", "NotPrincipal"]);
+    const select = <Item>(name: string, parse: (place: Place) => readonly Item[]): Selection<Item> => {
+      const [plain, negated] = [fields.get(name), fields.get(`Not${name}`)];
+      const given = plain ?? negated;
+      if (!given || (plain && negated)) throw place.error(`needs either ${name} or Not${name}`);
+      return { items: parse(given), isNegated: !plain };
+    };
+    const effect = fields.get("Effect")?.value;
+    if (effect !== "Allow" && effect !== "Deny") throw place.error('needs the Effect "Allow" or "Deny"');
+    this.effect = effect;
+    this.#principals = bucket === undefined ? undefined : select("Principal", parsePrincipals);
+    if (this.#principals?.isNegated && effect === "Allow") throw place.error('can have NotPrincipal only with "Deny"');
+    const named = select("Action", (list) => list.items().flatMap((item) => parseAction(item, { effect, bucket })));
+    this.#resources = select("Resource", (list) => list.items().map((item) => parseResource(item, bucket)));
+    this.#actions = new Set(actions.filter((action) => this.#covers(action, named, bucket)));
+    if (bucket !== undefined && this.#actions.size === 0 && named.items.length > 0) {
+      const arn = resourcePrefix + bucket;
+      throw place.error(`has an Action that does not apply to its Resource; lists need ${arn}, and objects ${arn}/*`);
+    }
+    if (!named.isNegated && this.#actions.size === 0 && named.items.some((action) => scopeOf(action) === "cluster")) {
+      throw place.error('is about the cluster, which needs the Resource "*"');
+    }
+    const condition = fields.get("Condition");
+    this.#conditions = condition ? parseConditions(condition) : [];
+    const sid = fields.get("Sid")?.value;
+    this.source = `statement ${index + 1}${typeof sid === "string" && sid ? ` (${sid})` : ""} of ${title}`;
+    this.text = JSON.stringify(place.value);
+    const isForEverybody = effect === "Allow" && this.#principals?.items.includes("*") === true;
+    this.isPublic = isForEverybody && !this.#conditions.some(({ selectsCallers }) => selectsCallers);
+  }
+
+  #covers(action: Action, named: Selection<Action>, bucket: string | undefined): boolean {
+    if (named.items.includes(action) === named.isNegated) return false;
+    const { items, isNegated } = this.#resources;
+    switch (scopeOf(action)) {
+      case "object":
+        return isNegated || items.some(({ text }) => /[/*?]/.test(text));
+      case "bucket":
+        return isNegated || items.some(({ text }) => !text.includes("/"));
+      case "service":
+        return bucket === undefined && items.some(({ text }) => text === "*") !== isNegated;
+      case "cluster":
+        // `quorumfs:Operate` can give itself any right, so "all but this" must not include it by accident.
+        if (bucket !== undefined || (this.effect === "Allow" && (isNegated || named.isNegated))) return false;
+        return items.some(({ isEverything }) => isEverything) !== isNegated;
+    }
+  }
+
+  applies(question: Question): boolean {
+    const { identity, request } = question;
+    if (!this.#actions.has(request.action) || !this.#names(identity) || !this.#coversResource(question)) return false;
+    return this.#conditions.every((condition) => condition.holds(question) ?? this.effect === "Allow");
+  }
+
+  #names(identity: Identity): boolean {
+    if (!this.#principals) return true;
+    const { items, isNegated } = this.#principals;
+    return (items.includes("*") || principalsOf(identity).some((name) => items.includes(name))) !== isNegated;
+  }
+
+  #coversResource({ identity, request: { action, bucket, path } }: Question): boolean {
+    if (bucket === undefined) return true;
+    const name = scopeOf(action) === "object" ? `${bucket}/${path ?? ""}` : bucket;
+    const { items, isNegated } = this.#resources;
+    const variables: Variables = (variable) => variableOf(identity, variable);
+    // An exception whose variable has no value must not turn into a grant of everything.
+    const ifUnknown = isNegated && this.effect === "Allow";
+    return items.some(({ pattern }) => pattern.matches(name, variables) ?? ifUnknown) !== isNegated;
+  }
+
+  reach(identity: Identity, bucket: string): Reach | undefined {
+    if (!this.#names(identity)) return undefined;
+    const variables: Variables = (variable) => variableOf(identity, variable);
+    const { items, isNegated } = this.#resources;
+    const inBucket = items.filter((resource) => resource.bucket.matches(bucket, variables));
+    const starts = inBucket.flatMap(({ pattern, text }) => {
+      const start = pattern.start(variables);
+      if (!start || !/[/*]/.test(text)) return [];
+      const prefix = start.prefix.slice(bucket.length + 1);
+      return { prefix, isWhole: start.isWhole || /^[^/]*\/\*$/.test(text) };
+    });
+    const hasBucket = inBucket.some(({ text }) => !text.includes("/"));
+    const hasAllObjects = starts.some(({ prefix, isWhole }) => prefix === "" && isWhole);
+    const scopes = isNegated
+      ? { object: !hasAllObjects, bucket: !hasBucket, service: false, cluster: false }
+      : { object: starts.length > 0, bucket: hasBucket, service: false, cluster: false };
+    const reached = [...this.#actions].filter((action) => scopes[scopeOf(action)]);
+    if (reached.length === 0) return undefined;
+    const hasGaps = isNegated ? inBucket.length > 0 : starts.some(({ isWhole }) => !isWhole);
+    const prefixes = isNegated ? [""] : starts.map(({ prefix }) => prefix);
+    return { actions: reached, prefixes, isRestricted: hasGaps || this.#conditions.length > 0 };
+  }
+}
+
+function parsePrincipals(place: Place): string[] {
+  if (place.value === "*") return ["*"];
+  const list = place.fields(["AWS"]).get("AWS");
+  if (!list) throw place.error("names nobody");
+  return list.items().map((item) => {
+    if (item.text === "*") return "*";
+    const [, kind = "user", name] = principalPattern.exec(item.text) ?? [];
+    if (name !== undefined && name !== anonymousName) return `${kind}/${name}`;
+    throw item.unsupported('"*" for everybody, or arn:aws:iam:::user/NAME, with user, group or role');
+  });
+}
+
+function parseAction(place: Place, { effect, bucket }: { effect: string; bucket: string | undefined }): Action[] {
+  const pattern = Pattern.parse(place.text.toLowerCase(), { hasWildcards: true });
+  const isNamed = (name: string): boolean => pattern.matches(name.toLowerCase()) === true;
+  const named = actions.filter(isNamed);
+  if (bucket !== undefined && named.length > 0 && named.every((action) => scopeOf(action) === "cluster")) {
+    throw place.error("is about the cluster, so it belongs in the policy of a user, a group or a role");
+  }
+  if (named.length > 0 || foreignActions.some(isNamed)) return named;
+  const includingAction = Object.entries(includedActions).find(([name]) => isNamed(name))?.[1];
+  if (includingAction && effect === "Allow") return [];
+  const instead = /^admin:/i.test(place.text) ? "quorumfs:Observe or quorumfs:Operate" : "an action of docs/ACCESS.md";
+  throw place.unsupported(includingAction ?? instead);
+}
+
+function parseResource(place: Place, ownBucket: string | undefined): Resource {
+  const isEverything = place.text === "*";
+  const text = isEverything ? "*" : place.text.slice(resourcePrefix.length);
+  if (!isEverything && (!place.text.startsWith(resourcePrefix) || /^(\/|$)/.test(text))) {
+    throw place.unsupported(`${resourcePrefix}BUCKET or ${resourcePrefix}BUCKET/PATTERN`);
+  }
+  const pattern = patternAt(place, text);
+  const bucket = patternAt(place, text.replace(/^((?:\$\{[^}]*\}|[^/])*)\/.*$/s, "$1"));
+  if (ownBucket !== undefined && bucket.matches(ownBucket) === false) {
+    throw place.unsupported(`${resourcePrefix}${ownBucket} or ${resourcePrefix}${ownBucket}/PATTERN`);
+  }
+  return { pattern, bucket, text, isEverything };
+}

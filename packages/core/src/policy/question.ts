@@ -1,0 +1,110 @@
+/** What the evaluator is asked, and the statements that answer. */
+import type { AccessRule, Right } from "../access/access-rule.js";
+import type { Action } from "./actions.js";
+
+/** A caller with everything that it has been given. */
+export interface Identity {
+  readonly kind: "key" | "anonymous";
+  /** The name of its key. */
+  readonly name?: string;
+  /** Its own rules, and those of its groups. */
+  readonly rules: readonly AccessRule[];
+  /** Its own policies, and those of its groups. */
+  readonly policies?: readonly Policy[] | undefined;
+  /** Policies of a service account or a session, each of which must allow a request as well. */
+  readonly limits?: readonly Policy[] | undefined;
+  /**
+   * Its names in bucket policies: `user/NAME` or `role/NAME` first, then others such as `group/NAME`. Default: the user
+   * with the key's name.
+   */
+  readonly principals?: readonly string[] | undefined;
+  readonly session?: SessionFacts | undefined;
+}
+
+export interface SessionFacts {
+  readonly id: string;
+  /** The name that the issuer has for the session's owner, or else the name that the owner gave to the session. */
+  readonly person: string;
+  /** The claims of the token that the session was exchanged for, by condition key, such as `jwt:sub`. */
+  readonly claims?: Readonly<Record<string, string>> | undefined;
+}
+
+export interface ActionRequest {
+  readonly action: Action;
+  readonly bucket?: string | undefined;
+  /** The path of a file, or the prefix of a listing. */
+  readonly path?: string | undefined;
+  readonly facts?: RequestFacts | undefined;
+  /**
+   * This is one step of a request, whose other facts are checked when they are known, as for a part of an upload. A
+   * condition on a fact that is missing then neither denies, nor keeps a statement from allowing.
+   */
+  readonly isPartial?: boolean | undefined;
+  /** A right that rules must grant besides that of the action. */
+  readonly furtherRight?: Right | undefined;
+}
+
+/** What conditions can know about a request. */
+export interface RequestFacts {
+  readonly delimiter?: string | undefined;
+  readonly maxKeys?: string | undefined;
+  /** Empty for a request about versions that names none. */
+  readonly versionId?: string | undefined;
+  readonly acl?: string | undefined;
+  readonly copySource?: string | undefined;
+  readonly metadataDirective?: string | undefined;
+  readonly encryption?: string | undefined;
+  readonly storageClass?: string | undefined;
+  /** In the format of the header `x-amz-tagging`. */
+  readonly tags?: string | undefined;
+  /** `GOVERNANCE` or `COMPLIANCE`. */
+  readonly lockMode?: string | undefined;
+  readonly retainUntilMs?: number | undefined;
+  /** `ON` or `OFF`. */
+  readonly legalHold?: string | undefined;
+}
+
+/** Where a request comes from. */
+export interface Origin {
+  /** An IP address; undefined if the caller has none. */
+  readonly address: string | undefined;
+  readonly isEncrypted: boolean;
+  readonly referer?: string | undefined;
+  readonly userAgent?: string | undefined;
+  /** `REST-HEADER`, `REST-QUERY-STRING` or `POST`. */
+  readonly authType?: string | undefined;
+}
+
+export interface Question {
+  readonly identity: Identity;
+  readonly request: ActionRequest;
+  readonly origin: Origin;
+  readonly wallMs: number;
+}
+
+export type Policy = readonly Statement[];
+
+export interface Statement {
+  readonly effect: "Allow" | "Deny";
+  /** Where it stands, for people: `statement 2 of policy readers`. */
+  readonly source: string;
+  /** As it was written. */
+  readonly text: string;
+  /** It allows anybody, with no condition that only certain callers can meet. */
+  readonly isPublic?: boolean;
+  applies(question: Question): boolean;
+  /** What it says about this caller in a bucket, whatever the request; undefined if nothing. */
+  reach(identity: Identity, bucket: string): Reach | undefined;
+}
+
+export interface Reach {
+  readonly actions: readonly Action[];
+  /** The paths that it is about begin with one of these. */
+  readonly prefixes: readonly string[];
+  /** A condition or a pattern leaves out some of that. */
+  readonly isRestricted: boolean;
+}
+
+export function principalsOf({ kind, name, principals }: Identity): readonly string[] {
+  return principals ?? (kind === "key" ? [`user/${name}`] : []);
+}

@@ -1,0 +1,96 @@
+/**
+ * The rules of keys, ACLs, and the bucket policies of release 0.2.0, as statements. They are matched directly instead
+ * of being rewritten as IAM's patterns, in which the `*`, `?` and `${` of an old prefix would take on a meaning.
+ */
+import {
+  type AccessRule,
+  formatAccessRule,
+  isAllowed,
+  isAllowedInCluster,
+  isBucketVisible,
+  rights,
+} from "../access/access-rule.js";
+import { type Grant, isGranted } from "../access/bucket-policy.js";
+import { mayReadSettings } from "../access/bucket-settings.js";
+import { type Action, actionNeeds } from "./actions.js";
+import { type ActionRequest, type Identity, type Policy, principalsOf, type Statement } from "./question.js";
+
+/** Whether the caller's rules allow the request. */
+export function rulesAllow({ kind, rules }: Identity, request: ActionRequest): boolean {
+  const { action, bucket = "", path, isPartial, furtherRight } = request;
+  const need = actionNeeds[action];
+  // A public bucket shows only what is current: an overwrite or a delete may have been meant to hide something.
+  if (kind === "anonymous" && request.facts?.versionId !== undefined) return false;
+  if (furtherRight && !isAllowed(rules, { right: furtherRight, bucket, path })) return false;
+  switch (need) {
+    case "never":
+      return false;
+    case "observe":
+    case "operate":
+      return isAllowedInCluster(rules, need);
+    case "visible":
+      return isBucketVisible(rules, bucket);
+    // A partial request finds out only whether the bucket has such a setting.
+    case "settings":
+      return isPartial ? isBucketVisible(rules, bucket) : kind === "key" && mayReadSettings(rules, bucket);
+    case "all":
+      return (isPartial ? (["admin"] as const) : rights).every((right) => isAllowed(rules, { right, bucket }));
+    case "list":
+      return path === undefined && isPartial
+        ? isBucketVisible(rules, bucket)
+        : isAllowed(rules, { right: need, bucket, path });
+    case "read":
+    case "write":
+    case "delete":
+    case "purge":
+    case "bypass":
+    case "admin":
+      return isAllowed(rules, { right: need, bucket, path });
+  }
+}
+
+/** The caller's rules as one statement, which names those of them that allow the request by themselves. */
+export function rulesStatement(identity: Identity, request: ActionRequest): Pick<Statement, "source" | "text"> {
+  return {
+    source: "the rules",
+    get text() {
+      const enough = identity.rules.filter((rule) => rulesAllow({ ...identity, rules: [rule] }, request));
+      return (enough.length > 0 ? enough : identity.rules).map(formatAccessRule).join(" ");
+    },
+  };
+}
+
+/** The rights that these actions are part of. */
+export function rightsOf(allowed: readonly Action[]): AccessRule["rights"] {
+  const needs = new Set(allowed.map((action) => (actionNeeds[action] === "all" ? "admin" : actionNeeds[action])));
+  return [...rights, "bypass" as const].filter((right) => needs.has(right));
+}
+
+export function grantStatements(grants: readonly Grant[], source: string): Policy {
+  return grants.map((grant): Statement => {
+    const { to, paths } = grant;
+    const action: Action = `s3:${grant.action}`;
+    const isFor = (identity: Identity, path: string | undefined): boolean => {
+      // A role is no key that such a policy could have named.
+      const key = principalsOf(identity)[0]?.replace(/^user\//, "");
+      return isGranted([grant], { key, action: grant.action, path });
+    };
+    const patterns = paths.map(({ text, isPrefix }) => (isPrefix ? `${text}*` : text));
+    return {
+      effect: "Allow",
+      source,
+      text: `${String(to)}: ${action} ${patterns.join(" ")}`,
+      isPublic: typeof to === "string",
+      applies: ({ identity, request }) =>
+        request.action === action && request.facts?.versionId === undefined && isFor(identity, request.path),
+      reach: (identity) =>
+        isFor(identity, undefined)
+          ? {
+              actions: [action],
+              prefixes: paths.map(({ text }) => text),
+              isRestricted: paths.some(({ isPrefix }) => !isPrefix),
+            }
+          : undefined,
+    };
+  });
+}

@@ -1,0 +1,189 @@
+/**
+ * The S3 actions that native operations on files amount to. Tags and the ACL are attributes here, so whoever sets or
+ * sees those needs their actions too.
+ */
+import {
+  type Action,
+  actionOnVersion,
+  type ActionRequest,
+  decideFor,
+  isAllowed,
+  isUnderPolicies,
+  type Principal,
+  type RequestFacts,
+  requireAction,
+  s3AclAttribute,
+  s3ClassAttribute,
+  s3EncryptionAttribute,
+  s3TagsAttribute,
+} from "@quorumfs/core";
+import {
+  type AmendVersion,
+  type ChangeVersionRequest,
+  type FileInfo,
+  type FileRequest,
+  type ListRequest,
+  type PutRequest,
+  RetentionMode,
+} from "@quorumfs/proto";
+
+type FileOperation = NonNullable<FileRequest["operation"]>;
+type Lock = Pick<AmendVersion, "retention" | "legalHold">;
+
+/**
+ * Authorizes an operation within a session exactly like the equivalent standalone call.
+ *
+ * @throws QuorumError `permission_denied`
+ */
+export function requireFileAccess(principal: Principal | undefined, operation: FileOperation): void {
+  // Gateways decide for their clients, and every caller is `trusted` in a cluster that does not require TLS.
+  if (principal?.kind === "trusted" || principal?.kind === "gateway") return;
+  for (const request of actionsOf(operation)) requireAction(principal, request);
+}
+
+function actionsOf({ $case, value }: FileOperation): readonly ActionRequest[] {
+  switch ($case) {
+    case "put":
+      return putActions(value);
+    case "delete":
+      return [{ action: "s3:DeleteObject", bucket: value.bucket, path: value.path }];
+    case "get":
+    case "stat":
+      return [{ action: "s3:GetObject", bucket: value.bucket, path: value.path }];
+    case "list":
+      return listActions(value);
+    case "readVersion": {
+      const { bucket, path, versionId = "" } = value;
+      return [{ action: actionOnVersion("s3:GetObject", versionId), bucket, path, facts: { versionId } }];
+    }
+    case "listVersions":
+      // With a version among its facts, the key `anonymous` does not allow it.
+      return listActions(value).map((request) => ({
+        ...request,
+        action: "s3:ListBucketVersions",
+        facts: { ...request.facts, versionId: "" },
+      }));
+    case "changeVersion":
+      return changeActions(value);
+    case "cancel":
+      return [];
+  }
+}
+
+export function listActions({ bucket, prefix, delimiter, limit }: Omit<ListRequest, "after">): ActionRequest[] {
+  const facts = { delimiter: delimiter || undefined, maxKeys: limit === 0 ? undefined : String(limit) };
+  return [{ action: "s3:ListBucket", bucket, path: prefix, facts }];
+}
+
+export function putActions({ bucket, path, attributes, lock }: PutRequest): ActionRequest[] {
+  const facts = factsOf(attributes, { retention: lock?.retention, legalHold: lock?.legalHold || undefined });
+  const requests: ActionRequest[] = [{ action: "s3:PutObject", bucket, path, facts }];
+  const further = [
+    [facts.tags, "s3:PutObjectTagging"],
+    [facts.acl, "s3:PutObjectAcl"],
+    [facts.lockMode, "s3:PutObjectRetention"],
+    [facts.legalHold, "s3:PutObjectLegalHold"],
+  ] as const;
+  for (const [fact, action] of further) if (fact !== undefined) requests.push({ action, bucket, path, facts });
+  return requests;
+}
+
+function changeActions({
+  bucket,
+  path,
+  versionId = "",
+  change,
+  bypassGovernance,
+}: ChangeVersionRequest): ActionRequest[] {
+  const amendment = change?.$case === "amend" ? change.value : {};
+  const facts = { ...factsOf(amendment.attributes?.attributes, amendment), versionId };
+  const onFile = (action: Action): ActionRequest => ({ action, bucket, path, facts });
+  const onVersion = (action: Action): ActionRequest => onFile(actionOnVersion(action, versionId));
+  const bypass = bypassGovernance ? [onFile("s3:BypassGovernanceRetention")] : [];
+  switch (change?.$case) {
+    case "restore":
+      // The new version gets the tags and the ACL of the old one, if that has any.
+      return [
+        onVersion("s3:GetObject"),
+        ...(["s3:PutObject", "s3:PutObjectTagging", "s3:PutObjectAcl"] as const).map(onFile),
+        ...bypass,
+      ];
+    case "amend": {
+      const { attributes, retention, legalHold } = change.value;
+      // All attributes are replaced. They include the ACL, so a caller that may only write could read by publishing.
+      const replacing = [
+        "s3:GetObject",
+        "s3:PutObject",
+        "s3:PutObjectTagging",
+        "s3:DeleteObjectTagging",
+        "s3:PutObjectAcl",
+      ] as const;
+      const requests = [
+        ...(attributes ? replacing.map(onVersion) : []),
+        ...(retention ? [onFile("s3:PutObjectRetention")] : []),
+        // Lifting a hold can let a lifecycle rule purge the version.
+        ...(legalHold === undefined
+          ? []
+          : [{ ...onFile("s3:PutObjectLegalHold"), furtherRight: legalHold ? undefined : ("purge" as const) }]),
+      ];
+      return [...(requests.length > 0 ? requests : [onFile("s3:PutObject")]), ...bypass];
+    }
+    case "purge":
+    case undefined:
+      return [onFile("s3:DeleteObjectVersion"), ...bypass];
+  }
+}
+
+const lockModes: Partial<Record<RetentionMode, string>> = {
+  [RetentionMode.RETENTION_MODE_GOVERNANCE]: "GOVERNANCE",
+  [RetentionMode.RETENTION_MODE_COMPLIANCE]: "COMPLIANCE",
+};
+
+function factsOf(attributes: ReadonlyMap<string, string> | undefined, { retention, legalHold }: Lock): RequestFacts {
+  const lockMode = retention && lockModes[retention.mode];
+  return {
+    acl: attributes?.get(s3AclAttribute),
+    tags: attributes?.get(s3TagsAttribute),
+    storageClass: attributes?.get(s3ClassAttribute),
+    encryption: attributes?.get(s3EncryptionAttribute),
+    lockMode,
+    retainUntilMs: lockMode ? retention.untilMs : undefined,
+    legalHold: legalHold === undefined ? undefined : legalHold ? "ON" : "OFF",
+  };
+}
+
+const guardedAttributes = [
+  [s3TagsAttribute, "s3:GetObjectTagging"],
+  [s3AclAttribute, "s3:GetObjectAcl"],
+] as const;
+
+/**
+ * Returns a function that removes the tags and the ACL from a file unless the caller may read them, or undefined if
+ * only rules apply, which show them to all who see the file.
+ */
+export function attributeFilterFor(
+  principal: Principal | undefined,
+  bucket: string,
+): ((file: FileInfo, versionId?: string) => FileInfo) | undefined {
+  if (!principal || !("rules" in principal) || !isUnderPolicies(principal, bucket)) return undefined;
+  const { rules, surroundings } = principal;
+  // Keep the policy that holds now. A later one may not have arrived yet when the operation ends.
+  const policy = surroundings?.bucketPolicy(bucket) ?? [];
+  const caller = {
+    ...principal,
+    ...(surroundings && { surroundings: { ...surroundings, bucketPolicy: () => policy } }),
+  };
+  return (file, versionId) => {
+    const { path } = file;
+    const hidden = guardedAttributes.filter(([name, action]) => {
+      if (!file.attributes.has(name)) return false;
+      const { outcome } = decideFor(caller, { action: actionOnVersion(action, versionId), bucket, path });
+      return outcome !== "allowed" && !(outcome === "not allowed" && isAllowed(rules, { right: "list", bucket, path }));
+    });
+    if (hidden.length === 0) return file;
+    return {
+      ...file,
+      attributes: new Map([...file.attributes].filter(([name]) => !hidden.some(([one]) => one === name))),
+    };
+  };
+}

@@ -1,0 +1,121 @@
+/**
+ * The access keys and the documents beside them, in memory. A value is replaced and never changed, so a watcher finds
+ * what is new by comparing references.
+ */
+import { type AccessDocument, type Clock, type Disk, type Log, QuorumError, type TableWrite } from "@quorumfs/core";
+import { type AccessKey, AccessKeySecrets } from "@quorumfs/proto";
+import { Notifier } from "../notifier.js";
+import { type AccessChange, documentKeyOf, KeyStore } from "./key-store.js";
+
+/** The keys are listed in one message, which is limited to 4 MiB, and so are the documents. This is 15,000 users. */
+const bytesMax = 3 * 1024 * 1024;
+
+/** A key with the secret of each of its pairs. */
+export interface StoredKey extends AccessKeySecrets {
+  key: AccessKey;
+}
+
+export interface AccessStateOptions {
+  readonly disk: Disk;
+  /** Stores a change. Default: straight to `disk`. */
+  readonly commit?: (writes: readonly TableWrite[], change: { readonly hasPolicies: boolean }) => Promise<void>;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+export class AccessState {
+  /** Announces each change once it is durable. */
+  readonly changed = new Notifier();
+  readonly #options: AccessStateOptions;
+  readonly #store: KeyStore;
+  readonly #keys: Map<string, StoredKey>;
+  readonly #documents: Map<string, AccessDocument>;
+  #bucketPolicies: readonly AccessDocument[] = [];
+  readonly #bytes = { keys: 0, documents: 0 };
+  #revision: number;
+
+  /** @param normalized updates the form of a key that an earlier release has stored */
+  constructor(options: AccessStateOptions, normalized: (key: AccessKey) => AccessKey) {
+    this.#options = options;
+    this.#store = new KeyStore(options);
+    const { keys, documents, revision } = this.#store.read();
+    this.#keys = new Map(
+      keys.flatMap(({ key, secrets }) => (key ? [[key.name, { key: normalized(key), secrets }]] : [])),
+    );
+    this.#documents = new Map(documents.map((document) => [documentKeyOf(document), document]));
+    for (const key of this.#keys.values()) this.#bytes.keys += bytesOfKey(key);
+    for (const document of documents) this.#bytes.documents += bytesOfDocument(document);
+    // Keys without a revision mean that the revision's row was damaged.
+    this.#revision = revision === 0 && keys.length > 0 ? options.clock.wallMs() : revision;
+  }
+
+  /** Increases with every change; 0 if no key has ever been created. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  get keys(): ReadonlyMap<string, StoredKey> {
+    return this.#keys;
+  }
+
+  /** By `KIND/NAME`. */
+  get documents(): ReadonlyMap<string, AccessDocument> {
+    return this.#documents;
+  }
+
+  /** These are stored with the settings of their buckets, and are here only to travel with the keys. */
+  get bucketPolicies(): readonly AccessDocument[] {
+    return this.#bucketPolicies;
+  }
+
+  set bucketPolicies(documents: readonly AccessDocument[]) {
+    this.#bucketPolicies = documents;
+    this.changed.announce();
+  }
+
+  /** Call only while holding the `changes` lock. @throws QuorumError `resource_exhausted` */
+  async commit(change: AccessChange<StoredKey>): Promise<void> {
+    const { disk, commit = (writes) => disk.commit(writes), clock } = this.#options;
+    const { keys = new Map<string, undefined>(), document } = change;
+    const bytes = { ...this.#bytes };
+    for (const [name, key] of keys) bytes.keys += bytesOfKey(key) - bytesOfKey(this.#keys.get(name));
+    if (document)
+      bytes.documents += bytesOfDocument(document) - bytesOfDocument(this.#documents.get(documentKeyOf(document)));
+    for (const [kind, what] of [
+      ["keys", "access keys"],
+      ["documents", "policies and groups"],
+    ] as const) {
+      if (bytes[kind] <= Math.max(bytesMax, this.#bytes[kind]) || document?.kind === "revocation") continue;
+      const message = `the cluster has no room for more ${what}; delete some that are no longer needed`;
+      throw new QuorumError({ code: "resource_exhausted", message });
+    }
+    // The revision is based on the time, so that a rebuilt or restored store never reuses a revision for different
+    // keys.
+    const revision = Math.max(this.#revision + 1, clock.wallMs());
+    const hasPolicies = document ? document.kind !== "revocation" : [...keys.values()].some((one) => one?.key.identity);
+    await commit(this.#store.writesFor(change, revision), { hasPolicies });
+    this.#revision = revision;
+    Object.assign(this.#bytes, bytes);
+    for (const [name, key] of keys) {
+      if (key) this.#keys.set(name, key);
+      else this.#keys.delete(name);
+    }
+    if (document?.text) this.#documents.set(documentKeyOf(document), document);
+    else if (document) this.#documents.delete(documentKeyOf(document));
+    this.changed.announce();
+  }
+}
+
+/** A key as callers may see it, without the client secret of a role. */
+export function withoutClientSecret(key: AccessKey): AccessKey {
+  const { identity } = key;
+  return identity?.trust ? { ...key, identity: { ...identity, trust: { ...identity.trust, clientSecret: "" } } } : key;
+}
+
+function bytesOfKey(key: StoredKey | undefined): number {
+  return key ? AccessKeySecrets.encode(key).finish().length : 0;
+}
+
+function bytesOfDocument(document: AccessDocument | undefined): number {
+  return document?.text ? Buffer.byteLength(documentKeyOf(document) + document.text) : 0;
+}

@@ -1,0 +1,108 @@
+/** Named policies, groups, and the revocations of sessions. */
+import {
+  type AccessDocument,
+  checkKeyName,
+  compilePolicy,
+  formatAccessRule,
+  invalidArgument,
+  type Log,
+  noop,
+  parseAccessRule,
+  parseGroup,
+  QuorumError,
+  type Semaphore,
+} from "@quorumfs/core";
+import type { SetAccessDocumentRequest } from "@quorumfs/proto";
+import type { Notice } from "../events/event-log.js";
+import type { AccessState } from "./access-state.js";
+import { namesMax, requireDocument } from "./key-identity.js";
+import { documentKeyOf } from "./key-store.js";
+
+export interface DocumentsOptions {
+  readonly access: AccessState;
+  /** The lock that serializes all changes to the cluster. */
+  readonly changes: Semaphore;
+  /** Resolves to the check that every process of the cluster enforces policies. */
+  readonly preparePolicies: () => Promise<() => void>;
+  readonly notice: Notice;
+  readonly log: Log;
+}
+
+export class Documents {
+  readonly #options: DocumentsOptions;
+
+  constructor(options: DocumentsOptions) {
+    this.#options = options;
+  }
+
+  list(): AccessDocument[] {
+    const documents = [...this.#options.access.documents.values()];
+    return documents.filter(({ kind }) => kind !== "revocation").sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /**
+   * @returns whether it has changed
+   * @throws QuorumError `invalid_argument`; `not_found`; `precondition_failed` if what is to be deleted is in use
+   */
+  async set({ document, dryRun }: SetAccessDocumentRequest, by: string): Promise<boolean> {
+    const { access, changes, preparePolicies, notice, log } = this.#options;
+    const { kind, name = "", text: given = "" } = document ?? {};
+    if (kind !== "policy" && kind !== "group") throw invalidArgument("the document must be a policy or a group");
+    checkKeyName(name, kind);
+    const requireUpgraded = given === "" ? noop : await preparePolicies();
+    return changes.run(async () => {
+      const text = given === "" ? "" : kind === "group" ? this.#checkGroup(given) : checkPolicy(given);
+      const before = access.documents.get(documentKeyOf({ kind, name }))?.text ?? "";
+      if (text === "") this.#requireUnused(kind, name);
+      if (text === before) return false;
+      requireUpgraded();
+      if (dryRun) return true;
+      await access.commit({ document: { kind, name, text } });
+      const what = text === "" ? "deleted" : before === "" ? "created" : "changed";
+      log.info(`${kind}.changed`, { name, text, by });
+      notice(`${kind}.changed`, `${kind} ${name} was ${what} by ${by}`, { fields: { name, what, by } });
+      return true;
+    });
+  }
+
+  /** Revokes the sessions of that name which began up to `atMs`. Nothing ever removes a revocation. */
+  revokeSessions(name: string, atMs: number, by: string): Promise<void> {
+    const { access, changes, notice, log } = this.#options;
+    return changes.run(async () => {
+      if (Number(access.documents.get(`revocation/${name}`)?.text ?? 0) >= atMs) return;
+      await access.commit({ document: { kind: "revocation", name, text: String(atMs) } });
+      log.info("session.revoked", { name, by });
+      notice("session.revoked", `${name.replace(":", " ")} was logged out by ${by}`, { fields: { name, by } });
+    });
+  }
+
+  #checkGroup(text: string): string {
+    const group = parseGroup(text);
+    const rules = [...new Set(group.rules.map((rule) => formatAccessRule(parseAccessRule(rule))))].sort();
+    const policies = [...new Set(group.policies)].sort();
+    if (policies.length > namesMax) throw invalidArgument(`a group can have at most ${namesMax} policies`);
+    for (const policy of policies) requireDocument(this.#options.access, "policy", policy);
+    return JSON.stringify({ rules, policies });
+  }
+
+  /** Otherwise a Deny would vanish, and a later document of this name would apply to whoever had this one. */
+  #requireUnused(kind: "policy" | "group", name: string): void {
+    const { keys, documents } = this.#options.access;
+    const users = [...keys.values()].flatMap(({ key: { name: key, identity } }) => {
+      const groups = [...(identity?.groups ?? []), ...(identity?.trust?.groupByClaim.values() ?? [])];
+      return (kind === "group" ? groups : identity?.policies)?.includes(name) ? key : [];
+    });
+    for (const group of kind === "policy" ? documents.values() : []) {
+      if (group.kind === "group" && parseGroup(group.text).policies.includes(name)) users.push(`group ${group.name}`);
+    }
+    if (users.length === 0) return;
+    const others = users.length > 5 ? ` and ${users.length - 5} more` : "";
+    const message = `${kind} ${name} is in use; first remove it from ${users.slice(0, 5).join(", ")}${others}`;
+    throw new QuorumError({ code: "precondition_failed", message });
+  }
+}
+
+function checkPolicy(text: string): string {
+  compilePolicy(text, { title: "the policy" });
+  return text;
+}

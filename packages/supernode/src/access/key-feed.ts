@@ -1,0 +1,167 @@
+/** Turns the access keys into the messages of WatchAccessKeys. */
+import { type AccessDocument, type CancelSignal, type Clock, pause, watchForStep } from "@quorumfs/core";
+import { AccessKeySecrets, type DayKeys, type WatchAccessKeysResponse } from "@quorumfs/proto";
+import { dayKeyOf, dayOf } from "@quorumfs/security";
+import type { AccessKeys } from "./access-keys.js";
+import { type StoredKey, withoutClientSecret } from "./access-state.js";
+import { documentKeyOf } from "./key-store.js";
+
+/** How often day keys are refreshed. A DataNode can do without the SuperNode for a week minus this interval. */
+const dayKeysEveryMs = 12 * 60 * 60 * 1000;
+/** Day keys start with yesterday's, since callers' clocks may be behind. */
+const daysBefore = 1;
+/** How long DataNodes can verify signatures while no SuperNode is up. */
+const daysAhead = 7;
+/** With the day keys of their pairs, the keys of a page stay below the limit of a message. */
+const pageBytesMax = 512 * 1024;
+/** A watcher indexes and stores all keys after each change, so 10,000 keys change for it at most twice a second. */
+const pauseMsPerKey = 0.05;
+
+export interface KeyFeedOptions {
+  readonly keys: AccessKeys;
+  readonly clusterId: string;
+  /** A DataNode gets day keys instead of secrets, and the policies of buckets. */
+  readonly isDataNode: boolean;
+  /** Otherwise it gets all keys in each message. */
+  readonly takesChanges: boolean;
+  readonly clock: Clock;
+}
+
+/** Remembers what one watcher has. */
+export class KeyFeed {
+  readonly #options: KeyFeedOptions;
+  #keys: ReadonlyMap<string, StoredKey> | undefined;
+  #documents: ReadonlyMap<string, AccessDocument> = new Map();
+  #sent: { readonly revision: number; readonly bucketPolicies: unknown } | undefined;
+
+  constructor(options: KeyFeedOptions) {
+    this.#options = options;
+  }
+
+  get isBehind(): boolean {
+    const { keys, isDataNode } = this.#options;
+    const { revision, bucketPolicies } = keys.state;
+    return this.#sent?.revision !== revision || (isDataNode && this.#sent.bucketPolicies !== bucketPolicies);
+  }
+
+  /** The messages that bring the watcher up to date. */
+  next({ isWhole = false } = {}): WatchAccessKeysResponse[] {
+    const { keys, isDataNode, takesChanges } = this.#options;
+    const { revision, bucketPolicies } = keys.state;
+    const sentKeys = isWhole || !takesChanges ? undefined : this.#keys;
+    const sentDocuments = sentKeys ? this.#documents : new Map<string, AccessDocument>();
+    const ofBuckets = isDataNode ? bucketPolicies.map((document) => [documentKeyOf(document), document] as const) : [];
+    const documents = new Map([...keys.state.documents, ...ofBuckets]);
+    const currentKeys = new Map(keys.state.keys);
+    [this.#keys, this.#documents, this.#sent] = [currentKeys, documents, { revision, bucketPolicies }];
+    const changedKeys = [...currentKeys].flatMap(([name, key]) => (sentKeys?.get(name) === key ? [] : name));
+    const items = [
+      ...changedKeys.sort().map((name) => keys.get(name)),
+      ...[...documents].flatMap(([key, document]) => (sentDocuments.get(key) === document ? [] : document)),
+      ...[...sentDocuments].flatMap(([key, document]) => (documents.has(key) ? [] : { ...document, text: "" })),
+    ];
+    if (!takesChanges) return [this.#messageOf(items)];
+    const deletedKeys = [...(sentKeys?.keys() ?? [])].filter((name) => !currentKeys.has(name));
+    return pagesOf(items).map((page, index, pages) => ({
+      ...this.#messageOf(page),
+      changes: {
+        isPartial: index > 0 || sentKeys !== undefined,
+        hasMore: index < pages.length - 1,
+        deletedKeys: index === 0 ? deletedKeys : [],
+        documents: page.flatMap((item) => ("kind" in item ? item : [])),
+      },
+    }));
+  }
+
+  #messageOf(items: readonly (StoredKey | AccessDocument)[]): WatchAccessKeysResponse {
+    const { keys, clusterId, isDataNode, clock } = this.#options;
+    const stored = items.flatMap((item) => ("key" in item ? item : []));
+    const shown = stored.map(({ key, secrets }) => ({
+      key: withoutClientSecret(key),
+      secrets: isDataNode ? new Map<string, string>() : secrets,
+    }));
+    const message = { clusterId, revision: keys.revision, keys: shown, dayKeys: [] };
+    return isDataNode
+      ? { ...message, dayKeys: dayKeysOf(stored, clock), machinesAccessKey: keys.machinesAccessKey }
+      : message;
+  }
+}
+
+/** At least one page, which may be empty. */
+function pagesOf<Item extends StoredKey | AccessDocument>(items: readonly Item[]): Item[][] {
+  let page: Item[] = [];
+  let bytes = 0;
+  const pages = [page];
+  for (const item of items) {
+    if (bytes >= pageBytesMax) {
+      pages.push((page = []));
+      bytes = 0;
+    }
+    page.push(item);
+    bytes += "key" in item ? AccessKeySecrets.encode(item).finish().length : item.name.length + item.text.length;
+  }
+  return pages;
+}
+
+export interface WatchKeysOptions extends KeyFeedOptions {
+  /** Whether the watcher would ignore policies that the cluster has. It then gets no keys, and so refuses everybody. */
+  readonly isShutOut: () => boolean;
+  /** The watch ends when any of these signals is aborted. */
+  readonly signals: readonly CancelSignal[];
+}
+
+/** Nothing is queued: a slow reader gets only the newest keys. */
+export async function* watchKeys(options: WatchKeysOptions): AsyncGenerator<WatchAccessKeysResponse> {
+  const { keys, isDataNode, isShutOut, clock, signals } = options;
+  const feed = new KeyFeed(options);
+  const done = new AbortController();
+  const end = (): void => done.abort();
+  for (const signal of signals) signal.addEventListener("abort", end, { once: true });
+  if (signals.some((signal) => signal.aborted)) end();
+  try {
+    let dueMs = Infinity;
+    let sentDay: number | undefined;
+    while (!done.signal.aborted) {
+      // After a step of the clock, the day keys that were sent may be for the wrong days.
+      const needsDayKeys = isDataNode && (dayOf(clock.wallMs()) !== sentDay || clock.nowMs() >= dueMs);
+      if (!feed.isBehind && !needsDayKeys) {
+        await waitForChangeOrDeadline(keys, { clock, dueMs, signal: done.signal });
+        continue;
+      }
+      if (needsDayKeys) [sentDay, dueMs] = [dayOf(clock.wallMs()), clock.nowMs() + dayKeysEveryMs];
+      for (const message of feed.next({ isWhole: needsDayKeys })) {
+        yield isShutOut() ? { ...message, keys: [], dayKeys: [] } : message;
+      }
+      const pauseMs = Math.floor(keys.state.keys.size * pauseMsPerKey);
+      if (pauseMs > 0) await pause(clock, pauseMs, done.signal);
+    }
+  } finally {
+    for (const signal of signals) signal.removeEventListener("abort", end);
+  }
+}
+
+async function waitForChangeOrDeadline(
+  keys: AccessKeys,
+  { clock, dueMs, signal }: { readonly clock: Clock; readonly dueMs: number; readonly signal: AbortSignal },
+): Promise<void> {
+  if (dueMs === Infinity) return keys.state.changed.next(signal);
+  const wake = new AbortController();
+  const end = (): void => wake.abort();
+  signal.addEventListener("abort", end, { once: true });
+  await Promise.race([keys.state.changed.next(wake.signal), watchForStep(clock)(dueMs - clock.nowMs(), wake.signal)]);
+  signal.removeEventListener("abort", end);
+  end();
+}
+
+/** The daily signing keys that DataNodes get instead of secrets. If stolen, they expire within days. */
+function dayKeysOf(keys: readonly StoredKey[], clock: Clock): DayKeys[] {
+  const firstDay = dayOf(clock.wallMs()) - daysBefore;
+  const days = Array.from({ length: daysBefore + 1 + daysAhead }, (_, index) => firstDay + index);
+  return keys.flatMap(({ secrets }) =>
+    [...secrets].map(([accessKey, secretKey]) => ({
+      accessKey,
+      firstDay,
+      keys: Buffer.concat(days.map((day) => dayKeyOf(secretKey, day))),
+    })),
+  );
+}
