@@ -161,9 +161,8 @@ export class CatchUp {
     }
     // A new layout needs no immediate comparison, since moved partitions were copied from all their holders. A
     // comparison under an older layout fails and is repeated. This node's first layout, after number 0, counts as a
-    // start.
-    if (view.layoutNumber !== before.layoutNumber || view.shardTables.length !== before.shardTables.length)
-      this.#updatePeers({ skipConfirmation: before.layoutNumber === 0 });
+    // start. Shard tables and members also change without a new layout.
+    this.#updatePeers({ skipConfirmation: before.layoutNumber === 0 });
     for (const replica of this.#replicas.values()) if (hasReturned(replica.node)) this.#onReturned(replica);
     this.#worker.wake();
   }
@@ -241,8 +240,12 @@ function dueMsOf({ dueMs, extraDueMs }: ScheduledReplica): number {
   return Math.min(dueMs, extraDueMs);
 }
 
-/** The other holders of this node's partitions: their replicas, and the holders of their shards. */
+/**
+ * The other holders of this node's partitions: their replicas, and the holders of their shards. The table of a scheme
+ * that is no longer used is never planned again, so it may name nodes that have left.
+ */
 function peersOf(view: ClusterView, isLocal: (node: NodeId) => boolean): ReadonlySet<NodeId> {
   const groups = [...assignmentsOf(view.layout).map(({ nodes }) => nodes), ...view.shardTables.flatMap(shardGroups)];
-  return new Set(groups.flatMap((nodes) => (nodes.some(isLocal) ? nodes : [])).filter((node) => !isLocal(node)));
+  const holders = groups.flatMap((nodes) => (nodes.some(isLocal) ? nodes : []));
+  return new Set(holders.filter((node) => !isLocal(node) && view.hasNode(node)));
 }

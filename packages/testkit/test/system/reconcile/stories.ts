@@ -400,6 +400,19 @@ export const stories = {
       assert.equal(shards, 4 * names.length, "shards are missing");
     }),
 
+  "a node that has left is no peer, though the table of a scheme that is no longer used names it": () =>
+    play({ ...three, replicas: 1, partitions: 6 }, async (disaster) => {
+      const { fs } = disaster;
+      await create(disaster, coded);
+      await fs.buckets.setStore("box", { scheme: "default" });
+      for (const node of [3, 2]) {
+        await fs.layout.remove(node);
+        await disaster.untilLayoutSettled();
+      }
+      await disaster.world.sleep(5000);
+      assert.equal((await syncOf(disaster, 1)).state, "in_sync", "the node waits for peers that have left");
+    }),
+
   "an owed chunk is fetched while the versions of its file are purged one after the other": () =>
     play(three, async (disaster) => {
       const { fs, world } = disaster;
