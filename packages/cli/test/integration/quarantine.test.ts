@@ -36,7 +36,11 @@ test("the operator sees what a restored node has set aside, and deletes only wha
     });
     await cluster.kill(1);
     await until("node 1 is down", async () => (await fs.nodes()).some(({ id, state }) => id === 1 && state === "down"));
-    expect((await cli("quarantine empty --node 4 --yes")).out).toMatch(/195 KiB removed; kept .* \(1 old store\)/);
+    expect(await cli("quarantine empty --node 4 --yes")).toEqual({
+      code: 0,
+      out: expect.stringMatching(/195 KiB removed; kept .* \(1 old store\)/),
+      err: "",
+    });
     await cluster.restart(1);
     await until("nothing is left", async () =>
       /^node 4: .* removed$/m.test((await cli("quarantine empty --node 4 --yes")).out),

@@ -3,6 +3,7 @@ import {
   type CancelTimer,
   describePrincipal,
   isRecovering,
+  noop,
   QuorumError,
   type Route,
   Semaphore,
@@ -28,7 +29,8 @@ const inSyncValidMs = 5000;
 /** A shelf has 4,096 files, so a million take four minutes and about 1 % of a core. */
 const shelvesPerSecond = 1;
 
-export interface QuarantineOptions extends QuarantineReviewOptions, Parts<"store" | "setAsideStores" | "events"> {
+export interface QuarantineOptions
+  extends QuarantineReviewOptions, Parts<"store" | "refresh" | "setAsideStores" | "events"> {
   /** How long the cluster must have been in sync before a file that nothing needs is deleted. */
   readonly periodMs: number;
 }
@@ -162,8 +164,10 @@ export class Quarantine {
   }
 
   async #empty(by: string | undefined): Promise<void> {
-    const { store, setAsideStores, events } = this.#options;
+    const { store, refresh, setAsideStores, events } = this.#options;
     if (!this.usage) return;
+    // The operator may already know that a node is down or that a recovery has begun. Without a SuperNode, nobody does.
+    await refresh().catch(noop);
     if (isRecovering(store.view.layout)) {
       const message = "the quarantine may hold the remains of lost files; run quorumfs recover finish first";
       throw new QuorumError({ code: "precondition_failed", message });

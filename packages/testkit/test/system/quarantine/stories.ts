@@ -210,6 +210,17 @@ export const stories = {
       assert.equal(volume.files.size, 0);
     }),
 
+  "the quarantine can be emptied as soon as the operator sees that a node is down": () =>
+    play(three, async (disaster) => {
+      const { fs, world, cluster } = disaster;
+      const volume = await strandOneChunk(disaster);
+      cluster.network.links.delay(cluster.superNode.machine, disaster.node(3).machine, 500);
+      disaster.node(1).kill("killed");
+      while ((await fs.nodes())[0].state !== "down") await world.sleep(10);
+      assert.ifError((await fs.quarantine.empty({ nodes: [4] }))[0].error);
+      assert.equal(volume.files.size, 0);
+    }),
+
   "the id that a rebuilt node has left behind does not keep the quarantine from being emptied": () =>
     play(three, async (disaster) => {
       const { volume } = disaster.node(3);
