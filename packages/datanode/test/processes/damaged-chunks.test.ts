@@ -187,17 +187,21 @@ describe("rows that are damaged while the node is stopped", () => {
 
 describe("rows that are damaged while the node is running", () => {
   test("are repaired after a bit flip in a small file's content", async () => {
-    const needle = (files.get("files/small") ?? Buffer.alloc(0)).subarray(100, 200);
+    // LMDB moves a page whenever one of its rows is written, so the flip could hit an abandoned page. This content has
+    // pages of its own, and is written only once.
+    const content = sample(20_000, 5);
+    files.set("files/flipped", content);
+    await client.put("files/flipped", content);
+    await cluster.waitUntil("the file is on all three nodes", isComplete, 60_000);
+    // A clean stop moves it from the journal to the tables.
+    await cluster.stop(victim);
+    await cluster.restart(victim);
+    await cluster.ready();
+    await readEverything();
     const data = join(directory(), "records", "data.mdb");
-    const places: number[] = [];
-    await cluster.waitUntil("the record has moved from the journal to the tables", async () => {
-      const bytes = await readFile(data);
-      places.length = 0;
-      for (let at = bytes.indexOf(needle); at >= 0; at = bytes.indexOf(needle, at + 1)) places.push(at);
-      return places.length > 0;
-    });
+    const [bytes, needle] = [await readFile(data), content.subarray(100, 200)];
     const before = await damageOf();
-    for (const at of places) await flipByte(data, at + 50);
+    for (let at = bytes.indexOf(needle); at >= 0; at = bytes.indexOf(needle, at + 1)) await flipByte(data, at + 50);
     for (let round = 0; round < 10; round += 1) await readEverything();
     await scrub();
     expect((await damageOf()).recordsRepaired).toBeGreaterThan(before.recordsRepaired);
