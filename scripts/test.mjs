@@ -1,18 +1,22 @@
 // `npm test`, `npm run test:long` and `npm run test:soak`. A failing step does not hide the later ones. The last line counts them
-// all: each test of Jest, and each other step as one.
+// all: each test of Jest, and each other step as one. Before it, the failures are repeated, since CI shows only the end of the output.
 //
 // Tests of whole clusters wait most of the time. Steps that only compute therefore run beside them, in the background and at the
 // lowest priority: they use the idle processors, and take none from a test that has deadlines.
 import { execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, constants, setPriority, tmpdir } from "node:os";
-import { join } from "node:path";
-import { parseArgs } from "node:util";
+import { join, relative } from "node:path";
+import { parseArgs, stripVTControlCharacters } from "node:util";
 import { installTestPrograms } from "./test-programs.mjs";
 import { root, setUp } from "./setup.mjs";
 
 // A step that hangs must not hang the whole run. None takes a quarter of this on a quiet machine.
 const stepTimeoutMs = 60 * 60_000;
+
+// Enough for what was expected and what was received. With many failures, only the first ones get them.
+const failureLinesMax = 8;
+const detailedFailuresMax = 20;
 
 // By default, Jest leaves one processor out, which is half of two.
 const allCores = availableParallelism();
@@ -84,7 +88,7 @@ if (values.suite !== "short") {
   process.env.SEED ??= String(Math.floor(Math.random() * 2 ** 32));
 }
 const temporary = mkdtempSync(join(tmpdir(), "quorumfs-test-"));
-const total = { passed: 0, failed: 0 };
+const total = { passed: 0, failures: [] };
 try {
   const background = performAll(chosen.filter((name) => steps[name].background));
   const foreground = chosen.filter((name) => !steps[name].background);
@@ -93,8 +97,14 @@ try {
 } finally {
   rmSync(temporary, { recursive: true, force: true });
 }
-console.log(`\n${total.passed} passed, ${total.failed} failed`);
-process.exitCode = total.failed === 0 ? 0 : 1;
+for (const [index, { name, message }] of total.failures.entries()) {
+  console.log(`\nFAILED ${name}`);
+  const lines = stripVTControlCharacters(index < detailedFailuresMax ? message : "").split("\n");
+  for (const line of lines.filter((text) => text.trim()).slice(0, failureLinesMax))
+    console.log(`    ${line.slice(0, 300)}`);
+}
+console.log(`\n${total.passed} passed, ${total.failures.length} failed`);
+process.exitCode = total.failures.length === 0 ? 0 : 1;
 
 async function performAll(names) {
   const running = [];
@@ -109,11 +119,11 @@ async function perform(name) {
   const step = steps[name];
   if (!printsLate(step)) console.log(`\n=== ${step.title}`);
   const startedAt = performance.now();
-  const { passed, failed } = await (step.script ? runScript(step) : runJest(name, step));
+  const { passed, failures } = await (step.script ? runScript(name, step) : runJest(name, step));
   total.passed += passed;
-  total.failed += failed;
+  total.failures.push(...failures);
   const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
-  console.log(`=== ${step.title}: ${passed} passed, ${failed} failed, ${seconds} s`);
+  console.log(`=== ${step.title}: ${passed} passed, ${failures.length} failed, ${seconds} s`);
 }
 
 /** A step that runs beside others prints its output when it has ended. */
@@ -121,10 +131,10 @@ function printsLate({ background, concurrent }) {
   return background || concurrent;
 }
 
-async function runScript(step) {
-  return (await run("npm", ["run", "--silent", step.script], step))
-    ? { passed: 1, failed: 0 }
-    : { passed: 0, failed: 1 };
+async function runScript(name, step) {
+  const { failure, output } = await run("npm", ["run", "--silent", step.script], step);
+  if (!failure) return { passed: 1, failures: [] };
+  return { passed: 0, failures: [{ name: `step ${name}: ${failure}`, message: output }] };
 }
 
 async function runJest(project, step) {
@@ -136,15 +146,24 @@ async function runJest(project, step) {
   ];
   const workers = [`--maxWorkers=${step.workers}`, ...(step.flags ?? [])];
   const args = ["node_modules/jest/bin/jest.js", ...tests, ...workers, "--json", `--outputFile=${report}`];
-  const succeeded = await run(process.execPath, args, step);
+  const { failure } = await run(process.execPath, args, step);
+  const stepFailure = (message) => ({ name: `step ${project}: ${failure ?? "no report"}`, message });
   try {
-    const { numPassedTests, numFailedTests, numRuntimeErrorTestSuites } = JSON.parse(readFileSync(report, "utf8"));
-    const failed = numFailedTests + numRuntimeErrorTestSuites;
-    return { passed: numPassedTests, failed: succeeded ? failed : Math.max(failed, 1) };
+    const { numPassedTests: passed, testResults } = JSON.parse(readFileSync(report, "utf8"));
+    const failures = testResults.flatMap(failuresOfFile);
+    return { passed, failures: failure && failures.length === 0 ? [stepFailure("no test has failed")] : failures };
   } catch (error) {
-    console.error(`Jest wrote no report: ${error.message}`);
-    return { passed: 0, failed: 1 };
+    return { passed: 0, failures: [stepFailure(`Jest wrote no report: ${error.message}`)] };
   }
+}
+
+/** A file can also fail outside its tests: while it is loaded, in `afterAll`, or because its worker dies. */
+function failuresOfFile({ name, status, message, assertionResults }) {
+  const file = relative(root, name);
+  const failures = assertionResults
+    .filter((test) => test.status === "failed")
+    .map(({ fullName, failureMessages }) => ({ name: `${file}: ${fullName}`, message: failureMessages.join("\n") }));
+  return status === "failed" && failures.length === 0 ? [{ name: file, message }] : failures;
 }
 
 function variedFiles() {
@@ -152,7 +171,7 @@ function variedFiles() {
   return execFileSync("git", search, { cwd: root, encoding: "utf8" }).trim().split("\n");
 }
 
-/** Resolves to whether the command ended with code 0 and in time. */
+/** Resolves to the output that was held back, and to a `failure` unless the command ended with code 0 and in time. */
 function run(command, args, step) {
   return new Promise((resolve) => {
     const child = spawn(command, args, {
@@ -166,12 +185,13 @@ function run(command, args, step) {
     const output = [];
     for (const stream of [child.stdout, child.stderr]) stream?.on("data", (bytes) => output.push(bytes));
     child.on("error", (error) => {
-      console.error(error.message);
-      resolve(false);
+      resolve({ failure: error.message, output: "" });
     });
-    child.on("close", (code) => {
-      process.stdout.write(Buffer.concat(output));
-      resolve(code === 0);
+    child.on("close", (code, signal) => {
+      const text = Buffer.concat(output).toString();
+      process.stdout.write(text);
+      const failure = signal ? `ended by ${signal}` : `exit code ${code}`;
+      resolve({ failure: code === 0 ? undefined : failure, output: text });
     });
   });
 }
