@@ -2,7 +2,7 @@
 import { parseIsoTime } from "./adapters/iso-time.js";
 import { type ConditionKey, conditionKeyNamed, variableNames, variableOf } from "./condition-keys.js";
 import { isInRange, parseIpRange } from "./ip-range.js";
-import { Pattern } from "./pattern.js";
+import { Pattern, type Variables } from "./pattern.js";
 import { Place } from "./place.js";
 import type { Question } from "./question.js";
 
@@ -11,6 +11,8 @@ export interface Condition {
   holds(question: Question): boolean | undefined;
   /** Only certain callers can meet it, so a statement for everybody is not public. */
   readonly selectsCallers: boolean;
+  /** Set if it allows only listings whose prefixes begin with one of these. */
+  readonly listPrefixes: ((variables: Variables) => string[]) | undefined;
 }
 
 type Test = (actual: string, question: Question) => boolean;
@@ -127,7 +129,11 @@ function conditionOf(operatorName: string, key: ConditionKey, place: Place): Con
   const values = place.items().map(asText);
   const holdsFor = operatorName === "Null" ? nullTest(values) : valueTest(operatorName, key, { place, values });
   const isFact = key.name.startsWith("s3:") && key.name !== "s3:authType";
+  const isAboutPrefixes = key.name === "s3:prefix" && /^String(Like|Equals)$/.test(operatorName);
+  const patterns =
+    isAboutPrefixes && values.map((value) => patternAt(value, value.text, operatorName === "StringLike"));
   return {
+    listPrefixes: patterns ? (variables) => patterns.flatMap((one) => one.start(variables)?.prefix ?? []) : undefined,
     holds: (question) => {
       const actual = key.valueOf(question);
       return actual === undefined && isFact && question.request.isPartial ? undefined : holdsFor(actual, question);

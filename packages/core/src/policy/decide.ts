@@ -106,9 +106,10 @@ export function reachIn(identity: Identity, bucket: string, bucketPolicy: Policy
     if (!reach) continue;
     isRestricted ||= reach.isRestricted || statement.effect === "Deny";
     if (statement.effect === "Deny") continue;
-    const rightsIn = (scope: string) => rightsOf(reach.actions.filter((action) => scopeOf(action) === scope));
-    rules.push({ rights: rightsIn("bucket"), bucket, prefix: "" });
-    rules.push(...reach.prefixes.map((prefix) => ({ rights: rightsIn("object"), bucket, prefix })));
+    for (const right of rightsOf(reach.actions)) {
+      const prefixes = right === "admin" ? [""] : right === "list" ? reach.listPrefixes : reach.prefixes;
+      rules.push(...prefixes.map((prefix) => ({ rights: [right], bucket, prefix })));
+    }
     sources.push(statement.source);
   }
   return { rules: mergedByPrefix(rules), sources: [...new Set(sources)], isRestricted };

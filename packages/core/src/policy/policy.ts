@@ -38,7 +38,7 @@ export function compilePolicy(text: string, owner: PolicyOwner): Policy {
 
 /** Stands in for a policy that is lost, or that only a later release can read. It might have denied anything. */
 export function refusingPolicy(title: string): Policy {
-  const reach = (): Reach => ({ actions, prefixes: [""], isRestricted: false });
+  const reach = (): Reach => ({ actions, prefixes: [""], listPrefixes: [""], isRestricted: false });
   return [{ effect: "Deny", source: `${title}, which is missing or unreadable`, text: "", applies: () => true, reach }];
 }
 
@@ -88,6 +88,8 @@ interface Resource {
   readonly pattern: Pattern;
   /** The part before the first slash. */
   readonly bucket: Pattern;
+  /** The part after it; undefined if it names only buckets. */
+  readonly path: Pattern | undefined;
   readonly text: string;
   /** Written as a lone `*`, which includes the cluster. */
   readonly isEverything: boolean;
@@ -180,12 +182,7 @@ class PolicyStatement implements Statement {
     const variables: Variables = (variable) => variableOf(identity, variable);
     const { items, isNegated } = this.#resources;
     const inBucket = items.filter((resource) => resource.bucket.matches(bucket, variables));
-    const starts = inBucket.flatMap(({ pattern, text }) => {
-      const start = pattern.start(variables);
-      if (!start || !/[/*]/.test(text)) return [];
-      const prefix = start.prefix.slice(bucket.length + 1);
-      return { prefix, isWhole: start.isWhole || /^[^/]*\/\*$/.test(text) };
-    });
+    const starts = inBucket.flatMap(({ path }) => path?.start(variables) ?? []);
     const hasBucket = inBucket.some(({ text }) => !text.includes("/"));
     const hasAllObjects = starts.some(({ prefix, isWhole }) => prefix === "" && isWhole);
     const scopes = isNegated
@@ -195,7 +192,13 @@ class PolicyStatement implements Statement {
     if (reached.length === 0) return undefined;
     const hasGaps = isNegated ? inBucket.length > 0 : starts.some(({ isWhole }) => !isWhole);
     const prefixes = isNegated ? [""] : starts.map(({ prefix }) => prefix);
-    return { actions: reached, prefixes, isRestricted: hasGaps || this.#conditions.length > 0 };
+    const listed = this.#conditions.find(({ listPrefixes }) => listPrefixes)?.listPrefixes?.(variables);
+    return {
+      actions: reached,
+      prefixes,
+      listPrefixes: listed ?? [""],
+      isRestricted: hasGaps || this.#conditions.length > 0,
+    };
   }
 }
 
@@ -232,9 +235,12 @@ function parseResource(place: Place, ownBucket: string | undefined): Resource {
     throw place.unsupported(`${resourcePrefix}BUCKET or ${resourcePrefix}BUCKET/PATTERN`);
   }
   const pattern = patternAt(place, text);
-  const bucket = patternAt(place, text.replace(/^((?:\$\{[^}]*\}|[^/])*)\/.*$/s, "$1"));
+  const [, bucketText = text, pathText] = /^((?:\$\{[^}]*\}|[^/$]|\$(?!\{))*)\/(.*)$/s.exec(text) ?? [];
+  const bucket = patternAt(place, bucketText);
+  // A star at the end of a bucket's name goes on into its paths.
+  const path = pathText === undefined && !text.endsWith("*") ? undefined : patternAt(place, pathText ?? "*");
   if (ownBucket !== undefined && bucket.matches(ownBucket) === false) {
     throw place.unsupported(`${resourcePrefix}${ownBucket} or ${resourcePrefix}${ownBucket}/PATTERN`);
   }
-  return { pattern, bucket, text, isEverything };
+  return { pattern, bucket, path, text, isEverything };
 }

@@ -101,6 +101,8 @@ export interface Reach {
   readonly actions: readonly Action[];
   /** The paths that it is about begin with one of these. */
   readonly prefixes: readonly string[];
+  /** The same for the prefixes of listings. */
+  readonly listPrefixes: readonly string[];
   /** A condition or a pattern leaves out some of that. */
   readonly isRestricted: boolean;
 }

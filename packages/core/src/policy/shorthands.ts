@@ -75,6 +75,7 @@ export function grantStatements(grants: readonly Grant[], source: string): Polic
       const key = principalsOf(identity)[0]?.replace(/^user\//, "");
       return isGranted([grant], { key, action: grant.action, path });
     };
+    const prefixes = paths.map(({ text }) => text);
     const patterns = paths.map(({ text, isPrefix }) => (isPrefix ? `${text}*` : text));
     return {
       effect: "Allow",
@@ -87,7 +88,8 @@ export function grantStatements(grants: readonly Grant[], source: string): Polic
         isFor(identity, undefined)
           ? {
               actions: [action],
-              prefixes: paths.map(({ text }) => text),
+              prefixes,
+              listPrefixes: prefixes,
               isRestricted: paths.some(({ isPrefix }) => !isPrefix),
             }
           : undefined,

@@ -156,7 +156,9 @@ export class Call {
   mutation(...distinguishers: readonly (string | number | undefined)[]): RepeatableMutation {
     const invocation = this.header("amz-sdk-invocation-id");
     if (invocation === undefined) return { requestId: this.requestId, mayHaveRun: false };
-    const request = [this.identity.name, invocation, this.head.method, this.name, this.head.query, distinguishers];
+    const { name, session } = this.identity;
+    const caller = session ? [name, session.person] : name;
+    const request = [caller, invocation, this.head.method, this.name, this.head.query, distinguishers];
     const requestId = hash("sha256", JSON.stringify(request)).slice(0, 32);
     return { requestId, mayHaveRun: this.isRetry };
   }

@@ -3,7 +3,7 @@
  * entries expire. Each access key has its own limit, which other callers cannot use up; all callers without a key share
  * one.
  */
-import type { CancelTimer, Clock } from "@quorumfs/core";
+import { type CancelTimer, type Clock, parseAuditName } from "@quorumfs/core";
 import type { OmittedRefusals } from "@quorumfs/proto";
 
 const windowMs = 60_000;
@@ -33,7 +33,9 @@ export class RefusalLimit {
    * @param refusal a refusal in an audited bucket; `key` is empty if the caller is not authenticated
    * @returns the path to put in the audit entry; undefined if the refusal gets no entry
    */
-  admit({ key, bucket, path }: Readonly<Record<"key" | "bucket" | "path", string>>): string | undefined {
+  admit({ key: caller, bucket, path }: Readonly<Record<"key" | "bucket" | "path", string>>): string | undefined {
+    // A key can have any number of sessions, so they share its limit.
+    const { key } = parseAuditName(caller);
     this.#cancelTimer ??= this.#clock.after(windowMs, () => this.endWindow());
     const count = (this.#counts.get(key) ?? 0) + 1;
     this.#counts.set(key, count);

@@ -149,15 +149,12 @@ export function checkJwks(value: unknown): JSONWebKeySet {
  * @throws QuorumError `permission_denied` if the role does not trust the subject
  */
 export function webIdentityOf(claims: Readonly<Record<string, unknown>>, trust: RoleTrust): WebIdentity {
+  // With some providers, anybody can enter any address.
+  const { email_verified: verified = true } = claims;
+  const isEmailVerified = verified === true || verified === "true";
   const textOf = (name: string): string | undefined => {
     const value = claims[name];
-    // With some providers, anybody can enter any address.
-    if (
-      name === "email" &&
-      claims["email_verified"] !== undefined &&
-      String(claims["email_verified"] as boolean) !== "true"
-    )
-      return undefined;
+    if (name === "email" && !isEmailVerified) return undefined;
     return typeof value === "string" && value.length <= claimLengthMax && /^\P{Cc}+$/u.test(value) ? value : undefined;
   };
   const subject = textOf("sub");

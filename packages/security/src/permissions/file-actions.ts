@@ -159,16 +159,18 @@ const guardedAttributes = [
 
 /**
  * Returns a function that removes the tags and the ACL from a file unless the caller may read them, or undefined if
- * only rules apply, which show them to all who see the file.
+ * nothing can be hidden from it. A rule that allows a listing shows them too.
  */
 export function attributeFilterFor(
   principal: Principal | undefined,
   bucket: string,
 ): ((file: FileInfo, versionId?: string) => FileInfo) | undefined {
   if (!principal || !("rules" in principal) || !isUnderPolicies(principal, bucket)) return undefined;
-  const { rules, surroundings } = principal;
+  const { rules, policies = [], limits = [], surroundings } = principal;
   // Keep the policy that holds now. A later one may not have arrived yet when the operation ends.
   const policy = surroundings?.bucketPolicy(bucket) ?? [];
+  const mayHide = limits.length > 0 || [...policies, policy].some((one) => one.some(({ effect }) => effect === "Deny"));
+  if (!mayHide && isAllowed(rules, { right: "list", bucket })) return undefined;
   const caller = {
     ...principal,
     ...(surroundings && { surroundings: { ...surroundings, bucketPolicy: () => policy } }),

@@ -14,3 +14,11 @@ test("logs 60 anonymous refusals a minute and only counts the rest, but still lo
   expect(omitted).toEqual([{ bucket: "builds", key: "", count: 940 }]);
   expect(limit.admit(refusal)).toBeDefined();
 });
+
+test("the sessions of a key share its limit", () => {
+  const limit = new RefusalLimit(new VirtualClock(), () => undefined);
+  const paths = Array.from({ length: 100 }, (_, id) =>
+    limit.admit({ key: `ci/job/ASIA${id}`, bucket: "b", path: "a" }),
+  );
+  expect(paths.filter(Boolean)).toHaveLength(60);
+});

@@ -29,12 +29,20 @@ test("a reseed disables the keys that were withdrawn after the snapshot, but not
   for (const name of ["anonymous", "disabled", "kept", "limited", "rotated", "widened"]) {
     await admin.keys.create(name, { allow: ["read:files"] });
   }
+  const policyFor = (bucket) =>
+    JSON.stringify({ Statement: { Effect: "Allow", Action: "s3:*", Resource: `arn:aws:s3:::${bucket}/*` } });
+  for (const name of ["narrowed", "same"]) {
+    await admin.access.setPolicy(name, policyFor("*"));
+    await admin.access.setGroup(name, { policies: [name] });
+    await admin.keys.create(name, { groups: [name] });
+  }
   await cluster.stop("supernode");
   await cp(store, `${store}-copy`, { recursive: true });
   await cluster.startSuperNode();
   await cluster.ready();
-  const { keys } = await cluster.client(login);
+  const { keys, access } = await cluster.client(login);
   const thief = await cluster.client({ ...login, key: deleted });
+  await access.setPolicy("narrowed", policyFor("public"));
   await keys.disable("disabled");
   await keys.set("limited", { allow: ["read:files/public/"] });
   await keys.set("widened", { allow: ["read,write:*"] });
@@ -51,7 +59,7 @@ test("a reseed disables the keys that were withdrawn after the snapshot, but not
   expect(warnings).toMatch(/key deleted .* is now disabled/);
   expect(warnings).toMatch(/key admin .* WORKS AGAIN/);
   const enabled = (await operator.keys.list()).filter((key) => key.enabled);
-  expect(enabled.map(({ name }) => name)).toEqual(["admin", "kept", "widened"]);
+  expect(enabled.map(({ name }) => name)).toEqual(["admin", "kept", "same", "widened"]);
 }, 240_000);
 
 test("a running cluster moves to TLS, node by node, and no operation fails", async () => {
