@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- small|peers|large|cores|s3|slow|overload|state|catalog|observe|tls|versions|mount|coding|scale`:
+ * `npm run bench -- small|peers|large|cores|s3|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale`:
  * measures the performance and resource use of a cluster. See docs/BENCHMARKS.md.
  */
 import { benchCores } from "./cores/cores.js";
@@ -11,6 +11,7 @@ import { benchObserve } from "./observe/observe.js";
 import { benchOverload } from "./overload/overload.js";
 import { benchPeers } from "./peers/peers.js";
 import { benchS3 } from "./s3/s3.js";
+import { benchPolicies } from "./s3/policies.js";
 import { benchSlow } from "./s3/slow.js";
 import { benchScale } from "./scale/scale.js";
 import { benchSmall } from "./small.js";
@@ -53,6 +54,9 @@ switch (what) {
   case "tls":
     await benchTls(args);
     break;
+  case "policies":
+    await benchPolicies(args);
+    break;
   case "versions":
     await benchVersions(args);
     break;
@@ -68,7 +72,7 @@ switch (what) {
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|peers|large|cores|s3|slow|overload|state|catalog|observe|tls|versions|mount|coding|scale [options]; --help after one of them tells them\n",
+      "npm run bench -- small|peers|large|cores|s3|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }

@@ -28,6 +28,8 @@ export interface QuorumFsOptions {
 
 export interface PlaintextOptions extends QuorumFsOptions, ServerOptions {
   readonly gateways: number;
+  /** Creates the key for the load. Default: one that may do everything. */
+  readonly keyFor?: (client: QuorumFs) => Promise<Credentials>;
 }
 
 /** One SuperNode, three DataNodes and the gateways, on loopback. The gateways come first in `pids`. */
@@ -41,7 +43,7 @@ export async function startPlaintext(options: PlaintextOptions): Promise<Store> 
   };
   try {
     await using client = await cluster.connect();
-    const credentials = await createBucket(client, scheme);
+    const credentials = await createBucket(client, scheme, options.keyFor);
     while (gateways.length < options.gateways) {
       const name = `s3-gateway-${gateways.length + 1}`;
       const args = [
@@ -94,7 +96,11 @@ export async function startWithTls({ directory: parent, scheme }: QuorumFsOption
 }
 
 /** @returns a key for it */
-async function createBucket(client: QuorumFs, scheme: string | undefined): Promise<Credentials> {
+async function createBucket(
+  client: QuorumFs,
+  scheme: string | undefined,
+  keyFor?: PlaintextOptions["keyFor"],
+): Promise<Credentials> {
   await client.buckets.create(bucket, scheme === undefined ? {} : { store: { scheme, afterMs: 0 } });
-  return client.keys.create("bench", { allow: ["all:*"] });
+  return keyFor ? keyFor(client) : client.keys.create("bench", { allow: ["all:*"] });
 }

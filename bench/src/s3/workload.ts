@@ -125,7 +125,11 @@ interface RunOptions extends Load {
  * Starts requests for the duration, and stops the clock when the last one has ended. A fixed window would miscount
  * large objects, of which only a few complete in it.
  */
-async function run(store: Store, operation: Operation, options: RunOptions): Promise<Omit<Measurement, "operation">> {
+export async function run(
+  store: Store,
+  operation: Operation,
+  options: RunOptions,
+): Promise<Omit<Measurement, "operation">> {
   const { kib, inFlight, durationMs, requestsMax = Infinity } = options;
   const { endpoints, credentials, pids } = store;
   let [requests, units, failed] = [0, 0, 0];
