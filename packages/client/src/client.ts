@@ -119,7 +119,7 @@ export interface ClientOptions {
   readonly pinWrites: boolean;
   readonly writeShards?: boolean | undefined;
   /** Called once when the client has closed. */
-  readonly onClosed: () => void;
+  readonly onClosed: () => Promise<void> | void;
 }
 
 // Equal to a lane's capacity, so that a client that sends everything to one node is not refused there.
@@ -461,7 +461,7 @@ export class Client implements QuorumFs {
     await this.#clusterWatch.close();
     this.#control.close();
     await this.#options.chunkCache?.close();
-    this.#options.onClosed();
+    await this.#options.onClosed();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

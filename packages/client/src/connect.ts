@@ -135,7 +135,8 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     actsFor: options.actsFor,
     pinWrites: options.pinWrites ?? true,
     writeShards: options.writeShards,
-    onClosed: () => void closeLogin().finally(releaseProcess),
+    // Awaited, since a program that exits during a renewal would lose the only valid ticket.
+    onClosed: () => closeLogin().finally(releaseProcess),
   });
   try {
     if (login && login.current.session) await login.ensureFresh();

@@ -73,9 +73,9 @@ export async function storeLogin(login: Login): Promise<readonly string[]> {
 /** Keeps a renewed login in the file that it came from, and in those of the cluster's other SuperNodes. */
 export function loginUpdateAt(path: string): LoginUpdate {
   const file = privateFile(path, { bytesMax: smallFileBytesMax });
-  const isStored = configDirectory() !== undefined && dirname(path) === dirname(loginPath(""));
+  const isStored = configDirectory() !== undefined && dirname(file.path) === dirname(loginPath(""));
   return async (renew) => {
-    const unlock = await lock(isStored ? `${dirname(path)}.lock` : `${path}.lock`);
+    const unlock = await lock(`${isStored ? dirname(file.path) : file.path}.lock`);
     try {
       const text = await file.read();
       if (text === undefined) throw new QuorumError({ code: "permission_denied", message: "you have logged out" });
