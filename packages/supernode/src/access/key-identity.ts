@@ -39,6 +39,8 @@ export function changedIdentity(
       `a service account has the rights of ${parent} and none of its own; a limit can take some away`,
     );
   }
+  if (name === anonymousName && rules.length === 0)
+    throw invalidArgument(`${anonymousName} needs a rule; to allow nothing, disable or delete it`);
   if (isDeepStrictEqual(after, nothing)) return undefined;
   if (name === anonymousName)
     throw invalidArgument(`${anonymousName} can have only rules; use a bucket's policy instead`);
