@@ -621,6 +621,7 @@ interface ActionRequest {
 interface RequestFacts {
   readonly delimiter?: string | undefined;
   readonly maxKeys?: string | undefined;
+  /** Empty for a request about versions that names none. */
   readonly versionId?: string | undefined;
   readonly acl?: string | undefined;
   readonly copySource?: string | undefined;
@@ -1753,6 +1754,8 @@ interface AuditQuery extends OperationOptions {
   readonly prefix?: string;
   /** Name of an access key. */
   readonly key?: string;
+  /** The person or program that a session belongs to. */
+  readonly person?: string;
   /** In ms since 1970, like `until`. */
   readonly since?: number;
   readonly until?: number;

@@ -317,6 +317,8 @@ export interface AuditQuery extends OperationOptions {
   readonly prefix?: string;
   /** Name of an access key. */
   readonly key?: string;
+  /** The person or program that a session belongs to. */
+  readonly person?: string;
   /** In ms since 1970, like `until`. */
   readonly since?: number;
   readonly until?: number;

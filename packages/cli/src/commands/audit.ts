@@ -23,6 +23,7 @@ const show = command({
     bucket: { type: "string", describe: "Only files in this bucket", requiresArg: true },
     path: { type: "string", describe: "Only paths that begin with this", requiresArg: true },
     key: { type: "string", describe: "Only what this access key did", requiresArg: true },
+    person: { type: "string", describe: "Only what this person did in a session", requiresArg: true },
     outcome: {
       type: "string",
       describe: "ok, failed, or the code of an error, such as permission_denied",
@@ -48,7 +49,7 @@ const show = command({
     ["$0 audit show --key ci --since 2026-11-01T00:00:00Z -o jsonl > november.jsonl", "For an auditor"],
   ],
   async run({ values }, context) {
-    const { bucket, path, key, outcome, since, until, limit } = values;
+    const { bucket, path, key, person, outcome, since, until, limit } = values;
     const { clock, printer } = context;
     if (outcome !== undefined && !outcomes.includes(outcome)) {
       throw invalidArgument(`unknown outcome ${JSON.stringify(outcome)}; use ${outcomes.join(", ")}`);
@@ -59,6 +60,7 @@ const show = command({
       ...(bucket !== undefined && { bucket }),
       ...(path !== undefined && { prefix: path }),
       ...(key !== undefined && { key }),
+      ...(person !== undefined && { person }),
       ...(outcome !== undefined && { outcome }),
       ...(since !== undefined && { since: parseMoment("since", since, clock) }),
       ...(until !== undefined && { until: parseMoment("until", until, clock) }),
@@ -106,6 +108,7 @@ function entryLine(entry: AuditEntry): string {
   const details = [
     ...(entry.version === undefined ? [] : [`version ${entry.version}`]),
     ...(entry.size === undefined ? [] : [formatBytes(entry.size)]),
+    ...(entry.session === undefined ? [] : [`session ${printable(entry.session)}`]),
   ];
   return [
     timeText(at),
@@ -121,8 +124,8 @@ function entryLine(entry: AuditEntry): string {
 // Wide enough for most key names, and for an address with its port.
 const callerChars = 21;
 
-function callerOf({ key, by, address = "" }: AuditEntry): string {
-  return key ?? by ?? address;
+function callerOf({ key, person, by, address = "" }: AuditEntry): string {
+  return person === undefined ? (key ?? by ?? address) : `${person} (${key})`;
 }
 
 const verify = command({

@@ -27,7 +27,7 @@ export async function* auditEntries(
   const call = { timeoutMs, signal: controller.signal };
   const streams = [...nodes()].map(
     ([node, { channel }]) =>
-      new NodeEntries(node, channel.serverStream(AuditServiceService.listAuditEntries, request, call)),
+      new NodeEntries(node, channel.serverStream(AuditServiceService.listAuditEntries, request, call), query.person),
   );
   try {
     await Promise.all(streams.map(async (stream) => stream.advance()));
@@ -44,14 +44,16 @@ export async function* auditEntries(
 class NodeEntries {
   readonly node: number;
   readonly #messages: AsyncIterator<ListAuditEntriesResponse>;
+  readonly #person: string | undefined;
   #lines: readonly string[] = [];
   #index = 0;
   /** Undefined means that there are no more. */
   entry: AuditEntry | undefined;
   error: QuorumError | undefined;
 
-  constructor(node: number, messages: AsyncIterable<ListAuditEntriesResponse>) {
+  constructor(node: number, messages: AsyncIterable<ListAuditEntriesResponse>, person: string | undefined) {
     this.node = node;
+    this.#person = person;
     this.#messages = messages[Symbol.asyncIterator]();
   }
 
@@ -60,7 +62,9 @@ class NodeEntries {
     this.entry = undefined;
     // Skips lines that are not valid entries.
     while (!this.entry && this.#index < this.#lines.length) {
-      this.entry = toAuditEntry(this.node, this.#lines[this.#index] ?? "");
+      const entry = toAuditEntry(this.node, this.#lines[this.#index] ?? "");
+      // A DataNode of an earlier release ignores the filter's person.
+      if (!this.#person || entry?.note !== undefined || entry?.person === this.#person) this.entry = entry;
       this.#index += 1;
     }
     return this.entry ? undefined : this.#fetch();
@@ -117,11 +121,12 @@ function throwIfAnyFailed(streams: readonly NodeEntries[]): void {
 
 /** @throws QuorumError `invalid_argument` */
 function filterOf(query: AuditQuery): AuditFilter {
-  const { bucket, prefix = "", key = "", since = 0, until = 0, outcome = "" } = query;
+  const { bucket, prefix = "", key = "", person = "", since = 0, until = 0, outcome = "" } = query;
   return {
     bucket: bucket === undefined ? "" : checkBucketName(bucket),
     prefix: checkPrefix(prefix),
     key,
+    person,
     sinceMs: checkTime("since", since),
     untilMs: checkTime("until", until),
     outcome,

@@ -7,6 +7,7 @@ interface Entry {
   readonly path?: string;
   /** The name of the caller's access key. */
   readonly key?: string;
+  readonly person?: string;
   /** Absent from the log's own notes. */
   readonly outcome?: string;
 }
@@ -15,7 +16,7 @@ interface Entry {
 export function auditMatcher(filter: AuditFilter | undefined): (line: string) => boolean {
   if (!filter) return () => true;
   // An empty string, or an `untilMs` of 0, does not restrict. The outcome "failed" means anything but "ok".
-  const { bucket, prefix, key, sinceMs, untilMs, outcome } = filter;
+  const { bucket, prefix, key, person, sinceMs, untilMs, outcome } = filter;
   // Most lines can be rejected without parsing.
   const requiredSubstrings = [
     ...(bucket === "" ? [] : [`"bucket":${JSON.stringify(bucket)}`]),
@@ -27,6 +28,7 @@ export function auditMatcher(filter: AuditFilter | undefined): (line: string) =>
     if (entry.outcome === undefined) return true;
     if (bucket !== "" && entry.bucket !== bucket) return false;
     if (key !== "" && entry.key !== key) return false;
+    if (person !== "" && entry.person !== person) return false;
     if (outcome === "failed" ? entry.outcome === "ok" : outcome !== "" && entry.outcome !== outcome) return false;
     return (entry.path ?? "").startsWith(prefix);
   };

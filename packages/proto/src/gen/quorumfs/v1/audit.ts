@@ -31,6 +31,8 @@ export interface AuditFilter {
   untilMs: number;
   /** `ok`, `failed` for everything else, or the code of an error, such as `permission_denied`. */
   outcome: string;
+  /** The person or program that a session belongs to. */
+  person: string;
 }
 
 export interface ListAuditEntriesRequest {
@@ -154,7 +156,7 @@ export interface ExpiredAudit {
 }
 
 function createBaseAuditFilter(): AuditFilter {
-  return { bucket: "", prefix: "", key: "", sinceMs: 0, untilMs: 0, outcome: "" };
+  return { bucket: "", prefix: "", key: "", sinceMs: 0, untilMs: 0, outcome: "", person: "" };
 }
 
 export const AuditFilter: MessageFns<AuditFilter> = {
@@ -176,6 +178,9 @@ export const AuditFilter: MessageFns<AuditFilter> = {
     }
     if (message.outcome !== "") {
       writer.uint32(50).string(message.outcome);
+    }
+    if (message.person !== "") {
+      writer.uint32(58).string(message.person);
     }
     return writer;
   },
@@ -241,6 +246,14 @@ export const AuditFilter: MessageFns<AuditFilter> = {
             message.outcome = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.person = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -264,6 +277,7 @@ export const AuditFilter: MessageFns<AuditFilter> = {
     message.sinceMs = object.sinceMs ?? 0;
     message.untilMs = object.untilMs ?? 0;
     message.outcome = object.outcome ?? "";
+    message.person = object.person ?? "";
     return message;
   },
 };
