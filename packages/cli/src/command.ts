@@ -12,7 +12,17 @@ export interface Input<Options extends Settings> {
 }
 
 /** What shell completion offers for an operand: for `either`, a remote or a local path; for `text`, nothing. */
-export type OperandKind = "local" | "remote" | "either" | "bucket" | "context" | "text";
+export type OperandKind =
+  | "local"
+  | "remote"
+  | "either"
+  | "bucket"
+  | "context"
+  | "text"
+  | "key"
+  | "role"
+  | "group"
+  | "policy";
 
 export interface CommandSpec<Options extends Settings> {
   /** The name, followed by its aliases. */
@@ -146,18 +156,19 @@ function decodeOperand(value: unknown): unknown {
 /** Defines a group of subcommands, such as `bucket` in `bucket create`. */
 export function group(options: {
   name: string;
+  aliases?: readonly string[];
   describe: string;
   commands: readonly Command[];
   defaultCommand?: string;
 }): Command {
-  const { name, describe, commands, defaultCommand } = options;
+  const { name, aliases = [], describe, commands, defaultCommand } = options;
   return {
-    names: [name],
+    names: [name, ...aliases],
     commands,
     defaultCommand,
     register({ parser, under, onEnter, onParsed }) {
       const fullName = `${under} ${name}`;
-      parser.command(`${name} <command>`, describe, (subparser) => {
+      parser.command([`${name} <command>`, ...aliases], describe, (subparser) => {
         onEnter(fullName);
         subparser.usage(`${fullName} COMMAND\n\n${describe}`).demandCommand(1, `${name} needs a command`);
         for (const member of commands) member.register({ parser: subparser, under: fullName, onEnter, onParsed });

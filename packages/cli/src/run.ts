@@ -1,8 +1,7 @@
-import { connect, parseLogin, type QuorumFs } from "@quorumfs/client";
+import { connect, type QuorumFs, type RenewedLogin } from "@quorumfs/client";
 import { type Clock, exitCodeOf, QuorumError, silentLog } from "@quorumfs/core";
-import { clusterCacheOptions, followSuperNodes } from "./adapters/logins.js";
+import { clusterCacheOptions, followSuperNodes, openLoginFile } from "./adapters/logins.js";
 import { type CommandLine, parseCommandLine } from "./adapters/parse-command-line.js";
-import { readText } from "./adapters/read-text.js";
 import { beforeDoubleDash } from "./command.js";
 import type { Context } from "./context.js";
 import { Printer } from "./output/printer.js";
@@ -95,15 +94,17 @@ async function withCluster(
   options: Omit<Context, "cluster" | "clusterId" | "connect"> & Pick<CommandRun, "connectTo">,
   run: (context: Context) => Promise<void>,
 ): Promise<void> {
-  const { config, printer, clock, terminal, environment, connectTo = connect } = options;
+  const { config, printer, clock, environment, connectTo = connect } = options;
   const notices = config.quiet ? silentLog : retryNotices(clock, (line) => printer.note(line));
   const log = config.verbose ? verboseLog((line) => printer.detail(line)) : notices;
   const startedAtMs = clock.nowMs();
   const timeoutMs = Math.min(connectTimeoutMs, config.timeoutMs);
+  const logins: RenewedLogin[] = [];
   const open: Context["connect"] = async ({ endpoints, context, loginFile }, extraOptions) => {
     printer.detail(`connecting to ${endpoints.join(", ")}${context === undefined ? "" : ` (context ${context})`}`);
-    const login = loginFile === undefined ? undefined : parseLogin(await readText(loginFile, terminal), loginFile);
-    const cache = await clusterCacheOptions({ endpoints, login }, environment);
+    const login = loginFile === undefined ? undefined : await openLoginFile(loginFile, options, log);
+    if (login) logins.push(login);
+    const cache = await clusterCacheOptions({ endpoints, login: login?.current }, environment);
     return connectTo({ endpoints, timeoutMs, log, ...cache, ...(login && { login }), ...extraOptions });
   };
   let cluster: Promise<QuorumFs> | undefined;
@@ -131,6 +132,7 @@ async function withCluster(
       );
       await client.close();
     }
+    for (const login of logins) await login.close();
     printer.detail(`finished after ${Math.round(clock.nowMs() - startedAtMs)} ms`);
   }
 }

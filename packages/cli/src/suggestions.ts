@@ -34,7 +34,7 @@ const synonyms: Readonly<Record<string, readonly string[]>> = {
   doctor: ["health", "check"],
   events: ["log", "logs"],
   "node list": ["nodes", "member", "members"],
-  key: ["user", "users"],
+  key: ["users"],
   context: ["alias", "remote", "profile", "config", "configure"],
   "--version": ["version"],
 };

@@ -10,15 +10,20 @@ import {
   type ConnectOptions,
   type Login,
   loginPath,
+  loginUpdateAt,
   parseLogin,
   type QuorumFs,
   removeLogin,
+  RenewedLogin,
   storeLogin,
 } from "@quorumfs/client";
+import { type Log, silentLog } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
+import type { Context } from "../context.js";
 import type { ClusterAddress, Environment } from "../settings.js";
 import { canStoreContexts, type NamedCluster, readContexts, writeContexts } from "./context-file.js";
 import { withWriteError } from "./part-file.js";
+import { readText } from "./read-text.js";
 
 type Cluster = Pick<Login, "clusterId" | "endpoints">;
 
@@ -86,8 +91,9 @@ export async function followSuperNodes(
   environment: Environment,
 ): Promise<void> {
   if (address.loginFile !== undefined || environment["QUORUMFS_LOGIN"]) return;
-  const login = await loginAt(address.endpoints);
-  if (!login) return;
+  const path = storedPath(address.endpoints);
+  const login = await readLogin(() => path);
+  if (path === undefined || !login) return;
   const knownEndpoints = client.superNodes.known();
   const newEndpoints = knownEndpoints.filter((endpoint) => !address.endpoints.includes(endpoint));
   const addedEndpoints: string[] = [];
@@ -95,13 +101,53 @@ export async function followSuperNodes(
     // Skip addresses whose login belongs to another cluster: only `quorumfs login` may replace those.
     if (((await loginAt([endpoint])) ?? login).clusterId === login.clusterId) addedEndpoints.push(endpoint);
   }
-  if (addedEndpoints.length > 0) await storeLogin({ ...login, endpoints: [...login.endpoints, ...addedEndpoints] });
+  if (addedEndpoints.length > 0) {
+    // Another process may have renewed the login since it was read, which has used up the ticket in it.
+    await loginUpdateAt(path)(async (newest = login) =>
+      newest.clusterId === login.clusterId
+        ? { ...newest, endpoints: [...new Set([...newest.endpoints, ...addedEndpoints])] }
+        : newest,
+    );
+  }
   if (address.context === undefined || newEndpoints.length === 0) return;
   const stored = await readContexts(environment);
   const contexts = stored.contexts.map((context) =>
     context.name === address.context ? { ...context, endpoints: knownEndpoints } : context,
   );
   await writeContexts(environment, { ...stored, contexts });
+}
+
+/** The file with the login that commands use for this cluster. */
+export function loginFileInUse({ loginFile, endpoints }: ClusterAddress, environment: Environment): string | undefined {
+  return loginFile ?? (environment["QUORUMFS_LOGIN"] || storedPath(endpoints));
+}
+
+export function loginInUse(address: ClusterAddress, environment: Environment): Promise<Login | undefined> {
+  return readLogin(() => loginFileInUse(address, environment));
+}
+
+/**
+ * The login in a file, or for `-` on standard input. Renewals are written back, since a provider may accept each
+ * refresh token only once. The caller closes it.
+ */
+export async function openLoginFile(
+  path: string,
+  { terminal, clock }: Pick<Context, "terminal" | "clock">,
+  log: Log = silentLog,
+): Promise<RenewedLogin> {
+  const login = parseLogin(await readText(path, terminal), path === "-" ? "standard input" : path);
+  return new RenewedLogin(login, { update: path === "-" ? undefined : loginUpdateAt(path), clock, log });
+}
+
+/** The login in a file, renewed first if its session ends soon. */
+export async function freshLoginIn(path: string, context: Pick<Context, "terminal" | "clock">): Promise<Login> {
+  const login = await openLoginFile(path, context);
+  try {
+    await login.ensureFresh();
+    return login.current;
+  } finally {
+    await login.close();
+  }
 }
 
 /** The login in the file that QUORUMFS_LOGIN names. */
@@ -126,8 +172,17 @@ export async function clusterCacheOptions(
 }
 
 /** The stored login that the SDK uses for these endpoints. */
-function loginAt(endpoints: readonly string[]): Promise<Login | undefined> {
-  return readLogin(() => endpoints.map(loginPath).find((path) => existsSync(path)));
+export function loginAt(endpoints: readonly string[]): Promise<Login | undefined> {
+  return readLogin(() => storedPath(endpoints));
+}
+
+function storedPath(endpoints: readonly string[]): string | undefined {
+  try {
+    return endpoints.map(loginPath).find((path) => existsSync(path));
+  } catch {
+    // A user without a home directory has no stored logins.
+    return undefined;
+  }
 }
 
 async function readLogin(find: () => string | undefined): Promise<Login | undefined> {

@@ -1,8 +1,17 @@
 import type { BucketSettings, BucketSettingsChange, BucketSettingsInfo, CorsRule } from "@quorumfs/client";
-import { type Grant, grantsOf, invalidArgument, publicAccessBlock, withPublicAccess } from "@quorumfs/core";
+import {
+  enforcedPolicy,
+  type Grant,
+  grantsOf,
+  invalidArgument,
+  isBasicPolicy,
+  publicAccessBlock,
+  withPublicAccess,
+} from "@quorumfs/core";
 import { readText } from "../adapters/read-text.js";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
+import { splitPair } from "../options/grant-options.js";
 import { protectionFacts, protectionOf, protectionOptions, publicActions } from "../options/bucket-options.js";
 import { storeChangeOf, storeFacts, storeOptions } from "../options/store-options.js";
 import { printable } from "../output/wording.js";
@@ -18,7 +27,7 @@ export const set = command({
   describe:
     "Change a bucket's erasure coding, versioning, Object Lock, quota, public access, policy, CORS rules or tags",
   details:
-    "Public access, the policy and CORS apply to requests through S3 gateways. What you do not name stays as it is.",
+    "The policy applies to every request; ACLs and CORS only to those through S3 gateways. What you do not name stays as it is.",
   options: {
     ...storeOptions,
     ...protectionOptions,
@@ -117,9 +126,7 @@ function changedTags(
 }
 
 export function parseTag(pair: string): [key: string, value: string] {
-  const equals = pair.indexOf("=");
-  if (equals < 1) throw invalidArgument(`write --tag as KEY=VALUE, got ${JSON.stringify(pair)}`);
-  return [pair.slice(0, equals), pair.slice(equals + 1)];
+  return splitPair(pair, { at: "first", usage: "--tag as KEY=VALUE" });
 }
 
 export const settings = command({
@@ -143,14 +150,33 @@ async function print(context: Context, name: string, info: BucketSettingsInfo): 
   const { buckets, keys } = await context.cluster();
   const bucket = await buckets.info(name, operationOptions(context));
   const anonymousRules = await keys.removeAnonymousRules(name, { ...operationOptions(context), dryRun: true });
-  const { policy, acl, publicAccessBlock: block, cors, tags = {} } = info.settings;
+  const { policy, ...withoutPolicy } = info.settings;
+  const { acl, publicAccessBlock: block, cors, tags = {} } = withoutPolicy;
+  // A basic policy has a short form. Of any other, the statements are shown as they are.
+  const isBasic = policy === undefined || isBasicPolicy(policy, name);
   // The `honorsAcls` passed in is only the default for a bucket without a public access block.
-  const { grants, honorsAcls } = grantsOf(info.settings, { bucket: name, honorsAcls: false });
+  const { grants, honorsAcls } = grantsOf(isBasic ? info.settings : withoutPolicy, { bucket: name, honorsAcls: false });
+  const statements = isBasic ? [] : enforcedPolicy(name, policy, block?.restrictPublicBuckets);
+  const textsOf = (effect: "Allow" | "Deny") => statements.flatMap((one) => (one.effect === effect ? one.text : []));
   const blockFlags = Object.entries(block ?? {}).flatMap(([flag, isOn]) => (isOn ? [flag] : []));
   const aclStatus = honorsAcls ? "honored" : block ? "ignored" : "ignored, except by gateways with --public-acls honor";
-  const allowed = [...grants.map(grantText), ...anonymousRules.map((rule) => `everybody, by key anonymous: ${rule}`)];
+  const allowed = [
+    ...textsOf("Allow"),
+    ...grants.map(grantText),
+    ...anonymousRules.map((rule) => `everybody, by key anonymous: ${rule}`),
+  ];
+  const policyFacts: [string, readonly string[]][] = [
+    ["denies", textsOf("Deny")],
+    ["policy", policy && !info.isPolicyEnforced ? ["counts for S3 only, until it is saved again with --policy"] : []],
+  ];
   const facts: [string, readonly string[]][] = [
-    ["allows", allowed.length > 0 ? allowed : [policy ? "nothing: the policy is blocked" : "nothing"]],
+    [
+      "allows",
+      allowed.length > 0
+        ? allowed
+        : [policy && block?.restrictPublicBuckets ? "nothing: the policy is blocked" : "nothing"],
+    ],
+    ...policyFacts.filter(([, values]) => values.length > 0),
     ["ACLs", [`${aclStatus}; the bucket's own is ${acl ?? "private"}`]],
     ["public block", blockFlags.length > 0 ? [blockFlags.join(", ")] : []],
     ["CORS", cors?.map(({ methods, origins }) => `${methods.join(", ")} from ${origins.join(", ")}`) ?? []],

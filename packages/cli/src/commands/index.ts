@@ -1,4 +1,5 @@
 import type { Command } from "../command.js";
+import { access } from "./access.js";
 import { apply, exportCommand } from "./apply.js";
 import { audit } from "./audit.js";
 import { backup } from "./backup.js";
@@ -16,6 +17,7 @@ import { feed } from "./feed.js";
 import { find } from "./find.js";
 import { gateway } from "./gateway.js";
 import { get } from "./get.js";
+import { groupCommand } from "./group.js";
 import { jobs } from "./jobs.js";
 import { key } from "./key.js";
 import { layout } from "./layout.js";
@@ -27,14 +29,17 @@ import { mount } from "./mount.js";
 import { mv } from "./mv.js";
 import { node } from "./node.js";
 import { notify } from "./notify.js";
+import { policy } from "./policy.js";
 import { put } from "./put.js";
 import { quarantine } from "./quarantine.js";
 import { recover } from "./recover.js";
 import { replicate } from "./replicate.js";
 import { restore, undelete } from "./restore.js";
 import { rm } from "./rm.js";
+import { role } from "./role.js";
 import { scrub } from "./scrub.js";
 import { cert, secret, token } from "./security.js";
+import { session, whoami } from "./session.js";
 import { share } from "./share.js";
 import { stat } from "./stat.js";
 import { state } from "./state.js";
@@ -78,11 +83,17 @@ export const commands: readonly Command[] = [
   bucket,
   lifecycle,
   key,
+  groupCommand,
+  policy,
+  role,
+  access,
+  session,
   apply,
   exportCommand,
   context,
   login,
   logout,
+  whoami,
   status,
   top,
   events,

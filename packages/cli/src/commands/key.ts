@@ -3,9 +3,11 @@ import { anonymousName, invalidArgument, parseDuration } from "@quorumfs/core";
 import { readSecret } from "../adapters/read-text.js";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
+import { grantOptions, grantsOf } from "../options/grant-options.js";
 import { parseExpiry } from "../options/moment.js";
+import { factBlock, grantsText, keyFacts, noteUnreached } from "../output/access-text.js";
 import { tableText } from "../output/table.js";
-import { printable, timeText } from "../output/wording.js";
+import { timeText } from "../output/wording.js";
 
 const secretVariable = "AWS_SECRET_ACCESS_KEY";
 
@@ -28,13 +30,8 @@ const create = command({
     "The key named anonymous is for requests without a key. It can be allowed to read and list named buckets.\n\n" +
     `To keep a key from another store, give its --access-key, and its secret in ${secretVariable} or a file.`,
   options: {
-    allow: {
-      type: "string",
-      array: true,
-      demandOption: true,
-      describe: "What the key may do, as RIGHTS:BUCKET/PREFIX; repeatable",
-      requiresArg: true,
-    },
+    ...grantOptions,
+    parent: { type: "string", describe: "Make it a service account, with the rights of this user", requiresArg: true },
     expires: expiresOption,
     "access-key": {
       type: "string",
@@ -50,18 +47,31 @@ const create = command({
   examples: [
     ["$0 key create ci --allow read,write,list:builds/ci/", "Work with the files below builds/ci/"],
     ["$0 key create guest --allow read,list:photos --expires 1h", "A key for one hour"],
+    ["$0 key create alice --group staff", "A user with the rights of a group"],
+    ["$0 key create alice-laptop --parent alice --limit read-only.json", "A service account with fewer rights"],
     ["$0 key create anonymous --allow read:site", "Let everybody read the files in bucket site"],
   ],
   async run({ operands: [name = ""], values }, context) {
-    const { allow, "access-key": accessKey, "secret-key-file": file } = values;
+    const { parent, "access-key": accessKey, "secret-key-file": file } = values;
+    if ((values.allow ?? values.group ?? values.policy ?? parent) === undefined)
+      throw invalidArgument("key create needs --allow, --group, --policy or --parent");
     if (accessKey === undefined && file !== undefined) {
       throw invalidArgument("--secret-key-file needs the --access-key that the secret belongs to");
     }
     const importOptions =
       accessKey === undefined ? {} : { pair: { accessKey, secretKey: await secretOf(context, file) } };
     const expiresAt = parseExpiry(values.expires ?? "never", context.clock);
+    const grants = await grantsOf(values, context.terminal);
     const cluster = await context.cluster();
-    const key = await cluster.keys.create(name, { ...operationOptions(context), allow, expiresAt, ...importOptions });
+    const key = await cluster.keys.create(name, {
+      ...operationOptions(context),
+      ...grants,
+      // The SDK takes a key without rules only if something else is named.
+      groups: grants.groups ?? (grants.allow?.length === 0 ? [] : undefined),
+      parent,
+      expiresAt,
+      ...importOptions,
+    });
     // The user supplied the secret, and may not want it in a log.
     await printNew(context, accessKey === undefined ? key : { ...key, secretKey: "" });
   },
@@ -78,26 +88,30 @@ const set = command({
   names: ["set"],
   operands: "<name>",
   shape: "NAME",
-  describe: "Change the rules or the expiry of an access key; its secret stays the same",
-  options: {
-    allow: {
-      type: "string",
-      array: true,
-      describe: "Replace all rules with these, as RIGHTS:BUCKET/PREFIX; repeatable",
-      requiresArg: true,
-    },
-    expires: expiresOption,
-  },
+  completes: ["key"],
+  describe: "Change the rights or the expiry of an access key; its secret stays the same",
+  details: "--allow, --group and --policy each replace all earlier values. What you do not name stays as it is.",
+  options: { ...grantOptions, expires: expiresOption },
   canBeSilent: true,
   examples: [
     ["$0 key set ci --allow read,list:builds", "From now on it can only read"],
+    ["$0 key set alice --allow none --group staff", "Only what the group may do"],
     ["$0 key set guest --expires 1d", "Another day from now, even if it has expired"],
   ],
-  async run({ operands: [name = ""], values: { allow, expires } }, context) {
-    if (allow === undefined && expires === undefined) throw invalidArgument("key set needs --allow or --expires");
+  async run({ operands: [name = ""], values }, context) {
+    const { allow, group: groups, policy, limit, expires } = values;
+    if ((allow ?? groups ?? policy ?? limit ?? expires) === undefined)
+      throw invalidArgument("key set needs --allow, --group, --policy, --limit or --expires");
     const expiresAt = expires === undefined ? undefined : parseExpiry(expires, context.clock);
+    const grants = await grantsOf(values, context.terminal);
     const cluster = await context.cluster();
-    const key = await cluster.keys.set(name, { ...operationOptions(context), allow, expiresAt });
+    const key = await cluster.keys.set(name, {
+      ...operationOptions(context),
+      ...grants,
+      // The SDK clears the rules only together with a change of something else, if only an empty one.
+      groups: grants.groups ?? (grants.allow?.length === 0 ? {} : undefined),
+      expiresAt,
+    });
     await context.printer.one(key, keyBlock(key));
   },
 });
@@ -112,10 +126,7 @@ const list = command({
   async run(_input, context) {
     const cluster = await context.cluster();
     const keys = await cluster.keys.list(operationOptions(context));
-    if (context.printer.format === "table") return context.printer.one({}, keyTable(keys, context.clock.wallMs()));
-    const rows = context.printer.rows<AccessKeyInfo>({ line: () => "" });
-    for (const key of keys) await rows.add(key);
-    await rows.end();
+    await context.printer.list(keys, () => keyTable(keys, context.clock.wallMs()));
   },
 });
 
@@ -125,11 +136,11 @@ function keyTable(keys: readonly AccessKeyInfo[], wallMs: number): string {
     keys.flatMap((key) => {
       const row = (pair: AccessKeyPairInfo | undefined): readonly string[] => [
         key.name,
-        pair?.accessKey ?? "none",
+        key.trust ? "(role)" : (pair?.accessKey ?? "none"),
         stateText(key, pair, wallMs),
         timeText((pair ?? key).createdAt),
         key.lastUsedAt ? timeText(key.lastUsedAt) : "-",
-        key.allow.join("  "),
+        grantsText(key),
       ];
       return key.pairs.length === 0 ? [row(undefined)] : key.pairs.map(row);
     }),
@@ -146,6 +157,7 @@ const disable = command({
   names: ["disable"],
   operands: "<name>",
   shape: "NAME",
+  completes: ["key"],
   describe: "Refuse requests with an access key until it is enabled",
   options: {},
   canBeSilent: true,
@@ -161,6 +173,7 @@ const enable = command({
   names: ["enable"],
   operands: "<name>",
   shape: "NAME",
+  completes: ["key"],
   describe: "Accept requests with a disabled access key again",
   options: {},
   canBeSilent: true,
@@ -176,14 +189,18 @@ const remove = command({
   names: ["delete", "rm"],
   operands: "<name>",
   shape: "NAME",
-  describe: "Delete an access key; requests with it are refused from then on",
+  completes: ["key"],
+  describe: "Delete an access key and its service accounts; requests with them are refused from then on",
   options: {},
   canBeSilent: true,
   examples: [["$0 key delete ci", "Cannot be undone; key disable can"]],
   async run({ operands: [name = ""] }, context) {
     const cluster = await context.cluster();
+    const keys = await cluster.keys.list(operationOptions(context));
+    const serviceAccounts = keys.flatMap((key) => (key.parent === name ? key.name : []));
     await cluster.keys.delete(name, operationOptions(context));
-    await context.printer.one({ name, deleted: true }, `access key ${name} deleted`);
+    const others = serviceAccounts.length === 0 ? "" : `, with its service accounts ${serviceAccounts.join(", ")}`;
+    await context.printer.one({ name, deleted: true, serviceAccounts }, `access key ${name} deleted${others}`);
   },
 });
 
@@ -191,6 +208,7 @@ const revoke = command({
   names: ["revoke"],
   operands: "<name>",
   shape: "NAME",
+  completes: ["key"],
   describe: "Permanently revoke all secrets and certificates of an access key at once",
   details:
     "For a secret that has leaked. Requests that use it end within seconds, even while the SuperNode is down. The key keeps\n" +
@@ -207,11 +225,7 @@ const revoke = command({
         "A policy or an ACL can still open a bucket; `quorumfs bucket set --public none` ends that.",
       );
     }
-    if (unreached.length === 0) return;
-    const names = unreached.map((node) => (node === 0 ? "the SuperNode" : `node ${node}`)).join(", ");
-    context.printer.note(
-      `Not reached: ${names}. They will learn of the revocation from other nodes, or when they are back.`,
-    );
+    noteUnreached(context.printer, { unreached });
   },
 });
 
@@ -219,6 +233,7 @@ const rotate = command({
   names: ["rotate"],
   operands: "<name>",
   shape: "NAME",
+  completes: ["key"],
   describe: "Give an access key a new secret and print it; the old one keeps working for a while",
   options: {
     grace: {
@@ -236,10 +251,11 @@ const rotate = command({
     const graceMs = parseDuration(values.grace);
     const cluster = await context.cluster();
     const key = await cluster.keys.rotate(name, { ...operationOptions(context), graceMs });
-    await printNew(context, key);
+    await printNew(context, key.trust ? { ...key, accessKey: "" } : key);
     // The newest pair comes first.
     const [, oldPair] = key.pairs;
-    if (oldPair?.expiresAt) context.printer.note(`The old secret works until ${timeText(oldPair.expiresAt)}.`);
+    const old = key.trust ? "Earlier sessions work at most" : "The old secret works";
+    if (oldPair?.expiresAt) context.printer.note(`${old} until ${timeText(oldPair.expiresAt)}.`);
   },
 });
 
@@ -255,18 +271,13 @@ async function printNew(context: Context, key: NewAccessKey): Promise<void> {
 }
 
 function keyBlock(key: AccessKeyInfo & Partial<NewAccessKey>): string {
-  const { name, accessKey = "", secretKey = "", expiresAt } = key;
-  const facts: readonly (readonly [string, string])[] = [
-    ...(accessKey === "" ? [] : [["access key", accessKey] as const]),
-    ...(secretKey === "" ? [] : [["secret key", secretKey] as const]),
-    ...key.allow.map((rule) => ["allowed", printable(rule)] as const),
-    ...(expiresAt ? [["expires", timeText(expiresAt)] as const] : []),
-  ];
-  return [name, ...facts.map(([label, value]) => `  ${label.padEnd(13)} ${value}`)].join("\n");
+  const { name, accessKey, secretKey } = key;
+  return factBlock(name, [["access key", accessKey || []], ["secret key", secretKey || []], ...keyFacts(key)]);
 }
 
 export const key = group({
   name: "key",
+  aliases: ["user"],
   describe: "Create, list, change, disable, rotate, revoke and delete access keys",
   commands: [create, list, set, disable, enable, rotate, revoke, remove],
 });

@@ -69,7 +69,8 @@ async function candidates(
 ): Promise<Candidates> {
   const { path, choices: subcommands, operands, options, pendingFlag, takesFlags } = locate(commands, words);
   if (pendingFlag !== undefined) {
-    return options[pendingFlag]?.choices?.map(String) ?? candidatesOfKind(context, kindOfFlag(pendingFlag), current);
+    const { choices, array = false } = options[pendingFlag] ?? {};
+    return choices?.map(String) ?? candidatesOfKind(context, kindOfFlag(pendingFlag, array), current);
   }
   if (takesFlags && current.startsWith("-")) {
     const [, flag, value = ""] = /^(--[^=]+)=(.*)$/.exec(current) ?? [];
@@ -81,9 +82,12 @@ async function candidates(
   return candidatesOfKind(context, path.at(-1)?.operandAt?.(operands.length) ?? "text", current);
 }
 
-function kindOfFlag(name: string): OperandKind {
-  if (name === "context" || name === "bucket") return name;
-  return /(^config|login|file)$/.test(name) ? "local" : "text";
+function kindOfFlag(name: string, isList: boolean): OperandKind {
+  if (name === "context" || name === "bucket" || name === "key" || name === "role" || name === "group") return name;
+  if (name === "parent") return "key";
+  // A key has a list of named policies, and a bucket has one from a file.
+  if (name === "policy") return isList ? name : "local";
+  return /(^config|login|file|jwks)$/.test(name) ? "local" : "text";
 }
 
 async function candidatesOfKind(context: Context, kind: OperandKind, current: string): Promise<Candidates> {
@@ -99,6 +103,11 @@ async function candidatesOfKind(context: Context, kind: OperandKind, current: st
       );
     case "bucket":
       return bucketNames(context, current).catch(() => []);
+    case "key":
+    case "role":
+    case "group":
+    case "policy":
+      return accessNames(context, kind).catch(() => []);
     case "remote":
       return remoteNames(context, current).catch(() => []);
     case "either": {
@@ -106,6 +115,14 @@ async function candidatesOfKind(context: Context, kind: OperandKind, current: st
       return remote.length > 0 ? remote : "files";
     }
   }
+}
+
+async function accessNames(context: Context, kind: "key" | "role" | "group" | "policy"): Promise<string[]> {
+  const { access, keys } = await context.cluster();
+  const options = operationOptions(context);
+  if (kind === "group") return (await access.groups(options)).map(({ name }) => name);
+  if (kind === "policy") return (await access.policies(options)).map(({ name }) => name);
+  return (await keys.list(options)).flatMap(({ name, trust }) => (kind === "key" || trust ? name : []));
 }
 
 async function bucketNames(context: Context, current: string): Promise<string[]> {

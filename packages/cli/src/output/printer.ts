@@ -102,6 +102,14 @@ export class Printer {
     };
   }
 
+  /** Prints results that are all at hand, as one text for people. */
+  async list(items: readonly object[], text: () => string): Promise<void> {
+    if (this.format === "table") return this.one({}, text());
+    const rows = this.rows({ line: () => "" });
+    for (const item of items) await rows.add(item);
+    await rows.end();
+  }
+
   /** Prints a single result. */
   async one(value: object, text: string): Promise<void> {
     switch (this.format) {

@@ -1,0 +1,204 @@
+/** The commands for policies, groups, roles and sessions, against real processes with TLS and a real provider. */
+import { X509Certificate } from "node:crypto";
+import { readFile, writeFile } from "node:fs/promises";
+import { relative } from "node:path";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { connect, formatLogin, parseLogin } from "@quorumfs/client";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { systemClock } from "@quorumfs/platform";
+import { type SecureCluster, startSecureCluster } from "../../../console/test/support/secure-cluster.js";
+import { binary } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { client, startProvider } from "../../../security/test/support/provider.js";
+import { CliBench } from "../fakes/cli.js";
+
+jest.setTimeout(120_000);
+
+let cluster: SecureCluster;
+let provider: Awaited<ReturnType<typeof startProvider>>;
+let bench: CliBench;
+let fingerprint: string;
+
+const until = (what: string, condition: () => Promise<boolean>) =>
+  waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
+const policyOf = (...Statement: object[]) => JSON.stringify({ Version: "2012-10-17", Statement });
+const readDocs = { Effect: "Allow", Action: "s3:GetObject", Resource: "arn:aws:s3:::docs/*" };
+
+/** Runs a command as the administrator, in this process. */
+function admin(line: string, input = "") {
+  const QUORUMFS_LOGIN = bench.path("admin.json");
+  const connectTo = async () =>
+    connect({ endpoints: [cluster.endpoint], login: await loginIn(QUORUMFS_LOGIN), timeoutMs: 60_000 });
+  const environment = { QUORUMFS_LOGIN, QUORUMFS_ENDPOINT: cluster.endpoint };
+  return bench.run(line.split(" "), { input: [input], environment, connectTo });
+}
+
+async function output(line: string, input = ""): Promise<string> {
+  const { code, out, err } = await admin(line, input);
+  expect({ line, code, err }).toMatchObject({ code: 0 });
+  return out;
+}
+
+/** Starts a command as a process, for a user with a home directory of this name. */
+function start(user: string, line: string, environment: Record<string, string> = {}): Program {
+  const home = bench.path(user);
+  return new Program(binary("client"), line.split(" "), {
+    XDG_CONFIG_HOME: home,
+    XDG_CACHE_HOME: home,
+    ...environment,
+  });
+}
+
+async function as(...args: Parameters<typeof start>) {
+  const program = start(...args);
+  const { code } = await program.ended;
+  return { code, out: program.stdout, err: program.stderr };
+}
+
+const loginIn = async (path: string) => parseLogin(await readFile(path, "utf8"), path);
+
+/** Makes the session in a login file look as if it had ended. */
+async function age(path: string): Promise<void> {
+  await writeFile(path, JSON.stringify({ ...JSON.parse(await readFile(path, "utf8")), expiresAtMs: 1 }));
+}
+
+beforeAll(async () => {
+  [cluster, provider] = await Promise.all([startSecureCluster(), startProvider()]);
+  const { endpoint, authority, adminKey: key } = cluster;
+  bench = new CliBench(cluster.admin);
+  const { clusterId } = await cluster.admin.status();
+  await bench.write({ "admin.json": formatLogin({ endpoints: [endpoint], clusterId, authority, key }) });
+  fingerprint = new X509Certificate(authority).fingerprint256;
+  await cluster.admin.buckets.create("docs", { audit: "all" });
+});
+
+afterAll(async () => {
+  bench?.close();
+  await provider?.[Symbol.asyncDispose]();
+  await cluster?.[Symbol.asyncDispose]();
+});
+
+test("a user gets rights from groups and policies, and access check names the statement that decides", async () => {
+  const outside = { NotIpAddress: { "aws:SourceIp": "10.0.0.0/8" } };
+  const office = policyOf({ Sid: "Office", Effect: "Deny", Action: "s3:*", Resource: "*", Condition: outside });
+  await output("policy set office -", `\uFEFF${office}\r\n`);
+  expect(JSON.parse(await output("policy show office"))).toEqual(JSON.parse(office));
+  await output("group set readers --allow read:docs");
+  await output("user create alice --allow none");
+  expect(await admin("group add readers alice nobody")).toMatchObject({ code: 3 });
+  expect(await admin("access check alice GetObject docs/a")).toMatchObject({ code: 8 });
+  expect(await output("group add readers alice")).toBe("alice added to group readers\n");
+  await output("policy attach office --group readers");
+  expect(await output("group set readers --allow read,list:docs")).toMatch(/read,list:docs\n +policy +office/);
+  expect(await output("group list")).toMatch(/readers +read,list:docs +policy office +- +alice/);
+  expect(await output("policy list")).toMatch(/office +readers +-/);
+  expect(await output("access check alice GetObject docs/a --with aws:SourceIp=10.1.2.3")).toMatch(/^allowed/);
+  const refused = await admin("access check alice GetObject docs/a --with aws:SourceIp=192.0.2.1");
+  expect(refused.code).toBe(8);
+  expect(refused.out).toMatch(/^refused\n.*\(Office\) of policy office\n +statement +\{"Sid":"Office"/);
+  expect(await output("access who docs")).toMatch(/alice +read,list:docs +yes/);
+  expect(await admin("policy delete office")).toMatchObject({ code: 4 });
+  await output("policy detach office --group readers");
+  await output("policy delete office");
+  await output("group remove readers alice");
+  await output("group delete readers");
+  expect(await admin("group delete readers")).toMatchObject({ code: 3 });
+});
+
+test("key set replaces what it names, none clears it, and deleting a user names its service accounts", async () => {
+  await output("policy set read -", policyOf(readDocs));
+  await output("key create bob --allow write:docs --policy read --limit -", policyOf(readDocs));
+  await output("key create bob-laptop --parent bob");
+  expect(await output("key list")).toMatch(
+    /bob .* write:docs +policy read +\(with a limit\)\nbob-laptop .* parent bob/,
+  );
+  expect(await admin("key set bob --limit -", "")).toMatchObject({ code: 2, err: expect.stringContaining("is empty") });
+  expect(await output("key set bob --limit none")).toMatch(/^bob\n +allowed +write:docs\n +policy +read\n$/);
+  expect(await output("key set bob --allow none")).toMatch(/^bob\n +policy +read\n$/);
+  expect(await output("policy detach read --key bob")).toBe("access key bob no longer has policy read\n");
+  expect(await output("--get-yargs-completions quorumfs key set bob --policy re")).toBe("read\n");
+  expect(await output("key delete bob")).toBe("access key bob deleted, with its service accounts bob-laptop\n");
+  expect(await admin("key create anonymous --allow none")).toMatchObject({ code: 2 });
+});
+
+test("a person logs in with the line that role create prints, and S3 tools get a renewed session", async () => {
+  await output("group set staff --allow all:docs");
+  const trust = `--issuer ${provider.issuer} --audience ${client.audience} --map cn=employees=staff`;
+  const created = await output(`role create sso ${trust} --login --client-secret-file -`, client.clientSecret);
+  expect(created).toMatch(/arn:aws:iam:::role\/sso\n.*https:\/\/CONSOLE\/login\/callback/s);
+  expect(await output("role set sso --allow list:files")).toContain("cn=employees in claim groups to group staff");
+  expect(await output("key rotate sso")).not.toMatch(/secret key|access key/);
+  const line = /quorumfs (login .*)/.exec(await output("role list"))?.[1]?.replace(" --role sso", "") ?? "";
+  provider.people.set("u1", { email: "carol@example.com", groups: ["cn=employees"] });
+  const [login, abandoned] = [start("carol", `${line} -o json`), start("dave", line)];
+  await Promise.all([login, abandoned].map((one) => until("it asks", async () => one.stderr.includes("the code"))));
+  abandoned.signal("SIGINT");
+  await provider.logIn(/Open (\S+)/.exec(login.stderr)?.[1] ?? "", "u1");
+  expect([(await login.ended).code, (await abandoned.ended).code]).toEqual([0, 130]);
+  const [file] = JSON.parse(login.stdout).files;
+  const first = await loginIn(file);
+  await age(file);
+  const printed = JSON.parse((await as("carol", "session credentials")).out);
+  const { key, session } = await loginIn(file);
+  expect(key).not.toEqual(first.key);
+  expect(printed).toEqual({
+    Version: 1,
+    AccessKeyId: key?.accessKey,
+    SecretAccessKey: key?.secretKey,
+    SessionToken: key?.sessionToken,
+    Expiration: new Date(session?.expiresAtMs ?? 0).toISOString(),
+  });
+
+  const { AccessKeyId: QUORUMFS_ACCESS_KEY, SecretAccessKey: QUORUMFS_SECRET_KEY, SessionToken } = printed;
+  const environment = { QUORUMFS_ACCESS_KEY, QUORUMFS_SECRET_KEY, QUORUMFS_SESSION_TOKEN: SessionToken };
+  expect(await as("sts", `login ${cluster.endpoint}`, environment)).toMatchObject({ code: 0 });
+  expect(await as("sts", `put ${bench.path("admin.json")} docs/by-carol`)).toMatchObject({ code: 0 });
+  await cluster.admin.put("docs/by-admin", "x");
+  await until("the log has both", async () => (await output("audit show")).includes("by-admin"));
+  expect((await output("audit show --person carol@example.com")).match(/.* put .*/g)).toEqual([
+    expect.stringMatching(/carol@example.com \(sso\) +put +docs\/by-carol .* session ASIA/),
+  ]);
+
+  // The provider ends a login whose refresh token is used twice, so the renewal must be in the file.
+  await bench.write({ "own.json": await readFile(file, "utf8") });
+  await age(bench.path("own.json"));
+  await as("other", `context add work --use --login ${bench.path("own.json")}`);
+  expect((await as("other", "whoami")).out).toMatch(/^sso\n +person +carol@example.com\n +session +ASIA/);
+  expect((await loginIn(bench.path("own.json"))).session?.ticket).not.toBe(session?.ticket);
+
+  await output("session revoke --role sso --person carol@example.com");
+  expect(await as("other", "whoami")).toMatchObject({ code: 8 });
+  expect(await admin("role delete admin")).toMatchObject({ code: 3 });
+  expect(await output("role delete sso")).toBe("role sso deleted\n");
+});
+
+test("a token is sent only to a known cluster, and its session can be revoked while no SuperNode is up", async () => {
+  await output(
+    `role create ci --issuer ${provider.issuer} --audience ${client.audience} --subject job-* --allow all:docs`,
+  );
+  const tokenFile = bench.path("token");
+  await writeFile(tokenFile, `${await provider.token({ sub: "job-1" })}\n`);
+  const line = `login ${cluster.endpoint} --role ci --token-file ${relative(process.cwd(), tokenFile)}`;
+  const refusal = (text: string) => ({ code: 8, err: expect.stringContaining(text) });
+  expect(await as("job", line)).toMatchObject(refusal("cannot prove which cluster it is"));
+  expect(await as("job", `${line} --fingerprint ${"0".repeat(64)}`)).toMatchObject(refusal("may be an impostor"));
+  expect(await as("job", `${line} --fingerprint ${fingerprint}`)).toMatchObject({ code: 0 });
+  const [file] = JSON.parse((await as("job", `${line} -o json`)).out).files;
+  const login = await loginIn(file);
+  expect(login.session).toMatchObject({ role: "ci", tokenFile });
+
+  await using fs = await connect({ endpoints: [cluster.endpoint], login, timeoutMs: 60_000 });
+  await fs.put("docs/by-job", "x");
+  expect(await as("operator", `login --file ${bench.path("admin.json")}`)).toMatchObject({ code: 0 });
+  await cluster.superNode[Symbol.asyncDispose]();
+  expect(await as("operator", `session revoke ${login.key?.accessKey} --timeout 2s`)).toMatchObject({
+    code: 0,
+    err: expect.stringContaining("Not reached: the SuperNode"),
+  });
+  await until("the session is refused", () =>
+    fs.get("docs/by-job").then(
+      () => false,
+      ({ code }) => code === "permission_denied",
+    ),
+  );
+});
