@@ -59,6 +59,10 @@ export class IndexChange {
   readonly #options: IndexChangeOptions;
   readonly #tables: ChunkTables;
   readonly #pendingWrites = new Map<Table, Map<string, TableWrite>>();
+  /** The stored rows that were read, also the absent ones. A new chunk asks for its upload's rows a dozen times. */
+  readonly #storedRows = new Map<Table, Map<string, Buffer | undefined>>();
+  /** An upload that has no rows, as long as nothing has been written since. */
+  #unknownUpload: Buffer | undefined;
   /** What this change adds to the totals of the index; negative for what it removes. */
   readonly #totals = noTotals();
 
@@ -179,7 +183,9 @@ export class IndexChange {
   /** Adds a chunk. Its upload must already have a row. */
   addChunk(key: Buffer, row: ChunkRow): void {
     const uploadKey = uploadPartOf(key);
-    this.#putChunk(key, row);
+    this.#put(this.#tables.chunks, key, encodeChunkRow(key, row));
+    // Most uploads are not kept yet, and their KEEP puts them into the digests.
+    if (this.#get(this.#tables.kept, uploadKey)) this.updateDigests(key);
     this.#addToTotals(key, 1, row.size);
     this.addPlace(row.place, key);
     this.#ensureOwnerRow(uploadKey);
@@ -330,6 +336,7 @@ export class IndexChange {
   }
 
   #upload(uploadKey: Buffer): Upload | undefined {
+    if (this.#unknownUpload?.equals(uploadKey)) return undefined;
     const { chunks, leases, kept } = this.#tables;
     const lease = this.#get(leases, uploadKey);
     const row = lease && openLeaseRow(uploadKey, lease);
@@ -340,7 +347,9 @@ export class IndexChange {
     }
     const keptRow = this.#get(kept, uploadKey);
     if (keptRow && openKeptRow(uploadKey, keptRow) !== undefined) return { standing: { kind: "kept" }, bytes: 0 };
-    return lease || keptRow || this.hasAny(chunks, uploadKey) ? this.#restoreUpload(uploadKey) : undefined;
+    if (lease || keptRow || this.hasAny(chunks, uploadKey)) return this.#restoreUpload(uploadKey);
+    this.#unknownUpload = uploadKey;
+    return undefined;
   }
 
   /** Replaces the damaged or lost row of an upload. */
@@ -393,15 +402,23 @@ export class IndexChange {
   }
 
   #get(table: Table, key: Uint8Array): Buffer | undefined {
-    const write = this.#pendingWrites.get(table)?.get(latin1(key));
-    const bytes = write ? write.value : table.get(key);
-    return bytes && asBuffer(bytes);
+    const name = latin1(key);
+    const write = this.#pendingWrites.get(table)?.get(name);
+    if (write) return write.value && asBuffer(write.value);
+    let rows = this.#storedRows.get(table);
+    if (!rows) this.#storedRows.set(table, (rows = new Map<string, Buffer | undefined>()));
+    if (!rows.has(name)) {
+      const bytes = table.get(key);
+      rows.set(name, bytes && asBuffer(bytes));
+    }
+    return rows.get(name);
   }
 
   #put(table: Table, key: Buffer, value: Buffer | undefined): void {
     let rows = this.#pendingWrites.get(table);
     if (!rows) this.#pendingWrites.set(table, (rows = new Map<string, TableWrite>()));
     rows.set(latin1(key), { table, key, value });
+    this.#unknownUpload = undefined;
   }
 
   #delete(table: Table, key: Buffer): void {

@@ -32,7 +32,7 @@ export function keyAfter(key: Uint8Array): Buffer {
 /** Copies of at most `max` entries. */
 export function pageOf(table: Table, range: KeyRange, max: number): RowEntry[] {
   const page: RowEntry[] = [];
-  for (const { key, value } of table.range(range)) {
+  for (const { key, value } of table.range({ ...range, reuseBuffer: true })) {
     page.push({ key: Buffer.from(key), value: Buffer.from(value) });
     if (page.length >= max) break;
   }
