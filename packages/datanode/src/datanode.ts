@@ -178,7 +178,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const auditHeads =
     audit && new AuditHeads({ audit, node: () => local.self.id, record: cluster.recordAuditHead, ...ports });
   const shared = { ...config, ...ports, jobs, disk, tracer, observe, local, store, cluster, audit, fileAudit };
-  const vote = new Voting({ ...shared, context, replica, hasCaughtUp });
+  const vote = new Voting({ ...shared, context, replica, owed: store.chunks.owed, hasCaughtUp });
   const serve: Serving = new Serving({
     ...shared,
     time,

@@ -16,7 +16,7 @@ export interface FileState {
   readonly etag: string;
   /** Nodes that hold the newest version. */
   readonly holders: readonly number[];
-  /** Nodes that hold an older version or a damaged record. */
+  /** Nodes that hold an older version or a damaged record, or that lack a copy or shard of one of its chunks. */
   readonly behind: readonly number[];
   readonly modifiedAt: WallDate;
 }

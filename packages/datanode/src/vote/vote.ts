@@ -12,9 +12,9 @@ import { VoteMeter } from "./coordinator/vote-meter.js";
 import type { VoteSources } from "./metrics.js";
 import type { LocalReplica } from "./replica/local-replica.js";
 import type { ReplicaContext } from "./replica/replica-context.js";
-import { type ReplicaRoutes, replicaRoutes } from "./replica/routes.js";
+import { type ReplicaRoutes, type ReplicaRoutesOptions, replicaRoutes } from "./replica/routes.js";
 
-export interface VotingOptions {
+export interface VotingOptions extends Pick<ReplicaRoutesOptions, "owed"> {
   readonly local: Pick<LocalState, "self" | "store">;
   readonly cluster: Pick<Cluster, "peers" | "follow">;
   readonly context: ReplicaContext;
@@ -43,7 +43,7 @@ export class Voting {
     const { peers, follow } = cluster;
     this.context = context;
     this.replica = replica;
-    this.#service = replicaRoutes({ ...observe, replica, context, tracer, clock, log });
+    this.#service = replicaRoutes({ ...observe, owed: options.owed, replica, context, tracer, clock, log });
     const pauses = new Pauses(random);
     const hedges = new Hedges(clock);
     const votes = new VoteMeter();

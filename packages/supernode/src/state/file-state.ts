@@ -19,6 +19,8 @@ export interface MergedFile {
   readonly holders: readonly NodeId[];
   /** The nodes that hold an older version, or a damaged record. */
   readonly behind: readonly NodeId[];
+  /** Set if a node lacks a copy or shard of one of its chunks. That node is `behind`. */
+  readonly lacksChunks?: true;
 }
 
 const noEtag = new Uint8Array(32);
@@ -53,6 +55,13 @@ export function fileOf(path: string, copies: readonly Copy[], earlierVersion?: C
     holders: holders.sort(byId),
     behind: behind.sort(byId),
   };
+}
+
+/** @param nodes those that lack a piece of the file; they need not be replicas of its record */
+export function withLackingNodes(file: MergedFile, nodes: readonly NodeId[] | undefined): MergedFile {
+  if (!nodes) return file;
+  const holders = file.holders.filter((node) => !nodes.includes(node));
+  return { ...file, holders, behind: [...new Set([...file.behind, ...nodes])].sort(byId), lacksChunks: true };
 }
 
 function newestOf(copies: readonly Copy[]): Copy | undefined {

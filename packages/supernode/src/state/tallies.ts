@@ -1,5 +1,5 @@
 /** Compares the replicas' per-partition digests and counts. Pure. */
-import type { NodeId } from "@quorumfs/core";
+import { bucketId, type NodeId, partitionOf } from "@quorumfs/core";
 import type { WindowPlan } from "./window-plan.js";
 
 /**
@@ -11,10 +11,15 @@ const tallyBytes = 28;
 export interface NodeTallies {
   readonly node: NodeId;
   readonly tallies: Uint8Array;
+  readonly lackingPaths: readonly string[];
 }
 
-/** The partitions whose replicas differ, or that have a damaged record on one of them. */
-export function differingPartitions(plan: WindowPlan, reports: readonly NodeTallies[]): ReadonlySet<number> {
+/** The partitions whose replicas differ, or that have a damaged record, or a file that lacks a piece of a chunk. */
+export function differingPartitions(
+  plan: WindowPlan,
+  reports: readonly NodeTallies[],
+  bucket: number,
+): ReadonlySet<number> {
   const partitions = plan.views.length;
   const replicaCounts = new Uint16Array(partitions);
   const low = new Uint32Array(partitions);
@@ -39,6 +44,11 @@ export function differingPartitions(plan: WindowPlan, reports: readonly NodeTall
     const count = replicaCounts[partition] ?? 0;
     // A replica sends no tally for a partition in which it has no records, so it differs from those that sent one.
     if (count > 0 && count < view.reachable.length) differing.add(partition);
+  }
+  for (const path of reports.flatMap(({ lackingPaths }) => lackingPaths)) {
+    const partition = partitionOf(bucketId(bucket), path, partitions);
+    // Without a tally, the partition is not part of the plan, or the file is gone.
+    if (replicaCounts[partition]) differing.add(partition);
   }
   return differing;
 }

@@ -46,11 +46,11 @@ export async function wholeBucket(
       }),
     );
     const reports = answers.flatMap(({ node, response }) =>
-      response && !response.truncated ? [{ node, tallies: response.tallies, rows: undefined }] : [],
+      response && !response.truncated ? [{ ...response, node, rows: undefined }] : [],
     );
     for (const { node, response } of answers) if (!response && !signal.aborted) unreachable.add(node);
     if (reports.length < answers.length) return undefined;
-    const differing = differingPartitions(plan, reports);
+    const differing = differingPartitions(plan, reports, bucket.id);
     windows.push({ plan, differing, reports, mergedFiles: [], isLast: true });
     remaining = differing;
   }

@@ -103,10 +103,10 @@ function* agreedRows({ plan, differing, reports }: ComparedWindow): Generator<Fi
 /** The files that match the query in the partitions whose replicas differ. */
 function* mergedRows({ plan, mergedFiles }: ComparedWindow, { query, partitionOf }: PageOptions): Generator<FileRow> {
   const { sizeMin, sizeMax, health, heldBy } = query;
-  for (const { version, ...file } of mergedFiles) {
+  for (const { version, lacksChunks, ...file } of mergedFiles) {
     const view = plan.views[partitionOf(file.path)];
     if (!view || file.size < sizeMin || file.size > sizeMax) continue;
-    const isShortOfCopies = isUnderReplicated(view, file.holders, plan.layout.replicas);
+    const isShortOfCopies = lacksChunks ?? isUnderReplicated(view, file.holders, plan.layout.replicas);
     if (health !== "any" && isShortOfCopies !== (health === "under_replicated")) continue;
     if (heldBy !== undefined && !file.holders.includes(heldBy) && !file.behind.includes(heldBy)) continue;
     yield { ...file, version: version.counter, isUnderReplicated: isShortOfCopies };

@@ -52,19 +52,15 @@ export function windowPlan({ layout, canAsk, query, turn, only }: PlanOptions): 
   }
   const part = query.totalsOnly ? ScanPart.SCAN_PART_COUNT : ScanPart.SCAN_PART_ROWS;
   const order = assign(views, matchingPartitions, rotated, (node, partition) => setPart(parts, node, partition, part));
-  // Part 0 means "report nothing". A node that has no other part is left out of the plan.
-  const nodeOrder = [...order, ...rotated.filter((node) => !order.includes(node))];
+  // Part 0 means "report nothing". A node that has no other part comes last, and only says which chunks it lacks.
+  const scanning = rotated.filter((node) => parts.get(node)?.some((one) => one !== 0));
+  const nodeOrder = [...new Set([...order, ...scanning, ...rotated])];
   return {
     layout,
     views,
     sources: query.totalsOnly ? 0 : order.length,
     onlyView: new Set(views).size === 1 ? views[0] : undefined,
-    parts: new Map(
-      nodeOrder.flatMap((node) => {
-        const requested = parts.get(node);
-        return requested?.some((one) => one !== 0) ? [[node, requested] as const] : [];
-      }),
-    ),
+    parts: new Map(nodeOrder.map((node) => [node, parts.get(node) ?? new Uint8Array(views.length)])),
   };
 }
 

@@ -26,7 +26,7 @@ import {
   type ScanWindowResponse,
 } from "@quorumfs/proto";
 import type { DataNodes } from "./data-nodes.js";
-import { type Copy, fileOf, type MergedFile } from "./file-state.js";
+import { type Copy, fileOf, type MergedFile, withLackingNodes } from "./file-state.js";
 import type { StateQuery } from "./state-query.js";
 import { differingPartitions } from "./tallies.js";
 import { windowPlan, type WindowPlan } from "./window-plan.js";
@@ -137,7 +137,7 @@ export class Windows {
     | { readonly kind: "cut"; readonly until: string }
     | { readonly kind: "compared"; readonly window: ComparedWindow; readonly until: string }
   > {
-    const { layout } = this.#options;
+    const { layout, bucket, withMarkers } = this.#options;
     const plan = this.#currentPlan();
     // `parts` maps each node to what it must send for each partition, such as a digest or rows.
     const [firstNode, ...others] = plan.parts.keys();
@@ -155,12 +155,16 @@ export class Windows {
     const answers: readonly Answer[] = [{ node: firstNode, response: first }, ...otherAnswers];
     const cut = firstCut(otherAnswers, until);
     if (cut !== undefined) return this.#cut(cut);
-    const reports = answers.map(({ node, response: { tallies, rows } }) => ({ node, tallies, rows }));
-    const differing = this.#options.withMarkers ? new Set(plan.views.keys()) : differingPartitions(plan, reports);
-    const mergedFiles = await this.#compare(plan, { after: range.after, until }, differing);
-    if (mergedFiles === undefined) return { kind: "retry" };
-    if (typeof mergedFiles === "string") return this.#cut(mergedFiles);
+    const reports = answers.map(({ node, response }) => ({ ...response, node }));
+    const differing = withMarkers ? new Set(plan.views.keys()) : differingPartitions(plan, reports, bucket.id);
+    const files = await this.#compare(plan, { after: range.after, until }, differing);
+    if (files === undefined) return { kind: "retry" };
+    if (typeof files === "string") return this.#cut(files);
     if (retriesIfLayoutChanged && layout() !== plan.layout) return this.#retry();
+    const lacking = new Map<string, readonly NodeId[]>();
+    for (const { node, lackingPaths } of reports)
+      for (const path of lackingPaths) lacking.set(path, [...(lacking.get(path) ?? []), node]);
+    const mergedFiles = files.map((file) => withLackingNodes(file, lacking.get(file.path)));
     return { kind: "compared", window: { plan, differing, reports, mergedFiles, isLast: until === "" }, until };
   }
 

@@ -246,6 +246,7 @@ export class FakeDataNode {
         told.filter((file) => matches(file) && partOf(file.path) === 3),
         parts.length,
       ),
+      lackingPaths: [],
       copies: told.filter(({ path }) => partOf(path) === 4).map(entryOf),
     };
   }

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { type BucketId, type Clock, QuorumError } from "@quorumfs/core";
 import type { BucketCount, ListChangedBucketsResponse } from "@quorumfs/proto";
 import type { ChangedBuckets } from "../../store/records/changed-buckets.js";
@@ -93,9 +94,9 @@ export class ReplicaScans {
     const { context } = this.#options;
     // `parts` says for each partition what to report; 0 means nothing.
     const parts = request.parts.map((part, partition) => (context.holds(partition) ? part : 0));
-    const tallies = this.#options.talliesOf?.({ ...request, parts });
+    const tallies = parts.some(Boolean) ? this.#options.talliesOf?.({ ...request, parts }) : Buffer.alloc(0);
     if (!tallies) return await this.#windows.read({ ...request, parts });
-    // The request asks only for totals, and those of the whole bucket are known, so no record is read.
+    // The request asks for nothing, or only for totals that are known, so no record is read.
     await this.#state.batches.settled();
     return { lastPath: undefined, tallies, rows: noRows, copies: [] };
   }

@@ -28,6 +28,7 @@ import {
 import { serveLane, type ServedLane } from "@quorumfs/rpc";
 import type { OperationLog } from "../../observe/tracing/operation-log.js";
 import type { LaneMeter } from "../../observe/lane-meter.js";
+import type { OwedChunks } from "../../store/chunks/debts/owed-chunks.js";
 import { callerOf, votingCaller } from "./caller.js";
 import { dispatchVote, refuseVote } from "./exchange.js";
 import type { LocalReplica } from "./local-replica.js";
@@ -44,6 +45,7 @@ export interface ReplicaRoutesOptions {
   readonly lanes: LaneMeter;
   readonly replica: LocalReplica;
   readonly context: ReplicaContext;
+  readonly owed: Pick<OwedChunks, "lackingFiles">;
   readonly operations: OperationLog;
   readonly tracer: Tracer;
   readonly clock: Clock;
@@ -148,10 +150,14 @@ class ReplicaService {
   }
 
   async scanWindow(message: ScanWindowRequest, call: CallContext): Promise<ScanWindowResponse> {
-    const { replica, context } = this.#options;
+    const { replica, context, owed } = this.#options;
     // Throws unless the caller is a DataNode or the SuperNode of this cluster.
     callerOf(call, context);
-    return windowToWire(await replica.scans.window(windowRequestFromWire(message)));
+    const request = windowRequestFromWire(message);
+    // The window ends where either search stops.
+    const { paths, lastPath } = owed.lackingFiles(request);
+    const window = await replica.scans.window({ ...request, until: lastPath ?? request.until });
+    return windowToWire({ ...window, lastPath: window.lastPath ?? lastPath }, paths);
   }
 
   async drain(): Promise<void> {

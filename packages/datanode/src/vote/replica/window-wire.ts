@@ -44,12 +44,13 @@ export function countedBucketsFromWire({ buckets, weights }: CountBucketsRequest
   return buckets.map((bucket) => checkBucketId(bucket));
 }
 
-export function windowToWire({ lastPath, tallies, rows, copies }: Window): ScanWindowResponse {
+export function windowToWire({ lastPath, tallies, rows, copies }: Window, lackingPaths: string[]): ScanWindowResponse {
   return {
     truncated: lastPath !== undefined,
     lastPath: lastPath ?? "",
     tallies,
     rows,
     copies: copies.map(rangeEntryToWire),
+    lackingPaths,
   };
 }

@@ -57,6 +57,7 @@ async function serve(changes: Partial<ReplicaContext> = {}): Promise<Server> {
   const { replica } = openReplica(new MemoryDisk());
   const service = replicaRoutes({
     lanes: new LaneMeter(),
+    owed: { lackingFiles: () => ({ paths: [] }) },
     replica,
     context: { ...context, ...changes },
     operations: new OperationLog({ clock, log: silentLog }),

@@ -1,7 +1,7 @@
 /** Hand-written ways to miss a chunk or a KEEP (PROTOCOL.md, "Keeping chunks in place"). No scrub runs in them. */
 import assert from "node:assert/strict";
 import { untilInSync } from "../../../src/system/check/in-sync.js";
-import { large, play } from "../recovery/disaster.js";
+import { all, large, play } from "../recovery/disaster.js";
 
 const dataNode = { scrubPeriodMs: 0, retireAfterMs: 1000 };
 const three = { nodes: 3, replicas: 3, partitions: 2, dataNode };
@@ -28,6 +28,13 @@ function pieces({ cluster }): number {
 
 async function syncOf({ fs }, node: number) {
   return (await fs.nodes()).find(({ id }) => id === node).load.sync;
+}
+
+/** The names of the files that `state` lists as under-replicated, after checking that it blames this node. */
+async function lackingOn({ fs }, node: number, options = {}): Promise<string[]> {
+  const files = await all(fs.state({ health: "under_replicated", ...options }));
+  for (const { behind, holders } of files) assert.deepEqual([behind, holders.includes(node)], [[node], false]);
+  return files.map(({ name }) => name);
 }
 
 /** Large enough to be coded. */
@@ -106,12 +113,30 @@ export const stories = {
       const { state, behindChunks, obstacle } = await syncOf(disaster, 4);
       assert.deepEqual({ state, behindChunks }, { state: "catching_up", behindChunks: owed }, "nothing is owed");
       assert.match(obstacle, /nearly full/);
+      const listed = await all(disaster.fs.state({ health: "under_replicated" }));
+      assert.equal(listed.filter(({ behind }) => behind.includes(4)).length, owed);
       await disaster.kill(4);
       await disaster.restart(4);
       assert.equal((await syncOf(disaster, 4)).behindChunks, owed);
       makeRoom();
       await inSync(disaster);
       assert.equal(pieces(disaster), 3 * names.length);
+    }),
+
+  "state shows all files that lack a copy, also if they are more than a node names at once": () =>
+    play(three, async (disaster) => {
+      const { fs } = disaster;
+      const many = Array.from({ length: 260 }, (_, index) => `box/many/${100 + index}`);
+      await create(disaster);
+      await fill(disaster);
+      await disaster.world.sleep(1000);
+      disaster.node(3).volume.refusesFiles = true;
+      for (const name of [...many, "box/other"]) await fs.put(name, large("content"));
+      await disaster.world.sleep(2000);
+      assert.deepEqual(await lackingOn(disaster, 3, { prefix: "many/" }), many);
+      assert.deepEqual(await lackingOn(disaster, 3, { after: many[4], limit: 2 }), many.slice(5, 7));
+      const { files, underReplicated } = await fs.state({ totalsOnly: true }).totals();
+      assert.deepEqual([files, underReplicated], [names.length + many.length + 1, many.length + 1]);
     }),
 
   "a node that was cut off finds the chunks that it has missed": () =>
@@ -147,6 +172,8 @@ export const stories = {
       await disaster.world.sleep(20_000);
       const { state, behindChunks } = await syncOf(disaster, node);
       assert.deepEqual({ state, behindChunks }, { state: "catching_up", behindChunks: 1 }, "nothing is owed");
+      assert.deepEqual(await lackingOn(disaster, node), [names[0]]);
+      assert.equal((await disaster.fs.state({ totalsOnly: true }).totals()).underReplicated, 1);
       volume.refusesFiles = false;
       await inSync(disaster);
       assert.equal(pieces(disaster), 3);

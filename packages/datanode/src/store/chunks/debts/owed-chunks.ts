@@ -8,9 +8,9 @@
  * The rows need no checksum, since they only make this node look at the chunk.
  */
 import { Buffer } from "node:buffer";
-import { type BucketId, type Clock, noop } from "@quorumfs/core";
+import { type BucketId, type Clock, comparePaths, noop } from "@quorumfs/core";
 import type { ChunkIndex } from "../chunk-index.js";
-import { type ChunkKey, chunkKeyBytes, chunkKeyOf, indexedPartOf, uploadPartOf } from "../chunk-key.js";
+import { type ChunkKey, chunkKeyBytes, chunkKeyOf, indexedPartOf, ownerKeyBytes, uploadPartOf } from "../chunk-key.js";
 import type { IndexChange } from "../index-change.js";
 import { pageOf, prefixRange, type RowEntry } from "../row-range.js";
 import { isValidOwner } from "./debt-row.js";
@@ -61,8 +61,25 @@ export interface ChunkDebt extends Filing {
   readonly chunk: ChunkKey;
 }
 
+/** The paths of a bucket that begin with `prefix`, after `after`, up to and including `until` unless that is empty. */
+export interface PathRange {
+  readonly bucket: BucketId;
+  readonly prefix: string;
+  readonly after: string;
+  readonly until: string;
+}
+
+/** A few milliseconds of work, and at most 256 KiB of paths. */
+const examinedFilesMax = 256;
+
 const positionBytes = 9;
 const indexPrefix = Buffer.from("c");
+
+/** Whether a piece is known to be missing here. Until its first review, it may be on its way, or not be needed. */
+function isLacking({ lane, debt }: Pick<Filing, "lane" | "debt">): boolean {
+  const { isMissing, isDamaged, isLost, attempts = 0 } = debt;
+  return isDamaged === true || isLost === true || (isMissing === true && (lane !== "new" || attempts > 0));
+}
 
 /** What a debt adds to the totals: for each counter, the amount and the group in which it counts. */
 function amountsOf({ lane, debt }: Filing, partition: number) {
@@ -75,6 +92,7 @@ function amountsOf({ lane, debt }: Filing, partition: number) {
     ["listed", Number(!isLost && debt.isListed === true), partition],
     ["foreign", Number(!isLost && debt.isForeign === true), partition],
     ["lost", Number(isLost), 0],
+    ["lacking", Number(isLacking({ lane, debt })), 0],
     ["swept", Number(debt.isSwept === true), 0],
     ["waitingBytes", waitingBytes, 0],
     ["convertingBytes", convertingBytes, 0],
@@ -161,6 +179,31 @@ export class OwedChunks {
   chunksOf(change: IndexChange, ownerKey: Buffer): readonly Buffer[] {
     const range = prefixRange(Buffer.concat([indexPrefix, ownerKey]));
     return change.rows(this.#options.index.tables.debts, range, Infinity).map(({ key }) => key.subarray(1));
+  }
+
+  /** The files of which this node lacks a piece. `lastPath` is set if the search stopped before the end of the range. */
+  lackingFiles({ bucket, prefix, after, until }: PathRange): { readonly paths: string[]; readonly lastPath?: string } {
+    const { debts } = this.#options.index.tables;
+    const keyOf = (path: string) => Buffer.concat([indexPrefix, ownerKeyBytes({ bucket, path })]);
+    const keyAfter = (path: string) => prefixRange(keyOf(path)).end ?? keyOf(path);
+    const range = prefixRange(keyOf(prefix).subarray(0, -1));
+    const start = Buffer.compare(keyAfter(after), range.start) > 0 ? keyAfter(after) : range.start;
+    const paths: string[] = [];
+    if (this.count("lacking") === 0) return { paths };
+    let [lastPath, files] = ["", 0];
+    for (const row of debts.range({ ...range, start })) {
+      const chunkKey = row.key.subarray(indexPrefix.length);
+      const path = chunkKeyOf(chunkKey)?.owner.path;
+      if (path === undefined || path === paths.at(-1)) continue;
+      if (until !== "" && comparePaths(path, until) > 0) break;
+      if (path !== lastPath && (files += 1) > examinedFilesMax) return { paths, lastPath };
+      lastPath = path;
+      const key = Buffer.concat([row.value, chunkKey]);
+      const value = debts.get(key);
+      const debt = value && decode({ key, value: Buffer.from(value) });
+      if (debt && isLacking(debt)) paths.push(path);
+    }
+    return { paths };
   }
 
   /** The first debts of a lane whose time is at least `fromMs`, and below `untilMs`. */

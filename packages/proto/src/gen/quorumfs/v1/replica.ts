@@ -290,6 +290,11 @@ export interface ScanWindowResponse {
    * flag.
    */
   copies: RangeEntry[];
+  /**
+   * The files of which this node lacks a chunk's copy or shard that belongs on it, whatever `parts` and the sizes say:
+   * chunks are placed apart from their file's record.
+   */
+  lackingPaths: string[];
 }
 
 export interface ListChangedBucketsRequest {
@@ -2230,7 +2235,7 @@ export const ScanWindowRequest: MessageFns<ScanWindowRequest> = {
 };
 
 function createBaseScanWindowResponse(): ScanWindowResponse {
-  return { truncated: false, lastPath: "", tallies: noBytes, rows: undefined, copies: [] };
+  return { truncated: false, lastPath: "", tallies: noBytes, rows: undefined, copies: [], lackingPaths: [] };
 }
 
 export const ScanWindowResponse: MessageFns<ScanWindowResponse> = {
@@ -2249,6 +2254,9 @@ export const ScanWindowResponse: MessageFns<ScanWindowResponse> = {
     }
     for (const v of message.copies) {
       RangeEntry.encode(v!, writer.uint32(42).fork()).join();
+    }
+    for (const v of message.lackingPaths) {
+      writer.uint32(50).string(v!);
     }
     return writer;
   },
@@ -2306,6 +2314,14 @@ export const ScanWindowResponse: MessageFns<ScanWindowResponse> = {
             message.copies.push(RangeEntry.decode(reader, reader.uint32()));
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.lackingPaths.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2330,6 +2346,7 @@ export const ScanWindowResponse: MessageFns<ScanWindowResponse> = {
       ? FileColumns.fromPartial(object.rows)
       : undefined;
     message.copies = object.copies?.map((e) => RangeEntry.fromPartial(e)) || [];
+    message.lackingPaths = object.lackingPaths?.map((e) => e) || [];
     return message;
   },
 };

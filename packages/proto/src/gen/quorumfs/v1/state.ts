@@ -33,7 +33,7 @@ export interface FileColumns {
 export interface Placement {
   /** Nodes that hold the newest version. */
   holders: number[];
-  /** Nodes that hold an older version, or a damaged record. */
+  /** Nodes that hold an older version or a damaged record, or that lack a copy or shard of one of its chunks. */
   behind: number[];
 }
 
