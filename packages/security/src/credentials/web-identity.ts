@@ -6,6 +6,7 @@ import {
   isRecord,
   jwtClaims,
   type Log,
+  pause,
   QuorumError,
   type RoleTrust,
   trustsSubject,
@@ -90,8 +91,13 @@ export class TokenVerifier {
     const ageMs = () => Math.abs(clock.wallMs() - (keys.get(issuer)?.atMs ?? -Infinity));
     if (ageMs() >= ageMsMax) {
       let fetch = this.#fetches.get(issuer);
-      if (!fetch || clock.nowMs() - fetch.atMs >= fetchEveryMsMin) {
-        this.#fetches.set(issuer, (fetch = { atMs: clock.nowMs(), done: this.#fetch(issuer, keys) }));
+      const nowMs = clock.nowMs();
+      const waitMs = Math.max(0, (fetch?.atMs ?? -Infinity) + fetchEveryMsMin - nowMs);
+      // A fetch that has begun may have missed a new key, and clients do not retry a refusal. So wait for the next.
+      if (!fetch || waitMs === 0 || (ageMsMax === 0 && fetch.atMs <= nowMs)) {
+        const done =
+          waitMs === 0 ? this.#fetch(issuer, keys) : pause(clock, waitMs).then(() => this.#fetch(issuer, keys));
+        this.#fetches.set(issuer, (fetch = { atMs: nowMs + waitMs, done }));
       }
       await fetch.done;
     }
