@@ -20,7 +20,7 @@ import {
 import type { CachedSettings } from "../buckets/settings-cache.js";
 import { isoDateOf } from "../http/adapters/http-date.js";
 import type { Address } from "../http/address.js";
-import { parameterOf, type RequestHead } from "../http/request-head.js";
+import { decodePercent, parameterOf, type RequestHead } from "../http/request-head.js";
 import { aclOf } from "../objects/object-options.js";
 import { currentFile } from "../objects/write-condition.js";
 import type { GatewayContext } from "../operations/call.js";
@@ -51,9 +51,11 @@ export function accessDenied(): S3Error {
 /** What conditions can know from the headers of a request, or the fields of a form. */
 export function factsOfHeaders(headers: RequestHead["headers"]): RequestFacts {
   const until = headers["x-amz-object-lock-retain-until-date"];
+  const copySource = headers["x-amz-copy-source"];
   return {
     acl: headers["x-amz-acl"],
-    copySource: headers["x-amz-copy-source"],
+    // Clients differ in what they escape, and in whether they begin with a slash.
+    copySource: copySource && decodePercent(copySource).replace(/^\//, ""),
     metadataDirective: headers["x-amz-metadata-directive"],
     encryption: headers["x-amz-server-side-encryption"],
     storageClass: headers["x-amz-storage-class"],

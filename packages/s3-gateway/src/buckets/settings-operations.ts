@@ -10,6 +10,7 @@ import {
   checkSettingsChange,
   type CorsRule,
   isPolicyPublic,
+  isPublicAcl,
   publicAccessBlock,
   QuorumError,
 } from "@quorumfs/core";
@@ -25,7 +26,7 @@ export const documentBytesMax = 64 * 1024;
 
 interface Translation<Document> {
   readonly parse: (body: Uint8Array, call: Call) => Document;
-  readonly answer: (document: Document, bucket: string) => Answer;
+  readonly answer: (document: Document) => Answer;
   /** The error for a document that the cluster does not accept. */
   readonly invalid: S3ErrorCode;
   /** The error for a GET if the bucket does not have this setting. */
@@ -40,13 +41,13 @@ export function operationsFor<Kind extends keyof BucketSettings>(
   { parse, answer, invalid, missing, putStatus }: Translation<NonNullable<BucketSettings[Kind]>>,
 ) {
   return {
-    get: async (call: Call, answerWith = answer): Promise<Answer> => {
+    get: async (call: Call): Promise<Answer> => {
       const { access, bucket } = call;
       const document = (await settingsOf(call))[kind];
       if (document === undefined) throw new S3Error(...missing, { elements: { BucketName: bucket } });
       // Settings reveal access key names and path prefixes, so it is not enough that the caller can see the bucket.
       await access.require(access.request({}));
-      return answerWith(document, bucket);
+      return answer(document);
     },
     put: async (call: Call): Promise<Answer> => {
       await call.bucketInfo();
@@ -123,10 +124,14 @@ export const bucketPolicy = operationsFor("policy", {
   putStatus: 204,
 });
 
-export function getBucketPolicyStatus(call: Call): Promise<Answer> {
-  return bucketPolicy.get(call, (policy, bucket) =>
-    xmlAnswer("PolicyStatus", [text("IsPublic", isPolicyPublic(policy, bucket))]),
-  );
+/** Like Ceph and MinIO, this also answers for a bucket without a policy, which its ACL may have made public. */
+export async function getBucketPolicyStatus(call: Call): Promise<Answer> {
+  const { access, bucket, context } = call;
+  const { settings, honorsAcls } = await context.settings.of(await call.bucketInfo());
+  await access.require(access.request({}));
+  const { policy, acl } = settings;
+  const isPublic = (policy !== undefined && isPolicyPublic(policy, bucket)) || (honorsAcls && isPublicAcl(acl));
+  return xmlAnswer("PolicyStatus", [text("IsPublic", isPublic)]);
 }
 
 export const bucketTagging = operationsFor("tags", {

@@ -138,6 +138,19 @@ describe("a policy", () => {
     expect(await gateway.admitted(`GET /${Bucket}/open/a`)).toEqual([]);
   });
 
+  test("sees the source of a copy in one spelling", async () => {
+    const Bucket = await newBucket();
+    const [statement] = JSON.parse(policyOf(Bucket, "s3:PutObject")).Statement;
+    const Condition = { StringLike: { "s3:x-amz-copy-source": `${Bucket}/secr*` } };
+    const Policy = JSON.stringify({ Statement: { ...statement, Effect: "Deny", Condition } });
+    await gateway.s3("PutBucketPolicy", { Bucket, Policy });
+    const copy = (CopySource) => gateway.s3("CopyObject", { Bucket, Key: "open/copy", CopySource });
+    await copy(`${Bucket}/open/a`);
+    for (const source of [`${Bucket}/secret`, `/${Bucket}/secret`, `${Bucket}%2F%73ecret`]) {
+      await expect(copy(source)).rejects.toMatchObject(denied);
+    }
+  });
+
   test("can allow anonymous form uploads under its prefix", async () => {
     const Bucket = await newBucket();
     await gateway.s3("PutBucketPolicy", { Bucket, Policy: policyOf(Bucket, "s3:PutObject") });
@@ -187,6 +200,19 @@ describe("a canned ACL", () => {
     await s3("PutObjectAcl", { Bucket, Key: "open/a", ACL: "authenticated-read" });
     expect(await admitted(`GET /${Bucket}/open/a`, `GET /${Bucket}/secret`)).toEqual([`GET /${Bucket}/secret`]);
     await s3("HeadObject", { Bucket, Key: "open/a" }, "guest");
+  });
+
+  test("makes the status of a bucket without a policy public, where it is honored", async () => {
+    const Bucket = await newBucket(honoring);
+    const isPublic = async ({ s3 }, key?) => (await s3("GetBucketPolicyStatus", { Bucket }, key)).PolicyStatus.IsPublic;
+    expect(await isPublic(honoring)).toBe(false);
+    await expect(isPublic(honoring, "writer")).rejects.toMatchObject(denied);
+    await honoring.s3("PutBucketAcl", { Bucket, ACL: "public-read" });
+    expect(await isPublic(honoring)).toBe(true);
+    await cluster.waitUntil("the other gateway knows the ACL", async () => {
+      return (await gateway.s3("GetBucketAcl", { Bucket })).Grants.length === 2;
+    });
+    expect(await isPublic(gateway)).toBe(false);
   });
 
   test("is turned off by CreateBucket with BucketOwnerEnforced, which never loosens the block", async () => {
