@@ -26,8 +26,10 @@ const debian = {
   "systemd-sysusers": "systemd-standalone-sysusers",
 };
 const condaForge = {
+  etcd: "etcd",
   garage: "garage",
   helm: "kubernetes-helm",
+  "kube-apiserver": "kubernetes-server",
   mc: "minio-client",
   minio: "minio-server",
   "python3.13": "python=3.13",
