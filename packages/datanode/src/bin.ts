@@ -160,6 +160,8 @@ async function startRun(
   const content = openContentFiles({
     directory: join(config.dataDirectory, "chunks"),
     directIo: config.directIo,
+    // A disk that holds only chunks may be a slow one, and must not delay the votes.
+    mayBlock: config.blockingJournal && config.metadataDirectory === undefined,
     keys: keyRing?.keys,
   });
   const probe = processProbe();

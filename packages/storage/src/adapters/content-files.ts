@@ -13,6 +13,7 @@ import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { assert, type ContentDraft, type ContentFiles, noop, QuorumError, Semaphore } from "@quorumfs/core";
 import { alignedBuffer } from "@quorumfs/platform";
+import { BlockingCalls } from "../blocking-calls.js";
 import { DiskTrust } from "../content/disk-trust.js";
 import { FileDraft } from "../content/file-draft.js";
 import type { FileSystem } from "../content/file-system.js";
@@ -27,7 +28,7 @@ import { encryptedFileSystem } from "../encryption/encrypted-file-system.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
 import { directFileSystem } from "./direct-file-system.js";
 import { lockDirectory } from "./directory-lock.js";
-import { nodeFileSystem } from "./node-file-system.js";
+import { nodeFileSystem, withBlockingOpens } from "./node-file-system.js";
 import { type FileSystem as ReleasedFileSystem, storeFileSystem } from "./released-file-system.js";
 import { syncDirectory } from "./sync-directory.js";
 
@@ -59,6 +60,8 @@ export interface ContentFilesOptions {
   readonly quarantineBytesMax?: number;
   /** Whether writes, and reads that ask for it, bypass the page cache where that is possible; default true. */
   readonly directIo?: boolean;
+  /** Whether the main thread may wait for a fast disk when it opens a file for reading; default false. */
+  readonly mayBlock?: boolean;
   /** For tests: replaces the real file system. */
   readonly fileSystem?: ReleasedFileSystem | FileSystem;
   /** Encrypts everything that is written from now on. `rewriteSome` encrypts the rest. */
@@ -89,6 +92,11 @@ export function openContentFiles(options: ContentFilesOptions): ContentFiles & R
       cause: error,
     });
   }
+}
+
+function realFileSystem({ directIo = true, mayBlock = false }: ContentFilesOptions): FileSystem {
+  const fileSystem = directIo ? directFileSystem() : nodeFileSystem;
+  return mayBlock ? withBlockingOpens(fileSystem, new BlockingCalls()) : fileSystem;
 }
 
 function newestShelf(directory: string): { readonly number: number; readonly names: readonly string[] } {
@@ -130,9 +138,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     },
   ) {
     const { directory, keys, newest, unlock } = options;
-    const plainFiles = storeFileSystem(
-      options.fileSystem ?? (options.directIo === false ? nodeFileSystem : directFileSystem()),
-    );
+    const plainFiles = storeFileSystem(options.fileSystem ?? realFileSystem(options));
     const trust = this.#trust;
     const encryptedFiles =
       keys && encryptedFileSystem({ fileSystem: plainFiles, keys, newSalt: () => randomBytes(saltBytes) });

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { noop } from "@quorumfs/core";
 import { alignedBuffer } from "@quorumfs/platform";
 import { isMissing, systemCodeOf } from "../content/system-error.js";
-import { BlockingWrites } from "../journal/blocking-writes.js";
+import { BlockingCalls } from "../blocking-calls.js";
 import { frameAlign } from "../journal/frame.js";
 import { writeAll } from "./node-file-system.js";
 import { syncDirectory } from "./sync-directory.js";
@@ -46,12 +46,12 @@ export class JournalFile {
   readonly #files: Segments;
   /** The same files opened for direct I/O, and the aligned buffer used to write them. */
   #direct: { readonly files: Segments; readonly buffer: Uint8Array } | undefined;
-  readonly #blocking: BlockingWrites | undefined;
+  readonly #blocking: BlockingCalls | undefined;
   #current: 0 | 1 = 0;
   #offset = labelBytes;
 
   constructor(directory: string, { mayBlock = false, directIo = false }: JournalOptions = {}) {
-    this.#blocking = mayBlock && usesDsync ? new BlockingWrites() : undefined;
+    this.#blocking = mayBlock && usesDsync ? new BlockingCalls() : undefined;
     const flags = constants.O_RDWR | constants.O_CREAT | (usesDsync ? constants.O_DSYNC : 0);
     this.#files = openSegments(directory, flags);
     if (!directIo || !usesDsync) return;

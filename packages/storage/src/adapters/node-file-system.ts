@@ -1,6 +1,7 @@
-import { close, closeSync, constants, fdatasync, fsync, open, read, rename, writev } from "node:fs";
+import { close, closeSync, constants, fdatasync, fsync, open, openSync, read, rename, writev } from "node:fs";
 import { mkdir, readdir, rmdir, stat, unlink } from "node:fs/promises";
 import { volumeSpace } from "@quorumfs/platform";
+import type { BlockingCalls } from "../blocking-calls.js";
 import {
   done,
   type FileSystem,
@@ -34,6 +35,23 @@ export function openFile(path: string, flags: number, wrap = (file: OpenFile) =>
   return opened(path, flags, (descriptor) => wrap(new NodeFile(descriptor, (flags & constants.O_WRONLY) !== 0)));
 }
 
+/** Opens files for cached reads on the main thread while the disk is fast, as the pages of the tables are read. */
+export function withBlockingOpens(fileSystem: FileSystem, blocking: BlockingCalls): FileSystem {
+  const openNow = async (path: string): Promise<OpenFile> => {
+    const fromMs = performance.now();
+    try {
+      return new NodeFile(openSync(path, constants.O_RDONLY), false);
+    } finally {
+      blocking.record({ fromMs, untilMs: performance.now() });
+    }
+  };
+  return {
+    ...fileSystem,
+    open: (path, options) =>
+      options?.bypassCache || !blocking.isAllowed(performance.now()) ? fileSystem.open(path, options) : openNow(path),
+  };
+}
+
 const nothingToSync: OpenDirectory = { sync: async () => undefined, close: async () => undefined };
 
 class NodeFile implements OpenFile {
@@ -62,14 +80,14 @@ class NodeFile implements OpenFile {
     return promisified((end) => fdatasync(this.#descriptor, end));
   }
 
-  /** Closing waits for the disk only if it frees a deleted file, and a file that is being written still has its name. */
-  close(): Promise<void> {
-    if (!this.#isForWriting) return promisified((end) => close(this.#descriptor, end));
+  /** The thread pool costs more than the call. A file that is being written still has its name. */
+  close({ hasName } = { hasName: this.#isForWriting }): Promise<void> {
+    if (!hasName) return promisified((end) => close(this.#descriptor, end));
     try {
       closeSync(this.#descriptor);
       return done;
     } catch (cause) {
-      return Promise.reject(new Error("a new file could not be closed", { cause }));
+      return Promise.reject(new Error("a file could not be closed", { cause }));
     }
   }
 }

@@ -35,7 +35,8 @@ export interface OpenFile {
   finish?(): Promise<void>;
   /** Content and length are durable when it resolves. */
   sync(): Promise<void>;
-  close(): Promise<void>;
+  /** @param options.hasName the file has not been deleted, so closing it frees no blocks, and waits for no disk */
+  close(options?: { readonly hasName: boolean }): Promise<void>;
 }
 
 export interface OpenDirectory {

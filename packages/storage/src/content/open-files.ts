@@ -42,7 +42,7 @@ export class OpenFiles {
     if (!shared.file) this.#files.delete(shared.path);
     for (const { path, readers } of this.#files.values()) {
       if (this.#files.size <= this.#max) return;
-      if (readers === 0) this.#drop(path);
+      if (readers === 0) this.#drop(path, { hasName: true });
     }
   }
 
@@ -58,16 +58,16 @@ export class OpenFiles {
     await Promise.all(this.#closings);
   }
 
-  #drop(path: string): void {
+  #drop(path: string, options = { hasName: false }): void {
     const shared = this.#files.get(path);
     this.#files.delete(path);
-    if (shared) this.#closeUnused(shared);
+    if (shared) this.#closeUnused(shared, options);
   }
 
-  #closeUnused({ file, readers }: SharedFile): void {
+  #closeUnused({ file, readers }: SharedFile, options = { hasName: false }): void {
     if (readers > 0 || !file) return;
     const onClosed = (): void => void this.#closings.delete(closing);
-    const closing = file.close().then(onClosed, onClosed);
+    const closing = file.close(options).then(onClosed, onClosed);
     this.#closings.add(closing);
   }
 }

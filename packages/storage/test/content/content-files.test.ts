@@ -22,6 +22,12 @@ contentContract("directory with tiny shelves", async () => {
   return { open: () => openContentFiles(options), remove: () => directory.remove() };
 });
 
+contentContract("directory whose files are opened on the main thread", async () => {
+  const directory = await temporaryDirectory();
+  const options = { directory: directory.path, mayBlock: true, openFilesMax: 2 };
+  return { open: () => openContentFiles(options), remove: () => directory.remove() };
+});
+
 contentContract("directory behind the exported file system", async () => {
   const directory = await temporaryDirectory();
   const options = { directory: directory.path, fileSystem: exportedFileSystem };

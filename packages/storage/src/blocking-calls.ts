@@ -11,12 +11,12 @@ const pauseFactor = 100;
 const pauseMaxMs = 600_000;
 
 /**
- * Decides whether the journal is written on the main thread or in the thread pool.
+ * Decides whether a short call to the disk, such as a write of the journal, runs on the main thread or in the thread pool.
  *
- * The pool costs two thread switches, which take twice the CPU time of the write itself. A fast disk is done before the
+ * The pool costs two thread switches, which take twice the CPU time of the call itself. A fast disk is done before the
  * main thread could do anything useful, and whatever arrives meanwhile joins the next group.
  */
-export class BlockingWrites {
+export class BlockingCalls {
   #meanMs = 0;
   #pausedUntilMs = -Infinity;
 
@@ -24,7 +24,7 @@ export class BlockingWrites {
     return nowMs >= this.#pausedUntilMs;
   }
 
-  /** Records how long a write blocked the main thread. */
+  /** Records how long a call blocked the main thread. */
   record({ fromMs, untilMs }: { readonly fromMs: number; readonly untilMs: number }): void {
     const tookMs = untilMs - fromMs;
     this.#meanMs += (tookMs - this.#meanMs) * (tookMs < quickMs ? quickGain : gain);

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "@jest/globals";
-import { BlockingWrites } from "../../src/journal/blocking-writes.js";
+import { BlockingCalls } from "../../src/blocking-calls.js";
 
 /** The fraction of an hour of back-to-back writes during which the main thread is blocked. */
 function blockedShare(writeMs: number): number {
-  const writes = new BlockingWrites();
+  const writes = new BlockingCalls();
   const hourMs = 3_600_000;
   let blockedMs = 0;
   for (let nowMs = 0; nowMs < hourMs; nowMs += writeMs) {
@@ -24,13 +24,13 @@ describe("journal writes on the main thread", () => {
   });
 
   test("writes to a fast disk stay on the main thread even if half of them wait for a CPU core", () => {
-    const writes = new BlockingWrites();
+    const writes = new BlockingCalls();
     for (let index = 0; index < 1000; index += 1) writes.record({ fromMs: 0, untilMs: index % 2 === 0 ? 0.2 : 6 });
     expect(writes.isAllowed(7)).toBe(true);
   });
 
   test("one stall moves writes to the thread pool temporarily", () => {
-    const writes = new BlockingWrites();
+    const writes = new BlockingCalls();
     writes.record({ fromMs: 0, untilMs: 100 });
     expect([writes.isAllowed(101), writes.isAllowed(11_000)]).toEqual([false, true]);
   });
