@@ -128,6 +128,8 @@ export async function restore(
   const verb = dryRun ? "would restore" : "restored";
   const lines = [
     ...result.buckets.map((name) => `${verb} bucket ${name}`),
+    ...result.policies.map((name) => `${verb} policy ${name}`),
+    ...result.groups.map((name) => `${verb} group ${name}`),
     ...result.keys.map((name) => `${verb} access key ${name}`),
     `${verb} ${countText(restored, "file")} (${formatBytes(bytes)}); ${unchanged} unchanged` +
       `${conflicts > 0 ? `, ${conflicts} different and left alone` : ""}${damaged > 0 ? `, ${damaged} damaged` : ""}`,

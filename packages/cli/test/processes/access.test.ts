@@ -172,6 +172,37 @@ test("a person logs in with the line that role create prints, and S3 tools get a
   expect(await output("role delete sso")).toBe("role sso deleted\n");
 });
 
+test("a restore gets past the bucket's own Deny and keeps it, also under another name; replicate warns", async () => {
+  const denialIn = (bucket: string) => ({
+    ...{ Effect: "Deny", Principal: "*", Action: ["s3:PutObject", "s3:DeleteObject"] },
+    Resource: `arn:aws:s3:::${bucket}/*`,
+  });
+  const { buckets, access } = cluster.admin;
+  await buckets.create("frozen");
+  await cluster.admin.put("frozen/a", "x");
+  const everybodyReads = { ...readDocs, Principal: "*", Resource: "arn:aws:s3:::frozen/*" };
+  await buckets.setSettings("frozen", { policy: policyOf(everybodyReads, denialIn("frozen")) });
+  await access.setPolicy("hide", policyOf({ ...readDocs, Effect: "Deny", Resource: "arn:aws:s3:::frozen/*" }));
+  await output(`backup create ${bench.path("backup")} frozen`);
+  const { code, err } = await admin(`backup restore ${bench.path("backup")} frozen --to copy`);
+  expect({ code, err }).toEqual({
+    code: 0,
+    err: expect.stringContaining("hide has a Deny for frozen, which does not"),
+  });
+  expect((await buckets.settings("copy")).settings.policy).toBe(policyOf(denialIn("copy")));
+  expect(await cluster.admin.stat("copy/a")).toMatchObject({ file: { size: 1 } });
+
+  await buckets.create("mirror");
+  await buckets.setFeed("frozen", 3_600_000);
+  const replicate = `replicate frozen quorumfs://${cluster.endpoint}/mirror --once --state-file ${bench.path("state.json")}`;
+  expect(
+    await as("operator", `${replicate} -e ${cluster.endpoint}`, { QUORUMFS_LOGIN: bench.path("admin.json") }),
+  ).toMatchObject({
+    code: 0,
+    err: expect.stringContaining("the policy of frozen has a Deny, and is not copied"),
+  });
+});
+
 test("a token is sent only to a known cluster, and its session can be revoked while no SuperNode is up", async () => {
   await output(
     `role create ci --issuer ${provider.issuer} --audience ${client.audience} --subject job-* --allow all:docs`,
@@ -179,6 +210,11 @@ test("a token is sent only to a known cluster, and its session can be revoked wh
   const tokenFile = bench.path("token");
   await writeFile(tokenFile, `${await provider.token({ sub: "job-1" })}\n`);
   const line = `login ${cluster.endpoint} --role ci --token-file ${relative(process.cwd(), tokenFile)}`;
+  const declined = await bench.run(line.split(" "), { answer: false });
+  expect(declined).toMatchObject({
+    code: 8,
+    err: expect.stringContaining(fingerprint.replaceAll(":", "").toLowerCase()),
+  });
   const refusal = (text: string) => ({ code: 8, err: expect.stringContaining(text) });
   expect(await as("job", line)).toMatchObject(refusal("cannot prove which cluster it is"));
   expect(await as("job", `${line} --fingerprint ${"0".repeat(64)}`)).toMatchObject(refusal("may be an impostor"));

@@ -2,7 +2,7 @@
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import type { ExportedAccessKey, QuorumFs } from "@quorumfs/client";
 import { invalidArgument, QuorumError, type Random } from "@quorumfs/core";
-import type { SavedKeys } from "./format.js";
+import type { SavedKeys, Snapshot } from "./format.js";
 import type { BackupRun } from "./run.js";
 
 /** What to do with the secrets: omit them, store them unencrypted, or encrypt them with the given key. */
@@ -13,20 +13,38 @@ const jweHeader = Buffer.from(JSON.stringify({ alg: "dir", enc: "A256GCM" })).to
 /** Gateway keys are not backed up: each is tied to a certificate that no other cluster accepts. */
 const gatewayKey = /^gateway-[\da-f]{16}$/;
 
-export async function saveKeys(run: BackupRun, cluster: QuorumFs, secrets: Secrets): Promise<SavedKeys> {
-  const allKeys =
+type SavedAccess = Pick<Snapshot, "keys" | "policies" | "groups">;
+
+/** Reads the keys, with the policies and groups. `hasPolicies`: there is more than keys with rules. */
+export async function saveKeys(
+  run: BackupRun,
+  cluster: QuorumFs,
+  secrets: Secrets,
+): Promise<{ readonly saved: SavedAccess; readonly hasPolicies: boolean }> {
+  const allKeys: readonly ExportedAccessKey[] =
     secrets === "omitted"
-      ? (await cluster.keys.list(run.call)).map(({ name, allow, enabled, createdAt, expiresAt }) => {
+      ? (await cluster.keys.list(run.call)).map(({ createdAt, expiresAt, lastUsedAt: _, isGateway: _is, ...key }) => {
           const times = { createdAtMs: createdAt.getTime(), expiresAtMs: expiresAt?.getTime(), revokedAtMs: 0 };
-          return { name, allow, enabled, ...times, pairs: [] };
+          return { ...key, ...times, pairs: [] };
         })
       : await cluster.keys.export(run.call);
+  // Read after the keys, so that they include those that were created for one of the keys a moment ago.
+  const groups = await cluster.access.groups(run.call);
+  const policies = await cluster.access.policies(run.call);
   const list = allKeys.filter(({ name }) => !gatewayKey.test(name));
   if (secrets === "omitted" && list.length > 0) {
     run.reporter.note("the secrets of the access keys are not backed up; add --secrets-key FILE to keep them");
   }
-  if (typeof secrets === "string") return { secrets, list };
-  return { secrets: "encrypted", jwe: encrypt(JSON.stringify(list), secrets, run.random) };
+  const keys: SavedKeys =
+    typeof secrets === "string"
+      ? { secrets, list }
+      : { secrets: "encrypted", jwe: encrypt(JSON.stringify(list), secrets, run.random) };
+  return {
+    saved: { keys, ...(policies.length > 0 && { policies }), ...(groups.length > 0 && { groups }) },
+    hasPolicies:
+      policies.length + groups.length > 0 ||
+      list.some((key) => key.groups ?? key.policies ?? key.parent ?? key.limit ?? key.trust),
+  };
 }
 
 /** For `catch`: adds advice to a `permission_denied` error. */
@@ -56,59 +74,4 @@ export function openKeys(saved: SavedKeys, key: Uint8Array | undefined): readonl
   } catch {
     throw invalidArgument("--secrets-key is not the key that the snapshot was created with");
   }
-}
-
-/**
- * Creates the keys that the cluster lacks, and leaves existing ones unchanged. A new cluster has its own `admin`, so a
- * key whose name is taken gets the suffix `-restored`, or `-restored-2` and so on if the cluster or the backup has that
- * name too.
- *
- * @returns the names of the new keys
- */
-export async function restoreKeys(
-  { call, reporter }: BackupRun,
-  cluster: QuorumFs,
-  { keys, dryRun }: { readonly keys: readonly ExportedAccessKey[]; readonly dryRun: boolean },
-): Promise<string[]> {
-  const existingKeys = await cluster.keys.list(call);
-  const byName = new Map(existingKeys.map((key) => [key.name, key]));
-  const existingIds = new Set(existingKeys.flatMap(({ pairs }) => pairs.map(({ accessKey }) => accessKey)));
-  const takenNames = new Set([...existingKeys, ...keys].map(({ name }) => name));
-  const restoredNames: string[] = [];
-  for (const key of keys) {
-    const sameNameKey = byName.get(key.name);
-    // This is the same key, perhaps rotated or revoked since the backup, so leave it alone.
-    if (sameNameKey?.createdAt.getTime() === key.createdAtMs) continue;
-    if (key.pairs.some(({ accessKey }) => existingIds.has(accessKey))) continue;
-    // An earlier run has renamed it, and it has been rotated or revoked since.
-    const wasRenamed = existingKeys.some(
-      ({ name, createdAt }) => createdAt.getTime() === key.createdAtMs && isReplacementName(name, key.name),
-    );
-    if (sameNameKey && (key.pairs.length === 0 || wasRenamed)) {
-      reporter.note(`access key ${key.name} exists already, and stays as it is`);
-      continue;
-    }
-    let name = key.name;
-    if (sameNameKey) for (let count = 1; takenNames.has(name); count += 1) name = replacementName(key.name, count);
-    takenNames.add(name);
-    if (!dryRun) await cluster.keys.import({ ...key, name }, call);
-    if (sameNameKey)
-      reporter.note(`another access key is named ${key.name}, so the one from the backup becomes ${name}`);
-    // "anonymous" holds the rules for requests without a key, so it needs no secret.
-    if (key.pairs.length === 0 && name !== "anonymous") {
-      reporter.note(`access key ${name} has no secret; \`quorumfs key rotate ${name}\` gives it one`);
-    }
-    restoredNames.push(name);
-  }
-  return restoredNames;
-}
-
-function replacementName(original: string, count: number): string {
-  const suffix = count === 1 ? "-restored" : `-restored-${count}`;
-  // A name has at most 64 characters, including the suffix.
-  return original.slice(0, 64 - suffix.length) + suffix;
-}
-
-function isReplacementName(name: string, original: string): boolean {
-  return name === replacementName(original, Number(/-(\d+)$/.exec(name)?.[1] ?? 1));
 }

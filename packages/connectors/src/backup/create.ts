@@ -4,7 +4,7 @@
  * snapshot.
  */
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
-import { comparePaths, invalidArgument, QuorumError, Semaphore } from "@quorumfs/core";
+import { comparePaths, invalidArgument, QuorumError, Semaphore, isBasicPolicy } from "@quorumfs/core";
 import { consuming, crc32 } from "@quorumfs/platform";
 import { unlessMissing } from "../unless-missing.js";
 import { addPermissionAdvice, saveKeys, type Secrets } from "./access-keys.js";
@@ -17,6 +17,7 @@ import {
   type Page,
   type SavedBucket,
   type Snapshot,
+  policiesFeature,
   versionsFeature,
 } from "./format.js";
 import { type ListedFile, listHistories } from "./listing.js";
@@ -71,7 +72,7 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
   const infos = await (selection.length === 0
     ? cluster.buckets.list(call)
     : Promise.all(selection.map((name) => cluster.buckets.info(name, call))));
-  const keys = options.secrets && (await saveKeys(run, cluster, options.secrets).catch(addPermissionAdvice));
+  const access = options.secrets && (await saveKeys(run, cluster, options.secrets).catch(addPermissionAdvice));
   const repository = await Repository.openOrCreate(run.place);
   return withLock(run, "create", async (lock) => {
     const names = infos.map(({ name }) => name);
@@ -99,14 +100,20 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
       buckets.push({ name, settings, ...(documents && { documents }), pages: await copier.copyBucket(info) });
     }
     const { unreadable, copied, writer } = copier;
+    const hasPolicies =
+      access?.hasPolicies ||
+      buckets.some(({ name, documents }) => documents?.policy !== undefined && !isBasicPolicy(documents.policy, name));
     const snapshot: Snapshot = {
-      requires: infos.some(({ versioning }) => versioning) ? [versionsFeature] : [],
+      requires: [
+        ...(infos.some(({ versioning }) => versioning) ? [versionsFeature] : []),
+        ...(hasPolicies ? [policiesFeature] : []),
+      ],
       startedAt,
       ...(parent && { parent: parent.id }),
       clusterId,
       selection,
       unreadable,
-      ...(keys && { keys }),
+      ...access?.saved,
       buckets,
     };
     await lock.renew();

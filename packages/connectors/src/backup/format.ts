@@ -6,7 +6,13 @@
  * complete and can be verified on its own, and two runs that write the same name write the same bytes. Names of files
  * appear only inside pages, so the destination's limits on names do not apply to them.
  */
-import type { BucketInfo, BucketSettings as SettingsDocuments, ExportedAccessKey } from "@quorumfs/client";
+import type {
+  BucketInfo,
+  BucketSettings as SettingsDocuments,
+  ExportedAccessKey,
+  GroupInfo,
+  NamedPolicy,
+} from "@quorumfs/client";
 
 export const formatVersion = 1;
 
@@ -21,6 +27,9 @@ export interface Extent {
 
 /** Listed in a snapshot's `requires` if its pages can have several entries for one path. */
 export const versionsFeature = "versions";
+
+/** Listed if a key has more than rules, or a policy more than the basic language. Ignoring that could lose a Deny. */
+export const policiesFeature = "policies";
 
 /** One line of a page. The versions of a file are all in one page, oldest first. */
 export interface Entry {
@@ -81,6 +90,9 @@ export interface Snapshot {
   /** The number of entries that have an `error`. */
   readonly unreadable: number;
   readonly keys?: SavedKeys;
+  /** Saved with the keys. Each is absent if there are none. */
+  readonly policies?: readonly NamedPolicy[];
+  readonly groups?: readonly GroupInfo[];
   readonly buckets: readonly SavedBucket[];
 }
 

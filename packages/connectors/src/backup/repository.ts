@@ -9,6 +9,7 @@ import {
   type Page,
   type Snapshot,
   totalOf,
+  policiesFeature,
   versionsFeature,
 } from "./format.js";
 import type { Place } from "./place.js";
@@ -105,7 +106,9 @@ export class Repository {
   /** @throws QuorumError also `invalid_argument` if it needs a newer release */
   async readSnapshot({ id, name }: SnapshotName): Promise<Snapshot> {
     const snapshot = JSON.parse((await this.#read(name, id)).toString()) as Snapshot;
-    const unknownFeatures = snapshot.requires.filter((feature) => feature !== versionsFeature);
+    const unknownFeatures = snapshot.requires.filter(
+      (feature) => feature !== versionsFeature && feature !== policiesFeature,
+    );
     if (unknownFeatures.length === 0) return snapshot;
     throw invalidArgument(`snapshot ${id} has ${unknownFeatures.join(", ")}; use a newer quorumfs`);
   }

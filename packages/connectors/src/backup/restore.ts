@@ -14,6 +14,7 @@ import {
   checkAttributes,
   comparePaths,
   isInternalBucket,
+  isPolicyPublic,
   publicAccessBlock,
   QuorumError,
   s3FactsAttribute,
@@ -21,11 +22,13 @@ import {
   s3FactsOf,
 } from "@quorumfs/core";
 import { unlessMissing } from "../unless-missing.js";
-import { addPermissionAdvice, openKeys, restoreKeys } from "./access-keys.js";
+import { addPermissionAdvice, openKeys } from "./access-keys.js";
 import { readContents } from "./content.js";
 import { type BucketSettings, type Entry, historiesOf, type Page, type Snapshot, totalOf } from "./format.js";
 import { type ListedFile, listHistories } from "./listing.js";
 import { corruptError, rethrowUnlessCorrupt, Repository } from "./repository.js";
+import { restoreAccess } from "./restore-access.js";
+import { denialsOf, interimPolicy, isInterimPolicy, noteUncoveredCopy, policyOfCopy } from "./restore-policy.js";
 import { restoreRules } from "./restore-rules.js";
 import {
   addMarkerIfAbsent,
@@ -55,9 +58,11 @@ export interface RestoreOptions {
 
 export interface RestoreResult {
   readonly snapshot: string;
-  /** The names of the buckets and keys that were created. */
+  /** The names of the buckets, keys, policies and groups that were created. */
   readonly buckets: string[];
   readonly keys: string[];
+  readonly policies: string[];
+  readonly groups: string[];
   restored: number;
   bytes: number;
   unchanged: number;
@@ -84,12 +89,14 @@ export async function restoreSnapshot(
     .map((bucket) => ({ ...bucket, pages: options.files ? bucket.pages.filter(mayContainPath) : [] }));
   const scope = snapshot.selection.length > 0 && !part ? `, which has only ${snapshot.selection.join(", ")}` : "";
   run.reporter.note(`using snapshot ${id} of ${snapshot.startedAt}${scope}`);
-  const { clusterId, replicas } = await cluster.status(run.call);
+  const { clusterId, replicas, key: ownKey } = await cluster.status(run.call);
   const isRebuild = !part && clusterId !== snapshot.clusterId;
   const result: RestoreResult = {
     snapshot: id,
     buckets: [],
     keys: [],
+    policies: [],
+    groups: [],
     restored: 0,
     bytes: 0,
     unchanged: 0,
@@ -99,7 +106,7 @@ export async function restoreSnapshot(
   if (options.keys && !snapshot.keys) throw notFound(`snapshot ${id} has no access keys`);
   if (snapshot.keys && (options.keys ?? isRebuild)) {
     const keys = openKeys(snapshot.keys, options.secretsKey);
-    result.keys.push(...(await restoreKeys(run, cluster, { keys, dryRun }).catch(addPermissionAdvice)));
+    Object.assign(result, await restoreAccess(run, cluster, { snapshot, keys, dryRun }).catch(addPermissionAdvice));
   } else if (snapshot.keys && !part && options.keys === undefined) {
     run.reporter.note("the snapshot is of this cluster, so deleted access keys come back only with --keys");
   }
@@ -113,14 +120,22 @@ export async function restoreSnapshot(
     const restorer = new BucketRestorer({ run, cluster, repository, options, result, bucket });
     const before = await unlessMissing(cluster.buckets.info(bucket, run.call));
     const mayChangeSettings = !before || isRebuild;
+    // Before the bucket is created, since it may refuse.
+    if (bucket !== name && !before) policyOfCopy(documents.policy, { from: name, to: bucket });
     const target = await restorer.restoreSettings(settings, { existing: before, replicas, isRebuild });
-    await restorer.restoreDocuments(documents, { from: name, mayChangeSettings });
+    if (bucket !== name) await noteUncoveredCopy(run, cluster, { from: name, to: bucket });
+    const finishDocuments = await restorer.restoreDocuments(documents, {
+      from: name,
+      mayChangeSettings,
+      ownKey: ownKey?.name,
+    });
     const isNewerThanSnapshot = !before || before.createdAt.toISOString() > snapshot.startedAt;
     await restorer.restoreFiles(pages, { target, isAbsent: !before && dryRun, isNewerThanSnapshot });
     if (dryRun) continue;
     await restoreProtection(run, cluster, { bucket, saved: settings, before, mayChangeSettings });
     const { lifecycle, notifications } = documents;
     await restoreRules(run, cluster, { from: name, bucket, mayChangeSettings, lifecycle, notifications });
+    await finishDocuments?.();
   }
   if (path !== "" && options.files && run.progress.files === 0) {
     throw notFound(`snapshot ${id} has no file or directory ${part?.bucket}/${path}; choose another with --snapshot`);
@@ -223,45 +238,65 @@ class BucketRestorer {
 
   /**
    * Restores the policy, ACL, public access block, CORS rules, default encryption and tags. This runs before the files
-   * are written, so that the block protects them. A copy under another name stays private.
+   * are written, so that the block protects them. A copy under another name stays private, and keeps each Deny.
+   *
+   * @param ownKey undefined in a cluster without TLS, where no policy applies to the restore
+   * @returns what is left to do once the files are written
    */
   async restoreDocuments(
     documents: SettingsDocuments,
-    { from, mayChangeSettings }: { readonly from: string; readonly mayChangeSettings: boolean },
-  ): Promise<void> {
+    { from, mayChangeSettings, ownKey }: { from: string; mayChangeSettings: boolean; ownKey: string | undefined },
+  ): Promise<(() => Promise<void>) | undefined> {
     const { run, cluster, options, bucket } = this.#deps;
     const { call, reporter } = run;
     const saved = gatewaySettings(documents);
-    if (options.dryRun) return;
+    if (options.dryRun) return undefined;
     if (Object.keys(saved).length === 0) {
       if (from !== bucket && mayChangeSettings && !isInternalBucket(bucket)) await this.#ignorePublicAcls();
-      return;
+      return undefined;
     }
     const { policy, acl, ...others } = saved;
+    const denies = denialsOf(policy, from).length > 0;
     const block = { ...(others.publicAccessBlock ?? publicAccessBlock(false)), ignorePublicAcls: true };
-    const desiredSettings = from === bucket ? saved : { ...others, publicAccessBlock: block };
     const { revision, settings } = await cluster.buckets.settings(bucket, call);
     const existing = gatewaySettings(settings);
-    if (isDeepStrictEqual(existing, desiredSettings)) return;
-    if (!mayChangeSettings || Object.keys(existing).length > 0) {
-      return reporter.note(`${bucket} keeps its settings; the backup has its own ${Object.keys(saved).join(", ")}`);
+    const isResumed = isInterimPolicy(existing.policy);
+    const mayChange = isResumed || (mayChangeSettings && Object.keys(existing).length === 0);
+    const denials = from !== bucket && mayChange && policyOfCopy(policy, { from, to: bucket });
+    const desired =
+      from === bucket ? saved : { ...others, publicAccessBlock: block, ...(denials && { policy: denials }) };
+    if (!mayChange) {
+      if (!isDeepStrictEqual(existing, desired))
+        reporter.note(`${bucket} keeps its settings; the backup has its own ${Object.keys(saved).join(", ")}`);
+      if (denies && denialsOf(existing.policy, bucket).length === 0)
+        reporter.note(`the policy of ${from} in the backup has a Deny, and nothing of the kind protects ${bucket}`);
+      return undefined;
     }
-    if (from !== bucket && (policy ?? acl)) reporter.note(`${bucket} does not get the policy and ACL of ${from}`);
+    if (denials) reporter.note(`${bucket} gets only the Deny statements from the policy of ${from}, and not its ACL`);
+    else if (from !== bucket && (policy ?? acl)) reporter.note(`${bucket} does not get the policy and ACL of ${from}`);
     if (saved.encryption && !cluster.buckets.areEncrypted()) {
       reporter.note(`${bucket} asks for encryption, so it refuses writes through S3 until all DataNodes encrypt`);
     }
-    // The public access block may be newer than a public policy or ACL, and would refuse them if it were set first.
-    const unblocked = desiredSettings.publicAccessBlock && {
-      ...desiredSettings.publicAccessBlock,
-      blockPublicAcls: false,
-      blockPublicPolicy: false,
+    if (!denies || ownKey === undefined) {
+      await this.#setDocuments(desired, { ifRevision: revision });
+      return undefined;
+    }
+    reporter.note(`only ${ownKey} can use ${bucket} until its restore is complete, because its policy has a Deny`);
+    await this.#setDocuments({ ...desired, policy: interimPolicy(ownKey) }, { ifRevision: revision });
+    return () => this.#setDocuments(desired);
+  }
+
+  async #setDocuments(documents: SettingsDocuments, condition: { readonly ifRevision?: number } = {}): Promise<void> {
+    const { run, cluster, bucket } = this.#deps;
+    const { policy, acl, publicAccessBlock: block } = documents;
+    // The public access block may be newer than a public policy or ACL, and would refuse them if it were set with them.
+    const isBlocked =
+      (block?.blockPublicAcls && acl) || (block?.blockPublicPolicy && policy && isPolicyPublic(policy, bucket));
+    const unblocked = isBlocked && {
+      publicAccessBlock: { ...block, blockPublicAcls: false, blockPublicPolicy: false },
     };
-    await cluster.buckets.setSettings(
-      bucket,
-      { ...desiredSettings, publicAccessBlock: unblocked ?? null },
-      { ...call, ifRevision: revision },
-    );
-    await cluster.buckets.setSettings(bucket, { publicAccessBlock: desiredSettings.publicAccessBlock ?? null }, call);
+    await cluster.buckets.setSettings(bucket, { ...documents, ...unblocked }, { ...run.call, ...condition });
+    if (isBlocked) await cluster.buckets.setSettings(bucket, { publicAccessBlock: block }, run.call);
   }
 
   /** Keeps a new copy private when the original has no settings: its files may still have public ACLs. */

@@ -113,6 +113,11 @@ export class Replication {
       const start = await retries.retryThroughOutage(() =>
         startingPoint(sides, { stored: this.#stored, overwrite: overwrite || resync, nowMs: clock.wallMs() }),
       );
+      const { policy } = await retries.retryThroughOutage(() => source.client.buckets.info(from.bucket, this.#call));
+      if (policy?.denies)
+        this.#options.reporter.note(
+          `the policy of ${from.bucket} has a Deny, and is not copied; the target needs its own`,
+        );
       // Save before copying the first file, or the next start would mistake that copy for somebody else's file.
       await stateFile.write(start);
       this.#replicator = new Replicator({ ...sides, retries, stop: this.#stop, save: () => this.#save() }, start);

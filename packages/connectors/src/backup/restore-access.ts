@@ -1,0 +1,148 @@
+/**
+ * Restores the policies, groups and keys that the cluster lacks, and changes none that it has. A key that would get
+ * other rights that way than it had, and so perhaps escape a Deny, comes back disabled.
+ */
+import { isDeepStrictEqual } from "node:util";
+import type { ExportedAccessKey, QuorumFs } from "@quorumfs/client";
+import { anonymousName } from "@quorumfs/core";
+import type { Snapshot } from "./format.js";
+import { denialsOf } from "./restore-policy.js";
+import type { BackupRun } from "./run.js";
+
+interface SavedAccess {
+  readonly snapshot: Snapshot;
+  /** Decrypted. */
+  readonly keys: readonly ExportedAccessKey[];
+  readonly dryRun: boolean;
+}
+
+/** @returns the names of what was created */
+export async function restoreAccess(
+  run: BackupRun,
+  cluster: QuorumFs,
+  saved: SavedAccess,
+): Promise<Record<"policies" | "groups" | "keys", string[]>> {
+  const { different, ...created } = await restoreDocuments(run, cluster, saved);
+  return { ...created, keys: await restoreKeys(run, cluster, saved, different) };
+}
+
+/** `different` has those that mean something else in the cluster, as `policy NAME` and `group NAME`. */
+async function restoreDocuments(
+  { call, reporter }: BackupRun,
+  { access }: QuorumFs,
+  { snapshot, dryRun }: SavedAccess,
+) {
+  const result = { policies: new Array<string>(), groups: new Array<string>(), different: new Set<string>() };
+  const parse = (policy: string): unknown => JSON.parse(policy.trim());
+  const policies = snapshot.policies ? await access.policies(call) : [];
+  for (const { name, policy } of snapshot.policies ?? []) {
+    const existing = policies.find((other) => other.name === name);
+    if (!existing) {
+      if (!dryRun) await access.setPolicy(name, policy, call);
+      result.policies.push(name);
+    } else if (!isDeepStrictEqual(parse(existing.policy), parse(policy))) result.different.add(`policy ${name}`);
+  }
+  const groups = snapshot.groups ? await access.groups(call) : [];
+  for (const group of snapshot.groups ?? []) {
+    const existing = groups.find(({ name }) => name === group.name);
+    if (!existing) {
+      if (!dryRun) await access.setGroup(group.name, group, call);
+      result.groups.push(group.name);
+    }
+    const hasOtherPolicy = group.policies.some((name) => result.different.has(`policy ${name}`));
+    if (hasOtherPolicy || !isDeepStrictEqual(existing ?? group, group)) result.different.add(`group ${group.name}`);
+  }
+  for (const document of result.different) reporter.note(`${document} is not as in the backup, and stays as it is`);
+  return result;
+}
+
+/**
+ * A new cluster has its own `admin`, so a key whose name is taken gets the suffix `-restored`, or `-restored-2` and so
+ * on if the cluster or the backup has that name too.
+ */
+async function restoreKeys(
+  { call, reporter }: BackupRun,
+  cluster: QuorumFs,
+  { snapshot, keys, dryRun }: SavedAccess,
+  different: ReadonlySet<string>,
+): Promise<string[]> {
+  const existingKeys = await cluster.keys.list(call);
+  const byName = new Map(existingKeys.map((key) => [key.name, key]));
+  const nameById = new Map(existingKeys.flatMap(({ name, pairs }) => pairs.map(({ accessKey }) => [accessKey, name])));
+  const takenNames = new Set([...existingKeys, ...keys].map(({ name }) => name));
+  /** The name that each key of the backup has in the cluster. */
+  const presentNames = new Map<string, string>();
+  const restoredNames: string[] = [];
+  for (const key of [...keys.filter(({ parent }) => !parent), ...keys.filter(({ parent }) => parent)]) {
+    const sameNameKey = byName.get(key.name);
+    // This is the same key, perhaps rotated or revoked since the backup, so leave it alone.
+    const ownName =
+      sameNameKey?.createdAt.getTime() === key.createdAtMs
+        ? key.name
+        : key.pairs.map(({ accessKey }) => nameById.get(accessKey)).find(Boolean);
+    if (ownName !== undefined) {
+      presentNames.set(key.name, ownName);
+      continue;
+    }
+    // An earlier run has renamed it, and it has been rotated or revoked since.
+    const renamed = existingKeys.find(
+      ({ name, createdAt }) => createdAt.getTime() === key.createdAtMs && isReplacementName(name, key.name),
+    );
+    if (sameNameKey && (key.pairs.length === 0 || renamed)) {
+      if (renamed) presentNames.set(key.name, renamed.name);
+      reporter.note(`access key ${key.name} exists already, and stays as it is`);
+      continue;
+    }
+    const parent = key.parent && presentNames.get(key.parent);
+    if (key.parent && !parent) {
+      reporter.note(`service account ${key.name} is not restored, because ${key.parent} is another user here`);
+      continue;
+    }
+    let name = key.name;
+    if (sameNameKey) for (let count = 1; takenNames.has(name); count += 1) name = replacementName(key.name, count);
+    takenNames.add(name);
+    presentNames.set(key.name, name);
+    const doubt = key.enabled ? doubtAbout(key, { name, different, snapshot }) : undefined;
+    const enabled = key.enabled && doubt === undefined;
+    if (!dryRun) await cluster.keys.import({ ...key, name, enabled, ...(parent && { parent }) }, call);
+    if (sameNameKey)
+      reporter.note(`another access key is named ${key.name}, so the one from the backup becomes ${name}`);
+    if (doubt) reporter.note(`access key ${name} is disabled, because ${doubt}; \`quorumfs key enable\` accepts that`);
+    // "anonymous" holds the rules for requests without a key, so it needs no secret.
+    if (key.pairs.length === 0 && name !== anonymousName) {
+      reporter.note(`access key ${name} has no secret; \`quorumfs key rotate ${name}\` gives it one`);
+      if (key.trust?.login) reporter.note(`role ${name} has no client secret; \`quorumfs role set\` gives it one`);
+    }
+    restoredNames.push(name);
+  }
+  return restoredNames;
+}
+
+/** Why the key might be allowed more than it was, under the name that it gets. */
+function doubtAbout(
+  { name: oldName, groups = [], policies = [], trust }: ExportedAccessKey,
+  { name, different, snapshot }: { name: string; different: ReadonlySet<string>; snapshot: Snapshot },
+): string | undefined {
+  const document = [
+    ...policies.map((policy) => `policy ${policy}`),
+    ...[...groups, ...Object.values(trust?.groupByClaim ?? {})].map((group) => `group ${group}`),
+  ].find((one) => different.has(one));
+  if (document) return `${document} is not as in the backup`;
+  if (name === oldName) return undefined;
+  const as = (key: string) =>
+    ({ kind: "key", name: key, rules: [], principals: [`${trust ? "role" : "user"}/${key}`] }) as const;
+  const bucket = snapshot.buckets.find(({ name: one, documents }) =>
+    denialsOf(documents?.policy, one).some((denial) => denial.reach(as(oldName), one) && !denial.reach(as(name), one)),
+  );
+  return bucket && `the policy of bucket ${bucket.name} has a Deny for its old name`;
+}
+
+function replacementName(original: string, count: number): string {
+  const suffix = count === 1 ? "-restored" : `-restored-${count}`;
+  // A name has at most 64 characters, including the suffix.
+  return original.slice(0, 64 - suffix.length) + suffix;
+}
+
+function isReplacementName(name: string, original: string): boolean {
+  return name === replacementName(original, Number(/-(\d+)$/.exec(name)?.[1] ?? 1));
+}
