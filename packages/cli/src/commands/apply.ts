@@ -10,7 +10,7 @@ export const apply = command({
   names: ["apply"],
   operands: "<file>",
   shape: "FILE",
-  describe: "Create and change buckets and access keys so that they match a YAML or JSON file",
+  describe: "Create and change buckets, keys, groups, policies and roles so that they match a YAML or JSON file",
   details:
     "What the file does not name stays as it is, and applying it again changes nothing. - reads standard input.\n\n" +
     "buckets:\n" +
@@ -22,7 +22,7 @@ export const apply = command({
     prune: {
       type: "boolean",
       default: false,
-      describe: "Also delete the keys, empty buckets and bucket settings that the file does not name",
+      describe: "Also delete the keys, groups, policies, roles, empty buckets and settings that the file does not name",
     },
   },
   examples: [
@@ -61,9 +61,13 @@ export const exportCommand = command({
   names: ["export"],
   operands: "",
   shape: "",
-  describe: "Print the cluster's buckets and access keys as a file for apply, without secrets",
+  describe: "Print the cluster's buckets, keys, groups, policies and roles as a file for apply, without secrets",
   options: {
-    keys: { type: "boolean", default: true, describe: "Include the keys, which needs the operate right" },
+    keys: {
+      type: "boolean",
+      default: true,
+      describe: "Include keys, groups, policies and roles, which needs the operate right",
+    },
   },
   examples: [
     ["$0 export > cluster.yaml", "As YAML; -o json gives JSON"],

@@ -23,6 +23,7 @@ import {
 } from "@quorumfs/core";
 import { protectionOf, publicActions, versioningText } from "../options/bucket-options.js";
 import { declaredStore, type DeclaredStore, exactDuration, readStore, storeChange } from "./bucket-store.js";
+import { parseJsonText } from "./documents.js";
 import type { Entry } from "./entry.js";
 import type { PlanContext, Step } from "./step.js";
 
@@ -193,7 +194,7 @@ function settingsChange(
   }
   const current = new Map<string, unknown>(Object.entries(before));
   const normalized = (kind: string, value: unknown): unknown =>
-    kind === "policy" && typeof value === "string" ? JSON.parse(value) : (value ?? null);
+    kind === "policy" && typeof value === "string" ? parseJsonText(value) : (value ?? null);
   return Object.fromEntries(
     Object.entries(desiredSettings).filter(
       ([kind, value]) => !isDeepStrictEqual(normalized(kind, value), normalized(kind, current.get(kind))),
@@ -222,6 +223,6 @@ export function declaredBucket(bucket: BucketInfo, settings: BucketSettings): ob
     ...Object.fromEntries(
       documentSettings.flatMap((kind) => (settings[kind] === undefined ? [] : [[kind, settings[kind]]])),
     ),
-    ...(policy !== undefined && { policy: JSON.parse(policy) as unknown }),
+    ...(policy !== undefined && { policy: parseJsonText(policy) }),
   };
 }

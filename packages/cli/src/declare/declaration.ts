@@ -1,21 +1,33 @@
 /**
- * A file that declares buckets, keys and notification targets. All of it is read, and compared with the cluster, before
+ * A file that declares buckets, notification targets, and who may do what. All of it is read, and compared with the cluster, before
  * anything changes, so that a mistake near its end does not leave the cluster half changed.
  */
 import { anonymousName, checkTargetName, isInternalBucket } from "@quorumfs/core";
 import { stringify } from "yaml";
 import { declaredBucket, type DeclaredBucket, planBucket, readBucket } from "./buckets.js";
+import {
+  type DeclaredGroup,
+  type DeclaredPolicy,
+  parseJsonText,
+  planGroup,
+  planPolicy,
+  readGroup,
+  readPolicy,
+  resultingGroup,
+} from "./documents.js";
 import { Entry } from "./entry.js";
 import {
   type DeclaredKey,
   declaredKey,
   isInternalKey,
-  mayPrune,
   planAnonymousRules,
   planKey,
   readKey,
+  readRole,
+  resultingGrants,
   type Sources,
 } from "./keys.js";
+import { checkReferences, type CurrentAccess, mightOperate } from "./references.js";
 import type { PlanContext, Step } from "./step.js";
 
 interface NamedEntry {
@@ -32,21 +44,37 @@ interface Section<Item extends NamedEntry> {
 export interface Declaration {
   readonly targets: Section<NamedEntry> | undefined;
   readonly buckets: Section<DeclaredBucket> | undefined;
+  readonly policies: Section<DeclaredPolicy> | undefined;
+  readonly groups: Section<DeclaredGroup> | undefined;
   readonly keys: Section<DeclaredKey> | undefined;
+  readonly roles: Section<DeclaredKey> | undefined;
 }
 
 /** @throws QuorumError `invalid_argument`, with the line of the mistake */
 export async function readDeclaration(text: string, sources: Sources): Promise<Declaration> {
   const root = Entry.parse(text, sources.file === "-" ? "standard input" : sources.file);
-  const { buckets, keys, notificationTargets } = root.fields(["buckets", "keys", "notificationTargets"]);
-  return {
+  const { buckets, policies, groups, keys, roles, notificationTargets } = root.fields([
+    "buckets",
+    "policies",
+    "groups",
+    "keys",
+    "roles",
+    "notificationTargets",
+  ]);
+  const declaration = {
     targets: await readSection(notificationTargets, (entry) => {
       entry.check(() => checkTargetName(entry.value));
       return { entry, name: entry.text() };
     }),
     buckets: await readSection(buckets, readBucket),
+    policies: await readSection(policies, readPolicy),
+    groups: await readSection(groups, readGroup),
     keys: await readSection(keys, (entry) => readKey(entry, sources)),
+    roles: await readSection(roles, (entry) => readRole(entry, sources)),
   };
+  const twin = declaration.roles?.items.find((role) => declaration.keys?.items.some(({ name }) => name === role.name));
+  if (twin) throw twin.entry.error(`${twin.name} is declared twice, as a key and as a role`);
+  return declaration;
 }
 
 async function readSection<Item extends NamedEntry>(
@@ -64,12 +92,48 @@ async function readSection<Item extends NamedEntry>(
 }
 
 /** The steps that make the cluster match, in the order in which they must run. Changes nothing. */
-export async function plan({ targets, buckets, keys }: Declaration, planning: PlanContext): Promise<Step[]> {
+export async function plan(declaration: Declaration, planning: PlanContext): Promise<Step[]> {
+  const { targets, buckets, policies, groups, keys, roles } = declaration;
   const { fs, options, prune } = planning;
   const current = {
     targets: targets ? (await fs.notificationTargets.list(options)).map((name) => ({ name })) : [],
     buckets: buckets ? await fs.buckets.list({ ...options, internal: true }) : [],
-    keys: keys ? await fs.keys.list(options) : [],
+    ...((policies ?? groups ?? keys ?? roles) ? await currentAccess(planning) : { policies: [], groups: [], keys: [] }),
+  };
+  // Deleting a key that can operate the cluster might lock its administrators out.
+  const prunable = prune ? current.keys.filter((key) => !isInternalKey(key) && !mightOperate(key, current)) : [];
+  const remove = {
+    key: (name: string) => fs.keys.delete(name, options),
+    group: (name: string) => fs.access.deleteGroup(name, options),
+    policy: (name: string) => fs.access.deletePolicy(name, options),
+  };
+  // In this order, nothing is deleted while something else needs it.
+  const accessDeletions = [
+    ...deletions(
+      "key",
+      keys,
+      prunable.filter(({ parent }) => parent),
+      remove.key,
+    ),
+    ...deletions(
+      "key",
+      keys,
+      prunable.filter(({ parent, trust }) => !parent && !trust),
+      remove.key,
+    ),
+    ...deletions(
+      "role",
+      roles,
+      prunable.filter(({ trust }) => trust),
+      remove.key,
+    ),
+    ...deletions("group", groups, prune ? current.groups : [], remove.group),
+    ...deletions("policy", policies, prune ? current.policies : [], remove.policy),
+  ];
+  checkOutcome(declaration, current, { deleted: accessDeletions, prune });
+  const parentsFirst = keys && {
+    ...keys,
+    items: keys.items.toSorted((a, b) => Number("parent" in a.grants) - Number("parent" in b.grants)),
   };
   const target = "notification target";
   const planTarget = ({ name, entry }: NamedEntry, existing: unknown): Step[] =>
@@ -79,7 +143,10 @@ export async function plan({ targets, buckets, keys }: Declaration, planning: Pl
   const steps = [
     ...(await planSection(targets, current.targets, planTarget)),
     ...(await planSection(buckets, current.buckets, (item, bucket) => planBucket(item, bucket, planning))),
-    ...(await planSection(keys, current.keys, (item, key) => planKey(item, key, planning))),
+    ...(await planSection(policies, current.policies, (item, policy) => planPolicy(item, policy, planning))),
+    ...(await planSection(groups, current.groups, (item, group) => planGroup(item, group, planning))),
+    ...(await planSection(parentsFirst, current.keys, (item, key) => planKey(item, key, planning))),
+    ...(await planSection(roles, current.keys, (item, key) => planKey(item, key, planning))),
   ];
   const anonymous = keys?.items.find(({ name }) => name === anonymousName);
   const closings = await planSection(buckets, [], (item) => planAnonymousRules(item, anonymous, planning));
@@ -87,11 +154,47 @@ export async function plan({ targets, buckets, keys }: Declaration, planning: Pl
   const userBuckets = current.buckets.filter(({ name }) => !isInternalBucket(name));
   return [
     ...steps,
-    ...deletions("key", keys, current.keys.filter(mayPrune), (name) => fs.keys.delete(name, options)),
+    ...accessDeletions,
     ...closings,
     ...deletions("bucket", buckets, userBuckets, (name) => fs.buckets.delete(name, options)),
     ...deletions(target, targets, current.targets, (name) => fs.notificationTargets.remove(name, options)),
   ];
+}
+
+async function currentAccess({ fs, options }: Omit<PlanContext, "prune">): Promise<CurrentAccess> {
+  const keys = await fs.keys.list(options);
+  return { keys, policies: await fs.access.policies(options), groups: await fs.access.groups(options) };
+}
+
+/** Checks the references between what the cluster will have afterwards. */
+function checkOutcome(
+  { policies, groups, keys, roles }: Declaration,
+  current: CurrentAccess,
+  { deleted, prune }: { readonly deleted: readonly Step[]; readonly prune: boolean },
+): void {
+  const merged = <Existing extends { readonly name: string }, Item extends NamedEntry>(
+    kinds: readonly Step["kind"][],
+    existing: readonly Existing[],
+    declared: { readonly items: readonly Item[]; readonly outcome: (item: Item, before?: Existing) => object },
+  ) => {
+    const before = new Map(existing.map((one) => [one.name, one]));
+    const after = new Map<string, { readonly name: string }>(before);
+    for (const { kind, name } of deleted) if (kinds.includes(kind)) after.delete(name);
+    for (const item of declared.items)
+      after.set(item.name, { ...item, ...declared.outcome(item, before.get(item.name)) });
+    return [...after.values()];
+  };
+  checkReferences({
+    policies: merged(["policy"], current.policies, { items: policies?.items ?? [], outcome: (item) => item }),
+    groups: merged(["group"], current.groups, {
+      items: groups?.items ?? [],
+      outcome: (item, group) => resultingGroup(item, group, prune),
+    }),
+    keys: merged(["key", "role"], current.keys, {
+      items: [...(keys?.items ?? []), ...(roles?.items ?? [])],
+      outcome: (item, key) => resultingGrants(item, key, prune),
+    }),
+  });
 }
 
 async function planSection<Item extends NamedEntry, Existing extends { readonly name: string }>(
@@ -115,12 +218,18 @@ function deletions(
   kind: Step["kind"],
   section: Section<NamedEntry> | undefined,
   current: readonly { readonly name: string }[],
-  remove: (name: string) => Promise<void>,
+  remove: (name: string) => Promise<unknown>,
 ): Step[] {
   if (!section) return [];
   return current
     .filter(({ name }) => !section.items.some((item) => item.name === name))
-    .map(({ name }) => ({ action: "delete", kind, name, entry: section.entry, run: () => remove(name) }));
+    .map(({ name }) => ({
+      action: "delete",
+      kind,
+      name,
+      entry: section.entry,
+      run: async () => void (await remove(name)),
+    }));
 }
 
 /** Describes a cluster in the form that {@link readDeclaration} reads. It contains no secrets. */
@@ -133,11 +242,17 @@ export async function describe(
     buckets.push(declaredBucket(bucket, (await fs.buckets.settings(bucket.name, options)).settings));
   }
   const notificationTargets = await fs.notificationTargets.list(options);
-  const keys = withKeys ? await fs.keys.list(options) : undefined;
+  const { policies = [], groups = [], keys = undefined } = withKeys ? await currentAccess({ fs, options }) : {};
+  const roles = keys?.filter(({ trust }) => trust) ?? [];
   const value = {
     ...(notificationTargets.length > 0 && { notificationTargets }),
     buckets,
-    ...(keys && { keys: keys.filter((key) => !isInternalKey(key)).map(declaredKey) }),
+    ...(policies.length > 0 && {
+      policies: policies.map(({ name, policy }) => ({ name, policy: parseJsonText(policy) })),
+    }),
+    ...(groups.length > 0 && { groups }),
+    ...(keys && { keys: keys.filter((key) => !isInternalKey(key) && !key.trust).map(declaredKey) }),
+    ...(roles.length > 0 && { roles: roles.map(declaredKey) }),
   };
   // With the quotes that YAML 1.1 needs, so that the result can be pasted into Helm's values.
   return { value, yaml: stringify(value, { compat: "yaml-1.1", aliasDuplicateObjects: false }).trimEnd() };

@@ -1,28 +1,30 @@
-/** Access keys as a file declares them: how they are read and written, and which steps make the cluster match. */
+/**
+ * Users, service accounts and roles as a file declares them: how they are read and written, and which steps make the
+ * cluster match.
+ */
 import { dirname, resolve } from "node:path";
-import type { AccessKeyInfo, SetAccessKeyOptions } from "@quorumfs/client";
-import {
-  anonymousName,
-  checkAnonymousRules,
-  checkKeyName,
-  checkKeyPair,
-  isAllowedInCluster,
-  parseAccessRule,
-} from "@quorumfs/core";
+import type { AccessKeyInfo, KeyGrants, SetAccessKeyOptions } from "@quorumfs/client";
+import { anonymousName, checkAnonymousRules, checkKeyName, checkKeyPair, parseAccessRule } from "@quorumfs/core";
 import { readSecret } from "../adapters/read-text.js";
 import type { Context } from "../context.js";
 import { parseExpiry } from "../options/moment.js";
 import type { DeclaredBucket } from "./buckets.js";
+import { isSameJson, isSameSet, parseJsonText, readPolicyText, readTexts } from "./documents.js";
 import type { Entry } from "./entry.js";
 import type { PlanContext, Step } from "./step.js";
+import { changedTrustFields, declaredTrust, readTrust, trustFields } from "./trust.js";
 
-const fieldOfOption = { allow: "allow", expiresAt: "expires", pair: "secretKey", grants: "policies" } as const;
+const fieldOfOption = { allow: "allow", expiresAt: "expires", pair: "secretKey", grants: "clientSecret" } as const;
+const commonFields = ["name", "allow", "groups", "policies", "limit", "expires", "enabled"] as const;
 
 export interface DeclaredKey extends Pick<SetAccessKeyOptions, "expiresAt"> {
   readonly entry: Entry;
   readonly name: string;
-  readonly allow: readonly string[];
-  readonly pair: SetAccessKeyOptions["pair"];
+  readonly allow: readonly string[] | undefined;
+  /** Only those that the file names. An empty `limit` stands for none. */
+  readonly grants: KeyGrants;
+  readonly pair?: SetAccessKeyOptions["pair"];
+  readonly clientSecret?: string | undefined;
   readonly enabled: boolean | undefined;
 }
 
@@ -31,37 +33,68 @@ export type Sources = Pick<Context, "environment" | "terminal" | "clock"> & { re
 
 /** @throws QuorumError `invalid_argument`, and what reading a local file throws */
 export async function readKey(entry: Entry, sources: Sources): Promise<DeclaredKey> {
-  const fields = entry.fields(["name", "allow", "accessKey", "secretKey", "expires", "enabled"]);
-  const { name: nameEntry, allow: rules, accessKey, secretKey, expires, enabled } = fields;
+  const fields = entry.fields([...commonFields, "parent", "accessKey", "secretKey"]);
+  const { allow, groups, policies, limit, parent, accessKey, secretKey, expires } = fields;
+  const key = readCommonFields(entry, fields, sources);
+  const { name } = key;
+  if (!key.allow?.length && !(groups ?? policies ?? parent))
+    throw entry.error(`key ${name} needs allow, such as ["read,write:BUCKET"], or groups, policies or a parent`);
+  const ownRights = parent && (allow ?? groups ?? policies);
+  if (ownRights) throw ownRights.error("a service account has the rights of its parent and none of its own");
+  const forbiddenField =
+    name === anonymousName && (accessKey ?? secretKey ?? expires ?? groups ?? policies ?? limit ?? parent);
+  if (forbiddenField)
+    throw forbiddenField.error(`${name} is for requests without a key, so it has only rules, no secret and no expiry`);
+  if (accessKey && !secretKey) throw accessKey.error("accessKey needs its secretKey");
+  const pair = secretKey && {
+    accessKey: accessKey ? await readValue(accessKey, sources) : name,
+    secretKey: await readSecretValue(secretKey, sources),
+  };
+  const grants = { ...key.grants, ...(parent && { parent: parent.text() }) };
+  return { ...key, grants, pair: pair && entry.check(() => checkKeyPair(pair)) };
+}
+
+/** @throws QuorumError as {@link readKey} */
+export async function readRole(entry: Entry, sources: Sources): Promise<DeclaredKey> {
+  const fields = entry.fields([...commonFields, ...trustFields, "clientSecret"]);
+  const key = readCommonFields(entry, fields, sources);
+  const grants = { ...key.grants, trust: readTrust(entry, fields) };
+  return { ...key, grants, clientSecret: fields.clientSecret && (await readSecretValue(fields.clientSecret, sources)) };
+}
+
+function readCommonFields(
+  entry: Entry,
+  fields: Partial<Record<(typeof commonFields)[number], Entry>>,
+  { clock }: Sources,
+): DeclaredKey {
+  const { name: nameEntry, allow, limit, expires, enabled } = fields;
   if (!nameEntry) throw entry.error("a key needs a name");
   const name = nameEntry.check(() => checkKeyName(nameEntry.text()));
-  if (!rules || rules.items().length === 0) throw entry.error(`key ${name} needs allow, such as ["read,write:BUCKET"]`);
-  for (const rule of rules.items()) {
+  for (const rule of allow?.items() ?? []) {
     const parsed = rule.check(() => parseAccessRule(rule.text()));
     if (name === anonymousName) rule.check(() => checkAnonymousRules([parsed]));
-  }
-  const forbiddenField = name === anonymousName && (accessKey ?? secretKey ?? expires);
-  if (forbiddenField)
-    throw forbiddenField.error(`${name} is for requests without a key, so it has no secret and no expiry`);
-  if (accessKey && !secretKey) throw accessKey.error("accessKey needs its secretKey");
-  if (secretKey && !secretKey.isMap) {
-    throw secretKey.error("keep the secret out of this file: write {env: VARIABLE} or {file: PATH}");
   }
   if (expires && !/^(never$|\d{4}-)/.test(expires.word())) {
     throw expires.error("expires must be a time like 2027-01-31T00:00:00Z, or never");
   }
-  const pair = secretKey && {
-    accessKey: accessKey ? await readValue(accessKey, sources) : name,
-    secretKey: await readValue(secretKey, sources),
-  };
+  const [groups, policies] = [readTexts(fields.groups), readTexts(fields.policies)];
   return {
     entry,
     name,
-    allow: rules.items().map((rule) => rule.text()),
-    pair: pair && entry.check(() => checkKeyPair(pair)),
-    expiresAt: expires?.check(() => parseExpiry(expires.word(), sources.clock)),
+    allow: readTexts(allow),
+    grants: {
+      ...(groups && { groups }),
+      ...(policies && { policies }),
+      ...(limit && { limit: limit.value === "none" ? "" : readPolicyText(limit) }),
+    },
+    expiresAt: expires?.check(() => parseExpiry(expires.word(), clock)),
     enabled: enabled?.flag(),
   };
+}
+
+function readSecretValue(entry: Entry, sources: Sources): Promise<string> {
+  if (!entry.isMap) throw entry.error("keep the secret out of this file: write {env: VARIABLE} or {file: PATH}");
+  return readValue(entry, sources);
 }
 
 async function readValue(entry: Entry, { environment, terminal, file: declarationFile }: Sources): Promise<string> {
@@ -78,30 +111,63 @@ async function readValue(entry: Entry, { environment, terminal, file: declaratio
   throw env.error(`the environment variable ${env.text()} is not set`);
 }
 
+/** The grants that a key will have. */
+export function resultingGrants({ grants }: DeclaredKey, key: KeyGrants | undefined, prune: boolean) {
+  const { groups = [], policies = [], limit = "" } = { ...(!prune && key), ...grants };
+  return { ...grants, groups, policies, limit };
+}
+
 export async function planKey(
-  { entry, name, allow, pair, expiresAt, enabled }: DeclaredKey,
+  declared: DeclaredKey,
   key: AccessKeyInfo | undefined,
-  { fs, options }: PlanContext,
+  { fs, options, prune }: PlanContext,
 ): Promise<Step[]> {
+  const { entry, name, grants, pair, clientSecret, expiresAt, enabled } = declared;
+  const kind = grants.trust ? "role" : "key";
+  const trust = grants.trust && { ...grants.trust, clientSecret };
+  const allow = declared.allow ?? (prune ? [] : undefined);
   const keyOptions = { ...options, allow, expiresAt, ...(pair && { pair }) };
   const isToggled = enabled !== undefined && enabled !== (key?.enabled ?? true);
   const toggle = async () => isToggled && fs.keys[enabled ? "enable" : "disable"](name, options);
   if (!key) {
     const run: Step["run"] = async () => {
-      const { accessKey, secretKey } = await fs.keys.create(name, keyOptions);
+      const { accessKey, secretKey } = await fs.keys.create(name, { ...keyOptions, ...grants, trust });
       await toggle();
-      // Only a generated secret is shown. The key `anonymous` has none.
+      // Only a generated secret is shown. Roles and the key `anonymous` have none.
       return pair || secretKey === "" ? undefined : { accessKey, secretKey };
     };
-    return [{ action: "create", kind: "key", name, entry, run }];
+    return [{ action: "create", kind, name, entry, run }];
   }
-  const { changed } = await fs.keys.set(name, { ...keyOptions, dryRun: true });
-  const fields = [...changed.map((option) => fieldOfOption[option]), ...(isToggled ? ["enabled"] : [])];
+  if (key.parent !== grants.parent || !key.trust !== !trust) {
+    const what = key.trust ? "a role" : key.parent ? `a service account of ${key.parent}` : "a user";
+    throw entry.error(`${name} is ${what}, which cannot be changed; delete it first`, "precondition_failed");
+  }
+  // Compared here, since the SuperNode would refuse groups and policies that only earlier steps create. What is equal
+  // is not sent, so that a file without any of it also fits a cluster of an earlier release.
+  const { groups, policies, limit } = resultingGrants(declared, key, prune);
+  const change = {
+    ...(!isSameSet(groups, key.groups) && { groups }),
+    ...(!isSameSet(policies, key.policies) && { policies }),
+    ...(!isSameJson(limit, key.limit) && { limit }),
+  };
+  // Only the SuperNode can compare the secrets. The SDK clears the rules only together with some change of grants.
+  const request = {
+    ...keyOptions,
+    ...(allow?.length === 0 && { groups: {} }),
+    ...(key.trust?.login && { trust: { ...key.trust, clientSecret } }),
+  };
+  const { changed } = await fs.keys.set(name, { ...request, dryRun: true });
+  const fields = [
+    ...changed.map((option) => fieldOfOption[option]),
+    ...Object.keys(change),
+    ...(key.trust && trust ? changedTrustFields(key.trust, trust) : []),
+    ...(isToggled ? ["enabled"] : []),
+  ];
   const run = async (): Promise<void> => {
-    await fs.keys.set(name, keyOptions);
+    await fs.keys.set(name, { ...request, ...change, trust });
     await toggle();
   };
-  return fields.length === 0 ? [] : [{ action: "change", kind: "key", name, fields, entry, run }];
+  return fields.length === 0 ? [] : [{ action: "change", kind, name, fields, entry, run }];
 }
 
 /** `public: none` also takes a bucket out of the rules of the key `anonymous`. */
@@ -111,7 +177,7 @@ export async function planAnonymousRules(
   { fs, options }: PlanContext,
 ): Promise<Step[]> {
   if (access !== "none" || anonymous?.enabled === false) return [];
-  if (anonymous?.allow.some((rule) => parseAccessRule(rule).bucket === name)) {
+  if (anonymous?.allow?.some((rule) => parseAccessRule(rule).bucket === name)) {
     throw entry.error(`bucket ${name} has public: none, but the key ${anonymousName} opens it`);
   }
   // A declared key has its rules replaced anyway.
@@ -126,12 +192,19 @@ export function isInternalKey({ name, isGateway }: AccessKeyInfo): boolean {
   return isGateway === true || /^gateway-[\da-f]{16}$/.test(name) || name === "share-links";
 }
 
-/** Deleting a key that can operate the cluster might lock its administrators out. */
-export function mayPrune(key: AccessKeyInfo): boolean {
-  return !isInternalKey(key) && !isAllowedInCluster(key.allow.map(parseAccessRule), "operate");
-}
-
-/** The inverse of {@link readKey}, without the secret. */
-export function declaredKey({ name, allow, expiresAt, enabled }: AccessKeyInfo): object {
-  return { name, allow, ...(expiresAt && { expires: expiresAt.toISOString() }), ...(!enabled && { enabled }) };
+/** The inverse of {@link readKey} and {@link readRole}, without secrets. */
+export function declaredKey(key: AccessKeyInfo): object {
+  const { name, allow, groups, policies, parent, limit, trust, expiresAt, enabled } = key;
+  const hasNoRights = allow.length === 0 && !(groups ?? policies ?? parent ?? trust);
+  return {
+    name,
+    ...(trust && declaredTrust(trust)),
+    ...(parent ? { parent } : { allow }),
+    // An empty `allow` alone would be refused as a mistake.
+    ...((groups || hasNoRights) && { groups: groups ?? [] }),
+    ...(policies && { policies }),
+    ...(limit && { limit: parseJsonText(limit) }),
+    ...(expiresAt && { expires: expiresAt.toISOString() }),
+    ...(!enabled && { enabled }),
+  };
 }

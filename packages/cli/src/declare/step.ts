@@ -11,7 +11,7 @@ export interface PlanContext {
 /** One change that brings the cluster closer to the file. */
 export interface Step {
   readonly action: "create" | "change" | "delete";
-  readonly kind: "bucket" | "key" | "notification target";
+  readonly kind: "bucket" | "key" | "role" | "group" | "policy" | "notification target";
   readonly name: string;
   /** The fields that change, as the file names them. */
   readonly fields?: readonly string[];

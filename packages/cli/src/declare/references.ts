@@ -1,0 +1,68 @@
+/** Keys name groups, policies and a parent, and groups name policies. The cluster refuses a name that leads nowhere. */
+import type { AccessKeyInfo, GroupInfo, KeyGrants, NamedPolicy } from "@quorumfs/client";
+import {
+  anonymousName,
+  compilePolicy,
+  isAllowedInCluster,
+  parseAccessRule,
+  QuorumError,
+  type Question,
+} from "@quorumfs/core";
+import { parseJsonText } from "./documents.js";
+import type { Entry } from "./entry.js";
+
+export interface CurrentAccess {
+  readonly policies: readonly NamedPolicy[];
+  readonly groups: readonly GroupInfo[];
+  readonly keys: readonly AccessKeyInfo[];
+}
+
+type Holder = KeyGrants & { readonly name: string; readonly entry?: Entry };
+
+function groupsOf({ groups = [], trust }: KeyGrants): readonly string[] {
+  return [...groups, ...Object.values(trust?.groupByClaim ?? {})];
+}
+
+/**
+ * @param after all that the cluster will have; what the file declares has its `entry`
+ * @throws QuorumError `not_found` if the file names what will not exist; `precondition_failed` if something else does
+ */
+export function checkReferences(after: Readonly<Record<keyof CurrentAccess, readonly Holder[]>>): void {
+  const users = after.keys.filter(({ name, parent, trust }) => name !== anonymousName && !parent && !trust);
+  const namesOf = (items: readonly Holder[]) => new Set(items.map(({ name }) => name));
+  const known = { policy: namesOf(after.policies), group: namesOf(after.groups), user: namesOf(users) };
+  for (const holder of [...after.groups, ...after.keys]) {
+    const { name, entry, policies = [], parent } = holder;
+    const named = { policy: policies, group: groupsOf(holder), user: parent ? [parent] : [] };
+    for (const kind of ["policy", "group", "user"] as const) {
+      const missing = named[kind].find((other) => !known[kind].has(other));
+      if (missing === undefined) continue;
+      if (entry) throw entry.error(`${name} needs the ${kind} ${missing}; declare it, too`, "not_found");
+      const message = `--prune would delete the ${kind} ${missing}, which ${name} still needs; declare it, too`;
+      throw new QuorumError({ code: "precondition_failed", message });
+    }
+  }
+}
+
+/** Whether a key, or a session of it, might operate the cluster. Conditions, limits and Deny statements are ignored. */
+export function mightOperate(key: AccessKeyInfo, current: CurrentAccess): boolean {
+  const owner = key.parent === undefined ? key : (current.keys.find(({ name }) => name === key.parent) ?? key);
+  const holders = [owner, ...current.groups.filter(({ name }) => groupsOf(owner).includes(name))];
+  if (isAllowedInCluster(holders.flatMap(({ allow }) => allow).map(parseAccessRule), "operate")) return true;
+  const names = holders.flatMap(({ policies = [] }) => policies);
+  return current.policies.some(({ name, policy }) => names.includes(name) && allowsOperating(policy));
+}
+
+const operating: Question = {
+  identity: { kind: "key", rules: [] },
+  request: { action: "quorumfs:Operate" },
+  origin: { address: undefined, isEncrypted: true },
+  wallMs: 0,
+};
+
+function allowsOperating(policy: string): boolean {
+  const text = JSON.stringify(parseJsonText(policy), (name, value: unknown) =>
+    name === "Condition" ? undefined : value,
+  );
+  return compilePolicy(text, { title: "the policy" }).some((one) => one.effect === "Allow" && one.applies(operating));
+}
