@@ -112,7 +112,7 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
   const network = login
     ? loginNetwork(options.network ?? networkOf(login.current, log), login, {
         clock,
-        forwardedFor: options.forwardedFor,
+        forwardedFor: options.forwardedFor ?? login.current.forwardedFor,
       })
     : plaintextNetwork(options.network ?? grpcNetwork({ log }));
   const { cacheFile, connectFromCache = true } = options;

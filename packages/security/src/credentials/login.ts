@@ -12,6 +12,8 @@ export interface Login {
   readonly certificate?: OwnCertificate | undefined;
   /** Set if `key` is a session of a role. */
   readonly session?: LoginSession | undefined;
+  /** The default of `forwardedFor` in `connect`, for a process that is started on behalf of somebody elsewhere. */
+  readonly forwardedFor?: string | undefined;
 }
 
 export interface LoginSession {
@@ -24,8 +26,17 @@ export interface LoginSession {
   readonly tokenFile?: string | undefined;
 }
 
-export function formatLogin({ endpoints, clusterId, authority, key, certificate, session }: Login): string {
-  return `${JSON.stringify({ endpoints, clusterId, authority, ...key, ...certificate, ...session }, undefined, 2)}\n`;
+export function formatLogin({
+  endpoints,
+  clusterId,
+  authority,
+  key,
+  certificate,
+  session,
+  forwardedFor,
+}: Login): string {
+  const fields = { endpoints, clusterId, authority, ...key, ...certificate, ...session, forwardedFor };
+  return `${JSON.stringify(fields, undefined, 2)}\n`;
 }
 
 /**
@@ -66,6 +77,7 @@ export function parseLogin(text: string, source: string): Login {
         tokenFile: optionalField("tokenFile"),
       },
     }),
+    ...(fields.has("forwardedFor") && { forwardedFor: requiredField("forwardedFor") }),
     certificate:
       optionalField("chain") === undefined
         ? undefined
