@@ -1,4 +1,4 @@
-import { connect, type Login, type QuorumFs } from "@quorumfs/client";
+import { connect, type Login, type QuorumFs, RenewedLogin } from "@quorumfs/client";
 import { type CancelTimer, type Clock, type Log, type Network, QuorumError, type Random } from "@quorumfs/core";
 
 // A running SuperNode answers at once, and a person is waiting.
@@ -12,7 +12,9 @@ export interface ConnectionOptions {
   /** Default: a network without a client certificate, so that only the login's rights apply. */
   readonly network?: Network | undefined;
   /** `false`: the cluster has no TLS. */
-  readonly login: Login | false;
+  readonly login: RenewedLogin | Login | false;
+  /** The browser's address, for conditions on `aws:SourceIp`. */
+  readonly forwardedFor?: string | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -33,13 +35,21 @@ export class Connection {
   /** @throws QuorumError `unavailable`; `permission_denied` if the login is not valid, or no longer valid */
   client(): Promise<QuorumFs> {
     if (this.#closed) throw new QuorumError({ code: "unavailable", message: "the console is closing" });
-    const { endpoints, network, login, clock, random, log } = this.#options;
-    const options = { endpoints, login, clock, random, log, timeoutMs: connectTimeoutMs };
+    const { endpoints, network, login, forwardedFor, clock, random, log } = this.#options;
+    const options = { endpoints, login, forwardedFor, clock, random, log, timeoutMs: connectTimeoutMs };
     this.#client ??= connect({ ...options, ...(network && { network }) }).catch((error: unknown) => {
       this.#client = undefined;
-      throw error;
+      // Its renewal may have failed as `unavailable`, but a session that has run out needs a new login.
+      if (clock.wallMs() < (this.login?.session?.expiresAtMs ?? Infinity)) throw error;
+      throw new QuorumError({ code: "permission_denied", message: "the session has ended", cause: error });
     });
     return this.#client;
+  }
+
+  /** The newest login, with the browser's address; undefined if the cluster has no TLS. */
+  get login(): Login | undefined {
+    const { login, forwardedFor } = this.#options;
+    return login ? { ...(login instanceof RenewedLogin ? login.current : login), forwardedFor } : undefined;
   }
 
   /**

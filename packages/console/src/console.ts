@@ -1,8 +1,10 @@
+import { signOn } from "@quorumfs/client";
 import type { Clock, Log, Network, Random, TlsSource } from "@quorumfs/core";
 import { consolePageDirectory } from "@quorumfs/platform";
 import { allowsPlaintextDefault, serveHttp } from "@quorumfs/service/http";
 import type { Metrics } from "@quorumfs/service/metrics";
 import { Connection } from "./connection.js";
+import { accessRoutes } from "./routes/access.js";
 import { auditRoutes } from "./routes/audit.js";
 import { bucketPageRoutes } from "./routes/bucket.js";
 import { bucketRoutes } from "./routes/buckets.js";
@@ -15,6 +17,7 @@ import { maintenanceRoutes } from "./routes/maintenance.js";
 import { metricsHandlers } from "./routes/metrics.js";
 import { selectionRoutes } from "./routes/selection.js";
 import { openRoutes, sessionRoutes } from "./routes/session.js";
+import { signOnRoutes } from "./routes/sign-on.js";
 import { streamRoutes } from "./routes/stream.js";
 import { workloadRoutes } from "./routes/workload.js";
 import type { Authentication } from "./server/authentication.js";
@@ -23,7 +26,7 @@ import { requestHandler } from "./server/request-handler.js";
 import { KeyAuthentication } from "./server/key-authentication.js";
 import { Page } from "./server/page.js";
 import { TokenAuthentication } from "./server/token-authentication.js";
-import { Viewer, type ViewerOptions } from "./viewer.js";
+import { Viewer } from "./viewer.js";
 
 export interface ConsoleOptions {
   readonly config: ConsoleConfig;
@@ -80,7 +83,9 @@ const idleTimeoutMs = 120_000;
 export async function startConsole(options: ConsoleOptions): Promise<Console> {
   const { endpoints, network, security, tls, clock, log } = options;
   const { host, port, token, names } = checkConsoleConfig(options.config, { needsKey: security !== undefined });
-  const authentication = security ? keyAuthentication(options, security) : tokenAuthentication(options, token);
+  const byKey = security && keyAuthentication(options, security);
+  const authentication = byKey ?? tokenAuthentication(options, token);
+  const signOns = byKey && signOnRoutes(() => signOn({ endpoints, authority: security.authority() }), byKey);
   if (security && token !== undefined) {
     log.warn("console.token-unused", { reason: "in a cluster with TLS people log in with an access key" });
   }
@@ -102,11 +107,13 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
     page: new Page(options.pageDirectory ?? defaultPageDirectory),
     routes: {
       ...sessionRoutes({ authentication, version: options.version }),
+      ...signOns,
       ...streamRoutes,
       ...clusterRoutes,
       ...bucketRoutes,
       ...bucketPageRoutes,
       ...keyRoutes,
+      ...accessRoutes,
       ...auditRoutes,
       ...fileRoutes,
       ...contentRoutes(),
@@ -116,7 +123,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
       ...workloadRoutes,
     },
     openRoutes,
-    publicRoutes,
+    publicRoutes: { ...publicRoutes, ...signOns },
     clock,
     log,
   });
@@ -154,18 +161,16 @@ function tokenAuthentication(options: ConsoleOptions, token: string | undefined)
   return new TokenAuthentication(token, new Viewer({ ...options, login: false, workloadSlot: { isTaken: false } }));
 }
 
-/** For a cluster with TLS. Each access key gets its own {@link Viewer}, so that the cluster enforces its rights. */
-function keyAuthentication(options: ConsoleOptions, security: ConsoleSecurity): Authentication {
+/** For a cluster with TLS. Each login gets its own {@link Viewer}, so that the cluster enforces its rights. */
+function keyAuthentication(options: ConsoleOptions, security: ConsoleSecurity): KeyAuthentication {
   const { endpoints, clock, random, log } = options;
-  // Shared by all keys, so that only one workload runs at a time.
+  // Shared by all logins, so that only one workload runs at a time.
   const workloadSlot = { isTaken: false };
   return new KeyAuthentication({
-    viewerFor: (key, onRefused) => {
-      const login = { endpoints, clusterId: security.clusterId, authority: security.authority(), key };
-      // Do not pass this process's network: it has the SuperNode's certificate, and with it every right.
-      const viewerOptions: ViewerOptions = { endpoints, login, clock, random, log, workloadSlot, onRefused };
-      return new Viewer(viewerOptions);
-    },
+    loginFor: (key) => ({ endpoints, clusterId: security.clusterId, authority: security.authority(), key }),
+    // Do not pass this process's network: it has the SuperNode's certificate, and with it every right.
+    viewerFor: (login, forwardedFor, onRefused) =>
+      new Viewer({ endpoints, login, forwardedFor, clock, random, log, workloadSlot, onRefused }),
     clock,
     random,
     log,

@@ -16,13 +16,11 @@ export interface ViewerOptions extends ConnectionOptions {
 }
 
 /**
- * The console's state for one login, with its own connection. So the cluster itself enforces what each login sees, and
+ * The console's state for one login at one address, with its own connection. So the cluster itself enforces what each login sees, and
  * nothing that was fetched for one login reaches another.
  */
 export class Viewer {
   readonly connection: Connection;
-  /** The id of the pair that the user has logged in with, if any. */
-  readonly accessKey: string | undefined;
   /** Streams the cluster's live state to the open pages of this login. */
   readonly hub: Hub;
   readonly trends = new NodeTrends();
@@ -31,9 +29,8 @@ export class Viewer {
   readonly #upstream: Upstream;
 
   constructor(options: ViewerOptions) {
-    const { endpoints, login, clock, random, log, workloadSlot, onRefused = () => undefined } = options;
+    const { endpoints, clock, random, log, workloadSlot, onRefused = () => undefined } = options;
     this.connection = new Connection(options);
-    this.accessKey = login ? login.key?.accessKey : undefined;
     this.hub = new Hub({
       clock,
       onWatched: () => {
@@ -53,7 +50,6 @@ export class Viewer {
     this.workload = new WorkloadRunner({
       connection: this.connection,
       endpoints,
-      login,
       slot: workloadSlot,
       archive: new WorkloadArchive(this.connection, log),
       clock,
@@ -66,6 +62,7 @@ export class Viewer {
 
   /** Whether the cluster accepts the login. @throws QuorumError `unavailable` if the cluster does not answer */
   async isAccepted(): Promise<boolean> {
+    const release = this.connection.acquire();
     try {
       // Every login may request the status, whatever its rights.
       await (await this.connection.client()).status();
@@ -74,6 +71,8 @@ export class Viewer {
       const error = QuorumError.from(thrown);
       if (error.code === "permission_denied") return false;
       throw error;
+    } finally {
+      release();
     }
   }
 

@@ -3,7 +3,7 @@
  *
  * | request | body | answer |
  * |---|---|---|
- * | `GET /api/audit?bucket&prefix&key&outcome&since&until&limit` | | {@link AuditPage} |
+ * | `GET /api/audit?bucket&prefix&key&person&outcome&since&until&limit` | | {@link AuditPage} |
  */
 
 export interface AuditPage {
@@ -22,6 +22,9 @@ export interface AuditEntryView {
   readonly operation: string;
   /** The name of the caller's access key. */
   readonly key: string | null;
+  /** If the caller had a session: whom it belongs to, and its id. */
+  readonly person: string | null;
+  readonly session: string | null;
   /** The component that made the call, such as `gateway`; null if a client made it. */
   readonly by: string | null;
   readonly address: string | null;

@@ -11,6 +11,7 @@
  * Times are wall-clock ms since 1970, sizes are in bytes, and rates are per second. Unknown values are null. Strings
  * (paths, messages, addresses, zones) may contain any character, so never render them as HTML.
  */
+export type * from "./access.js";
 export type * from "./activity.js";
 export type * from "./audit.js";
 export type * from "./bucket.js";

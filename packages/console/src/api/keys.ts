@@ -1,18 +1,18 @@
 /**
- * Access keys. All of these need the `operate` right.
+ * Access keys: users, service accounts and roles. All of these need the `operate` right.
  *
  * | request | body | answer |
  * |---|---|---|
  * | `GET /api/keys` | | {@link KeyList} |
- * | `POST /api/keys` | {@link KeyRequest}, with `rules` | 201 {@link KeySecret} |
+ * | `POST /api/keys` | {@link KeyRequest} | 201 {@link KeySecret} |
  * | `POST /api/keys/change` | {@link KeyRequest} | 204 |
  * | `POST /api/keys/enabled` | `{ name, enabled }` | 204 |
  * | `POST /api/keys/rotate` | `{ name, graceMs }` | {@link KeySecret} |
  * | `DELETE /api/keys?name` | | 204 |
  */
-import type { AccessRule } from "@quorumfs/core";
+import type { AccessRule, RoleTrust } from "@quorumfs/core";
 
-export type { AccessRule };
+export type { AccessRule, RoleTrust };
 
 export interface KeyList {
   /** Sorted by name, without the gateways' own keys. */
@@ -22,6 +22,14 @@ export interface KeyList {
 export interface KeyView {
   readonly name: string;
   readonly rules: readonly AccessRule[];
+  readonly groups: readonly string[];
+  readonly policies: readonly string[];
+  /** Set for a service account, which has the rights of this user. */
+  readonly parent: string | null;
+  /** A policy, as JSON text, that must allow each request as well. */
+  readonly limit: string | null;
+  /** Set for a role. */
+  readonly trust: RoleTrust | null;
   readonly state: "active" | "disabled" | "expired" | "revoked";
   readonly createdAtMs: number;
   readonly expiresAtMs: number | null;
@@ -33,12 +41,21 @@ export interface KeyView {
 /** Omitted fields keep their values. */
 export interface KeyRequest {
   readonly name: string;
+  /** An empty list removes the rules only together with `groups`, `policies`, `limit` or `trust`. */
   readonly rules?: readonly AccessRule[];
+  readonly groups?: readonly string[];
+  readonly policies?: readonly string[];
+  /** Only for a new key. */
+  readonly parent?: string;
+  /** An empty text removes the limit. */
+  readonly limit?: string;
+  /** Without `clientSecret`, a role keeps the one that it has. */
+  readonly trust?: Partial<RoleTrust> & { readonly clientSecret?: string };
   /** How long the key stays valid, counted from now by the server's clock. 0: it never expires. */
   readonly validMs?: number;
 }
 
-/** Sent only once. For the key `anonymous`, the access key and the secret are empty. */
+/** Sent only once. The secret is empty for a role and for the key `anonymous`. */
 export interface KeySecret {
   readonly name: string;
   readonly accessKey: string;
@@ -48,5 +65,8 @@ export interface KeySecret {
 /** The access key that is logged in. */
 export interface OwnKey {
   readonly name: string;
+  /** With policies: the most that it may do. */
   readonly rules: readonly AccessRule[];
+  /** Set after a single sign-on; `name` is then the role. */
+  readonly person?: string;
 }

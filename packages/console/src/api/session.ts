@@ -6,6 +6,9 @@
  * | `GET /api/about` | | {@link About}; needs no login |
  * | `POST /api/login` | {@link LoginRequest} or {@link KeyLoginRequest} | 204 and a cookie, or 403 |
  * | `POST /api/logout` | | 204, and the cookie is gone |
+ * | `GET /api/login/roles` | | {@link SignOnRoles}; like the next two, only with TLS, and it needs no login |
+ * | `POST /api/login/begin` | {@link SignOnRequest} | {@link SignOnStart} and a cookie |
+ * | `GET /login/callback?…` | | 303 to the page, and the cookie of a login or of a failure |
  */
 import type { OwnKey } from "./keys.js";
 
@@ -22,6 +25,8 @@ export interface About {
   readonly authorised: boolean;
   /** The user who is logged in, in a cluster with TLS. */
   readonly key?: OwnKey;
+  /** Why this browser's single sign-on has just failed. */
+  readonly signOnFailure?: string;
 }
 
 export interface LoginRequest {
@@ -32,4 +37,19 @@ export interface LoginRequest {
 export interface KeyLoginRequest {
   readonly accessKey: string;
   readonly secretKey: string;
+}
+
+export interface SignOnRoles {
+  readonly roles: readonly string[];
+}
+
+export interface SignOnRequest {
+  readonly role: string;
+  /** The view to open afterwards, such as `#/files/photos/`. */
+  readonly page?: string;
+}
+
+export interface SignOnStart {
+  /** The provider's login page. */
+  readonly url: string;
 }

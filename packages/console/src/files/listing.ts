@@ -38,8 +38,12 @@ export async function* folderEntries(client: QuorumFs, query: FolderQuery): Asyn
 /** The result is sorted, and no prefix in it contains another. */
 async function allowedPrefixes(client: QuorumFs, { bucket, prefix, signal }: FolderQuery): Promise<readonly string[]> {
   const rules = ownKeyView(await client.status({ signal }))?.rules ?? [];
-  const prefixes = rules
-    .filter((rule) => rule.bucket === bucket && rule.rights.includes("list") && rule.prefix.startsWith(prefix))
+  const inBucket = rules.filter((rule) => rule.bucket === bucket);
+  // A rule that covers the refused folder stands for a policy with exceptions. Any other right then hints at a way in.
+  const hasExceptions = inBucket.some((rule) => rule.rights.includes("list") && prefix.startsWith(rule.prefix));
+  const prefixes = inBucket
+    .filter((rule) => rule.prefix !== prefix && rule.prefix.startsWith(prefix))
+    .filter((rule) => hasExceptions || rule.rights.includes("list"))
     .map((rule) => rule.prefix)
     .sort(comparePaths);
   return prefixes.filter((candidate, index) => !prefixes.slice(0, index).some((other) => candidate.startsWith(other)));

@@ -76,6 +76,7 @@ export class Upstream {
   ): Promise<void> {
     const { connection, clock, log } = this.#options;
     while (!signal.aborted) {
+      const key = connection.login?.key;
       try {
         await follow(await connection.client());
       } catch (thrown) {
@@ -84,6 +85,8 @@ export class Upstream {
         if (error.code === "internal") log.error("console.follow-failed", { error });
         else log.debug("console.follow-failed", { error });
         const isDenied = error.code === "permission_denied";
+        // A stream ends with the session that has opened it, even though that has been renewed.
+        if (isDenied && key !== connection.login?.key) continue;
         if (part === undefined) this.#onStatusFailed(error);
         else if (isDenied) this.#setHidden(part, true);
         await pause(clock, isDenied ? retryDeniedMs : retryMs, signal);

@@ -9,12 +9,15 @@ const entriesMax = 5000;
 export const auditRoutes: Routes = {
   "GET /api/audit": async ({ client, query, signal }): Promise<AuditPage> => {
     const limit = query.whole("limit", entriesMax) ?? entriesDefault;
-    const [bucket, prefix, key, outcome] = ["bucket", "prefix", "key", "outcome"].map((name) => query.text(name));
+    const [bucket, prefix, key, person, outcome] = ["bucket", "prefix", "key", "person", "outcome"].map((name) =>
+      query.text(name),
+    );
     const [since, until] = [query.whole("since"), query.whole("until")];
     const matches = (await client()).audit.entries({
       ...(bucket && { bucket }),
       ...(prefix && { prefix }),
       ...(key && { key }),
+      ...(person && { person }),
       ...(outcome && { outcome }),
       ...(since && { since }),
       ...(until && { until }),
@@ -38,6 +41,15 @@ export const auditRoutes: Routes = {
 
 function entryView(entry: AuditEntry): AuditEntryView {
   const { at, node, operation, key = null, by = null, address = null, bucket = null, path = null } = entry;
-  const { outcome = null, reason = null, version = null, size = null, note = null } = entry;
-  return { atMs: at.getTime(), node, operation, key, by, address, bucket, path, outcome, reason, version, size, note };
+  const {
+    outcome = null,
+    reason = null,
+    version = null,
+    size = null,
+    note = null,
+    person = null,
+    session = null,
+  } = entry;
+  const caller = { key, person, session, by, address };
+  return { atMs: at.getTime(), node, operation, ...caller, bucket, path, outcome, reason, version, size, note };
 }

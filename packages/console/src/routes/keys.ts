@@ -1,10 +1,10 @@
-import type { NewAccessKey, QuorumFs } from "@quorumfs/client";
+import type { NewAccessKey, QuorumFs, RoleTrustOptions } from "@quorumfs/client";
 import { clusterRights, formatAccessRule, invalidArgument, rights } from "@quorumfs/core";
 import { Fields } from "@quorumfs/service/http";
 import { wallDate } from "../adapters/wall-date.js";
 import type { KeyList, KeySecret, KeyView } from "../api/index.js";
 import { keyView } from "../views/key-view.js";
-import { readFields, required } from "./fields.js";
+import { readFields, required, textList, textMap } from "./fields.js";
 import type { RequestContext, Routes } from "./route.js";
 
 const rulesMax = 1000;
@@ -15,17 +15,22 @@ const allRights = [...rights, "bypass", ...clusterRights] as const;
 export const keyRoutes: Routes = {
   "GET /api/keys": async (context): Promise<KeyList> => ({ keys: await listKeys(await context.client(), context) }),
   "POST /api/keys": async (context): Promise<KeySecret> => {
-    const { name, allow, expiresAt } = await readKeyRequest(context);
+    const { name, allow, expiresAt, grants } = await readKeyRequest(context);
     // "never" is the default for a new key, so only a date is passed on.
-    const options = { allow, ...(typeof expiresAt === "object" && { expiresAt }), signal: context.signal };
+    const options = { allow, ...grants, ...(typeof expiresAt === "object" && { expiresAt }), signal: context.signal };
     const created = await (await context.client()).keys.create(name, options);
     context.response.statusCode = 201;
     return secretOf(created);
   },
   "POST /api/keys/change": async (context) => {
-    const { name, allow, expiresAt } = await readKeyRequest(context);
+    const { name, allow, expiresAt, grants } = await readKeyRequest(context);
     // A request without rules leaves the key's rules as they are.
-    const change = { ...(allow.length > 0 && { allow }), ...(expiresAt && { expiresAt }) };
+    const hasGrants = Object.values(grants).some((grant) => grant !== undefined);
+    const change = {
+      allow: hasGrants || allow?.length ? allow : undefined,
+      ...grants,
+      ...(expiresAt && { expiresAt }),
+    };
     await (await context.client()).keys.set(name, { ...change, signal: context.signal });
     context.response.statusCode = 204;
   },
@@ -59,7 +64,8 @@ export async function listKeys(client: QuorumFs, { clock, signal }: RequestConte
 
 async function isOwnKey(name: string, { client, viewer, signal }: RequestContext): Promise<boolean> {
   const keys = await (await client()).keys.list({ signal });
-  return keys.some((key) => key.name === name && key.pairs.some(({ accessKey }) => accessKey === viewer().accessKey));
+  const own = viewer().connection.login?.key?.accessKey;
+  return keys.some((key) => key.name === name && key.pairs.some(({ accessKey }) => accessKey === own));
 }
 
 function secretOf({ name, accessKey, secretKey }: NewAccessKey): KeySecret {
@@ -67,15 +73,52 @@ function secretOf({ name, accessKey, secretKey }: NewAccessKey): KeySecret {
 }
 
 async function readKeyRequest(context: RequestContext) {
-  const fields = await readFields(context, ["name", "rules", "validMs"]);
+  const fields = await readFields(context, [
+    "name",
+    "rules",
+    "validMs",
+    "groups",
+    "policies",
+    "parent",
+    "limit",
+    "trust",
+  ]);
   // 0 means that the key never expires. It is read separately, because `whole` accepts only numbers from 1.
   const validMs = fields.number("validMs") === 0 ? 0 : fields.whole("validMs", Number.MAX_SAFE_INTEGER);
   const expiresAt = validMs ? wallDate(context.clock.wallMs() + validMs) : ("never" as const);
   return {
     name: required(fields.text("name"), "name"),
-    allow: fields.list("rules", rulesMax).map(ruleText),
+    allow: fields.unchecked("rules") === undefined ? undefined : ruleTexts(fields),
+    grants: {
+      groups: textList(fields, "groups"),
+      policies: textList(fields, "policies"),
+      parent: fields.text("parent"),
+      limit: fields.text("limit"),
+      trust: fields.unchecked("trust") === undefined ? undefined : trustOf(fields.unchecked("trust")),
+    },
     expiresAt: validMs === undefined ? undefined : expiresAt,
   };
+}
+
+function trustOf(value: unknown): RoleTrustOptions {
+  const names = ["issuer", "audience", "subjects", "jwks", "groupsClaim", "groupByClaim", "login", "scopes"];
+  const trust = new Fields(value, [...names, "clientSecret"]);
+  const subjects = textList(trust, "subjects");
+  return {
+    issuer: required(trust.text("issuer"), "issuer"),
+    audience: required(trust.text("audience"), "audience"),
+    ...(subjects && { subjects }),
+    jwks: trust.text("jwks"),
+    groupsClaim: trust.text("groupsClaim") ?? "",
+    groupByClaim: textMap(trust, "groupByClaim"),
+    login: trust.flag("login") ?? false,
+    scopes: textList(trust, "scopes") ?? [],
+    clientSecret: trust.text("clientSecret"),
+  };
+}
+
+export function ruleTexts(fields: Fields): readonly string[] {
+  return fields.list("rules", rulesMax).map(ruleText);
 }
 
 /** Only builds the text of the rule; the cluster validates it. */

@@ -4,9 +4,16 @@ import { expiredCookie } from "../server/cookie.js";
 import { Fields, readJson } from "@quorumfs/service/http";
 import { ownKeyView } from "../views/key-view.js";
 import type { Routes } from "./route.js";
+import { takeSignOnFailure } from "./sign-on.js";
 
 /** Routes that need no login. */
-export const openRoutes: ReadonlySet<string> = new Set(["GET /api/about", "POST /api/login", "POST /api/logout"]);
+export const openRoutes: ReadonlySet<string> = new Set([
+  "GET /api/about",
+  "POST /api/login",
+  "POST /api/logout",
+  "GET /api/login/roles",
+  "POST /api/login/begin",
+]);
 
 /** Routes about the server, the logged-in user, and that user's rights. */
 export function sessionRoutes(options: {
@@ -19,16 +26,22 @@ export function sessionRoutes(options: {
   const loginRequirements = { tokenNeeded: needs === "token", ...(needs === "key" && { keyNeeded: true }) };
   const loginFields = needs === "key" ? ["accessKey", "secretKey"] : ["token"];
   return {
-    "GET /api/about": async ({ request, client }): Promise<About> => {
+    "GET /api/about": async ({ request, response, client }): Promise<About> => {
+      const signOnFailure = takeSignOnFailure(request, response);
+      const loggedOut = {
+        version: null,
+        clusterId: null,
+        ...loginRequirements,
+        authorised: false,
+        ...(signOnFailure && { signOnFailure }),
+      };
       const session = authentication.sessionOf(request);
-      if (!session) return { version: null, clusterId: null, ...loginRequirements, authorised: false };
+      if (!session) return loggedOut;
       const status = await client()
         .then((connected) => connected.status())
         .catch(() => undefined);
       // The page calls this when its stream has ended, which may be because the access key was revoked.
-      if (!status && !(await session.recheck())) {
-        return { version: null, clusterId: null, ...loginRequirements, authorised: false };
-      }
+      if (!status && !(await session.recheck())) return loggedOut;
       const key = status && ownKeyView(status);
       return {
         version,

@@ -5,8 +5,10 @@ import type { Viewer } from "../viewer.js";
 /** An authorised user's session. */
 export interface Session {
   readonly viewer: Viewer;
+  /** It comes from a single sign-on. */
+  readonly isPerson?: boolean;
   /**
-   * Ends the session if the cluster no longer accepts its access key.
+   * Ends the session if the cluster no longer accepts its login.
    *
    * @returns whether the session is still valid
    */

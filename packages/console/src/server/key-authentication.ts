@@ -1,12 +1,21 @@
 /**
- * For clusters with TLS: people log in with an access key, and the console acts with that key's rights.
+ * For clusters with TLS: people log in with an access key or by single sign-on, and the console acts with those rights.
  *
  * The secret stays in the memory of this process. The browser gets a random session id instead, which is valid only for
  * this console, and for 12 hours.
  */
 import { createHash } from "node:crypto";
 import type { IncomingMessage } from "node:http";
-import { type CancelTimer, checkKeyPair, type Clock, type KeyPair, type Log, type Random } from "@quorumfs/core";
+import { type Login, type LoginUpdate, RenewedLogin } from "@quorumfs/client";
+import {
+  type CancelTimer,
+  checkKeyPair,
+  type Clock,
+  type KeyPair,
+  type Log,
+  QuorumError,
+  type Random,
+} from "@quorumfs/core";
 import { type Fields, Refusal } from "@quorumfs/service/http";
 import type { Viewer } from "../viewer.js";
 import type { Authentication, Session } from "./authentication.js";
@@ -16,65 +25,83 @@ import { newCookie, readCookie } from "./cookie.js";
 export const sessionMs = 12 * 60 * 60_000;
 /** Limited, because each key has its own connections to all nodes. */
 export const keysMax = 50;
-/** Beyond this many sessions for one key, the oldest is logged out. */
+/** Counted apart, so that they cannot lock out the operators' keys. Most are idle, and then hold no connection. */
+export const signOnsMax = 2_000;
+/** Beyond this many sessions for one key or one person, the oldest is logged out. */
 export const sessionsPerKeyMax = 20;
+/** Beyond this many addresses for one login, the viewer that was used least recently is closed. */
+export const addressesMax = sessionsPerKeyMax;
 const cookieBytes = 32;
 
 export interface KeyAuthenticationOptions {
-  /** @param onRefused called when the cluster no longer accepts the key */
-  readonly viewerFor: (key: KeyPair, onRefused: () => void) => Viewer;
+  readonly loginFor: (key: KeyPair) => Login;
+  /** @param onRefused called when the cluster no longer accepts the login */
+  readonly viewerFor: (login: RenewedLogin, address: string, onRefused: () => void) => Viewer;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-}
-
-/** An access key that is logged in, or is logging in. */
-interface ActiveKey {
-  readonly viewer: Viewer;
-  readonly sessions: Set<KeySession>;
-  readonly endAllSessions: () => void;
-  /** Logins that are being checked. */
-  pendingLogins: number;
 }
 
 export class KeyAuthentication implements Authentication {
   readonly needs = "key";
   readonly #options: KeyAuthenticationOptions;
   /** By {@link idOf}. */
-  readonly #keys = new Map<string, ActiveKey>();
+  readonly #keys = new Map<string, ActiveLogin>();
+  /** Oldest first. */
+  readonly #signOns = new Set<ActiveLogin>();
   /** By the value of their cookie. */
-  readonly #sessions = new Map<string, KeySession>();
+  readonly #sessions = new Map<string, CookieSession>();
 
   constructor(options: KeyAuthenticationOptions) {
     this.#options = options;
   }
 
   sessionOf(request: IncomingMessage): Session | undefined {
-    return this.#sessions.get(readCookie(request) ?? "");
+    // Never from a header, which the browser's user could choose. A socket that is closed already has no address.
+    const address = request.socket.remoteAddress;
+    return address === undefined ? undefined : this.#sessions.get(readCookie(request) ?? "")?.at(address);
   }
 
   async logIn(request: IncomingMessage, fields: Fields): Promise<string> {
     // Text that was pasted from a terminal often includes a space or a newline.
     const textOf = (name: string): string => (fields.text(name) ?? "").trim();
     const pair = checkKeyPair({ accessKey: textOf("accessKey"), secretKey: textOf("secretKey") });
-    const id = idOf(pair);
-    const key = this.#keys.get(id) ?? this.#addKey(id, pair);
+    const key = this.#keys.get(idOf(pair)) ?? this.#addKey(pair);
     key.pendingLogins += 1;
     try {
-      if (!(await key.viewer.isAccepted())) {
+      if (!(await key.viewerAt(request.socket.remoteAddress ?? "").isAccepted())) {
         throw new Refusal(
           403,
           "permission_denied",
           "the access key or its secret is wrong, or the key was disabled, revoked or has expired",
         );
       }
-      const cookie = this.#openSession(id, key);
       this.#options.log.info("console.login", { accessKey: pair.accessKey });
-      return newCookie(request, cookie, sessionMs / 1000);
+      return this.#openSession(request, key);
     } finally {
       key.pendingLogins -= 1;
-      this.#removeIfUnused(id, key);
+      key.closeIfUnused();
     }
+  }
+
+  /**
+   * Logs in a person who has finished a single sign-on.
+   *
+   * @returns Set-Cookie
+   * @throws QuorumError `resource_exhausted`
+   */
+  admit(request: IncomingMessage, login: Login): string {
+    const person = login.session?.person;
+    const own = [...this.#signOns].filter((other) => other.person === person);
+    if (own.length >= sessionsPerKeyMax) own[0]?.endAllSessions();
+    if (this.#signOns.size >= signOnsMax) {
+      const message = `${signOnsMax} people are already logged in to this console; try again later`;
+      throw new Refusal(429, "resource_exhausted", message);
+    }
+    const active: ActiveLogin = new ActiveLogin(login, this.#options, () => this.#signOns.delete(active));
+    this.#signOns.add(active);
+    this.#options.log.info("console.login", { accessKey: login.key?.accessKey, person });
+    return this.#openSession(request, active);
   }
 
   logOut(request: IncomingMessage): void {
@@ -82,78 +109,122 @@ export class KeyAuthentication implements Authentication {
   }
 
   async close(): Promise<void> {
-    const viewers = [...this.#keys.values()].map(({ viewer }) => viewer);
-    for (const session of [...this.#sessions.values()]) session.end();
-    await Promise.all(viewers.map((viewer) => viewer.close()));
+    const logins = [...this.#keys.values(), ...this.#signOns];
+    for (const login of logins) login.endAllSessions();
+    await Promise.all(logins.map((login) => login.close()));
   }
 
-  #addKey(id: string, pair: KeyPair): ActiveKey {
+  #addKey(pair: KeyPair): ActiveLogin {
     if (this.#keys.size >= keysMax) {
       const message = `${keysMax} access keys are already logged in to this console; try again later`;
       throw new Refusal(429, "resource_exhausted", message);
     }
-    const sessions = new Set<KeySession>();
-    const endAllSessions = (): void => {
-      for (const session of [...sessions]) session.end();
-    };
-    const key: ActiveKey = {
-      viewer: this.#options.viewerFor(pair, endAllSessions),
-      sessions,
-      endAllSessions,
-      pendingLogins: 0,
-    };
-    this.#keys.set(id, key);
+    const key = new ActiveLogin(this.#options.loginFor(pair), this.#options, () => this.#keys.delete(idOf(pair)));
+    this.#keys.set(idOf(pair), key);
     return key;
   }
 
-  /** Opens a session. @returns the value of its cookie */
-  #openSession(id: string, key: ActiveKey): string {
+  /** @returns Set-Cookie */
+  #openSession(request: IncomingMessage, login: ActiveLogin): string {
     const { clock, random } = this.#options;
-    const [oldest] = key.sessions;
-    if (key.sessions.size >= sessionsPerKeyMax) oldest?.end();
+    const [oldest] = login.sessions;
+    if (login.sessions.size >= sessionsPerKeyMax) oldest?.end();
     const cookie = Buffer.from(random.bytes(cookieBytes)).toString("base64url");
-    const session: KeySession = new KeySession(key, clock, () => {
+    const session: CookieSession = new CookieSession(login, clock, () => {
       this.#sessions.delete(cookie);
-      key.sessions.delete(session);
-      this.#removeIfUnused(id, key);
+      login.sessions.delete(session);
+      login.closeIfUnused();
     });
-    key.sessions.add(session);
+    login.sessions.add(session);
     this.#sessions.set(cookie, session);
-    return cookie;
-  }
-
-  #removeIfUnused(id: string, { viewer, sessions, pendingLogins }: ActiveKey): void {
-    if (sessions.size > 0 || pendingLogins > 0 || !this.#keys.delete(id)) return;
-    void viewer.close();
+    return newCookie(request, cookie, sessionMs / 1000);
   }
 }
 
-class KeySession implements Session {
-  readonly #key: ActiveKey;
+/**
+ * An access key or a single sign-on that is logged in, or is logging in. Each address that uses it has its own viewer,
+ * since a connection tells the cluster one address.
+ */
+class ActiveLogin {
+  readonly sessions = new Set<CookieSession>();
+  /** Undefined for an access key. */
+  readonly person: string | undefined;
+  /** Logins that are being checked. */
+  pendingLogins = 0;
+  readonly #login: RenewedLogin;
+  readonly #viewerFor: KeyAuthenticationOptions["viewerFor"];
+  readonly #onClosed: () => void;
+  /** By address, the least recently used first. */
+  readonly #viewers = new Map<string, Viewer>();
+  #closing: Promise<unknown> | undefined;
+
+  constructor(login: Login, { viewerFor, clock, log }: KeyAuthenticationOptions, onClosed: () => void) {
+    const update: LoginUpdate = (renew) =>
+      renew(undefined).catch((thrown: unknown) => {
+        if (QuorumError.from(thrown).code === "permission_denied") this.endAllSessions();
+        throw thrown;
+      });
+    this.person = login.session?.person;
+    this.#login = new RenewedLogin(login, { update, clock, log });
+    this.#viewerFor = viewerFor;
+    this.#onClosed = onClosed;
+  }
+
+  viewerAt(address: string): Viewer {
+    const viewer = this.#viewers.get(address) ?? this.#viewerFor(this.#login, address, () => this.endAllSessions());
+    this.#viewers.delete(address);
+    for (const [oldAddress, old] of [...this.#viewers].slice(0, 1 - addressesMax)) {
+      this.#viewers.delete(oldAddress);
+      void old.close();
+    }
+    this.#viewers.set(address, viewer);
+    return viewer;
+  }
+
+  endAllSessions(): void {
+    for (const session of [...this.sessions]) session.end();
+  }
+
+  closeIfUnused(): void {
+    if (this.sessions.size === 0 && this.pendingLogins === 0) void this.close();
+  }
+
+  /** Idempotent. */
+  close(): Promise<unknown> {
+    if (!this.#closing) this.#onClosed();
+    return (this.#closing ??= Promise.all([this.#login, ...this.#viewers.values()].map((part) => part.close())));
+  }
+}
+
+class CookieSession {
+  readonly #login: ActiveLogin;
   readonly #listeners = new Set<() => void>();
   readonly #cancelExpiry: CancelTimer;
   readonly #onEnded: () => void;
   #hasEnded = false;
 
-  constructor(key: ActiveKey, clock: Clock, onEnded: () => void) {
-    this.#key = key;
+  constructor(login: ActiveLogin, clock: Clock, onEnded: () => void) {
+    this.#login = login;
     this.#onEnded = onEnded;
     this.#cancelExpiry = clock.after(sessionMs, () => this.end());
   }
 
-  get viewer(): Viewer {
-    return this.#key.viewer;
-  }
-
-  async recheck(): Promise<boolean> {
-    // If the cluster does not answer, keep the session.
-    if (!this.#hasEnded && !(await this.viewer.isAccepted().catch(() => true))) this.#key.endAllSessions();
-    return !this.#hasEnded;
-  }
-
-  onEnd(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+  /** The session, for a request from this address. */
+  at(address: string): Session {
+    const viewer = this.#login.viewerAt(address);
+    return {
+      viewer,
+      isPerson: this.#login.person !== undefined,
+      recheck: async () => {
+        // If the cluster does not answer, keep the session.
+        if (!this.#hasEnded && !(await viewer.isAccepted().catch(() => true))) this.#login.endAllSessions();
+        return !this.#hasEnded;
+      },
+      onEnd: (listener) => {
+        this.#listeners.add(listener);
+        return () => this.#listeners.delete(listener);
+      },
+    };
   }
 
   /** Idempotent. */

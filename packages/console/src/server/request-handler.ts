@@ -13,6 +13,8 @@ import { sendCompressed, setSecurityHeaders } from "./replies.js";
 
 /** Far more concurrent requests than people make. Transfers and event streams count for as long as they run. */
 const requestsMax = 400;
+/** The rest is left to access keys, so that a crowd from single sign-on cannot lock out the operators. */
+const peopleRequestsMax = 300;
 /** How long a browser that is still uploading gets to notice the response. */
 const lingerMs = 5_000;
 
@@ -43,7 +45,8 @@ export function requestHandler(options: RequestHandlerOptions): HttpHandler {
       disconnected.abort();
     });
     try {
-      if (inFlight > requestsMax) {
+      const isFull = inFlight > peopleRequestsMax && options.authentication.sessionOf(request)?.isPerson;
+      if (isFull || inFlight > requestsMax) {
         throw new Refusal(429, "resource_exhausted", "too many requests at once; try again in a moment");
       }
       await dispatch({ ...options, request, response, url, signal: disconnected.signal });
@@ -108,7 +111,8 @@ async function withinSession(
     // Either the access key lacks this right, or it is no longer valid at all.
     removeEndListener();
     if (await session.recheck()) throw thrown;
-    throw new Refusal(401, "permission_denied", "the access key was disabled, revoked or replaced; log in again");
+    const reason = session.isPerson ? "the session has ended" : "the access key was disabled, revoked or replaced";
+    throw new Refusal(401, "permission_denied", `${reason}; log in again`);
   }
 }
 

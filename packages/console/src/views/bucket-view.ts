@@ -1,12 +1,15 @@
 import type { BucketInfo, BucketUsage } from "@quorumfs/client";
 import {
   anonymousName,
+  bucketAccessOf,
   type BucketSettings,
   everyBucket,
   type Grant,
   grantsOf,
+  isBasicPolicy,
   isPublicGrant,
   policyActions,
+  reachIn,
 } from "@quorumfs/core";
 import type { BucketView, GrantView, KeyView, UsageView } from "../api/index.js";
 import { quorumMeaning } from "./quorum-meaning.js";
@@ -44,10 +47,8 @@ export function keysOfBucket(keys: readonly KeyView[], bucket: string): readonly
 
 /** What a bucket's settings, and the rules of the key `anonymous`, allow. */
 export function grantViews(bucket: string, settings: BucketSettings, keys: readonly KeyView[]): readonly GrantView[] {
-  // Without a public access block each gateway decides whether ACLs count, so assume that they do.
-  const { grants } = grantsOf(settings, { bucket, honorsAcls: true });
   const merged = new Map<string, GrantView>();
-  for (const view of grants.map(grantView)) {
+  for (const view of settingsGrants(bucket, settings)) {
     const id = JSON.stringify([view.to, view.isPublic, view.paths]);
     merged.set(id, { ...view, rights: [...new Set([...(merged.get(id)?.rights ?? []), ...view.rights])] });
   }
@@ -56,6 +57,21 @@ export function grantViews(bucket: string, settings: BucketSettings, keys: reado
     return { to: "everybody", isPublic: true, rights, paths: [`${prefix}*`], source: "key anonymous" };
   });
   return [...merged.values(), ...anonymousGrants];
+}
+
+/** Of a policy beyond the basic language, only the most that it allows to the public. */
+function settingsGrants(bucket: string, settings: BucketSettings): readonly GrantView[] {
+  // Without a public access block each gateway decides whether ACLs count, so assume that they do.
+  const options = { bucket, honorsAcls: true, isPolicyForS3Only: false };
+  if (settings.policy === undefined || isBasicPolicy(settings.policy, bucket)) {
+    return grantsOf(settings, options).grants.map(grantView);
+  }
+  const statements = bucketAccessOf(settings, options).statements.filter(({ isPublic }) => isPublic);
+  // A caller with a key and no name gets what is for everybody, and what is for any key.
+  const { rules } = reachIn({ kind: "key", name: "", rules: [] }, bucket, statements);
+  return rules.map(({ rights, prefix }) => {
+    return { to: "everybody", isPublic: true, rights, paths: [`${prefix}*`], source: "policy or ACL" };
+  });
 }
 
 function grantView(grant: Grant): GrantView {

@@ -6,6 +6,11 @@ export function keyView(key: AccessKeyInfo, nowMs: number): KeyView {
   return {
     name: key.name,
     rules: key.allow.map(parseAccessRule),
+    groups: key.groups ?? [],
+    policies: key.policies ?? [],
+    parent: key.parent ?? null,
+    limit: key.limit ?? null,
+    trust: key.trust ?? null,
     state: stateOf(key, nowMs),
     createdAtMs: key.createdAt.getTime(),
     expiresAtMs: key.expiresAt?.getTime() ?? null,
@@ -22,5 +27,6 @@ function stateOf({ name, enabled, expiresAt, pairs }: AccessKeyInfo, nowMs: numb
 
 /** @returns null in a cluster without TLS, where everybody may do everything */
 export function ownKeyView({ key }: ClusterStatus): OwnKey | null {
-  return key ? { name: key.name, rules: key.allow.map(parseAccessRule) } : null;
+  if (!key) return null;
+  return { name: key.name, rules: key.allow.map(parseAccessRule), ...(key.session && { person: key.session.person }) };
 }

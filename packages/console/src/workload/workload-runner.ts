@@ -1,4 +1,3 @@
-import type { Login } from "@quorumfs/client";
 import type { CancelTimer, Clock, Log, Random } from "@quorumfs/core";
 import type { WorkloadProgress, WorkloadRequest, WorkloadRun, WorkloadState, WorkloadView } from "../api/index.js";
 import { startWorkloadProcess, type WorkloadExit, type WorkloadProcess } from "../adapters/workload-process.js";
@@ -24,8 +23,6 @@ export interface WorkloadSlot {
 export interface WorkloadRunnerOptions {
   readonly connection: Connection;
   readonly endpoints: readonly string[];
-  /** What the generator logs in with; `false` if the cluster has no TLS. */
-  readonly login: Login | false;
   readonly slot: WorkloadSlot;
   readonly archive: WorkloadArchive;
   readonly clock: Clock;
@@ -76,9 +73,11 @@ export class WorkloadRunner {
 
   /** @returns undefined if a run is already active */
   start(request: WorkloadRequest): WorkloadRun | undefined {
-    const { clock, endpoints, login, slot, log } = this.#options;
+    const { clock, endpoints, connection, slot, log } = this.#options;
     if (slot.isTaken || this.#closed) return undefined;
     const args = workloadArguments(request, endpoints);
+    // Without the ticket, the generator cannot renew the session. A provider may end a login that two processes renew.
+    const login = connection.login ? { ...connection.login, session: undefined } : false;
     const process = startWorkloadProcess({ args, login, onProgress: (line) => this.#onProgress(line) });
     slot.isTaken = true;
     this.#lastRunId += 1;

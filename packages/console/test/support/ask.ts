@@ -18,6 +18,8 @@ export interface AskOptions {
   readonly body?: string | Uint8Array;
   /** With `https`: the CA to trust, as PEM. */
   readonly ca?: string;
+  /** The loopback address to send from. */
+  readonly localAddress?: string;
 }
 
 const ownPage = { "X-QuorumFS-Console": "1" };
@@ -34,8 +36,8 @@ export function askJson(url: string, path: string, method: string, body: unknown
 /** Sends a request with only the given headers. */
 export function askRaw(url: string, path: string, options: AskOptions = {}): Promise<Answer> {
   const { hostname, port, protocol } = new URL(url);
-  const { method = "GET", headers = {}, body, ca } = options;
-  const how: RequestOptions = { hostname, port, path, method, headers: { ...headers }, agent: false, ca };
+  const { method = "GET", headers = {}, body, ca, localAddress } = options;
+  const how: RequestOptions = { hostname, port, path, method, headers: { ...headers }, agent: false, ca, localAddress };
   return new Promise((resolve, reject) => {
     const asked = (protocol === "https:" ? requestTls : request)(how, (response) => {
       const pieces: Buffer[] = [];

@@ -1,26 +1,32 @@
 import { IncomingMessage } from "node:http";
 import { Socket } from "node:net";
 import { beforeEach, describe, expect, test } from "@jest/globals";
-import { type KeyPair, silentLog } from "@quorumfs/core";
+import type { RenewedLogin } from "@quorumfs/client";
+import { silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { Fields } from "@quorumfs/service/http";
-import { KeyAuthentication, keysMax, sessionMs, sessionsPerKeyMax } from "../../src/server/key-authentication.js";
+import {
+  addressesMax,
+  KeyAuthentication,
+  keysMax,
+  sessionMs,
+  sessionsPerKeyMax,
+  signOnsMax,
+} from "../../src/server/key-authentication.js";
 import { Viewer } from "../../src/viewer.js";
 import { manualClock } from "../support/manual-clock.js";
 
 /** Checks a list of secrets instead of asking a cluster. */
 class FakeViewer extends Viewer {
   isClosed = false;
-  readonly #key: KeyPair;
 
-  constructor(key: KeyPair, onRefused: () => void) {
-    const options = { endpoints: [], login: false, clock, random: systemRandom(), log: silentLog } as const;
+  constructor(login: RenewedLogin, onRefused: () => void) {
+    const options = { endpoints: [], login, clock, random: systemRandom(), log: silentLog } as const;
     super({ ...options, workloadSlot: { isTaken: false }, onRefused });
-    this.#key = key;
   }
 
   override async isAccepted(): Promise<boolean> {
-    return good.has(this.#key.secretKey);
+    return good.has(this.connection.login?.key?.secretKey ?? "");
   }
 
   override async close(): Promise<void> {
@@ -29,6 +35,7 @@ class FakeViewer extends Viewer {
   }
 }
 
+const cluster = { endpoints: [], clusterId: "", authority: "" };
 let clock: ReturnType<typeof manualClock>;
 let good: Set<string>;
 let viewers: FakeViewer[];
@@ -39,8 +46,9 @@ beforeEach(() => {
   good = new Set(["secret-1", "secret-2"]);
   viewers = [];
   authentication = new KeyAuthentication({
-    viewerFor: (key, onRefused) => {
-      const viewer = new FakeViewer(key, onRefused);
+    loginFor: (key) => ({ ...cluster, key }),
+    viewerFor: (login, _address, onRefused) => {
+      const viewer = new FakeViewer(login, onRefused);
       viewers.push(viewer);
       return viewer;
     },
@@ -50,8 +58,8 @@ beforeEach(() => {
   });
 });
 
-function requestWith(cookie = ""): IncomingMessage {
-  const request = new IncomingMessage(new Socket());
+function requestWith(cookie = "", address = "127.0.0.1"): IncomingMessage {
+  const request = new IncomingMessage(Object.defineProperty(new Socket(), "remoteAddress", { value: address }));
   request.headers.cookie = cookie;
   return request;
 }
@@ -113,6 +121,28 @@ describe("key login", () => {
     for (let key = 2; key <= keysMax; key += 1) await logIn("secret-2", `KEY${key}`);
     await expect(logIn("secret-2", "KEY-more")).rejects.toMatchObject({ status: 429 });
     await logIn("secret-1");
+  });
+
+  test("each address has its own Viewer, and the least recently used one is closed at the limit", async () => {
+    const { cookie } = (await logIn("secret-1")).headers;
+    const viewerAt = (last: number) => authentication.sessionOf(requestWith(cookie, `127.0.0.${last}`))?.viewer;
+    for (let last = 2; last <= addressesMax; last += 1) viewerAt(last);
+    expect(viewerAt(1)).toBe(viewers[0]);
+    viewerAt(addressesMax + 1);
+    expect(viewers).toHaveLength(addressesMax + 1);
+    expect(viewers.flatMap(({ isClosed }, index) => (isClosed ? index : []))).toEqual([1]);
+  });
+
+  test("one person cannot use up the logins of others, nor all people those of keys", async () => {
+    const admit = (person: string) => {
+      const login = { ...cluster, session: { role: "sso", person, expiresAtMs: Infinity } };
+      return requestWith(authentication.admit(requestWith(), login).split(";")[0]);
+    };
+    const [oldest, next] = Array.from({ length: sessionsPerKeyMax + 1 }, () => admit("busy"));
+    expect([oldest, next].map((request) => authentication.sessionOf(request)?.isPerson)).toEqual([undefined, true]);
+    for (let count = sessionsPerKeyMax; count < signOnsMax; count += 1) admit(`u${count}`);
+    expect(() => admit("late")).toThrow("people are already logged in");
+    expect(authentication.sessionOf(await logIn("secret-1"))).toBeDefined();
   });
 
   test.each(["", "quorumfs-console=", "quorumfs-console=x", "other=1"])("finds no session for cookie %j", (cookie) => {

@@ -31,6 +31,38 @@ export function countField(options: FieldOptions<string> & { readonly input?: At
   return textField({ ...options, input: { type: "number", min: 1, step: 1, ...options.input } });
 }
 
+/** For a policy, or other text of several lines. */
+export function textArea(options: FieldOptions<string> & { readonly input?: Attributes }): HTMLElement {
+  const area: HTMLTextAreaElement = h(
+    "textarea",
+    {
+      rows: 3,
+      autocapitalize: "none",
+      spellcheck: "false",
+      oninput: () => options.value(area.value),
+      ...options.input,
+    },
+    untracked(options.value),
+  );
+  return labelled(area, options);
+}
+
+/** A text field that suggests values. */
+export function suggestingField(
+  options: FieldOptions<string> & { readonly input?: Attributes; readonly suggestions: readonly string[] },
+): HTMLElement {
+  const list = `suggestions-${lastFieldId}`;
+  const field = textField({ ...options, input: { list, ...options.input } });
+  field.append(
+    h(
+      "datalist",
+      { id: list },
+      options.suggestions.map((value) => h("option", { value })),
+    ),
+  );
+  return field;
+}
+
 export function selectField<T extends string | number>(
   options: FieldOptions<T> & { readonly choices: readonly (readonly [value: NoInfer<T>, label: string])[] },
 ): HTMLElement {

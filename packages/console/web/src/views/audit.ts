@@ -17,6 +17,7 @@ import { displayName } from "../ui/display-name.js";
 import { note, stateBadge } from "../ui/state.js";
 import { cardTable, type Column } from "../ui/table.js";
 import { dayMs, hourMs } from "../ui/time.js";
+import { revokeSessions } from "./keys/revoke.js";
 
 const entriesPerPage = 100;
 /** More would make the page slow; `quorumfs audit show` prints them all. */
@@ -64,9 +65,16 @@ export function auditView(): HTMLElement {
 
 function logPanel(buckets: readonly BucketView[]): HTMLElement {
   const [bucket, prefix, key, outcome] = [signal(route().segments[0] ?? ""), signal(""), signal(""), signal("")];
+  const person = signal("");
   const periodMs = signal<number>(dayMs);
   const limit = signal(entriesPerPage);
-  const filter = () => ({ bucket: bucket(), prefix: prefix(), key: key().trim(), outcome: outcome() });
+  const filter = () => ({
+    bucket: bucket(),
+    prefix: prefix(),
+    key: key().trim(),
+    person: person().trim(),
+    outcome: outcome(),
+  });
   const page = loadable((abort) => {
     const since = periodMs() === 0 ? undefined : Date.now() - periodMs();
     return api.audit({ ...filter(), since, limit: limit() }, abort);
@@ -93,6 +101,7 @@ function logPanel(buckets: readonly BucketView[]): HTMLElement {
         selectField({ label: "Bucket", value: bucket, choices: [["", "all"], ...names] }),
         textField({ label: "Path begins with", value: prefix }),
         textField({ label: "Name of the key", value: key }),
+        textField({ label: "Person", value: person }),
         selectField({ label: "Outcome", value: outcome, choices: outcomes }),
         selectField({ label: "Period", value: periodMs, choices: periods }),
       ),
@@ -126,9 +135,16 @@ function emptyNote(buckets: readonly BucketView[]): HTMLElement {
  * An entry with a `note` is not an operation, but a DataNode's remark about its log, such as that entries are missing.
  * `by` is the component that made the call, such as `gateway`, if it was not a client.
  */
-function whoCell({ key, by, address, note: text, node }: AuditEntryView): Child {
+function whoCell({ key, person, session, by, address, note: text, node }: AuditEntryView): Child {
   if (text !== null) return h("span", { class: "muted" }, `DataNode ${node}`);
   const origin = [address && `from ${address.replace(/:\d+$/, "")}`, by && `via ${by}`].filter(Boolean).join(" ");
+  if (key !== null && person !== null && session !== null) {
+    const revoke = button("Revoke", () => revokeSessions(key, { person, session }), {
+      class: "link",
+      "aria-label": `Revoke the session of ${person}`,
+    });
+    return [displayName(person), h("div", { class: "muted small session" }, `as ${key} ${origin} · `, revoke)];
+  }
   return [key ?? "no key", h("span", { class: "muted small" }, ` ${origin}`)];
 }
 

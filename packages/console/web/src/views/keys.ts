@@ -1,21 +1,28 @@
-/** The access keys: what each may do, when it was last used, and when it ends. */
+/** Who may do what: access keys, roles, groups and policies, each on a tab such as `#/keys/roles`. */
+import { signal } from "alien-signals";
 import type { KeyView } from "../../../src/api/index.js";
 import { api } from "../api.js";
+import { linkTo, route } from "../router.js";
 import { ownKey } from "../store.js";
 import { reportOutcome } from "../ui/report-outcome.js";
 import { button, iconButton } from "../ui/button.js";
 import { confirm } from "../ui/confirm.js";
-import { slot } from "../ui/dynamic.js";
+import { keyed, slot } from "../ui/dynamic.js";
 import { errorNote } from "../ui/failure.js";
+import { textField } from "../ui/fields.js";
+import { formatCount } from "../ui/format.js";
 import { type Child, h } from "../ui/h.js";
 import { onlyForOperators } from "../ui/hidden-note.js";
 import { icon } from "../ui/icons.js";
-import { loadable } from "../ui/loadable.js";
+import { type Loadable, loadable } from "../ui/loadable.js";
 import { panel } from "../ui/panel.js";
 import { stateBadge, type Tone } from "../ui/state.js";
 import { cardTable, type Column } from "../ui/table.js";
 import { relativeTime } from "../ui/time.js";
+import { checkPanel } from "./keys/check.js";
 import { editKey, rotateKey } from "./keys/edit.js";
+import { editGroup, editPolicy, groupColumns, type Identities, policyColumns } from "./keys/policies.js";
+import { revokeSessions } from "./keys/revoke.js";
 import { ruleList } from "./keys/rules.js";
 
 const tones: Readonly<Record<KeyView["state"], Tone>> = {
@@ -27,41 +34,149 @@ const tones: Readonly<Record<KeyView["state"], Tone>> = {
 
 const lockOutWarning = "You are logged in with this key. Only another key with the operate right can let you in again.";
 
+/** A cluster can have 10,000 users, which would make the page slow. */
+const rowsMax = 100;
+
+const tabs = { "": "Keys", roles: "Roles", groups: "Groups", policies: "Policies", check: "Check access" };
+
 export function keysView(): HTMLElement {
-  return h("div", { class: "view" }, onlyForOperators("access keys", keyPanel));
+  return h("div", { class: "view" }, onlyForOperators("access keys", tabbedPanels));
 }
 
-function keyPanel(): HTMLElement {
-  const list = loadable((abort) => api.keys(abort));
-  list.load();
-  const create = (): Promise<void> => editKey(undefined, list.load);
+function tabbedPanels(): HTMLElement {
+  const all: Loadable<Identities> = loadable(async (abort) => {
+    const [{ keys }, documents, { buckets }] = await Promise.all([
+      api.keys(abort),
+      api.accessDocuments(abort),
+      api.buckets(abort),
+    ]);
+    return { ...documents, keys, buckets: buckets.map(({ name }) => name), reload: all.load };
+  });
+  all.load();
+  const tab = (): string => Object.keys(tabs).find((name) => name === route().segments[0]) ?? "";
+  return h(
+    "div",
+    { class: "stack" },
+    h(
+      "nav",
+      { class: "segmented", "aria-label": "Access" },
+      Object.entries(tabs).map(([name, title]) =>
+        h("a", { href: linkTo("keys", name), "aria-current": () => tab() === name && "page" }, title),
+      ),
+    ),
+    errorNote(all.errorText),
+    keyed(
+      () => all.value() && tab(),
+      (name) => {
+        const initial = all.value();
+        return initial && tabPanel(name ?? "", () => all.value() ?? initial);
+      },
+    ),
+  );
+}
+
+function tabPanel(tab: string, all: () => Identities): HTMLElement {
+  const create = (what: string, action: () => unknown, style = "button primary"): Child =>
+    button([icon("plus"), `Create a ${what}`], action, { class: style });
+  switch (tab) {
+    case "check":
+      return checkPanel(all());
+    case "policies":
+      return listPanel(
+        "Policies",
+        create("policy", () => editPolicy(undefined, all())),
+        {
+          rows: () => all().policies,
+          columns: () => policyColumns(all()),
+          empty: "There are no policies yet. A policy can deny, have conditions, and give each person a folder.",
+        },
+      );
+    case "groups":
+      return listPanel(
+        "Groups",
+        create("group", () => editGroup(undefined, all())),
+        {
+          rows: () => all().groups,
+          columns: () => groupColumns(all()),
+          empty: "There are no groups yet. A group gives its rules and policies to its members.",
+        },
+      );
+    case "roles":
+      return listPanel(
+        "Roles",
+        create("role", () => editKey("role", all())),
+        {
+          rows: () => all().keys.filter(({ trust }) => trust),
+          columns: () => columns(all()),
+          empty: "There are no roles yet. A role lets people or programs in with the accounts of an identity provider.",
+        },
+      );
+    default:
+      return listPanel(
+        "Keys",
+        [
+          create("service account", () => editKey("service account", all()), "button"),
+          create("key", () => editKey("key", all())),
+        ],
+        {
+          rows: () => all().keys.filter(({ trust }) => !trust),
+          columns: () => columns(all()),
+          empty: "There are no access keys yet. Create one for each person or application.",
+        },
+      );
+  }
+}
+
+function listPanel<Row extends { readonly name: string }>(
+  title: string,
+  actions: Child,
+  list: { readonly rows: () => readonly Row[]; readonly columns: () => readonly Column<Row>[]; readonly empty: string },
+): HTMLElement {
+  const filter = signal("");
+  const matches = () => list.rows().filter(({ name }) => name.toLowerCase().includes(filter().trim().toLowerCase()));
   return panel(
-    { title: "Keys", actions: button([icon("plus"), "Create a key"], create, { class: "button primary" }) },
-    errorNote(list.errorText),
+    { title, actions },
+    h(
+      "div",
+      { class: "audit-filter", hidden: () => list.rows().length <= rowsMax && filter() === "" },
+      textField({
+        label: "Filter",
+        value: filter,
+        hint: () => `${formatCount(matches().length)} match. At most ${rowsMax} are shown.`,
+        input: { type: "search" },
+      }),
+    ),
     slot(() => {
-      const keys = list.value()?.keys;
-      if (keys?.length !== 0) return keys && cardTable("Keys", columns(list.load), keys);
-      return h("p", { class: "empty" }, "There are no access keys yet. Create one for each person or application.");
+      if (list.rows().length === 0) return h("p", { class: "empty" }, list.empty);
+      return cardTable(title, list.columns(), matches().slice(0, rowsMax));
     }),
   );
 }
 
-function columns(reload: () => void): readonly Column<KeyView>[] {
+function columns(all: Identities): readonly Column<KeyView>[] {
   const time = (atMs: number | null): Child => (atMs ? relativeTime(atMs) : h("span", { class: "muted" }, "never"));
   return [
     { title: "Name", cell: nameCell },
-    { title: "Rights", class: "whole", cell: ({ rules }) => ruleList(rules) },
+    { title: "Rights", class: "whole", cell: rightsCell },
     { title: "State", cell: ({ state }) => stateBadge({ tone: tones[state], word: state }) },
     { title: "Last used", class: "nowrap", cell: ({ lastUsedAtMs }) => time(lastUsedAtMs) },
     { title: "Expires", class: "nowrap", cell: ({ expiresAtMs }) => time(expiresAtMs) },
-    { title: "Actions", class: "number actions whole", cell: (key) => actions(key, reload) },
+    { title: "Actions", class: "number actions whole", cell: (key) => actions(key, all) },
   ];
 }
 
-function nameCell({ name, pairs }: KeyView): Child {
+function rightsCell(key: KeyView): Child {
+  const mapped = Object.entries(key.trust?.groupByClaim ?? {}).map(([claim, group]) => `${group} for ${claim}`);
+  return ruleList(key.rules, { ...key, groups: [...key.groups, ...mapped] });
+}
+
+function nameCell({ name, pairs, parent, trust }: KeyView): Child {
+  if (trust)
+    return [name, h("div", { class: "muted small break" }, trust.login ? "logins at " : "tokens of ", trust.issuer)];
   return [
     h("div", { class: "row" }, name, name === ownKey()?.name && h("span", { class: "tag" }, "you")),
     name === "anonymous" && h("div", { class: "muted small" }, "requests without a key"),
+    parent && h("div", { class: "muted small" }, "service account"),
     // The first pair is the newest. The others remain from rotations, until they expire.
     pairs.map(({ accessKey, expiresAtMs }, index) =>
       h(
@@ -74,13 +189,16 @@ function nameCell({ name, pairs }: KeyView): Child {
   ];
 }
 
-function actions(key: KeyView, reload: () => void): Child {
-  const { name, state } = key;
+function actions(key: KeyView, all: Identities): Child {
+  const { name, state, trust } = key;
+  const { reload } = all;
   const plainButton = (label: string, action: () => unknown): Child =>
     button(label, action, { class: "button plain", "aria-label": `${label} ${name}` });
   return [
-    name !== "anonymous" && plainButton("Rotate", () => rotateKey(key, reload)),
-    plainButton("Edit", () => editKey(key, reload)),
+    trust && plainButton("Revoke sessions", () => revokeSessions(name)),
+    // A role has no secret to show, but one that was revoked needs a new one.
+    (trust ? state === "revoked" : name !== "anonymous") && plainButton("Rotate", () => rotateKey(key, reload)),
+    plainButton("Edit", () => editKey(key, all)),
     plainButton(state === "disabled" ? "Enable" : "Disable", () => toggle(key, reload)),
     iconButton("trash", `Delete ${name}`, () => remove(key, reload)),
   ];
@@ -101,7 +219,7 @@ async function remove({ name }: KeyView, reload: () => void): Promise<void> {
   const text =
     name === ownKey()?.name
       ? lockOutWarning
-      : "Everything that uses it stops working, including its share links. This cannot be undone.";
+      : "Everything that uses it stops working, including its share links, sessions and service accounts. This cannot be undone.";
   if (!(await confirm({ title: `Delete the key ${name}?`, text, action: "Delete" }))) return;
   await reportOutcome(api.deleteKey(name), { what: `delete ${name}`, done: `Deleted ${name}` });
   reload();

@@ -1,8 +1,12 @@
-/** The login form: an access key in a cluster with TLS, otherwise a token. */
+/** The login form: an access key or single sign-on in a cluster with TLS, otherwise a token. */
 import { signal } from "alien-signals";
 import { api, describeError, loginNeeded, RequestError } from "../api.js";
 import { about } from "../store.js";
-import { h } from "../ui/h.js";
+import { button } from "../ui/button.js";
+import { slot } from "../ui/dynamic.js";
+import { errorNote } from "../ui/failure.js";
+import { capitalized } from "../ui/format.js";
+import { type Child, h } from "../ui/h.js";
 import { untracked } from "../ui/scope.js";
 
 interface LoginTexts {
@@ -43,11 +47,37 @@ function keyForm(): HTMLElement {
     type: "password",
     autocomplete: "current-password",
   });
-  return form(keyTexts, [accessKey, secretKey], async () => {
-    await api.login({ accessKey: accessKey.input.value, secretKey: secretKey.input.value });
-    // Reload, because the page may still hold data that was fetched for a previous key.
-    location.reload();
-  });
+  return form(
+    keyTexts,
+    [accessKey, secretKey],
+    async () => {
+      await api.login({ accessKey: accessKey.input.value, secretKey: secretKey.input.value });
+      // Reload, because the page may still hold data that was fetched for a previous key.
+      location.reload();
+    },
+    signOnButtons(),
+  );
+}
+
+/** They load by themselves, so that the key form never waits for them. */
+function signOnButtons(): Child {
+  const roles = signal<readonly string[]>([]);
+  const failure = signal(untracked(about)?.signOnFailure ?? "");
+  const showFailure = (error: unknown): void => failure(describeError(error));
+  const begin = (role: string): Promise<void> => {
+    failure("");
+    return api.beginSignOn({ role, page: location.hash }).then(({ url }) => location.assign(url), showFailure);
+  };
+  api.signOnRoles().then((answer) => roles(answer.roles), showFailure);
+  return [
+    slot(() => {
+      const buttons = roles().map((role) => button(`Continue with ${role}`, () => begin(role)));
+      return buttons.length === 0
+        ? undefined
+        : h("div", { class: "sign-on" }, h("p", { class: "muted" }, "or"), buttons);
+    }),
+    errorNote(() => capitalized(failure())),
+  ];
 }
 
 interface Field {
@@ -70,7 +100,12 @@ function field(options: { name: string; label: string; type: "text" | "password"
   return { element: h("div", { class: "field" }, h("label", { for: name }, label), input), input };
 }
 
-function form(texts: LoginTexts, fields: readonly [Field, ...Field[]], logIn: () => Promise<void>): HTMLElement {
+function form(
+  texts: LoginTexts,
+  fields: readonly [Field, ...Field[]],
+  logIn: () => Promise<void>,
+  alternatives?: Child,
+): HTMLElement {
   const errorText = signal("");
   const submit = async (): Promise<void> => {
     try {
@@ -102,6 +137,7 @@ function form(texts: LoginTexts, fields: readonly [Field, ...Field[]], logIn: ()
         h("p", { class: "fault", id: "login-fault", role: "alert" }, () => errorText()),
       ),
       h("button", { class: "button primary", type: "submit" }, "Log in"),
+      alternatives,
     ),
   );
 }

@@ -102,7 +102,7 @@ function account(): DocumentFragment {
       if (login === "key") location.replace(location.pathname);
       else loginNeeded(true);
     };
-    const name = h("strong", { class: "break" }, () => ownKey()?.name ?? "an access key");
+    const name = h("strong", { class: "break" }, () => ownKey()?.person ?? ownKey()?.name ?? "an access key");
     return h(
       "div",
       { class: "account" },

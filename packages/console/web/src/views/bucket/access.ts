@@ -1,17 +1,22 @@
-/** The keys that can reach a bucket, and whether it is public. */
-import { signal } from "alien-signals";
-import type { BucketDetails, GrantView, KeyView, PublicAccess } from "../../../../src/api/index.js";
+/** Who can reach a bucket, whether it is public, and its policy. */
+import { effect, signal } from "alien-signals";
+import type { BucketDetails, GrantView, PublicAccess, ReachView } from "../../../../src/api/index.js";
+import { api } from "../../api.js";
 import { bucketRights, may, mayInCluster } from "../../rights.js";
 import { linkTo } from "../../router.js";
 import { button } from "../../ui/button.js";
 import { slot } from "../../ui/dynamic.js";
+import { errorNote } from "../../ui/failure.js";
 import { textField } from "../../ui/fields.js";
 import { capitalized } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
+import { loadable } from "../../ui/loadable.js";
 import { itemList, listItem, panel } from "../../ui/panel.js";
 import { segmented } from "../../ui/segmented.js";
 import { displayName } from "../../ui/display-name.js";
+import { untracked } from "../../ui/scope.js";
 import { note } from "../../ui/state.js";
+import { indented, policyField } from "../keys/policies.js";
 import { rightsText } from "../keys/rules.js";
 import { type EditedBucket, settingsDialog } from "./edited-bucket.js";
 
@@ -21,34 +26,52 @@ const hints: Readonly<Record<PublicAccess, string>> = {
   list: "Anybody can list and download the files through an S3 gateway.",
 };
 
+/** A cluster can have 10,000 users. */
+const reachShownMax = 50;
+
 export function accessPanel(bucket: EditedBucket): HTMLElement {
+  const reach = loadable((abort) => api.reach(bucket.name, abort));
+  effect(() => {
+    // Each change to the bucket reloads its details, and may have changed who can reach it.
+    bucket.details();
+    if (mayInCluster("operate")) untracked(reach.load);
+  });
+  const hidden = (): boolean => !may(bucketRights, { bucket: bucket.name });
   return panel(
     {
       title: "Access",
       actions: [
-        h("a", { class: "button plain", href: linkTo("keys"), hidden: () => !mayInCluster("operate") }, "All keys"),
-        button("Public access", () => changePublicAccess(bucket), {
-          hidden: () => !may(bucketRights, { bucket: bucket.name }),
-        }),
+        h(
+          "a",
+          { class: "button plain", href: linkTo("keys", "check", bucket.name), hidden: () => !mayInCluster("operate") },
+          "Check",
+        ),
+        button("Policy", () => changePolicy(bucket), { hidden }),
+        button("Public access", () => changePublicAccess(bucket), { hidden }),
       ],
     },
-    slot(() => accessList(bucket.details())),
+    errorNote(reach.errorText),
+    slot(() => accessList(bucket.details(), reach.value())),
   );
 }
 
-function accessList({ grants, keys }: BucketDetails): HTMLElement {
+function accessList({ grants, keys }: BucketDetails, reach: readonly ReachView[] | undefined): HTMLElement {
   // `keys` is null without the `operate` right. We then cannot tell whether the key `anonymous` opens the bucket.
-  const isPublic = grants.some((grant) => grant.isPublic);
+  const publicGrants = grants.filter((grant) => grant.isPublic);
+  // `reach` leaves out an ACL that only some gateways honor.
+  const otherGrants = !reach ? grants : reach.some(({ who }) => who === "anonymous") ? [] : publicGrants;
+  const moreCount = (reach?.length ?? 0) - reachShownMax;
   return h(
     "div",
     { class: "stack" },
-    isPublic
+    publicGrants.length > 0
       ? note("warning", "This bucket is public.")
       : note("good", keys ? "This bucket is private." : "Neither its policy nor its ACL makes this bucket public."),
     itemList(
-      [...grants.map(grantItem), ...(keys ?? []).flatMap(keyItem)],
-      keys ? "No access key has a rule for it." : "Seeing which keys have access takes the operate right.",
+      [...otherGrants.map(grantItem), ...(reach ?? []).slice(0, reachShownMax).map(reachItem)],
+      keys ? reach && "Nobody has access to it." : "Seeing which keys have access takes the operate right.",
     ),
+    moreCount > 0 && h("p", { class: "muted" }, `And ${moreCount} more.`),
   );
 }
 
@@ -58,14 +81,22 @@ function grantItem({ to, isPublic, rights, paths, source }: GrantView): HTMLElem
   return listItem(name, undefined, h("span", { class: "break" }, rights.join(", "), where));
 }
 
-function keyItem({ name, rules, state }: KeyView): readonly HTMLElement[] {
-  const texts = rules.flatMap(({ rights, prefix }) => {
-    const text = rightsText(rights);
-    return text === "" ? [] : `${text}${prefix && ` in ${displayName(prefix)}*`}`;
+function reachItem({ who, rules, sources, restricted }: ReachView): HTMLElement {
+  const texts = rules.map(({ rights, prefix }) => `${rightsText(rights)}${prefix && ` in ${displayName(prefix)}*`}`);
+  const name = h("strong", {}, who === "anonymous" ? "Everybody" : who.replace("/", " "));
+  const title = [name, " ", restricted && h("span", { class: "tag" }, "with restrictions")];
+  return listItem(title, `by ${sources.join(", ")}`, h("span", { class: "break" }, texts.join("; ")));
+}
+
+function changePolicy(bucket: EditedBucket): Promise<void> {
+  const value = signal(indented(bucket.details().settings.policy ?? ""));
+  const hint = "It applies to S3, the SDK and this console. An empty text removes the policy.";
+  return settingsDialog(bucket, {
+    title: "Bucket policy",
+    isWide: true,
+    build: () => policyField({ label: "Policy", value, hint, bucket: bucket.name }),
+    request: () => ({ change: { policy: value().trim() === "" ? null : value() } }),
   });
-  if (texts.length === 0) return [];
-  const title = [h("strong", {}, name), " ", state !== "active" && h("span", { class: "tag" }, state)];
-  return [listItem(title, undefined, h("span", { class: "break" }, texts.join("; ")))];
 }
 
 function changePublicAccess(bucket: EditedBucket): Promise<void> {

@@ -1,17 +1,20 @@
-/** Creates, changes and rotates access keys. */
+/** Creates, changes and rotates access keys: users, service accounts and roles. */
 import { signal } from "alien-signals";
-import type { KeyView } from "../../../../src/api/index.js";
+import type { KeyRequest, KeyView } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { ownKey } from "../../store.js";
-import { fieldRow, selectField, textField } from "../../ui/fields.js";
+import { fieldRow, selectField, suggestingField, textField } from "../../ui/fields.js";
 import { formDialog } from "../../ui/form-dialog.js";
 import { formatTime } from "../../ui/format.js";
-import { h } from "../../ui/h.js";
+import { type Child, h } from "../../ui/h.js";
+import type { Signal } from "../../ui/scope.js";
 import { note } from "../../ui/state.js";
 import { dayMs, hourMs } from "../../ui/time.js";
 import { toast } from "../../ui/toast.js";
+import { type Identities, indented, nameChooser, policyField } from "./policies.js";
 import { ruleEditor } from "./rules.js";
 import { showSecret } from "./secret.js";
+import { trustEditor } from "./trust.js";
 
 /** The choice that leaves a key's expiry as it is. The other choices are durations in ms, with 0 for never. */
 const keepExpiry = -1;
@@ -25,38 +28,105 @@ const lifetimes = [
   [365 * dayMs, "in a year"],
 ] as const;
 
-/** @param key undefined creates one */
-export async function editKey(key: KeyView | undefined, onSaved: () => void): Promise<void> {
-  const buckets = (await api.buckets().catch(() => undefined))?.buckets.map((bucket) => bucket.name) ?? [];
+/** A user is called a key, as it is everywhere else. */
+export type KeyKind = "key" | "service account" | "role";
+
+export function kindOf({ parent, trust }: KeyView): KeyKind {
+  return trust ? "role" : parent ? "service account" : "key";
+}
+
+/** @param subject a kind creates one */
+export async function editKey(subject: KeyView | KeyKind, all: Identities): Promise<void> {
+  const [key, kind] = typeof subject === "string" ? [undefined, subject] : [subject, kindOf(subject)];
   const name = signal(key?.name ?? "");
   const currentExpiryChoice = key?.expiresAtMs ? [[keepExpiry, formatTime(key.expiresAtMs)] as const] : [];
   const validMs = signal<number>(currentExpiryChoice.length > 0 ? keepExpiry : 0);
-  const editor = ruleEditor(key?.rules, buckets);
+  const editor = kind === "service account" ? accountEditor(key, all) : rightsEditor(key, kind, all);
   const secret = await formDialog({
-    title: key ? `Edit the key ${key.name}` : "Create an access key",
-    action: key ? "Save" : "Create key",
+    title: key ? `Edit the ${kind} ${key.name}` : kind === "key" ? "Create an access key" : `Create a ${kind}`,
+    action: key ? "Save" : `Create ${kind}`,
     isWide: true,
     build: () => [
       key &&
         key.name === ownKey()?.name &&
-        note("warning", "You are logged in with this key. Rights that you remove here, you lose at once."),
+        note("warning", `You are logged in with this ${kind}. Rights that you remove here, you lose at once.`),
       fieldRow(
-        !key && textField({ label: "Name", value: name, input: { required: true, placeholder: "backup-job" } }),
+        !key &&
+          textField({
+            label: "Name",
+            value: name,
+            input: { required: true, placeholder: kind === "role" ? "company" : "backup-job" },
+          }),
         selectField({ label: "Expires", value: validMs, choices: [...currentExpiryChoice, ...lifetimes] }),
       ),
       editor.element(),
     ],
     submit: async () => {
-      const request = { name: name(), rules: editor.rules(), ...(validMs() !== keepExpiry && { validMs: validMs() }) };
-      if (request.rules.length === 0) throw new Error("A key needs at least one rule.");
+      const request = { name: name(), ...editor.request(), ...(validMs() !== keepExpiry && { validMs: validMs() }) };
       const created = key ? await api.changeKey(request) : await api.createKey(request);
-      // There is no secret to show after a change, or for the key `anonymous`.
-      if (!created?.accessKey) toast("good", `Saved ${request.name}`);
-      onSaved();
+      // There is no secret to show after a change, for a role, or for the key `anonymous`.
+      if (!created?.secretKey) toast("good", `Saved ${request.name}`);
+      all.reload();
       return created;
     },
   });
-  if (secret?.accessKey) await showSecret(secret);
+  if (secret?.secretKey) await showSecret(secret);
+}
+
+interface KeyEditor {
+  readonly request: () => Omit<KeyRequest, "name">;
+  readonly element: () => Child;
+}
+
+function rightsEditor(key: KeyView | undefined, kind: KeyKind, all: Identities): KeyEditor {
+  const [groups, policies] = [signal(key?.groups ?? []), signal(key?.policies ?? [])];
+  const limit = signal(indented(key?.limit ?? ""));
+  const trust = kind === "role" ? trustEditor(key?.trust, all.groups) : undefined;
+  const hasDocuments = all.groups.length + all.policies.length > 0;
+  // Where rights can come from elsewhere, a suggested rule would be overlooked.
+  const editor = ruleEditor(key?.rules ?? (trust || hasDocuments ? [] : undefined), all.buckets);
+  return {
+    request: () => {
+      const rules = editor.rules();
+      if (!trust && rules.length + groups().length + policies().length === 0) {
+        throw new Error("A key needs at least one rule, group or policy.");
+      }
+      // A cluster that is still being upgraded accepts only rules.
+      const grants = hasDocuments && { groups: groups(), policies: policies() };
+      return { rules, ...grants, ...(key?.limit && { limit: limit().trim() }), ...(trust && { trust: trust.trust() }) };
+    },
+    element: () => [
+      trust && [trust.element(), h("p", { class: "second" }, "Every session of the role also has these rights:")],
+      nameChooser("Groups", groups, all.groups),
+      nameChooser("Policies", policies, all.policies),
+      editor.element(),
+      key?.limit && limitField(limit),
+    ],
+  };
+}
+
+function accountEditor(key: KeyView | undefined, all: Identities): KeyEditor {
+  const [parent, limit] = [signal(""), signal(indented(key?.limit ?? ""))];
+  const suggestions = all.keys.flatMap((user) =>
+    kindOf(user) === "key" && user.name !== "anonymous" ? user.name : [],
+  );
+  const hint = "The service account has this user's rights, and is deleted with it.";
+  return {
+    request: () => ({ limit: limit().trim(), ...(!key && { parent: parent() }) }),
+    element: () => [
+      !key && suggestingField({ label: "User", value: parent, suggestions, hint, input: { required: true } }),
+      limitField(limit),
+    ],
+  };
+}
+
+function limitField(value: Signal<string>): HTMLElement {
+  return policyField({
+    label: "Limit",
+    value,
+    rows: 8,
+    hint: "Optional: a policy that must allow each request as well.",
+  });
 }
 
 export async function rotateKey({ name }: KeyView, onSaved: () => void): Promise<void> {
@@ -75,6 +145,6 @@ export async function rotateKey({ name }: KeyView, onSaved: () => void): Promise
     submit: () => api.rotateKey(name, graceMs()),
   });
   if (!secret) return;
-  await showSecret(secret);
+  if (secret.secretKey) await showSecret(secret);
   onSaved();
 }

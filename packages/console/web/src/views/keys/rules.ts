@@ -1,6 +1,6 @@
 /** Shows and edits what an access key may do. */
 import { signal } from "alien-signals";
-import type { AccessRule } from "../../../../src/api/index.js";
+import type { AccessRule, KeyView } from "../../../../src/api/index.js";
 import { bucketRights, type Right } from "../../rights.js";
 import { checkboxes, fieldRow, selectField, textField } from "../../ui/fields.js";
 import { type Child, h } from "../../ui/h.js";
@@ -11,7 +11,7 @@ import { displayName } from "../../ui/display-name.js";
 type ClusterAccess = "none" | "observe" | "operate";
 
 const clusterHints: Readonly<Record<ClusterAccess, string>> = {
-  none: "The key sees only the buckets of its rules.",
+  none: "The key sees only the buckets that it has rights in.",
   observe: "The key also sees load, events, layout and the names of all files.",
   operate: "The key also changes nodes and keys, which amounts to full control.",
 };
@@ -25,7 +25,12 @@ export function rightsText(rights: readonly Right[]): string {
   return nonClusterRights.includes("bypass") ? "all, bypass" : "all";
 }
 
-export function ruleList(rules: readonly AccessRule[]): HTMLElement {
+/** @param others where else its rights come from */
+export function ruleList(
+  rules: readonly AccessRule[],
+  { groups = [], policies = [], parent, limit }: Partial<Pick<KeyView, "groups" | "policies" | "parent" | "limit">>,
+): HTMLElement {
+  const named = (kind: string, name: string): Child => h("li", {}, h("span", { class: "muted" }, `${kind} `), name);
   const access = clusterAccessOf(rules);
   return h(
     "ul",
@@ -40,6 +45,10 @@ export function ruleList(rules: readonly AccessRule[]): HTMLElement {
       ),
     ),
     access !== "none" && h("li", {}, access, h("span", { class: "muted" }, " the cluster")),
+    groups.map((name) => named("group", name)),
+    policies.map((name) => named("policy", name)),
+    parent && named("those of", parent),
+    limit && h("li", { class: "muted" }, "limited by a policy"),
   );
 }
 

@@ -1,0 +1,60 @@
+import { actions, parseAccessRule } from "@quorumfs/core";
+import type { AccessDocuments, CheckAnswer, ReachView, RevokeReport } from "../api/index.js";
+import { readFields, required, textList, textMap } from "./fields.js";
+import { ruleTexts } from "./keys.js";
+import type { Routes } from "./route.js";
+
+export const accessRoutes: Routes = {
+  "GET /api/access": async ({ client, signal }): Promise<AccessDocuments> => {
+    const { access } = await client();
+    const [groups, policies] = await Promise.all([access.groups({ signal }), access.policies({ signal })]);
+    return { groups: groups.map(withParsedRules), policies, actions };
+  },
+  "PUT /api/access/policy": async (context) => {
+    const fields = await readFields(context, ["name", "policy"]);
+    const { access } = await context.client();
+    const name = required(fields.text("name"), "name");
+    await access.setPolicy(name, required(fields.text("policy"), "policy"), { signal: context.signal });
+    context.response.statusCode = 204;
+  },
+  "DELETE /api/access/policy": async ({ client, query, response, signal }) => {
+    await (await client()).access.deletePolicy(query.required("name"), { signal });
+    response.statusCode = 204;
+  },
+  "PUT /api/access/group": async (context) => {
+    const fields = await readFields(context, ["name", "rules", "policies"]);
+    const { access } = await context.client();
+    const group = { allow: ruleTexts(fields), policies: textList(fields, "policies") ?? [] };
+    await access.setGroup(required(fields.text("name"), "name"), group, { signal: context.signal });
+    context.response.statusCode = 204;
+  },
+  "DELETE /api/access/group": async ({ client, query, response, signal }) => {
+    await (await client()).access.deleteGroup(query.required("name"), { signal });
+    response.statusCode = 204;
+  },
+  "POST /api/access/check": async (context): Promise<CheckAnswer> => {
+    const fields = await readFields(context, ["who", "action", "resource", "context"]);
+    const question = {
+      who: required(fields.text("who"), "who"),
+      action: required(fields.text("action"), "action"),
+      resource: fields.text("resource"),
+      context: textMap(fields, "context"),
+    };
+    return { statement: null, ...(await (await context.client()).access.check(question, { signal: context.signal })) };
+  },
+  "GET /api/access/reach": async ({ client, query, signal }): Promise<readonly ReachView[]> =>
+    (await (await client()).access.reach(query.required("bucket"), { signal })).map(withParsedRules),
+  "POST /api/access/revoke": async (context): Promise<RevokeReport> => {
+    const fields = await readFields(context, ["session", "role", "person"]);
+    const session = fields.text("session");
+    const target =
+      session === undefined
+        ? { role: required(fields.text("role"), "role"), person: required(fields.text("person"), "person") }
+        : { session };
+    return (await context.client()).access.revokeSessions(target, { signal: context.signal });
+  },
+};
+
+function withParsedRules<Holder extends { readonly allow: readonly string[] }>({ allow, ...rest }: Holder) {
+  return { ...rest, rules: allow.map(parseAccessRule) };
+}

@@ -1,0 +1,156 @@
+/** Named policies, and the groups that have them. */
+import { signal } from "alien-signals";
+import type { AccessDocuments, GroupView, KeyView, PolicyView } from "../../../../src/api/index.js";
+import { api } from "../../api.js";
+import { button, iconButton } from "../../ui/button.js";
+import { confirm } from "../../ui/confirm.js";
+import { checkboxes, textArea, textField } from "../../ui/fields.js";
+import { formDialog } from "../../ui/form-dialog.js";
+import { type Child, h } from "../../ui/h.js";
+import { reportOutcome } from "../../ui/report-outcome.js";
+import type { Signal } from "../../ui/scope.js";
+import type { Column } from "../../ui/table.js";
+import { toast } from "../../ui/toast.js";
+import { ruleEditor, ruleList } from "./rules.js";
+
+/** All that the tabs show. */
+export interface Identities extends AccessDocuments {
+  readonly keys: readonly KeyView[];
+  readonly buckets: readonly string[];
+  readonly reload: () => void;
+}
+
+/** A group can have thousands of members. */
+const namesShownMax = 8;
+
+/** A text area for a policy, with an example while it is empty. @param bucket set for that bucket's policy */
+export function policyField(options: {
+  label: string;
+  value: Signal<string>;
+  hint?: Child;
+  rows?: number;
+  bucket?: string;
+}): HTMLElement {
+  const { bucket, rows = 16 } = options;
+  const principal = bucket && { Principal: { AWS: "arn:aws:iam:::group/NAME" } };
+  const statement = {
+    Effect: "Allow",
+    ...principal,
+    Action: "s3:GetObject",
+    Resource: `arn:aws:s3:::${bucket ?? "BUCKET"}/*`,
+  };
+  const placeholder = rows > 8 && JSON.stringify({ Version: "2012-10-17", Statement: [statement] }, undefined, 2);
+  return textArea({ ...options, input: { rows, placeholder } });
+}
+
+/** Indents JSON that is on one line. Other text stays as its author wrote it. */
+export function indented(text: string): string {
+  try {
+    return text.includes("\n") ? text : JSON.stringify(JSON.parse(text), undefined, 2);
+  } catch {
+    return text;
+  }
+}
+
+/** Shows nothing if there is nothing to choose. */
+export function nameChooser(label: string, value: Signal<readonly string[]>, all: readonly { name: string }[]): Child {
+  return all.length > 0 && checkboxes({ label, value, choices: all.map(({ name }) => [name, name]) });
+}
+
+export function groupColumns(all: Identities): readonly Column<GroupView>[] {
+  const membersOf = ({ name }: GroupView) =>
+    all.keys.filter(({ groups, trust }) => [...groups, ...Object.values(trust?.groupByClaim ?? {})].includes(name));
+  return [
+    { title: "Name", cell: ({ name }) => name },
+    { title: "Rights", class: "whole", cell: (group) => ruleList(group.rules, group) },
+    { title: "Members", class: "whole", cell: (group) => nameList(membersOf(group)) },
+    actionColumn<GroupView>("group", all, editGroup),
+  ];
+}
+
+export function policyColumns(all: Identities): readonly Column<PolicyView>[] {
+  const holders = [...all.groups.map((group) => ({ ...group, name: `group ${group.name}` })), ...all.keys];
+  return [
+    { title: "Name", cell: ({ name }) => name },
+    {
+      title: "Used by",
+      class: "whole",
+      cell: ({ name }) => nameList(holders.filter(({ policies }) => policies.includes(name))),
+    },
+    actionColumn<PolicyView>("policy", all, editPolicy),
+  ];
+}
+
+function nameList(named: readonly { readonly name: string }[]): Child {
+  if (named.length === 0) return h("span", { class: "muted" }, "nobody");
+  const names = named.slice(0, namesShownMax).map(({ name }) => name);
+  return h(
+    "span",
+    { class: "break" },
+    names.join(", "),
+    named.length > names.length && ` and ${named.length - names.length} more`,
+  );
+}
+
+function actionColumn<Row extends { readonly name: string }>(
+  kind: "group" | "policy",
+  all: Identities,
+  edit: (row: Row, all: Identities) => unknown,
+): Column<Row> {
+  const remove = async (name: string): Promise<void> => {
+    if (!(await confirm({ title: `Delete the ${kind} ${name}?`, text: "This cannot be undone.", action: "Delete" })))
+      return;
+    await reportOutcome(api.deleteDocument(kind, name), { what: `delete ${name}`, done: `Deleted ${name}` });
+    all.reload();
+  };
+  return {
+    title: "Actions",
+    class: "number actions whole",
+    cell: (row) => [
+      button("Edit", () => edit(row, all), { class: "button plain", "aria-label": `Edit ${row.name}` }),
+      iconButton("trash", `Delete ${row.name}`, () => remove(row.name)),
+    ],
+  };
+}
+
+/** @param policy undefined creates one */
+export function editPolicy(policy: PolicyView | undefined, all: Identities): Promise<void> {
+  const text = signal(indented(policy?.policy ?? ""));
+  return editDocument("policy", policy?.name, all, {
+    build: () => policyField({ label: "Policy", value: text }),
+    save: (name) => api.setPolicy({ name, policy: text() }),
+  });
+}
+
+/** @param group undefined creates one */
+export function editGroup(group: GroupView | undefined, all: Identities): Promise<void> {
+  const policies = signal(group?.policies ?? []);
+  const editor = ruleEditor(group?.rules ?? [], all.buckets);
+  return editDocument("group", group?.name, all, {
+    build: () => [nameChooser("Policies", policies, all.policies), editor.element()],
+    save: (name) => api.setGroup({ name, rules: editor.rules(), policies: policies() }),
+  });
+}
+
+function editDocument(
+  kind: "group" | "policy",
+  existing: string | undefined,
+  all: Identities,
+  { build, save }: { readonly build: () => Child; readonly save: (name: string) => Promise<unknown> },
+): Promise<void> {
+  const name = signal(existing ?? "");
+  return formDialog({
+    title: existing ? `Edit the ${kind} ${existing}` : `Create a ${kind}`,
+    action: existing ? "Save" : `Create ${kind}`,
+    isWide: true,
+    build: () => [!existing && textField({ label: "Name", value: name, input: { required: true } }), build()],
+    submit: async () => {
+      // Saving would replace it.
+      const others = existing ? [] : (await api.accessDocuments())[kind === "group" ? "groups" : "policies"];
+      if (others.some((other) => other.name === name())) throw new Error(`The ${kind} ${name()} exists already.`);
+      await save(name());
+      toast("good", `Saved ${name()}`);
+      all.reload();
+    },
+  });
+}
