@@ -139,15 +139,15 @@ importers:
       '@quorumfs/security':
         specifier: workspace:*
         version: link:../packages/security
-      '@quorumfs/storage':
-        specifier: workspace:*
-        version: link:../packages/storage
       '@quorumfs/testkit':
         specifier: workspace:*
         version: link:../packages/testkit
       '@quorumfs/workload-generator':
         specifier: workspace:*
         version: link:../packages/workload-generator
+      lmdb:
+        specifier: 3.5.6
+        version: 3.5.6
 
   compat/runtime:
     dependencies:

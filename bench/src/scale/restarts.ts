@@ -4,15 +4,15 @@ import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { bucketId } from "@quorumfs/core";
-import { openLmdbDisk } from "@quorumfs/storage";
 import { type Cost, generatePhotos, growth, measureRestarts, shared } from "@quorumfs/testkit";
+import { open } from "lmdb";
 import { BenchCluster } from "../bench-cluster.js";
 import { sleep } from "../load.js";
 import { cpuMicroseconds, residentMemory } from "../proc.js";
 import { untilInSync } from "./in-sync.js";
 
 const goal = 1.5;
-const rowsPerCommit = 16_384;
+const tablesMax = 32;
 const mib = 2 ** 20;
 
 export const restartCosts: readonly Cost[] = [
@@ -76,19 +76,21 @@ async function writeStore(directory: string, { tables, shelves }: ReturnType<typ
     writeFileSync(first, "");
     for (const path of others) linkSync(first, path);
   }
-  const disk = openLmdbDisk({ directory: join(directory, "records") });
+  // The stopped node's journal is empty. Appending sorted rows to LMDB is several times faster than commits through it.
+  const binary = { encoding: "binary", keyEncoding: "binary" } as const;
+  const store = open({ path: join(directory, "records"), maxDbs: tablesMax, overlappingSync: false, ...binary });
   try {
-    const digests = disk.table("digests");
-    const stored = [...digests.range({ start: Buffer.of(0) })];
-    await disk.commit(stored.map(({ key }) => ({ table: digests, key, value: undefined })));
+    store.openDB({ name: "digests", ...binary }).clearSync();
     for (const [name, { count, keyAt, valueAt }] of tables) {
-      const table = disk.table(name);
-      for (let first = 0; first < count; first += rowsPerCommit) {
-        const keys = Array.from({ length: Math.min(rowsPerCommit, count - first) }, (_, at) => keyAt(first + at));
-        await disk.commit(keys.map((key, at) => ({ table, key, value: valueAt(first + at, key) })));
-      }
+      const table = store.openDB({ name, ...binary });
+      store.transactionSync(() => {
+        for (let at = 0; at < count; at += 1) {
+          const key = keyAt(at);
+          table.putSync(key, valueAt(at, key), { append: true });
+        }
+      });
     }
   } finally {
-    await disk.close();
+    await store.close();
   }
 }
