@@ -30,7 +30,7 @@ export const signOnsMax = 2_000;
 /** Beyond this many sessions for one key or one person, the oldest is logged out. */
 export const sessionsPerKeyMax = 20;
 /** Beyond this many addresses for one login, the viewer that was used least recently is closed. */
-export const addressesMax = sessionsPerKeyMax;
+export const addressesMax = 20;
 const cookieBytes = 32;
 
 export interface KeyAuthenticationOptions {
