@@ -56,7 +56,11 @@ function find(policies: readonly Policy[], effect: Statement["effect"], question
 function findAllow(policies: readonly Policy[], question: Question): Statement | undefined {
   if (policies.length === 0) return undefined;
   const { action, bucket } = question.request;
-  const findOperate = () => find(policies, "Allow", { ...question, request: { action: "quorumfs:Operate" } });
+  const findOperate = (): Statement | undefined => {
+    const { policies: own = [], limits = [] } = question.identity;
+    const toOperate: Question = { ...question, request: { action: "quorumfs:Operate" } };
+    return find([...own, ...limits], "Deny", toOperate) ? undefined : find(policies, "Allow", toOperate);
+  };
   // As in rules, internal buckets are for operators, and to operate includes to observe.
   if (bucket !== undefined && isInternalBucket(bucket) && !findOperate()) return undefined;
   return find(policies, "Allow", question) ?? (action === "quorumfs:Observe" ? findOperate() : undefined);

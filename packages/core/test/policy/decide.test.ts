@@ -77,6 +77,12 @@ describe("a decision", () => {
     expect(asked.map((one) => outcome(identity, ...one) === "allowed")).toEqual([isOperator, isOperator, isOperator]);
   });
 
+  test("keeps internal buckets from a caller who may do everything but operate", () => {
+    const identity = user({ policies: [policy(allow("*", "*")), policy(deny("quorumfs:Operate", "*"))] });
+    expect(outcome(identity, "s3:PutObject", "box/a")).toBe("allowed");
+    expect(outcome(identity, "s3:PutObject", ".s3-uploads/a")).toBe("not allowed");
+  });
+
   test.each([
     [{ Principal: { AWS: "app" } }, true],
     [{ Principal: { AWS: "arn:aws:iam:::group/staff" } }, true],
