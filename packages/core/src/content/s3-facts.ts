@@ -50,18 +50,30 @@ function fieldsOf(text: string | undefined): Readonly<Record<string, unknown>> {
   }
 }
 
-/** Decodes leniently: any client can write {@link s3TagsAttribute}, so it may be malformed. */
+/**
+ * Any client can write {@link s3TagsAttribute}, so it may be malformed. This reads it as `URLSearchParams` does in the
+ * gateways, or a condition would see other tags than readers do.
+ */
 export function parseS3Tags(text: string): (readonly [key: string, value: string])[] {
-  return text.split("&").flatMap((pair) => {
-    const [key = "", ...value] = pair.split("=");
-    return pair === "" ? [] : [[decodeFormValue(key), decodeFormValue(value.join("="))] as const];
-  });
+  return text
+    .replace(/^\?/, "")
+    .split("&")
+    .flatMap((pair) => {
+      const [key = "", ...value] = pair.split("=");
+      return pair === "" ? [] : [[decodeFormValue(key), decodeFormValue(value.join("="))] as const];
+    });
 }
 
+/** The escapes of one character of two, three or four bytes, or else a single escape. */
+const escapedCharacter =
+  /%[cd][\da-f]%[89ab][\da-f]|%e[\da-f](%[89ab][\da-f]){2}|%f[0-4](%[89ab][\da-f]){3}|%[\da-f]{2}/gi;
+
 function decodeFormValue(text: string): string {
-  try {
-    return decodeURIComponent(text.replaceAll("+", " "));
-  } catch {
-    return text;
-  }
+  return text.replaceAll("+", " ").replace(escapedCharacter, (escapes) => {
+    try {
+      return decodeURIComponent(escapes);
+    } catch {
+      return "\uFFFD";
+    }
+  });
 }

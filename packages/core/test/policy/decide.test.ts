@@ -83,6 +83,15 @@ describe("a decision", () => {
     expect(outcome(identity, "s3:PutObject", ".s3-uploads/a")).toBe("not allowed");
   });
 
+  test.each(["?class=secret", "%63lass=%73ecret%", "class=%73ecret%FF", "a=b&class=secr%65t+%C3%A9%80"])(
+    "reads the tags %s as their readers will",
+    (tags) => {
+      const Condition = { StringEquals: { "s3:RequestObjectTag/class": new URLSearchParams(tags).get("class") } };
+      const identity = user({ policies: [policy(deny("s3:PutObject", "*", { Condition }))] }, "all:box");
+      expect(outcome(identity, "s3:PutObject", "box/a", { facts: { tags } })).toBe("denied");
+    },
+  );
+
   test.each([
     [{ Principal: { AWS: "app" } }, true],
     [{ Principal: { AWS: "arn:aws:iam:::group/staff" } }, true],
