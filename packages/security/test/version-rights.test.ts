@@ -21,7 +21,7 @@ const operations = {
 function allowed(kind, rule) {
   return Object.keys(operations).filter((name) => {
     try {
-      requireFileAccess({ kind, name: "k", rules: [parseAccessRule(rule)] }, operations[name]);
+      requireFileAccess({ kind, name: "k", rules: [parseAccessRule(rule)] }, operations[name], () => true);
       return true;
     } catch {
       return false;

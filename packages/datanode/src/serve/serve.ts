@@ -116,6 +116,7 @@ export class Serving {
       dispatcher,
       floors: replica.floors,
       hasOtherWriter: (write) => hasOtherWriter(writers, write),
+      isVersioned: (name) => store.view.bucketNamed(name)?.versioning !== undefined,
       audit: fileAudit,
       lanes,
       tracer,

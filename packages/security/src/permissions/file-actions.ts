@@ -33,13 +33,31 @@ type Lock = Pick<AmendVersion, "retention" | "legalHold">;
 /**
  * Authorizes an operation within a session exactly like the equivalent standalone call.
  *
+ * @param isVersioned whether versioning was ever enabled in a bucket
  * @throws QuorumError `permission_denied`
  */
-export function requireFileAccess(principal: Principal | undefined, operation: FileOperation): void {
+export function requireFileAccess(
+  principal: Principal | undefined,
+  operation: FileOperation,
+  isVersioned: (bucket: string) => boolean,
+): void {
   // Gateways decide for their clients, and every caller is `trusted` in a cluster that does not require TLS.
   if (principal?.kind === "trusted" || principal?.kind === "gateway") return;
-  for (const request of actionsOf(operation)) requireAction(principal, request);
+  for (const request of actionsOf(operation)) {
+    requireAction(principal, request);
+    const { bucket = "", path } = request;
+    const action = actionsOnOnlyVersion[request.action];
+    if (action && !isVersioned(bucket) && isUnderPolicies(principal, bucket)) {
+      requireAction(principal, { action, bucket, path });
+    }
+  }
 }
+
+/** In a bucket without versions, the id `null` names the file itself, and must not get around a policy about that. */
+const actionsOnOnlyVersion: { readonly [Name in Action]?: Action } = {
+  "s3:GetObjectVersion": "s3:GetObject",
+  "s3:DeleteObjectVersion": "s3:DeleteObject",
+};
 
 function actionsOf({ $case, value }: FileOperation): readonly ActionRequest[] {
   switch ($case) {

@@ -66,6 +66,20 @@ test("a condition on tags lets the chunks of a large file through, and decides w
   await expect(admin.stat("teams/b")).rejects.toMatchObject({ code: "not_found" });
 });
 
+test("in a bucket without versions, the id null does not get around a Deny", async () => {
+  const { fs } = await userWith(
+    "plain",
+    allow("s3:*", arn("plain*")),
+    deny(["s3:GetObject", "s3:DeleteObject"], arn("plain/kept")),
+  );
+  const versionId = "null";
+  for (const name of ["plain/kept", "plain/other"]) await admin.put(name, large);
+  await expect(fs.get("plain/kept", { versionId })).rejects.toMatchObject(denied);
+  await expect(fs.delete("plain/kept", { versionId })).rejects.toMatchObject(denied);
+  expect((await fs.get("plain/other", { versionId })).content).toHaveLength(large.length);
+  await fs.delete("plain/other", { versionId });
+});
+
 test("an address that a program forwards can only take rights away", async () => {
   const from = (name, range) =>
     allow("s3:PutObject", arn(`places/${name}`), { Condition: { IpAddress: { "aws:SourceIp": range } } });

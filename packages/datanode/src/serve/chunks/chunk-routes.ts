@@ -346,11 +346,15 @@ class ChunkService {
 
   #hasAnyRight({ principal }: CallContext, { bucket, path }: FileOwner, rights: readonly Use[]): boolean {
     if (principal?.kind === "trusted" || principal?.kind === "datanode") return true;
-    const name = this.#options.context.bucket(bucket)?.name;
+    const { name, versioning } = this.#options.context.bucket(bucket) ?? {};
     if (name === undefined) return false;
     // Conditions on a file's attributes are checked when the file is committed.
     return rights.some((use) =>
-      actionsByUse[use].some((action) => may(principal, { action, bucket: name, path, isPartial: use === "write" })),
+      actionsByUse[use].some(
+        (action) =>
+          (versioning !== undefined || action !== "s3:GetObjectVersion") &&
+          may(principal, { action, bucket: name, path, isPartial: use === "write" }),
+      ),
     );
   }
 

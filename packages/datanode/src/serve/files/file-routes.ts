@@ -48,6 +48,7 @@ export interface FileRoutesOptions {
    * declined.
    */
   readonly hasOtherWriter: (write: PutRequest | DeleteRequest) => boolean;
+  readonly isVersioned: (bucket: string) => boolean;
   readonly audit: FileAudit;
   readonly tracer: Tracer;
   readonly clock: Clock;
@@ -78,7 +79,7 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
     operation: Extract<FileOperationMessage, { $case: Case }>,
     call: CallContext,
   ) => {
-    requireAccess(audit, new AuditedCaller(call), call, operation);
+    requireAccess(options, new AuditedCaller(call), call, operation);
     return await runUnary<Case>(unaryDeps, operation, call);
   };
   const routes = [
@@ -101,7 +102,7 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
         pack: (responses) => ({ responses, floors: floorUpdates.next(), takesPinned: true }),
         bytesOf: sizeOf,
         dispatch: (request, reply, lane) => {
-          if (request.operation) requireAccess(audit, auditedCaller, call, request.operation);
+          if (request.operation) requireAccess(options, auditedCaller, call, request.operation);
           if (shouldDecline(request)) reply({ id: request.id, result: undefined, trace: undefined, declined: true });
           else dispatch(sessionDeps, auditedCaller, request, replyTo(call, request, reply), lane);
         },
@@ -130,13 +131,13 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
 
 /** @throws QuorumError `permission_denied`, which is recorded in the audit log */
 function requireAccess(
-  audit: FileAudit,
+  { audit, isVersioned }: FileRoutesOptions,
   auditedCaller: AuditedCaller,
   { principal }: CallContext,
   operation: NonNullable<FileRequest["operation"]>,
 ): void {
   try {
-    requireFileAccess(principal, operation);
+    requireFileAccess(principal, operation, isVersioned);
   } catch (error) {
     const isRefusal = QuorumError.from(error).code === "permission_denied";
     if (isRefusal && operation.$case !== "cancel") audit.recordRefusedOperation(auditedCaller, operation);
