@@ -149,7 +149,9 @@ export class CachedAccessKeys {
       const text = await file.read();
       if (text === undefined) return;
       const set = parseAccessKeysText(text);
-      if (set) this.#install(set);
+      // While this service ran a release without policies, it may have been sent no keys under a newer revision.
+      const isEmpty = set?.credentials.length === 0 && set.anonymousRules.length === 0;
+      if (set) this.#install(isEmpty ? { ...set, revision: 0 } : set);
       else log.warn("access.cache-damaged", { file: file.path, reason: "the file is ignored and will be rewritten" });
     } catch (thrown) {
       log.warn("access.cache-unreadable", { file: file.path, reason: QuorumError.from(thrown).message });

@@ -211,6 +211,15 @@ test.each([0, 8])(
   },
 );
 
+test.each([8, 9])("after an earlier release was given no keys, takes those of revision %i", async (revision) => {
+  await cacheFromEarlierRun(setOf(9, [], { anonymousRules: [] }));
+  const source = new Source();
+  source.publish(setOf(revision, ["A"]));
+  const keys = await open(source);
+  await until("the key is there", () => keys.find("A") !== undefined);
+  expect(keys.revision).toBe(revision);
+});
+
 test("the cache file stays private even if a world-readable draft was left behind", async () => {
   await cacheFromEarlierRun(setOf(1, ["A"]));
   await writeFile(`${path}.${process.pid}.new`, "left");

@@ -130,7 +130,8 @@ export async function* watchKeys(options: WatchKeysOptions): AsyncGenerator<Watc
       }
       if (needsDayKeys) [sentDay, dueMs] = [dayOf(clock.wallMs()), clock.nowMs() + dayKeysEveryMs];
       for (const message of feed.next({ isWhole: needsDayKeys })) {
-        yield isShutOut() ? { ...message, keys: [], dayKeys: [] } : message;
+        // A bucket's policy does not change the revision, and a watcher ignores a message with the one that it has.
+        yield isShutOut() ? { ...message, revision: message.revision + 1, keys: [], dayKeys: [] } : message;
       }
       const pauseMs = Math.floor(keys.state.keys.size * pauseMsPerKey);
       if (pauseMs > 0) await pause(clock, pauseMs, done.signal);

@@ -81,6 +81,20 @@ test("once there is a policy, an earlier DataNode cannot join, and an earlier ga
   await gateway.end();
 });
 
+test("an earlier gateway that was stopped while a Deny was saved does not keep the keys that it has", async () => {
+  await create("app", undefined, ["all:*"]);
+  const before = watch({ knowsBucketSettings: true });
+  const { revision } = await before.next();
+  await before.end();
+  await setPolicy(textOf(noSecrets));
+  const after = watch({ knowsBucketSettings: true });
+  const update = await after.next();
+  await after.end();
+  expect(update.keys).toEqual([]);
+  // It ignores a message with the revision that it has.
+  expect(update.revision).toBeGreaterThan(revision);
+});
+
 test("a watcher gets all in pages, and then only what changes", async () => {
   const long = textOf({ ...allow("s3:GetObject", "*"), Sid: "x".repeat(20_000) });
   for (let index = 0; index < 30; index += 1) await save("policy", `p${index}`, long);
