@@ -121,6 +121,9 @@ export function accessRoutes({
       const isInForce =
         principal?.kind === "datanode" || (principal?.kind === "trusted" && call.identity.has("quorumfs-node"));
       const by = describePrincipal(principal);
+      // Otherwise a typing error would pass for a revocation.
+      const [, role] = /^person:([^/]*)/.exec(request.name) ?? [];
+      if (role !== undefined && !isInForce) keys.get(role);
       if (isSessionRevocation(request.name)) await documents.revokeSessions(request.name, atMs, by);
       else await keys.revoke(request.name, atMs, { by, isInForce });
       return { revokedAtMs: atMs };

@@ -95,6 +95,13 @@ test("an earlier gateway that was stopped while a Deny was saved does not keep t
   expect(update.revision).toBeGreaterThan(revision);
 });
 
+test("sessions cannot be revoked under the name of a role that does not exist", async () => {
+  const revoke = (name) => call(AccessServiceService.revokeAccessKey, { name, revokedAtMs: 0 });
+  await create("app", undefined, ["all:*"]);
+  await revoke("person:app/ada");
+  await expect(revoke("person:ap/ada")).rejects.toMatchObject({ code: "not_found" });
+});
+
 test("a watcher gets all in pages, and then only what changes", async () => {
   const long = textOf({ ...allow("s3:GetObject", "*"), Sid: "x".repeat(20_000) });
   for (let index = 0; index < 30; index += 1) await save("policy", `p${index}`, long);

@@ -72,7 +72,8 @@ export class Revocations {
 
   #timeOf({ name, revokedAtMs, isAccepted }: RevokeAccessKeyRequest): number {
     const { clock, credentials } = this.#options;
-    // Without the SuperNode, the time is the client's. If that is behind, it must still cover the newest secret.
+    // Without the SuperNode, the time is the client's. If that is behind, it must still cover the newest session or secret.
+    if (isAccepted === false && isSessionRevocation(name)) return clock.wallMs();
     const secrets = isAccepted === false ? (credentials() ?? []).filter((one) => one.name === name) : [];
     // 0 means now. A node that forwards a revocation sends its original time.
     const requestedMs = Math.max(revokedAtMs || Infinity, ...secrets.map(({ createdAtMs }) => createdAtMs));
