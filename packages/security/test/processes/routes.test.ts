@@ -153,9 +153,12 @@ describe("every route of every service", () => {
     expect(answers.size).toBeGreaterThan(50);
   }, 60_000);
 
-  test("reveals nothing but the SuperNodes' addresses to a caller without a key", async () => {
+  test("reveals nothing but the SuperNodes' addresses and the roles for logins to a caller without a key", async () => {
     const answers = await callAllRoutes({ ...login, key: undefined });
-    expect(admittedRoutes(answers)).toEqual(["supernode ControlService/FindLeader"]);
+    expect(admittedRoutes(answers)).toEqual([
+      "supernode ControlService/FindLeader",
+      "supernode IdentityService/ListLoginRoles",
+    ]);
     for (const route of publicRoutes) expect(answers.get(route)).toContain("permission_denied");
   }, 60_000);
 
@@ -191,6 +194,7 @@ describe("every route of every service", () => {
       "supernode AdminService/ListNotificationTargets",
       "supernode ClusterService/WatchLayout",
       "supernode ControlService/FindLeader",
+      "supernode IdentityService/ListLoginRoles",
       "supernode SuperNodeService/ListSuperNodes",
     ]);
     for (const route of admittedRoutes(answers)) expect(answers.get(route)).not.toContain("secret");
