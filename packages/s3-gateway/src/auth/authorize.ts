@@ -54,8 +54,7 @@ export function factsOfHeaders(headers: RequestHead["headers"]): RequestFacts {
   const copySource = headers["x-amz-copy-source"];
   return {
     acl: headers["x-amz-acl"],
-    // Clients differ in what they escape, and in whether they begin with a slash.
-    copySource: copySource && decodePercent(copySource).replace(/^\//, ""),
+    copySource: copySource && plainSource(copySource),
     metadataDirective: headers["x-amz-metadata-directive"],
     encryption: headers["x-amz-server-side-encryption"],
     storageClass: headers["x-amz-storage-class"],
@@ -64,6 +63,11 @@ export function factsOfHeaders(headers: RequestHead["headers"]): RequestFacts {
     retainUntilMs: until === undefined ? undefined : isoDateOf(until)?.getTime(),
     legalHold: headers["x-amz-object-lock-legal-hold"],
   };
+}
+
+/** Clients differ in what they escape, and in whether they begin with a slash. A plus sign is a space. */
+function plainSource(header: string): string {
+  return decodePercent(Buffer.from(header, "latin1").toString().replaceAll("+", " ")).replace(/^\//, "");
 }
 
 /** The same request for one version. */
@@ -138,7 +142,9 @@ export class RequestAccess {
       if (name === "DeleteObjects") return this.#admitDeletes(bucket);
       throw accessDenied();
     }
-    const request = (this.#request = this.#admitted = actionRequestOf(permission, s3Request));
+    const request = (this.#request = actionRequestOf(permission, s3Request));
+    // Only these take long. A change of the policy must get its answer, even if it shuts its own caller out.
+    if (scopeOf(permission) === "object") this.#admitted = request;
     const versionId = parameterOf(s3Request.head, "versionId");
     if (!versionId && this.#isAllowedAtOnce(request)) return undefined;
     return this.#admitSlowly(s3Request, request, takesVersion.test(name) ? versionId : undefined);

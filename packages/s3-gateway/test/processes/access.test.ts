@@ -13,12 +13,14 @@ import {
   ListMultipartUploadsCommand,
   ListObjectsV2Command,
   ListPartsCommand,
+  PutBucketPolicyCommand,
   PutObjectCommand,
   type S3Client,
   UploadPartCopyCommand,
 } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import type { KeyPair } from "@quorumfs/core";
+import { arn, deny, textOf } from "../../../core/test/policy/ask.js";
 import { changing } from "../support/changed-requests.js";
 import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
 
@@ -220,6 +222,19 @@ describe("hostile requests", () => {
     expect(sent).toBeLessThan(64 * 1024 * 1024);
   });
 });
+
+test.each([`/${Bucket}/top%20secret/a`, `${Bucket}/top+secret/a`])(
+  "a condition on the source of a copy holds if the source is written as %s",
+  async (CopySource) => {
+    await owner.send(new PutObjectCommand({ Bucket, Key: "top secret/a", Body: "secret" }));
+    const Condition = { StringLike: { "s3:x-amz-copy-source": `${Bucket}/top secret/*` } };
+    const policy = textOf(deny("s3:PutObject", arn("secrets/*"), { Principal: "*", Condition }));
+    await owner.send(new PutBucketPolicyCommand({ Bucket: "secrets", Policy: policy }));
+    const copy = (source) => owner.send(new CopyObjectCommand({ Bucket: "secrets", Key: "copy", CopySource: source }));
+    await expect(copy(CopySource)).rejects.toMatchObject(denied);
+    await copy(`${Bucket}/mine/a`);
+  },
+);
 
 /** Sends an anonymous request, and returns the status and body. */
 function answerTo({ path, host }: { readonly path: string; readonly host: string }): Promise<string> {

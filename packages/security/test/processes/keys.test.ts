@@ -263,6 +263,20 @@ describe("the audit log", () => {
   });
 });
 
+test("a caller that saves a policy which shuts it out is told so, even if a DataNode is slow to confirm", async () => {
+  await admin.buckets.create("closed");
+  const key = await admin.keys.create("closer", { allow: ["all:closed"] });
+  await untilGatewaySays(key, "ok");
+  const Statement = { Effect: "Deny", Principal: "*", Action: "s3:*", Resource: "*" };
+  cluster.program(1).signal("SIGSTOP");
+  try {
+    expect(await s3(key, "PutBucketPolicy", { Bucket: "closed", Policy: JSON.stringify({ Statement }) })).toBe("ok");
+  } finally {
+    cluster.program(1).signal("SIGCONT");
+  }
+  await cluster.ready();
+});
+
 // Last, because it stops the SuperNode.
 test("while no SuperNode is up, the command revokes a key, also at a gateway that restarts", async () => {
   const key = await admin.keys.create("leaked", { allow: ["all:files"] });
