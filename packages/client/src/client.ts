@@ -192,6 +192,7 @@ export class Client implements QuorumFs {
       calls: this.#calls,
       files: this,
       view,
+      bucketInfo: (name, call) => this.buckets.info(name, call),
       newSpillFile: options.newSpillFile,
       chunkCache: options.chunkCache,
       writeShards: options.writeShards,

@@ -21,6 +21,8 @@ export interface TransferContext {
    * The newest cluster view. @throws QuorumError `unavailable` while the cluster is forming, `cancelled` after close
    */
   readonly view: () => ClusterView;
+  /** Asks the SuperNode about a bucket. */
+  readonly bucketInfo: (name: string, options: { readonly timeoutMs: number }) => Promise<unknown>;
   /** See `ConnectOptions`. */
   readonly writeShards?: boolean | undefined;
   readonly lifetimes: Lifetimes;
@@ -57,12 +59,19 @@ const pollEveryMs = 20;
 
 /**
  * Resolves a file name to its bucket id and path.
- * @throws QuorumError `not_found` if the bucket does not exist
+ * @throws QuorumError `not_found` if the bucket does not exist, `permission_denied` if the caller may not see it
  */
 export async function ownerOf(context: TransferContext, name: string, lifetime: Lifetime): Promise<ChunkOwner> {
   const { clock, view } = context;
   const { bucket, path } = parseFileName(name);
-  for (const startedAtMs = clock.nowMs(); ;) {
+  const startedAtMs = clock.nowMs();
+  if (view().bucketId(bucket) === undefined) {
+    // A view also lacks the buckets in which the caller has no right.
+    const asking = context.bucketInfo(bucket, { timeoutMs: bucketWaitMs }).catch((thrown: unknown) => thrown);
+    const answer = await lifetime.race(asking);
+    if (answer instanceof QuorumError && answer.code === "permission_denied") throw answer;
+  }
+  for (;;) {
     const id = view().bucketId(bucket);
     if (id !== undefined) return { bucket: id, path };
     if (clock.nowMs() - startedAtMs >= bucketWaitMs) break;

@@ -30,7 +30,7 @@ const largeAppendsMax = 3;
 
 export interface TransfersOptions extends Pick<
   UploadsContext,
-  "calls" | "chunkCache" | "files" | "view" | "writeShards"
+  "bucketInfo" | "calls" | "chunkCache" | "files" | "view" | "writeShards"
 > {
   readonly deps: OperationDeps;
   readonly newSpillFile: () => SpillFile;
@@ -41,7 +41,7 @@ export class Transfers {
   readonly #appendTurns = new AppendTurns(new QueueLimit());
   readonly uploads: PartUploads;
 
-  constructor({ deps, calls, chunkCache, files, view, writeShards, newSpillFile }: TransfersOptions) {
+  constructor({ deps, bucketInfo, calls, chunkCache, files, view, writeShards, newSpillFile }: TransfersOptions) {
     const { clock, random, log, dataNodes } = deps;
     this.#context = {
       clock,
@@ -50,6 +50,7 @@ export class Transfers {
       dataNodes,
       calls,
       view,
+      bucketInfo,
       lifetimes: new Lifetimes(deps.abortListeners),
       staging: new Staging({ clock, log, newSpillFile }),
       buffers: new UploadBuffers(clock),
