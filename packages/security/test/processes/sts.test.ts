@@ -118,7 +118,7 @@ const writes = {
       `/${Bucket}/${path}`,
     ];
     const Signature = createHmac("sha1", secretKey).update(lines.join("\n")).digest("base64");
-    const query = new URLSearchParams({ AWSAccessKeyId: accessKey, Expires, Signature, ...token });
+    const query = new URLSearchParams({ AWSAccessKeyId: accessKey, Expires, Signature, ...token }).toString();
     return statusOf(`${urlOf(gateway)}/${Bucket}/${path}?${query}`, { method: "PUT", body: Buffer.from("text") });
   },
   "a browser's form": ({ accessKey, secretKey, sessionToken }, key) => {

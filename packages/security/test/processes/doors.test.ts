@@ -1,0 +1,252 @@
+/** Generated policies and requests get the same answer at every door, and from a real MinIO. SEED chooses others. */
+import { execFile, spawnSync } from "node:child_process";
+import { writeFile } from "node:fs/promises";
+import { promisify } from "node:util";
+import { CreateBucketCommand, PutBucketPolicyCommand, PutObjectCommand } from "@aws-sdk/client-s3";
+import { AssumeRoleCommand } from "@aws-sdk/client-sts";
+import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import { connect, formatLogin, logIn } from "@quorumfs/client";
+import { commandScript } from "@quorumfs/platform";
+import { isInstalled } from "../../../../scripts/test-programs.mjs";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { CliBench } from "../../../cli/test/fakes/cli.js";
+import { startOtherStore } from "../../../connectors/test/support/other-stores.js";
+import { startSecureCluster } from "../../../console/test/support/secure-cluster.js";
+import { commandLineDoor, consoleDoor, contentOf, mountDoor, otherS3Door, s3Door, sdkDoor } from "../support/doors.js";
+import { s3At, sessionOf, stsAt, until, urlOf } from "../support/gateway.js";
+import { forMinio, minioDifferences } from "../support/minio-differences.js";
+import { actionsOf, policyCases } from "../support/policy-cases.js";
+
+jest.setTimeout(isSoak ? 1_800_000 : 300_000);
+
+const generated = policyCases(isSoak ? 60 : 5, isSoak ? 30 : 14);
+const hasMinio = ["minio", "mc"].every(isInstalled);
+/** A mount ends with its namespaces, so none can be left behind. */
+const namespaces = ["-m", "--pid", "--fork", "--mount-proc"];
+const canMount = spawnSync("unshare", [...namespaces, "sh", "-c", "test -c /dev/fuse && : <> /dev/fuse"]).status === 0;
+let cluster, url, login, cli;
+let count = 0;
+
+beforeAll(async () => {
+  cluster = await startSecureCluster();
+  url = urlOf(await cluster.startGateway());
+  login = await logIn(cluster.endpoint, cluster.adminKey);
+  cli = new CliBench(cluster.admin);
+});
+
+afterAll(async () => {
+  cli?.close();
+  await cluster?.[Symbol.asyncDispose]();
+});
+
+const textOf = (Statement) => JSON.stringify({ Version: "2012-10-17", Statement });
+
+async function assume(endpoint, key, statements) {
+  const names = { RoleArn: "arn:aws:iam:::role/any", RoleSessionName: "any" };
+  return sessionOf(await stsAt(endpoint, key).send(new AssumeRoleCommand({ ...names, Policy: textOf(statements) })));
+}
+
+function withNames(template, { bucket, user }) {
+  const text = JSON.stringify(template).replaceAll("BUCKET", bucket).replaceAll("USER", user);
+  const { policies, requests } = JSON.parse(text);
+  const targets = requests.map((one) => ({ ...one, bucket, path: one.folder + one.name, tags: `level=${one.level}` }));
+  return { policies, targets };
+}
+
+/** Gives a case its own bucket, user and group, and waits until the DataNode and the gateway know all of it. */
+async function install(template) {
+  const { admin } = cluster;
+  count += 1;
+  const [bucket, user] = [`bucket-${count}`, `user-${count}`];
+  const { policies, targets } = withNames(template, { bucket, user });
+  await admin.buckets.create(bucket);
+  for (const kind of ["user", "group"]) await admin.access.setPolicy(`${kind}-${count}`, textOf(policies[kind]));
+  await admin.access.setGroup(`group-${count}`, { policies: [`group-${count}`] });
+  const key = await admin.keys.create(user, { policies: [`user-${count}`], groups: [`group-${count}`] });
+  const account = await admin.keys.create(`account-${count}`, { parent: user, limit: textOf(policies.session) });
+  if (policies.bucket.length > 0) await admin.buckets.setSettings(bucket, { policy: textOf(policies.bucket) });
+
+  // Changes arrive in order, so these two stand for all that came before.
+  const last = await admin.keys.create(`last-${count}`, { allow: [`all:last-${count}`] });
+  await admin.buckets.create(last.name);
+  const probe = { bucket: last.name, path: "probe" };
+  await using fs = await open(last);
+  await until(
+    "the changes have arrived",
+    async () => (await sdkDoor(fs).put(probe)) && s3Door(s3At(url, last)).put(probe),
+  );
+  return { policies, targets, bucket, user, key, account };
+}
+
+const open = (key) => connect({ endpoints: [cluster.endpoint], login: { ...login, key } });
+
+/** What `access.check` answers for the first of these actions that is refused, or else for the last. */
+async function check(who, { operation, bucket, folder, path, level }, actions = actionsOf[operation]) {
+  const context = { "aws:SourceIp": "127.0.0.1" };
+  let answer;
+  for (const action of actions) {
+    const tags = operation === "putTagged" ? { "s3:RequestObjectTag/level": level } : {};
+    const resource = `${bucket}/${action === "s3:ListBucket" ? folder : path}`;
+    answer = await cluster.admin.access.check({ who, action, resource, context: { ...context, ...tags } });
+    if (!answer.allowed) break;
+  }
+  return answer;
+}
+
+/** @param keys a session cannot log in to the console, so there a service account stands in for it */
+async function doorsFor({ key, ofConsole }) {
+  const s3 = { S3: s3Door(s3At(url, key)), "other S3": otherS3Door(s3At(url, key)) };
+  if (!key) return { doors: s3, close: async () => undefined };
+  const [fs, { door, logOut }] = await Promise.all([open(key), consoleDoor(cluster.url, ofConsole)]);
+  const native = { SDK: sdkDoor(fs), "command line": commandLineDoor(cli, () => open(key)), console: door };
+  return {
+    doors: { ...s3, ...native, mount: mountDoor(fs, cluster.directory) },
+    close: () => Promise.all([fs.close(), logOut()]),
+  };
+}
+
+/** A mount looks a name up before it does anything else with it. */
+const actionsAt = (door, operation) =>
+  door === "mount" && operation !== "list" ? ["s3:GetObject", ...actionsOf[operation]] : actionsOf[operation];
+
+const nameOf = ({ user, account }, caller) => ({ user, limited: account.name, anonymous: "anonymous" })[caller];
+const describeRequest = ({ caller, operation, path, tags }) => `${caller}: ${operation} ${path} ${tags}`;
+
+test("every door answers as `access.check` does", async () => {
+  const wrong = [];
+  const seen = new Set();
+  for (const template of generated) {
+    const installed = await install(template);
+    const { policies, targets, key, account } = installed;
+    const callers = {
+      user: await doorsFor({ key, ofConsole: key }),
+      limited: await doorsFor({ key: await assume(url, key, policies.session), ofConsole: account }),
+      anonymous: await doorsFor({}),
+    };
+    try {
+      for (const target of targets) {
+        const { caller, operation, bucket, path } = target;
+        const store = () => cluster.admin.put(`${bucket}/${path}`, contentOf(path));
+        await store();
+        for (const [name, door] of Object.entries(callers[caller].doors)) {
+          if (!door[operation]) continue;
+          const { allowed, reason } = await check(nameOf(installed, caller), target, actionsAt(name, operation));
+          const answer = await door[operation](target);
+          seen.add(`${name} ${answer}`);
+          if (answer !== allowed)
+            wrong.push([name, describeRequest(target), reason, JSON.stringify(policies)].join("; "));
+          if (answer && operation === "delete") await store();
+        }
+      }
+    } finally {
+      for (const { close } of Object.values(callers)) await close();
+    }
+  }
+  expect(wrong).toEqual([]);
+  // Each of the six doors has both allowed and refused.
+  expect(seen.size).toBe(12);
+});
+
+test("a large write is refused like a small one if the caller has no right at all in the bucket", async () => {
+  const key = await cluster.admin.keys.create("stranger", { allow: ["all:elsewhere"] });
+  await using fs = await open(key);
+  for (const path of ["a.txt", "b.bin"]) expect(await sdkDoor(fs).put({ bucket: "files", path })).toBe(false);
+  await expect(fs.put("elsewhere/b.bin", contentOf("b.bin"))).rejects.toMatchObject({ code: "not_found" });
+});
+
+(canMount ? test : test.skip)("a Deny reaches the programs that use a real mount", async () => {
+  const { admin } = cluster;
+  await admin.buckets.create("mounted");
+  for (const path of ["open", "secret"]) await admin.put(`mounted/${path}`, "text");
+  const denial = (Action, path) => ({ Effect: "Deny", Action, Resource: `arn:aws:s3:::mounted/${path}` });
+  const denials = [
+    denial("s3:GetObject", "secret"),
+    denial("s3:PutObject", "*.exe"),
+    denial("s3:DeleteObject", "open"),
+  ];
+  await admin.access.setPolicy("mounted", textOf(denials));
+  const key = await admin.keys.create("mounter", { allow: ["all:mounted"], policies: ["mounted"] });
+  await using fs = await open(key);
+  await until("the DataNode knows the key", () => sdkDoor(fs).get({ bucket: "mounted", path: "open" }));
+  const { accessKey, secretKey } = key;
+  await writeFile(cli.path("login"), formatLogin({ ...login, key: { accessKey, secretKey } }), { mode: 0o600 });
+  const script = `mkdir mount; "$0" "$1" mount mounted mount --daemon >&2; cd mount
+    for command in "cat open" "cat secret" "cp open new" "cp open new.exe" "rm open" "rm new"; do
+      $command >&2 && echo "$command"
+    done`;
+  const env = { PATH: process.env.PATH, HOME: cli.directory, QUORUMFS_LOGIN: cli.path("login") };
+  const args = [...namespaces, "sh", "-c", script, process.execPath, commandScript("quorumfs")];
+  const { stdout } = await promisify(execFile)("unshare", args, { cwd: cli.directory, env });
+  expect(stdout).toBe("cat open\ncp open new\nrm new\n");
+  await expect(admin.stat("mounted/new.exe")).rejects.toMatchObject({ code: "not_found" });
+});
+
+(hasMinio ? describe : describe.skip)("a real MinIO", () => {
+  /** All cases share this user, since MinIO is slow to create one. */
+  const twin = { accessKey: "user-twin", secretKey: "the secret" };
+  let minio;
+
+  beforeAll(async () => {
+    minio = await startOtherStore("minio");
+    await mc("user", "add", "m", twin.accessKey, twin.secretKey);
+    await mc("group", "add", "m", "group", twin.accessKey);
+    await setPolicies(generated[0].policies);
+    await mc("policy", "attach", "m", "user", "--user", twin.accessKey);
+    await mc("policy", "attach", "m", "group", "--group", "group");
+  });
+
+  afterAll(() => minio?.[Symbol.asyncDispose]());
+
+  function mc(...args) {
+    const { AWS_ACCESS_KEY_ID: name, AWS_SECRET_ACCESS_KEY: secret } = minio.environment;
+    const env = {
+      PATH: process.env.PATH,
+      HOME: cli.directory,
+      MC_HOST_m: minio.url.replace("//", `//${name}:${secret}@`),
+    };
+    return promisify(execFile)("mc", ["admin", ...args], { env });
+  }
+
+  async function setPolicies(policies) {
+    for (const kind of ["user", "group"]) {
+      await writeFile(cli.path(kind), textOf(policies[kind]));
+      await mc("policy", "create", "m", kind, cli.path(kind));
+    }
+  }
+
+  /** @returns each request for which MinIO and the gateway differ */
+  async function compare(template) {
+    const ours = await install(template);
+    const Bucket = ours.bucket;
+    const { policies, targets } = withNames(template, { bucket: Bucket, user: twin.accessKey });
+    await setPolicies(policies);
+    await minio.s3.send(new CreateBucketCommand({ Bucket }));
+    if (policies.bucket.length > 0)
+      await minio.s3.send(new PutBucketPolicyCommand({ Bucket, Policy: textOf(policies.bucket) }));
+    const ourKeys = { user: ours.key, limited: await assume(url, ours.key, ours.policies.session) };
+    const theirKeys = { user: twin, limited: await assume(minio.url, twin, policies.session) };
+    const differing = [];
+    for (const [index, target] of ours.targets.entries()) {
+      const { caller, operation, path } = target;
+      await cluster.admin.put(`${Bucket}/${path}`, "text");
+      await minio.s3.send(new PutObjectCommand({ Bucket, Key: targets[index].path, Body: "text" }));
+      const allowed = await s3Door(s3At(url, ourKeys[caller]))[operation](target);
+      if (allowed === (await s3Door(s3At(minio.url, theirKeys[caller]))[operation](targets[index]))) continue;
+      const explain = (action) => check(nameOf(ours, caller), target, [action]);
+      const answers = await Promise.all(actionsOf[operation].map(explain));
+      differing.push({ ...target, allowed, answers, policies: ours.policies });
+    }
+    return differing;
+  }
+
+  test("it answers as the gateway does, but for the listed differences", async () => {
+    const differing = [];
+    for (const template of generated) differing.push(...(await compare(forMinio(template))));
+    const unexplained = differing.filter((one) => !minioDifferences.some(({ explains }) => explains(one)));
+    expect(unexplained.map((one) => JSON.stringify(one))).toEqual([]);
+  });
+
+  test.each(minioDifferences)("unlike the gateway, it $minio", async ({ example, explains }) => {
+    expect((await compare(example)).map(explains)).toEqual([true]);
+  });
+});
